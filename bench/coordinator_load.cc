@@ -53,7 +53,7 @@ struct Run {
 
 // --- transactions ---
 
-struct Commits {
+struct CommitStats {
   int64_t count = 0;
   int64_t retries = 0;  // requests retried because the previous transaction was still completing
   std::vector<int64_t> latencies_us;
@@ -76,7 +76,7 @@ class TransactionalProducer {
       co_await sleep_until(Shard::current().now_us() + 50'000);  // __transaction_state is being created
     }
   }
-  task<void> write(Commits& commits) {
+  task<void> write(CommitStats& commits) {
     const protocol::ProduceRequest request = make_request();
     while (true) {
       const auto response = co_await session_.call<protocol::ProduceResponse>(request, transaction_v2_produce_version);
@@ -88,13 +88,13 @@ class TransactionalProducer {
       co_await sleep_until(Shard::current().now_us() + 1'000);
     }
   }
-  task<void> commit(Commits& commits) {
+  task<void> commit(CommitStats& commits) {
     protocol::EndTxnRequest request;
     request.transactional_id = id_;
     request.producer_id = producer_.first.value();
     request.producer_epoch = producer_.second.value();
     request.committed = true;
-    const int64_t from_us = precise_us();
+    const int64_t start_us = precise_now_us();
     while (true) {
       const auto response = co_await session_.call<protocol::EndTxnResponse>(request, 5);
       if (response.error_code == ErrorCode::concurrent_transactions) {
@@ -106,7 +106,7 @@ class TransactionalProducer {
       producer_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
       break;
     }
-    commits.latencies_us.push_back(precise_us() - from_us);
+    commits.latencies_us.push_back(precise_now_us() - start_us);
     ++commits.count;
     sequence_ = 0;
   }
@@ -154,23 +154,23 @@ class TransactionalProducer {
   std::deque<Bytes> batches_;  // owns the batch data that requests point to
 };
 
-task<void> write_transactions(Run& run, int64_t number, Commits& commits) {
+task<void> write_transactions(Run& run, int64_t number, CommitStats& commits) {
   const int64_t producers = run.settings.number("producers", 1);
   const int64_t rate = run.settings.number("rate", 0);
   TransactionalProducer producer(run, number, Session(co_await connect(run.environment, run.server)));
   co_await producer.init();
   const int64_t interval_us = rate > 0 ? producers * 1'000'000 / rate : 0;
-  int64_t due_us = run.started_us + interval_us * number / producers;
+  int64_t next_send_us = run.started_us + interval_us * number / producers;
   while (Shard::current().now_us() < run.end_us) {
-    if (rate > 0) co_await sleep_until(due_us);
-    due_us += interval_us;
+    if (rate > 0) co_await sleep_until(next_send_us);
+    next_send_us += interval_us;
     co_await producer.write(commits);
     co_await producer.commit(commits);
   }
 }
 
 task<void> run_transactions(Run& run) {
-  Commits commits;
+  CommitStats commits;
   runtime::Scope scope;
   run.start();
   for (int64_t i = 0; i < run.settings.number("producers", 1); ++i) scope.spawn(write_transactions(run, i, commits));
@@ -183,22 +183,22 @@ task<void> run_transactions(Run& run) {
 
 // --- consumer group ---
 
-struct Members {
+struct GroupAssignments {
   std::map<std::string, std::set<std::pair<Uuid, int32_t>>> owned;  // assigned partitions by member id
   size_t partitions = 0;                                            // total owned partitions
   int64_t heartbeats = 0;
   int64_t revocations = 0;  // assignments that revoked at least one partition
   bool is_done = false;
 
-  void set(const std::string& member, std::set<std::pair<Uuid, int32_t>> assignment) {
-    auto& before = owned[member];
+  void set_assignment(const std::string& member, std::set<std::pair<Uuid, int32_t>> assignment) {
+    auto& previous_assignment = owned[member];
     partitions += assignment.size();
-    partitions -= before.size();
-    before = std::move(assignment);
+    partitions -= previous_assignment.size();
+    previous_assignment = std::move(assignment);
   }
 };
 
-task<void> run_member(Run& run, int64_t number, Members& members, const bool& should_leave) {
+task<void> run_member(Run& run, int64_t number, GroupAssignments& members, const bool& should_leave) {
   Session session(co_await connect(run.environment, run.server));
   protocol::ConsumerGroupHeartbeatRequest request;
   request.group_id = run.topic + "-group";
@@ -212,7 +212,7 @@ task<void> run_member(Run& run, int64_t number, Members& members, const bool& sh
     if (should_leave) {
       request.member_epoch = -1;
       co_await session.call<protocol::ConsumerGroupHeartbeatResponse>(request, 1);
-      members.set(request.member_id, {});
+      members.set_assignment(request.member_id, {});
       co_return;
     }
     const auto response = co_await session.call<protocol::ConsumerGroupHeartbeatResponse>(request, 1);
@@ -232,10 +232,10 @@ task<void> run_member(Run& run, int64_t number, Members& members, const bool& sh
       std::set<std::pair<Uuid, int32_t>> assigned;
       for (const auto& topic : response.assignment->topic_partitions)
         for (const int32_t partition : topic.partitions) assigned.emplace(topic.topic_id, partition);
-      const auto& before = members.owned[request.member_id];
-      const bool has_revocation = !std::ranges::includes(assigned, before);
+      const auto& previous_assignment = members.owned[request.member_id];
+      const bool has_revocation = !std::ranges::includes(assigned, previous_assignment);
       if (has_revocation) ++members.revocations;
-      members.set(request.member_id, std::move(assigned));
+      members.set_assignment(request.member_id, std::move(assigned));
       // Like the Java client, acknowledge the new assignment immediately.
       request.topic_partitions.emplace();
       for (const auto& [topic_id, partition] : members.owned[request.member_id]) {
@@ -247,14 +247,14 @@ task<void> run_member(Run& run, int64_t number, Members& members, const bool& sh
     }
     // Stagger the first interval to spread the members' heartbeats over time.
     const int64_t interval_us = response.heartbeat_interval_ms * 1'000;
-    const int64_t members_count = run.settings.number("members", 1000);
-    co_await sleep_until(Shard::current().now_us() + (is_first ? interval_us * number / members_count : interval_us));
+    const int64_t member_count = run.settings.number("members", 1000);
+    co_await sleep_until(Shard::current().now_us() + (is_first ? interval_us * number / member_count : interval_us));
     is_first = false;
   }
 }
 
 // Waits until every partition is assigned to a member, then returns the current time in microseconds.
-task<int64_t> wait_until_assigned(const Run& run, const Members& members) {
+task<int64_t> wait_until_assigned(const Run& run, const GroupAssignments& members) {
   while (std::cmp_not_equal(members.partitions, run.partitions))
     co_await sleep_until(Shard::current().now_us() + 5'000);
   co_return Shard::current().now_us();
@@ -262,13 +262,13 @@ task<int64_t> wait_until_assigned(const Run& run, const Members& members) {
 
 task<void> run_group(Run& run) {
   const int64_t count = run.settings.number("members", 1000);
-  Members members;
+  GroupAssignments members;
   bool should_leave = false;
   const bool never_leave = false;
   runtime::Scope scope;
   run.start();
   for (int64_t i = 0; i < count; ++i) scope.spawn(run_member(run, i, members, i == 0 ? should_leave : never_leave));
-  const int64_t joined_us = co_await wait_until_assigned(run, members) - run.started_us;
+  const int64_t join_duration_us = co_await wait_until_assigned(run, members) - run.started_us;
   co_await sleep_until(Shard::current().now_us() + 15'000'000);  // let all members reach their target assignment
   std::fprintf(stderr, "settled\n");  // the caller measures the CPU time of heartbeats from here
   std::fflush(stderr);
@@ -280,10 +280,10 @@ task<void> run_group(Run& run) {
   members.revocations = 0;
   should_leave = true;
   while (!members.owned["member-000000"].empty()) co_await sleep_until(Shard::current().now_us() + 1'000);
-  const int64_t left_us = Shard::current().now_us();
-  const int64_t resettled_us = co_await wait_until_assigned(run, members) - left_us;
-  fmt::print("{{\"joined_ms\": {}, \"heartbeats\": {}, \"settled_ms\": {}, \"paused\": {}}}\n", joined_us / 1000,
-             steady_heartbeats, resettled_us / 1000, members.revocations);
+  const int64_t left_at_us = Shard::current().now_us();
+  const int64_t rebalance_duration_us = co_await wait_until_assigned(run, members) - left_at_us;
+  fmt::print("{{\"joined_ms\": {}, \"heartbeats\": {}, \"settled_ms\": {}, \"paused\": {}}}\n", join_duration_us / 1000,
+             steady_heartbeats, rebalance_duration_us / 1000, members.revocations);
   std::fflush(stdout);
   std::_Exit(0);
 }

@@ -30,9 +30,9 @@ constexpr off_t max_file_bytes = 16 << 20;  // models segment.bytes
 constexpr int retained_files = 2;           // models retention
 
 // Deletes files on a separate thread, because some disks are slow to discard blocks.
-class Remover {
+class BackgroundDeleter {
  public:
-  ~Remover() {
+  ~BackgroundDeleter() {
     {
       const std::lock_guard lock(mutex_);
       stopping_ = true;
@@ -75,11 +75,11 @@ class File {
   File(const File&) = delete;
   File& operator=(const File&) = delete;
 
-  void append(const std::vector<char>& batch, Remover& remover) {
+  void append(const std::vector<char>& batch, BackgroundDeleter& deleter) {
     if (size_bytes_ >= max_file_bytes) {
       close(descriptor_);
-      if (number_ >= retained_files) remover.remove(path_of(number_ - retained_files));
-      ++number_;
+      if (segment_number_ >= retained_files) deleter.remove(path_of(segment_number_ - retained_files));
+      ++segment_number_;
       open_next();
     }
     MOLDAU_ASSERT(pwrite(descriptor_, batch.data(), batch.size(), size_bytes_) == static_cast<ssize_t>(batch.size()));
@@ -90,40 +90,41 @@ class File {
  private:
   [[nodiscard]] std::string path_of(int number) const { return path_ + "-" + std::to_string(number); }
   void open_next() {
-    descriptor_ = open(path_of(number_).c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    descriptor_ = open(path_of(segment_number_).c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     MOLDAU_ASSERT(descriptor_ >= 0);
     size_bytes_ = 0;
   }
   std::string path_;
-  int number_ = 0;
+  int segment_number_ = 0;
   int descriptor_ = -1;
   off_t size_bytes_ = 0;
 };
 
 // Appends and syncs in a loop. Returns the number of bytes made durable before `deadline`.
-uint64_t write_and_sync(const std::string& directory, int thread, int files_count, Clock::time_point until) {
+uint64_t write_and_sync(const std::string& directory, int thread, int file_count, Clock::time_point deadline) {
   std::vector<std::unique_ptr<File>> files;
-  for (int i = 0; i < files_count; ++i)
+  for (int i = 0; i < file_count; ++i)
     files.push_back(std::make_unique<File>(directory + "/" + std::to_string(thread) + "-" + std::to_string(i)));
-  Remover remover;
+  BackgroundDeleter deleter;
   const std::vector<char> batch(batch_bytes, 'x');
   uint64_t total = 0;
-  while (Clock::now() < until) {
+  while (Clock::now() < deadline) {
     for (const auto& file : files)
-      for (int i = 0; i < batches_per_file; ++i) file->append(batch, remover);
+      for (int i = 0; i < batches_per_file; ++i) file->append(batch, deleter);
     MOLDAU_ASSERT(syncfs(files.front()->descriptor()) == 0);
-    if (Clock::now() < until) total += files.size() * batches_per_file * batch_bytes;
+    if (Clock::now() < deadline) total += files.size() * batches_per_file * batch_bytes;
   }
   return total;
 }
 
-void measure(const std::string& directory, int seconds, int threads_count) {
-  const auto until = Clock::now() + std::chrono::seconds(seconds);
-  std::vector<uint64_t> totals(static_cast<size_t>(threads_count));
+void measure(const std::string& directory, int seconds, int thread_count) {
+  const auto deadline = Clock::now() + std::chrono::seconds(seconds);
+  std::vector<uint64_t> totals(static_cast<size_t>(thread_count));
   std::vector<std::thread> threads;
-  for (int i = 0; i < threads_count; ++i)
-    threads.emplace_back(
-        [&, i] { totals[static_cast<size_t>(i)] = write_and_sync(directory, i, total_files / threads_count, until); });
+  for (int i = 0; i < thread_count; ++i)
+    threads.emplace_back([&, i] {
+      totals[static_cast<size_t>(i)] = write_and_sync(directory, i, total_files / thread_count, deadline);
+    });
   for (std::thread& thread : threads) thread.join();
   uint64_t total = 0;
   for (const uint64_t bytes : totals) total += bytes;

@@ -42,13 +42,13 @@ struct ResponseBuffer {
   Bytes bytes;
   std::vector<OutputPart> parts;  // byte views are filled in by send(), because `bytes` may still be reallocated
   std::vector<std::pair<size_t, size_t>> ranges;
-  size_t done = 0;
+  size_t part_start = 0;
 
   void finish_part() {
-    if (done < bytes.size()) {
+    if (part_start < bytes.size()) {
       parts.push_back({});
-      ranges.emplace_back(done, bytes.size() - done);
-      done = bytes.size();
+      ranges.emplace_back(part_start, bytes.size() - part_start);
+      part_start = bytes.size();
     }
   }
   void add_file(const FilePtr& file, uint64_t position, uint64_t size) {
@@ -64,7 +64,7 @@ struct ResponseBuffer {
     bytes.clear();
     parts.clear();
     ranges.clear();
-    done = 0;
+    part_start = 0;
     co_return sent;
   }
 };
@@ -74,21 +74,21 @@ template <class Response>
 void add_response(ResponseBuffer& output, int32_t correlation_id, const Response& response, int16_t version,
                   const FilePtr& file = {}, uint64_t position = 0) {
   protocol::Writer writer(std::move(output.bytes));
-  const size_t length = writer.skip(4);
+  const size_t length_position = writer.skip(4);
   writer.int32(correlation_id);
   writer.unsigned_varint(0);
-  const size_t before = writer.total_size();
+  const size_t body_start = writer.total_size();
   protocol::encode(writer, response, version);
-  writer.patch_int32(length, static_cast<int32_t>(writer.total_size() - before + 5));
+  writer.patch_int32(length_position, static_cast<int32_t>(writer.total_size() - body_start + 5));
   const auto splices = writer.splices();
-  Bytes all = writer.take();
+  Bytes encoded = writer.take();
   if (splices.empty() || splices[0].bytes == 0) {
-    output.bytes = std::move(all);
+    output.bytes = std::move(encoded);
     return;
   }
-  const Bytes tail(all.begin() + static_cast<ptrdiff_t>(splices[0].position), all.end());
-  all.resize(splices[0].position);
-  output.bytes = std::move(all);
+  const Bytes tail(encoded.begin() + static_cast<ptrdiff_t>(splices[0].position), encoded.end());
+  encoded.resize(splices[0].position);
+  output.bytes = std::move(encoded);
   output.add_file(file, position, splices[0].bytes);
   output.bytes.insert(output.bytes.end(), tail.begin(), tail.end());
 }
@@ -183,8 +183,8 @@ int main(int argc, char** argv) {
     return 2;
   }
   const std::string port = argv[1];
-  uint16_t number = 0;
-  std::from_chars(port.data(), port.data() + port.size(), number);
+  uint16_t port_number = 0;
+  std::from_chars(port.data(), port.data() + port.size(), port_number);
   bool stop = false;
   runtime::Signal* wake = nullptr;
   const auto environment = runtime::make_real_environment({.on_signal = [&](int) {
@@ -201,7 +201,7 @@ int main(int argc, char** argv) {
       scope.spawn(bench::serve(log, std::move(connection)));
     };
     // Use the same socket buffers as Kafka's and Moldau's defaults (`socket.send.buffer.bytes`).
-    const auto listener = environment->network().listen({"127.0.0.1", number}, serve,
+    const auto listener = environment->network().listen({"127.0.0.1", port_number}, serve,
                                                         {.send_buffer_bytes = 102400, .receive_buffer_bytes = 102400});
     MOLDAU_ASSERT_MSG(listener, "the port is already in use");
     std::puts("ready");

@@ -67,14 +67,14 @@ class FrameStream {
 template <class Request>
 Bytes request_frame(const Request& request, int16_t version, int32_t correlation_id = 0) {
   protocol::Writer writer;
-  const size_t length = writer.skip(4);
+  const size_t length_position = writer.skip(4);
   writer.int16(static_cast<int16_t>(Request::api_key));
   writer.int16(version);
   writer.int32(correlation_id);
   writer.nullable_string("bench", false, true);
   if (version >= Request::first_flexible_version) writer.unsigned_varint(0);
   protocol::encode(writer, request, version);
-  writer.patch_int32(length, static_cast<int32_t>(writer.size() - 4));
+  writer.patch_int32(length_position, static_cast<int32_t>(writer.size() - 4));
   return writer.take();
 }
 

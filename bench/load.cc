@@ -77,8 +77,8 @@ int64_t connections_of(const Load& load) { return load.settings.number("connecti
 // The address of the broker that leads the partition.
 std::string server_of(const Load& load, int64_t partition) {
   std::vector<std::string> servers;
-  std::stringstream all(load.settings.text("server", "127.0.0.1:9092"));
-  for (std::string server; std::getline(all, server, ',');) servers.push_back(server);
+  std::stringstream server_list(load.settings.text("server", "127.0.0.1:9092"));
+  for (std::string server; std::getline(server_list, server, ',');) servers.push_back(server);
   return servers.at(static_cast<size_t>(partition) % servers.size());
 }
 
@@ -124,17 +124,17 @@ Bytes random_value(int64_t size) {
   return value;
 }
 
-constexpr int64_t time_to_connect_us = 500'000;  // time for all connections to open before --rate starts
+constexpr int64_t connect_grace_us = 500'000;  // time for all connections to open before --rate starts
 
-struct Window {
+struct InFlightWindow {
   int64_t in_flight = 0;
-  std::deque<int64_t> due_us;  // with --rate: scheduled send times of in-flight requests
+  std::deque<int64_t> scheduled_send_us;  // with --rate: scheduled send times of in-flight requests
   bool is_finished = false;
   runtime::Signal acknowledged;
   runtime::Signal sent;  // also signaled when the sender finishes
 };
 
-task<void> send_all(Load& load, Connection& connection, ByteView frame, Window& window) {
+task<void> send_all(Load& load, Connection& connection, ByteView frame, InFlightWindow& window) {
   const int64_t limit = load.settings.number("in-flight", 5);
   std::vector<OutputPart> parts;
   while (!load.is_done()) {
@@ -152,13 +152,13 @@ task<void> send_all(Load& load, Connection& connection, ByteView frame, Window& 
 }
 
 // Sends each request on schedule, even if earlier responses are outstanding.
-task<void> send_at_rate(Load& load, int64_t index, Connection& connection, ByteView frame, Window& window) {
+task<void> send_at_rate(Load& load, int64_t index, Connection& connection, ByteView frame, InFlightWindow& window) {
   const int64_t interval_us = connections_of(load) * 1'000'000 / load.settings.number("rate", 1);
-  int64_t due_us = load.started_us + time_to_connect_us + interval_us * index / connections_of(load);
-  runtime::Signal never;
-  for (; due_us < load.end_us; due_us += interval_us) {
-    co_await never.wait_until(due_us);
-    window.due_us.push_back(due_us);
+  int64_t next_send_us = load.started_us + connect_grace_us + interval_us * index / connections_of(load);
+  runtime::Signal sleep_signal;
+  for (; next_send_us < load.end_us; next_send_us += interval_us) {
+    co_await sleep_signal.wait_until(next_send_us);
+    window.scheduled_send_us.push_back(next_send_us);
     ++window.in_flight;
     window.sent.notify_all();
     if (!co_await send(connection, frame)) break;
@@ -175,7 +175,7 @@ task<void> run_producer(Load& load, int64_t index, int64_t now_ms) {
                                  load.settings.text("header", ""));
   const Bytes frame = produce_frame(load, partition, batch);
   FrameStream frames(*connection);
-  Window window;
+  InFlightWindow window;
   runtime::Scope sender;
   sender.spawn(load.settings.number("rate", 0) > 0 ? send_at_rate(load, index, *connection, frame, window)
                                                    : send_all(load, *connection, frame, window));
@@ -187,9 +187,9 @@ task<void> run_producer(Load& load, int64_t index, int64_t now_ms) {
     }
     const ByteView response_frame = co_await receive(frames);
     ++load.requests;
-    if (!window.due_us.empty()) {
-      load.ack_latencies_us.push_back(precise_us() - window.due_us.front());
-      window.due_us.pop_front();
+    if (!window.scheduled_send_us.empty()) {
+      load.ack_latencies_us.push_back(precise_now_us() - window.scheduled_send_us.front());
+      window.scheduled_send_us.pop_front();
     }
     if (produce_error(response_frame) != ErrorCode::none) {
       ++load.errors;
@@ -262,7 +262,7 @@ task<void> run_consumer(Load& load, int64_t index) {
 
 // Position of the send timestamp, in bytes from the end of the batch: it occupies the last 8 bytes of the value, which
 // are followed only by the one-byte header count.
-constexpr size_t sent_at_from_end = 9;
+constexpr size_t send_time_bytes_from_end = 9;
 
 task<void> consume_latencies(Load& load, int64_t offset, int64_t& received) {
   const auto connection = co_await open(load, 0);
@@ -271,9 +271,9 @@ task<void> consume_latencies(Load& load, int64_t offset, int64_t& received) {
   while (received < expected && Shard::current().now_us() < load.end_us + 2'000'000) {
     co_await send(*connection, fetch_frame(load, 0, offset, 1 << 20));
     const ByteView response_frame = co_await receive(frames);
-    const int64_t now = precise_us();
+    const int64_t now = precise_now_us();
     offset = for_each_batch(response_frame, offset, [&](ByteView batch) {
-      load.latencies_us.push_back(now - load_be<int64_t>(batch.data() + batch.size() - sent_at_from_end));
+      load.latencies_us.push_back(now - load_be<int64_t>(batch.data() + batch.size() - send_time_bytes_from_end));
       ++received;
     });
   }
@@ -282,7 +282,7 @@ task<void> consume_latencies(Load& load, int64_t offset, int64_t& received) {
 task<void> receive_acks(FrameStream& frames, Load& load, const std::vector<int64_t>& sent_us, int64_t expected) {
   for (int64_t i = 0; i < expected; ++i) {
     if (produce_error(co_await receive(frames)) != ErrorCode::none) ++load.errors;
-    load.ack_latencies_us.push_back(precise_us() - sent_us[static_cast<size_t>(i)]);
+    load.ack_latencies_us.push_back(precise_now_us() - sent_us[static_cast<size_t>(i)]);
     ++load.requests;
   }
 }
@@ -293,7 +293,7 @@ task<void> measure_latency(Load& load, int64_t now_ms) {
   Bytes value = random_value(load.record_bytes);
   std::vector<int64_t> sent_us;
   const auto next_frame = [&] {
-    sent_us.push_back(precise_us());
+    sent_us.push_back(precise_now_us());
     store_be(value.data() + value.size() - 8, sent_us.back());
     return produce_frame(load, 0, make_batch(1, value, now_ms, 0));
   };
@@ -311,9 +311,9 @@ task<void> measure_latency(Load& load, int64_t now_ms) {
   scope.spawn(consume_latencies(load, offset, received));
   scope.spawn(receive_acks(frames, load, sent_us, rate * load.seconds));
   for (int64_t i = 0; i < rate * load.seconds; ++i) {
-    const int64_t due_us = load.started_us + i * 1'000'000 / rate;
-    runtime::Signal never;
-    co_await never.wait_until(due_us);
+    const int64_t next_send_us = load.started_us + i * 1'000'000 / rate;
+    runtime::Signal sleep_signal;
+    co_await sleep_signal.wait_until(next_send_us);
     co_await send(*connection, next_frame());
     ++load.records;
   }

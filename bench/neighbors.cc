@@ -56,18 +56,18 @@ Bytes text_batch(protocol::Codec codec, size_t bytes) {
 
 struct Counts {
   bool is_done = false;
-  uint64_t large = 0;
-  uint64_t small = 0;       // appends to the neighboring partition
-  uint64_t long_turns = 0;  // iterations with over 1 ms of work
-  int64_t max_turn_us = 0;
+  uint64_t large_appends = 0;
+  uint64_t neighbor_appends = 0;  // appends to the neighboring partition
+  uint64_t slow_iterations = 0;   // iterations with over 1 ms of work
+  int64_t max_iteration_us = 0;
 };
 
 task<void> append_repeatedly(Log& log, Bytes batch, Counts& counts, bool is_neighbor) {
   while (!counts.is_done) {
-    Bytes sent = batch;
-    const auto appended = co_await log.append_as_leader({.records = sent, .leader_epoch = LeaderEpoch(0)});
+    Bytes batch_copy = batch;
+    const auto appended = co_await log.append_as_leader({.records = batch_copy, .leader_epoch = LeaderEpoch(0)});
     MOLDAU_ASSERT_MSG(appended.has_value(), appended ? "" : appended.error().message.c_str());
-    ++(is_neighbor ? counts.small : counts.large);
+    ++(is_neighbor ? counts.neighbor_appends : counts.large_appends);
     co_await runtime::yield();
   }
 }
@@ -81,15 +81,15 @@ int64_t thread_cpu_us() {
 
 // This task resumes once per event loop iteration, so the CPU time between two resumptions is the cost of one
 // iteration.
-task<void> watch_turns(Counts& counts) {
+task<void> monitor_event_loop(Counts& counts) {
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t end_us = shard.read_clock_us() + duration_us;
   int64_t last_us = thread_cpu_us();
   while (shard.read_clock_us() < end_us) {
     co_await runtime::yield();
     const int64_t now_us = thread_cpu_us();
-    counts.max_turn_us = std::max(counts.max_turn_us, now_us - last_us);
-    if (now_us - last_us > 1000) ++counts.long_turns;
+    counts.max_iteration_us = std::max(counts.max_iteration_us, now_us - last_us);
+    if (now_us - last_us > 1000) ++counts.slow_iterations;
     last_us = now_us;
   }
   counts.is_done = true;
@@ -117,12 +117,12 @@ task<void> measure(runtime::Environment& environment, std::string directory, pro
   runtime::Scope scope;
   scope.spawn(append_repeatedly(*logs[0], text_batch(codec, 1024 * 1024), counts, false));
   scope.spawn(append_repeatedly(*logs[1], text_batch(protocol::Codec::none, 100), counts, true));
-  scope.spawn(watch_turns(counts));
+  scope.spawn(monitor_event_loop(counts));
   co_await scope.join();
   std::printf("neighbor %.0f appends/s; large %.0f batches/s; event loop iterations over 1 ms: %llu, longest %lld us\n",
-              static_cast<double>(counts.small) * 1e6 / duration_us,
-              static_cast<double>(counts.large) * 1e6 / duration_us, static_cast<unsigned long long>(counts.long_turns),
-              static_cast<long long>(counts.max_turn_us));
+              static_cast<double>(counts.neighbor_appends) * 1e6 / duration_us,
+              static_cast<double>(counts.large_appends) * 1e6 / duration_us,
+              static_cast<unsigned long long>(counts.slow_iterations), static_cast<long long>(counts.max_iteration_us));
   for (const auto& log : logs) co_await log->abandon();
 }
 
@@ -137,7 +137,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   const auto real = runtime::make_real_environment({.shards = 1});
-  bench::InlineEnvironment on_shard(*real);
-  runtime::Environment& environment = argc >= 4 ? static_cast<runtime::Environment&>(on_shard) : *real;
+  bench::InlineEnvironment inline_environment(*real);
+  runtime::Environment& environment = argc >= 4 ? static_cast<runtime::Environment&>(inline_environment) : *real;
   real->run([&] { return bench::measure(environment, argv[1], *codec); });
 }

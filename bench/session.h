@@ -47,7 +47,7 @@ inline int64_t percentile(std::vector<int64_t>& values, double fraction) {
 }
 
 // Reads the monotonic clock directly, because the shard's cached time advances only once per event loop iteration.
-inline int64_t precise_us() {
+inline int64_t precise_now_us() {
   return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now().time_since_epoch())
       .count();
 }
@@ -105,9 +105,9 @@ class Session {
   FrameStream frames_;
 };
 
-inline task<void> sleep_until(int64_t us) {
-  runtime::Signal never;
-  while (co_await never.wait_until(us)) continue;
+inline task<void> sleep_until(int64_t deadline_us) {
+  runtime::Signal sleep_signal;
+  while (co_await sleep_signal.wait_until(deadline_us)) continue;
 }
 
 inline void check_ok(protocol::ErrorCode error, const char* operation) {
@@ -118,9 +118,9 @@ inline void check_ok(protocol::ErrorCode error, const char* operation) {
 
 // Retries FindCoordinator until a coordinator is available. The first request triggers the creation of the
 // coordinator's internal topic. `key_type` is 0 for groups and 1 for transactions.
-inline task<void> find_coordinator(Session& session, const std::string& key, int8_t type) {
+inline task<void> find_coordinator(Session& session, const std::string& key, int8_t key_type) {
   protocol::FindCoordinatorRequest request;
-  request.key_type = type;
+  request.key_type = key_type;
   request.coordinator_keys = {key};
   while (true) {
     const auto response = co_await session.call<protocol::FindCoordinatorResponse>(request, 4);

@@ -22,16 +22,16 @@ T& pick_from(std::vector<T>& choices, runtime::simulated::Random& random) {
 
 }  // namespace
 
-BadNode::BadNode(runtime::simulated::World& world, Server& bad, CrashPolicy& crash_policy)
-    : broker(bad),
+FaultyNode::FaultyNode(runtime::simulated::World& world, Server& target_broker, CrashPolicy& crash_policy)
+    : broker(target_broker),
       world_(world),
       crash_policy_(crash_policy),
-      older_(copy_files(bad.machine.disk, log_directories[0])) {
+      previous_files_(copy_files(target_broker.machine.disk, log_directories[0])) {
   monitor_health(0);
 }
 
-void BadNode::inject_fault() {
-  if (!broker.machine.is_running() || !crash_policy_.permit(broker, true)) return;
+void FaultyNode::inject_fault() {
+  if (!broker.machine.is_running() || !crash_policy_.try_reserve_crash(broker, true)) return;
   switch (world_.random().below(3)) {
     case 0:
       corrupt();
@@ -46,17 +46,18 @@ void BadNode::inject_fault() {
   }
 }
 
-void BadNode::corrupt() {
+void FaultyNode::corrupt() {
   Files files = copy_files(broker.machine.disk, log_directories[0]);
-  if (const std::optional<Corruption> drawn = draw_corruption(files)) {
-    world_.trace("corrupt", fmt::format("{}{}: {} {}", broker.machine.host, drawn->path, drawn->fault, drawn->detail));
-    inject(*drawn, broker.machine);
+  if (const std::optional<Corruption> corruption = pick_corruption(files)) {
+    world_.trace("corrupt", fmt::format("{}{}: {} {}", broker.machine.host, corruption->path, corruption->fault,
+                                        corruption->detail));
+    inject(*corruption, broker.machine);
   }
-  older_ = std::move(files);
+  previous_files_ = std::move(files);
 }
 
 // Picks a random corruption. About half of all corruptions hit segment files, and all fault kinds are equally likely.
-std::optional<Corruption> BadNode::draw_corruption(const Files& files) {
+std::optional<Corruption> FaultyNode::pick_corruption(const Files& files) {
   runtime::simulated::Random& random = world_.random();
   const bool wants_segment = random.chance(0.4);
   std::vector<std::string> paths;
@@ -66,17 +67,17 @@ std::optional<Corruption> BadNode::draw_corruption(const Files& files) {
   const std::string& path = pick_from(paths, random);
   static const Files no_foreign_volume;
   std::vector<Corruption> corruptions =
-      random.chance(0.15) ? directory_corruptions(path.substr(0, path.rfind('/')), older_, no_foreign_volume)
-                          : file_corruptions(path, files.at(path), older_);
+      random.chance(0.15) ? directory_corruptions(path.substr(0, path.rfind('/')), previous_files_, no_foreign_volume)
+                          : file_corruptions(path, files.at(path), previous_files_);
   std::map<std::string, std::vector<Corruption>> by_fault;
   for (Corruption& candidate : corruptions) by_fault[candidate.fault].push_back(std::move(candidate));
   return pick_from(std::next(by_fault.begin(), static_cast<ptrdiff_t>(random.below(by_fault.size())))->second, random);
 }
 
 // `failed_checks` is the number of consecutive checks that found the broker unhealthy.
-void BadNode::monitor_health(int failed_checks) {
+void FaultyNode::monitor_health(int failed_checks) {
   failed_checks = broker.is_unhealthy() ? failed_checks + 1 : 0;
-  if (failed_checks >= max_failed_checks && crash_policy_.permit(broker, true)) {
+  if (failed_checks >= max_failed_checks && crash_policy_.try_reserve_crash(broker, true)) {
     world_.replace_disk(broker.machine);
     failed_checks = 0;
   }

@@ -14,9 +14,9 @@
 
 namespace moldau::sim {
 
-class BadNode {
+class FaultyNode {
  public:
-  BadNode(runtime::simulated::World& world, Server& broker, CrashPolicy& crash_policy);
+  FaultyNode(runtime::simulated::World& world, Server& broker, CrashPolicy& crash_policy);
 
   Server& broker;
 
@@ -25,12 +25,12 @@ class BadNode {
 
  private:
   void corrupt();
-  [[nodiscard]] std::optional<Corruption> draw_corruption(const Files& files);
+  [[nodiscard]] std::optional<Corruption> pick_corruption(const Files& files);
   void monitor_health(int failed_checks);
 
   runtime::simulated::World& world_;
   CrashPolicy& crash_policy_;
-  Files older_;  // the files as they were before the last corruption
+  Files previous_files_;  // the files as they were before the last corruption
 };
 
 }  // namespace moldau::sim

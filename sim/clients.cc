@@ -6,7 +6,7 @@ namespace moldau::sim {
 
 void Clients::add(const std::string& host, Main main, bool is_member) {
   const Client& client = clients_[host] = {&world_.add_node(host), std::move(main), is_member};
-  if (is_member) ++members_left_;
+  if (is_member) ++remaining_members_;
   boot(client);
 }
 
@@ -14,8 +14,8 @@ void Clients::kill(const std::string& host) {
   const Client& client = clients_.at(host);
   if (!client.machine->is_running()) return;
   world_.kill(*client.machine);
-  if (client.is_member && members_left_ > 1 && world_.random().chance(0.3)) {
-    --members_left_;
+  if (client.is_member && remaining_members_ > 1 && world_.random().chance(0.3)) {
+    --remaining_members_;
     return;
   }
   world_.after(world_.random().between(50'000, 3'000'000), [this, &client] {

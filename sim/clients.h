@@ -39,7 +39,7 @@ class Clients {
 
   runtime::simulated::World& world_;
   std::map<std::string, Client> clients_;  // by host
-  int members_left_ = 0;
+  int remaining_members_ = 0;
   bool may_restart_ = true;
 };
 

@@ -70,7 +70,7 @@ task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica
     if (!*batch) break;
     replica.batches[protocol::read_batch_header((*batch)->bytes).last_offset().value()] = to_bytes((*batch)->bytes);
   }
-  const auto read = client::read_fetched(data, target.partition, target.offset, isolation);
+  const auto read = client::decode_partition(data, target.partition, target.offset, isolation);
   if (read.error) co_return fail(read.error->message);
   for (const client::FetchedRecord& record : read.records)
     replica.latest_values[record.key.value_or(Bytes{})] = record.value;

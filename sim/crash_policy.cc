@@ -17,15 +17,16 @@ static bool is_in_sync(const metadata::MetadataImage& image, int32_t id, int64_t
 void CrashPolicy::remove_recovered() {
   metadata::MetadataImagePtr image;
   for (const Server* controller : controllers_) {
-    metadata::MetadataImagePtr known = controller->metadata();
-    if (known != nullptr && (image == nullptr || known->offset > image->offset)) image = std::move(known);
+    metadata::MetadataImagePtr controller_image = controller->metadata();
+    if (controller_image != nullptr && (image == nullptr || controller_image->offset > image->offset))
+      image = std::move(controller_image);
   }
   if (image == nullptr) return;
   std::erase_if(crashes_,
                 [&](const auto& entry) { return is_in_sync(*image, entry.first, entry.second.broker_epoch); });
 }
 
-bool CrashPolicy::permit(const Server& broker, bool loses_records) {
+bool CrashPolicy::try_reserve_crash(const Server& broker, bool loses_records) {
   remove_recovered();
   for (const auto& [id, crash] : crashes_)
     if (id != broker.id && (loses_records || crash.lost_records)) return false;
@@ -35,9 +36,9 @@ bool CrashPolicy::permit(const Server& broker, bool loses_records) {
   return true;
 }
 
-bool CrashPolicy::permit_all(const std::vector<Server*>& brokers, const Server& victim) {
+bool CrashPolicy::try_reserve_cluster_crash(const std::vector<Server*>& brokers, const Server& victim) {
   if (!std::ranges::all_of(brokers, [](const Server* broker) { return broker->machine.is_running(); })) return false;
-  if (!permit(victim, true)) return false;
+  if (!try_reserve_crash(victim, true)) return false;
   for (const Server* broker : brokers)
     if (broker->id != victim.id) crashes_.insert_or_assign(broker->id, Crash{broker->broker_epoch(), false});
   return true;

@@ -22,10 +22,10 @@ class CrashPolicy {
 
   // Whether this running broker may crash now. If so, the crash is recorded, and the caller must carry it out.
   // `loses_records` means that the broker will lose some or all of its records.
-  [[nodiscard]] bool permit(const Server& broker, bool loses_records);
+  [[nodiscard]] bool try_reserve_crash(const Server& broker, bool loses_records);
   // Whether all brokers may lose power simultaneously while `victim` loses flushed records. If so, the caller must
   // crash them all.
-  [[nodiscard]] bool permit_all(const std::vector<Server*>& brokers, const Server& victim);
+  [[nodiscard]] bool try_reserve_cluster_crash(const std::vector<Server*>& brokers, const Server& victim);
 
  private:
   struct Crash {

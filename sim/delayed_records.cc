@@ -22,15 +22,16 @@ client::TopicPartition target_partition() { return {target_topic_name, 0}; }
 task<void> write_session(Cluster& cluster, Workload& workload, Random& random) {
   client::Producer producer(
       cluster, {.linger_ms = random.between(0, 20), .delivery_timeout_ms = 20'000, .allow_auto_create = false});
-  bool is_broken = false;
-  while (!workload.producers_stopping && !is_broken) {
+  bool has_failed = false;
+  while (!workload.producers_stopping && !has_failed) {
     const Value value = workload.next_value++;
     const int64_t now_ms = cluster.environment().wall_clock_ms();
-    DelayedRecord& record = workload.delayed[value];
+    DelayedRecord& record = workload.delayed_records[value];
     record.due_ms = now_ms + (random.chance(0.2) ? 0 : random.between(0, max_delay_ms));
-    const auto on_delivery = [&cluster, &record, &is_broken](const client::client_result<client::Delivery>& delivery) {
+    const auto on_delivery = [&cluster, &record,
+                              &has_failed](const client::client_result<client::RecordMetadata>& delivery) {
       if (delivery) record.acknowledged_ms = cluster.environment().wall_clock_ms();
-      is_broken = is_broken || !delivery;
+      has_failed = has_failed || !delivery;
     };
     const auto queued =
         co_await producer.send({.topic = delayed_topic_name,
@@ -40,7 +41,7 @@ task<void> write_session(Cluster& cluster, Workload& workload, Random& random) {
                                 .headers = {{"moldau.deliver.at", to_bytes(std::to_string(record.due_ms))}},
                                 .timestamp_ms = now_ms},
                                on_delivery);
-    is_broken = is_broken || !queued;
+    has_failed = has_failed || !queued;
     if (random.chance(0.5)) co_await runtime::sleep_ms(random.between(0, 200));
   }
   co_await producer.close();
@@ -54,8 +55,8 @@ int64_t source_offset(const client::FetchedRecord& fetched) {
 
 void check_delivery(const client::FetchedRecord& fetched, int64_t now_ms, Workload& workload) {
   const Value value = value_of(fetched.value);
-  const auto found = workload.delayed.find(value);
-  if (found == workload.delayed.end()) {
+  const auto found = workload.delayed_records.find(value);
+  if (found == workload.delayed_records.end()) {
     workload.violations.push_back(fmt::format("delayed record {} was never produced", value));
     return;
   }
@@ -64,17 +65,17 @@ void check_delivery(const client::FetchedRecord& fetched, int64_t now_ms, Worklo
   if (now_ms < record.due_ms)
     workload.violations.push_back(
         fmt::format("delayed record {} was delivered {} ms early", value, record.due_ms - now_ms));
-  if (std::exchange(record.is_delivered, true))
+  if (std::exchange(record.was_delivered, true))
     workload.violations.push_back(
         fmt::format("delayed record {} was delivered again, at offset {}", value, fetched.offset));
   // A record with a later due time may overtake this record only if it fell due before this record was committed.
   const int64_t offset = source_offset(fetched);
-  const auto entry = workload.delivered.emplace(record.due_ms, offset).first;
-  for (const auto& [due_ms, other] : std::ranges::subrange(std::next(entry), workload.delivered.end()))
-    if (other > offset || due_ms > record.acknowledged_ms.value_or(INT64_MAX))
+  const auto entry = workload.deliveries.emplace(record.due_ms, offset).first;
+  for (const auto& [due_ms, other_offset] : std::ranges::subrange(std::next(entry), workload.deliveries.end()))
+    if (other_offset > offset || due_ms > record.acknowledged_ms.value_or(INT64_MAX))
       return workload.violations.push_back(fmt::format(
           "the delayed record at offset {} was delivered after the one at offset {}, which was due {} ms later", offset,
-          other, due_ms - record.due_ms));
+          other_offset, due_ms - record.due_ms));
 }
 
 }  // namespace
@@ -112,8 +113,8 @@ task<void> read_delayed(Environment& environment, Workload& workload) {
 }
 
 std::string find_undelivered(const Workload& workload) {
-  for (const auto& [value, record] : workload.delayed)
-    if (record.acknowledged_ms && !record.is_delivered)
+  for (const auto& [value, record] : workload.delayed_records)
+    if (record.acknowledged_ms && !record.was_delivered)
       return fmt::format("delayed record {} was not delivered", value);
   return "";
 }

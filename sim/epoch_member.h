@@ -31,13 +31,13 @@ class EpochMember {
   runtime::task<void> run() {
     while (!workload_.stopping) {
       const int64_t requested_us = runtime::Shard::current().now_us();
-      const auto change = co_await membership_.keep_alive();
+      const auto change = co_await membership_.maybe_heartbeat();
       if (!change) check_client_error(workload_, "a group member", change.error());
       if (!change) break;
       if (*change == Change::lost) {
         // The coordinator must reject this commit if another member now owns the partitions.
-        if (random_.chance(0.5)) (void)co_await commit(cluster_, workload_, reader_, previous_self_);
-        reader_.next.clear();
+        if (random_.chance(0.5)) (void)co_await commit(cluster_, workload_, reader_, previous_member_);
+        reader_.positions.clear();
         fetcher_.reset();
         has_membership_ = false;
         continue;
@@ -45,14 +45,14 @@ class EpochMember {
       if (has_membership_)
         workload_.history.memberships[membership_index_].held_until_us = membership_.last_heartbeat_us();
       if (*change == Change::assigned && !co_await apply_assignment(requested_us)) break;
-      previous_self_ = membership_.self();
+      previous_member_ = membership_.member_identity();
       if (!co_await consume_once()) break;
     }
     if (workload_.stopping) (void)co_await membership_.leave();
   }
 
  private:
-  using Change = client::ConsumerMembership::Change;
+  using Change = client::ConsumerMembership::AssignmentChange;
 
   static client::ConsumerMembershipOptions membership_options(const std::string& group,
                                                               const std::string& instance_id) {
@@ -62,8 +62,8 @@ class EpochMember {
   }
 
   runtime::task<bool> apply_assignment(int64_t requested_us) {
-    if (random_.chance(0.8)) (void)co_await commit(cluster_, workload_, reader_, membership_.self());
-    membership_.accept();
+    if (random_.chance(0.8)) (void)co_await commit(cluster_, workload_, reader_, membership_.member_identity());
+    membership_.acknowledge_assignment();
     std::set<int> partitions;
     for (const client::TopicPartition& assigned : membership_.assignment()) partitions.insert(assigned.partition);
     membership_index_ = workload_.history.memberships.size();
@@ -76,12 +76,12 @@ class EpochMember {
   // Returns false if the member has left.
   runtime::task<bool> consume_once() {
     if (!fetcher_) fetcher_.emplace(make_fetcher(cluster_, workload_, reader_));
-    if (reader_.next.empty() || !co_await poll(*fetcher_, workload_, reader_)) {
+    if (reader_.positions.empty() || !co_await poll(*fetcher_, workload_, reader_)) {
       co_await runtime::sleep_ms(100);
       fetcher_.reset();
     }
     if (random_.chance(workload_.draining ? 0.7 : 0.3))
-      (void)co_await commit(cluster_, workload_, reader_, membership_.self());
+      (void)co_await commit(cluster_, workload_, reader_, membership_.member_identity());
     if (random_.chance(0.05)) (void)co_await fetch_committed(cluster_, workload_, reader_.group);
     if (!random_.chance(0.01)) co_return true;
     (void)co_await membership_.leave();
@@ -95,7 +95,7 @@ class EpochMember {
   runtime::simulated::Random& random_;
   GroupMembership membership_;
   const std::string identity_;
-  client::CommittingMember previous_self_;  // member id and epoch before the last heartbeat
+  client::CommittingMember previous_member_;  // member id and epoch before the last heartbeat
   std::optional<client::Fetcher> fetcher_;
   size_t membership_index_ = 0;  // index into History::memberships
   bool has_membership_ = false;
@@ -107,12 +107,12 @@ runtime::task<void> run_epoch_members(runtime::Environment& environment, Workloa
                                       std::string instance_id, uint64_t seed) {
   runtime::simulated::Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
-  Reader reader{.group = group, .process = workload.next_process++, .next = {}};
+  Reader reader{.group = group, .process = workload.next_process++, .positions = {}};
   while (!workload.stopping) {
     client::Cluster cluster(environment, cluster_options(workload));
     EpochMember<GroupMembership> member(cluster, workload, reader, instance_id, random);
     co_await member.run();
-    reader.next.clear();
+    reader.positions.clear();
     co_await cluster.close();
     co_await runtime::sleep_ms(100);
   }

@@ -16,74 +16,75 @@ namespace {
 // Picks a random wall clock offset, in hours. Any two distinct offsets differ by more than the largest clock change
 // that a node accepts as a legitimate correction. Runs with power loss use more widely spaced offsets, because a node
 // accepts a larger change after a reboot.
-int64_t draw_leap_hours(Random& random, bool machine_goes_down) {
+int64_t random_clock_offset_hours(Random& random, bool has_power_loss) {
   static constexpr int64_t without_power_loss[] = {-200, -26, -5, 0, 0, 3, 12, 48, 400, 8800, 90'000};
   static constexpr int64_t with_power_loss[] = {-9000, -200, -60, 0, 0, 30, 80, 400, 8800, 90'000};
   const std::span<const int64_t> hours =
-      machine_goes_down ? std::span<const int64_t>(with_power_loss) : std::span<const int64_t>(without_power_loss);
+      has_power_loss ? std::span<const int64_t>(with_power_loss) : std::span<const int64_t>(without_power_loss);
   return hours[random.below(hours.size())];
 }
 
 }  // namespace
 
-Faults::Faults(const Plan& plan, World& world, Targets targets)
+Faults::Faults(const Plan& plan, World& world, FaultTargets targets)
     : plan_(plan), world_(world), targets_(std::move(targets)), crash_policy_(targets_.controllers) {}
 
 // --- scheduling ---
 
 // Runs `fault` repeatedly, at random intervals that average `interval_us`. An interval of 0 disables the fault.
-void Faults::repeat(int64_t every_us, std::function<void()> fault) {
-  if (every_us == 0) return;
-  const int64_t wait_us = world_.random().between(every_us / 4, every_us * 7 / 4);
+void Faults::repeat(int64_t interval_us, std::function<void()> fault) {
+  if (interval_us == 0) return;
+  const int64_t wait_us = world_.random().between(interval_us / 4, interval_us * 7 / 4);
   if (world_.now_us() + wait_us >= end_us_) return;
-  world_.after(wait_us, [this, every_us, fault = std::move(fault)] {
+  world_.after(wait_us, [this, interval_us, fault = std::move(fault)] {
     fault();
-    repeat(every_us, fault);
+    repeat(interval_us, fault);
   });
 }
 
 void Faults::schedule(int64_t end_us) {
   begin_us_ = world_.now_us();
   end_us_ = end_us;
-  world_.wire().faults.reset = plan_.segment_reset;
+  world_.wire().faults.reset = plan_.tcp_reset_probability;
   for (Server* broker : targets_.brokers) {
-    broker->machine.disk_faults.max_latency_us = plan_.disk_latency_us_max;
+    broker->machine.disk_faults.max_latency_us = plan_.max_disk_latency_us;
     broker->machine.disk_faults.early_writeback = plan_.writeback_fraction;
   }
-  repeat(plan_.crash_every_us, [this] { crash_broker(); });
-  repeat(plan_.restart_every_us, [this] { pick_broker().request_stop(); });
-  repeat(plan_.reset_every_us, [this] { world_.wire().break_connections(pick_broker().machine.host); });
-  repeat(plan_.block_every_us, [this] { isolate_client(); });
+  repeat(plan_.crash_interval_us, [this] { crash_broker(); });
+  repeat(plan_.restart_interval_us, [this] { pick_broker().request_stop(); });
+  repeat(plan_.connection_reset_interval_us, [this] { world_.wire().break_connections(pick_broker().machine.host); });
+  repeat(plan_.client_isolation_interval_us, [this] { isolate_client(); });
   // A broker that is paused for longer than its session timeout loses leadership without knowing it.
   const int64_t max_pause_us = plan_.cluster ? 2000 * plan_.cluster->session_timeout_ms : 2'000'000;
-  repeat(plan_.pause_every_us, [this, max_pause_us] {
+  repeat(plan_.pause_interval_us, [this, max_pause_us] {
     Server& paused = pick_broker();
     if (paused.machine.is_running()) world_.pause(paused.machine, world_.random().between(10'000, max_pause_us));
   });
-  repeat(plan_.clock_jump_every_us,
+  repeat(plan_.clock_jump_interval_us,
          [this] { pick_broker().machine.clock_offset_ms += world_.random().between(-3'600'000, 3'600'000); });
-  repeat(plan_.clock_leap_every_us, [this] {
-    pick_broker().machine.clock_offset_ms = draw_leap_hours(world_.random(), plan_.has_power_loss) * 3'600'000;
+  repeat(plan_.large_clock_jump_interval_us, [this] {
+    pick_broker().machine.clock_offset_ms =
+        random_clock_offset_hours(world_.random(), plan_.has_power_loss) * 3'600'000;
   });
-  repeat(plan_.full_disk_every_us, [this] { fill_disk(); });
-  repeat(plan_.failed_sync_every_us, [this] { fail_sync(); });
-  repeat(plan_.client_crash_every_us, [this] { targets_.kill_client(pick_client()); });
+  repeat(plan_.full_disk_interval_us, [this] { fill_disk(); });
+  repeat(plan_.failed_sync_interval_us, [this] { fail_sync(); });
+  repeat(plan_.client_crash_interval_us, [this] { targets_.kill_client(pick_client()); });
   if (plan_.cluster) schedule_in_cluster();
 }
 
 void Faults::schedule_in_cluster() {
-  repeat(plan_.cluster->block_link_every_us, [this] { block_link(); });
-  repeat(plan_.cluster->slow_link_every_us, [this] { slow_link(); });
-  repeat(plan_.cluster->wipe_every_us, [this] { replace_disk(); });
+  repeat(plan_.cluster->block_link_interval_us, [this] { block_link(); });
+  repeat(plan_.cluster->slow_link_interval_us, [this] { slow_link(); });
+  repeat(plan_.cluster->disk_wipe_interval_us, [this] { replace_disk(); });
   if (!plan_.cluster->is_combined_mode)
-    repeat(plan_.cluster->controller_restart_every_us, [this] { restart_controller(); });
-  repeat(plan_.cluster->blackout_every_us, [this] { black_out(); });
-  repeat(plan_.cluster->slow_disk_every_us, [this] { slow_disk(); });
-  repeat(plan_.cluster->outage_every_us, [this] { start_long_outage(); });
-  repeat(plan_.cluster->stop_all_every_us, [this] { stop_all(); });
-  repeat(plan_.cluster->swap_every_us, [this] { swap_addresses(); });
-  if (plan_.cluster->corrupt_every_us > 0) bad_node_.emplace(world_, pick_broker(), crash_policy_);
-  repeat(plan_.cluster->corrupt_every_us, [this] { bad_node_->inject_fault(); });
+    repeat(plan_.cluster->controller_restart_interval_us, [this] { restart_controller(); });
+  repeat(plan_.cluster->blackout_interval_us, [this] { cluster_power_loss(); });
+  repeat(plan_.cluster->slow_disk_interval_us, [this] { slow_disk(); });
+  repeat(plan_.cluster->outage_interval_us, [this] { start_long_outage(); });
+  repeat(plan_.cluster->full_shutdown_interval_us, [this] { stop_all(); });
+  repeat(plan_.cluster->address_swap_interval_us, [this] { swap_addresses(); });
+  if (plan_.cluster->corruption_interval_us > 0) faulty_node_.emplace(world_, pick_broker(), crash_policy_);
+  repeat(plan_.cluster->corruption_interval_us, [this] { faulty_node_->inject_fault(); });
 }
 
 void Faults::heal() {
@@ -100,9 +101,9 @@ void Faults::heal() {
 // --- choosing targets ---
 
 std::vector<Server*> Faults::servers() const {
-  std::vector<Server*> all = targets_.brokers;
-  if (plan_.cluster && !plan_.cluster->is_combined_mode) all.push_back(targets_.controllers.front());
-  return all;
+  std::vector<Server*> all_servers = targets_.brokers;
+  if (plan_.cluster && !plan_.cluster->is_combined_mode) all_servers.push_back(targets_.controllers.front());
+  return all_servers;
 }
 
 // Consumes no random number when there is only one broker, so that existing single-node seeds still produce the same
@@ -134,26 +135,26 @@ void Faults::crash_broker() {
   Server& broker = pick_broker();
   if (!broker.machine.is_running()) return;
   const bool is_power_loss = plan_.has_power_loss && world_.random().chance(0.6);
-  const bool loses_records = is_power_loss && plan_.cluster && plan_.cluster->relies_on_replicas;
-  if (loses_records && bad_node_ && &broker != bad_node()) return;
-  if (plan_.cluster && !crash_policy_.permit(broker, loses_records)) return;
+  const bool loses_records = is_power_loss && plan_.cluster && plan_.cluster->relies_on_replication;
+  if (loses_records && faulty_node_ && &broker != faulty_node()) return;
+  if (plan_.cluster && !crash_policy_.try_reserve_crash(broker, loses_records)) return;
   is_power_loss ? world_.crash(broker.machine) : world_.kill(broker.machine);
 }
 
 void Faults::replace_disk() {
   Server& broker = pick_broker();
-  if (broker.machine.is_running() && crash_policy_.permit(broker, true)) world_.replace_disk(broker.machine);
+  if (broker.machine.is_running() && crash_policy_.try_reserve_crash(broker, true)) world_.replace_disk(broker.machine);
 }
 
 // Simulates a cluster-wide power loss in which one broker also loses its disk or a sector. This must be survivable,
 // because every acknowledged record is on the disks of at least two brokers.
-void Faults::black_out() {
+void Faults::cluster_power_loss() {
   // A broker that has not yet created a replica's log cannot prove after a power loss that it kept all records. If
   // another broker lost its disk at the same time, partitions would stay leaderless.
   constexpr int64_t log_creation_grace_us = 1'000'000;
   if (world_.now_us() < begin_us_ + log_creation_grace_us) return;
   Server& victim = pick_broker();
-  if (!crash_policy_.permit_all(targets_.brokers, victim)) return;
+  if (!crash_policy_.try_reserve_cluster_crash(targets_.brokers, victim)) return;
   for (const Server* server : targets_.brokers) world_.crash(server->machine);
   for (const Server* server : targets_.controllers)
     if (server->machine.is_running()) world_.crash(server->machine);
@@ -210,7 +211,7 @@ void Faults::start_long_outage() {
   Server& broker = pick_broker();
   if (!broker.machine.is_running()) return;
   broker.keep_down_until(world_.now_us() + world_.random().between(1000, 4000) * plan_.cluster->session_timeout_ms);
-  if (world_.random().chance(0.5) && crash_policy_.permit(broker, false))
+  if (world_.random().chance(0.5) && crash_policy_.try_reserve_crash(broker, false))
     world_.kill(broker.machine);
   else
     broker.request_stop();
@@ -236,13 +237,13 @@ void Faults::isolate_client() {
 
 void Faults::block_link() {
   const auto [from, to] = pick_link();
-  const bool both = world_.random().chance(0.4);
-  world_.trace(both ? "block both ways" : "block", from + " " + to);
+  const bool is_bidirectional = world_.random().chance(0.4);
+  world_.trace(is_bidirectional ? "block both ways" : "block", from + " " + to);
   world_.wire().block(from, to);
-  if (both) world_.wire().block(to, from);
-  world_.after(world_.random().between(100'000, 5'000'000), [this, from, to, both] {
+  if (is_bidirectional) world_.wire().block(to, from);
+  world_.after(world_.random().between(100'000, 5'000'000), [this, from, to, is_bidirectional] {
     world_.wire().heal(from, to);
-    if (both) world_.wire().heal(to, from);
+    if (is_bidirectional) world_.wire().heal(to, from);
   });
 }
 
@@ -275,8 +276,8 @@ void Faults::swap_addresses() {
 // --- the disk ---
 
 void Faults::slow_disk() {
-  const std::vector<Server*> all = servers();
-  runtime::simulated::Node& machine = all[world_.random().below(all.size())]->machine;
+  const std::vector<Server*> all_servers = servers();
+  runtime::simulated::Node& machine = all_servers[world_.random().below(all_servers.size())]->machine;
   world_.trace("slow disk", machine.host);
   machine.disk_faults.slow = 0.5;
   machine.disk_faults.max_slow_us = world_.random().between(100'000, 3'000'000);

@@ -18,7 +18,7 @@
 namespace moldau::sim {
 
 // The targets of fault injection.
-struct Targets {
+struct FaultTargets {
   std::vector<Server*> brokers;      // one element in a single-node run
   std::vector<Server*> controllers;  // empty for a single node; same as `brokers` in combined mode
   std::vector<std::string> clients;  // client hosts
@@ -27,18 +27,18 @@ struct Targets {
 
 class Faults {
  public:
-  Faults(const Plan& plan, runtime::simulated::World& world, Targets targets);
+  Faults(const Plan& plan, runtime::simulated::World& world, FaultTargets targets);
 
   // Schedules the plan's faults until `end_us`.
   void schedule(int64_t end_us);
   // Ends all faults.
   void heal();
   // The broker whose files are being corrupted; null if there is none.
-  [[nodiscard]] const Server* bad_node() const { return bad_node_ ? &bad_node_->broker : nullptr; }
+  [[nodiscard]] const Server* faulty_node() const { return faulty_node_ ? &faulty_node_->broker : nullptr; }
 
  private:
   void schedule_in_cluster();
-  void repeat(int64_t every_us, std::function<void()> fault);
+  void repeat(int64_t interval_us, std::function<void()> fault);
   [[nodiscard]] std::vector<Server*> servers() const;
   [[nodiscard]] Server& pick_broker();
   [[nodiscard]] const std::string& pick_client();
@@ -56,14 +56,14 @@ class Faults {
   void fill_disk();
   void fail_sync();
   void replace_disk();
-  void black_out();
+  void cluster_power_loss();
   void lose_sector(const Server& broker);
 
   const Plan& plan_;
   runtime::simulated::World& world_;
-  Targets targets_;
+  FaultTargets targets_;
   CrashPolicy crash_policy_;
-  std::optional<BadNode> bad_node_;
+  std::optional<FaultyNode> faulty_node_;
   int64_t begin_us_ = 0;
   int64_t end_us_ = 0;
 };

@@ -22,33 +22,34 @@ using OffsetsByPartition = std::map<client::TopicPartition, int64_t>;
 constexpr int64_t producer_id_expiration_ms = 86'400'000;          // the default of producer.id.expiration.ms
 using Producers = std::map<int64_t, std::pair<int32_t, int32_t>>;  // producer id -> (epoch, last sequence)
 
-task<bool> find(Cluster& cluster, const Workload& workload, int64_t timestamp, OffsetsByPartition& into) {
+task<bool> list_partition_offsets(Cluster& cluster, const Workload& workload, int64_t timestamp,
+                                  OffsetsByPartition& offsets) {
   std::vector<client::OffsetQuery> queries;
   for (const client::TopicPartition& partition : all_partitions(workload))
     queries.push_back({.partition = partition, .timestamp = timestamp});
   const auto found = co_await client::find_offsets(cluster, std::move(queries), workload.isolation);
   if (!found) co_return false;
-  for (const client::FoundOffset& entry : *found) {
+  for (const client::ListOffsetsResult& entry : *found) {
     if (entry.error) co_return false;
-    into[entry.partition] = entry.offset;
+    offsets[entry.partition] = entry.offset;
   }
   co_return true;
 }
 
 task<bool> read_records(Cluster& cluster, Workload& workload, State& state) {
-  OffsetsByPartition starts;
-  OffsetsByPartition ends;
-  if (!co_await find(cluster, workload, client::earliest_offset, starts)) co_return false;
-  if (!co_await find(cluster, workload, client::latest_offset, ends)) co_return false;
+  OffsetsByPartition start_offsets;
+  OffsetsByPartition end_offsets;
+  if (!co_await list_partition_offsets(cluster, workload, client::earliest_offset, start_offsets)) co_return false;
+  if (!co_await list_partition_offsets(cluster, workload, client::latest_offset, end_offsets)) co_return false;
   client::Fetcher fetcher(cluster, {.isolation = workload.isolation});
-  for (const auto& [partition, start] : starts) {
+  for (const auto& [partition, start] : start_offsets) {
     state.logs[partition_name(partition)].start_offset = start;
-    if (start < ends[partition])
+    if (start < end_offsets[partition])
       fetcher.assign(partition, start);
     else
-      ends.erase(partition);
+      end_offsets.erase(partition);
   }
-  while (!ends.empty()) {
+  while (!end_offsets.empty()) {
     const auto fetched = co_await fetcher.poll(500);
     if (!fetched) co_return false;
     for (const client::FetchedPartition& entry : *fetched) {
@@ -58,9 +59,9 @@ task<bool> read_records(Cluster& cluster, Workload& workload, State& state) {
       for (const client::FetchedRecord& record : entry.records)
         state.logs[partition].records.push_back(
             {partition, record.offset, value_of(record.value), record.timestamp_ms});
-      const auto end = ends.find(entry.partition);
-      if (end == ends.end() || entry.next_offset < end->second) continue;
-      ends.erase(end);
+      const auto end = end_offsets.find(entry.partition);
+      if (end == end_offsets.end() || entry.next_offset < end->second) continue;
+      end_offsets.erase(end);
       fetcher.unassign(entry.partition);
     }
   }
@@ -151,10 +152,12 @@ task<bool> read_groups(Cluster& cluster, Workload& workload, const std::vector<s
 std::optional<std::string> difference_of(const Partition& partition, const State::Log& before,
                                          const State::Log& after) {
   const int64_t start = std::max(before.start_offset, after.start_offset);
-  const auto from_start = [start](const std::vector<Read>& records) {
-    return std::ranges::subrange(std::ranges::lower_bound(records, start, {}, &Read::offset), records.end());
+  const auto from_start = [start](const std::vector<ConsumedRecord>& records) {
+    return std::ranges::subrange(std::ranges::lower_bound(records, start, {}, &ConsumedRecord::offset), records.end());
   };
-  const auto same = [](const Read& a, const Read& b) { return a.offset == b.offset && a.value == b.value; };
+  const auto same = [](const ConsumedRecord& a, const ConsumedRecord& b) {
+    return a.offset == b.offset && a.value == b.value;
+  };
   const auto old_records = from_start(before.records);
   const auto new_records = from_start(after.records);
   const auto [a, b] = std::ranges::mismatch(old_records, new_records, same);
@@ -169,13 +172,13 @@ std::optional<std::string> difference_of(const Partition& partition, const State
 
 }  // namespace
 
-std::optional<std::string> difference(const State& before, const State& after, bool removes_records) {
+std::optional<std::string> describe_state_difference(const State& before, const State& after, bool has_retention) {
   for (const auto& [partition, log] : before.logs)
-    if (auto differs = difference_of(partition, log, after.logs.at(partition))) return differs;
+    if (auto mismatch_text = difference_of(partition, log, after.logs.at(partition))) return mismatch_text;
   if (before.committed != after.committed) return "committed offsets";
   if (before.topics != after.topics) return "topics";
   // The node may drop the state of a producer whose records have all been deleted.
-  if (removes_records || before.producers == after.producers) return std::nullopt;
+  if (has_retention || before.producers == after.producers) return std::nullopt;
   for (const auto& [partition, producers] : before.producers)
     if (const auto current = after.producers.find(partition);
         current == after.producers.end() || current->second != producers)

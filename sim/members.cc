@@ -38,17 +38,18 @@ task<void> consume_generation(Cluster& cluster, Workload& workload, Reader& read
   std::optional<client::Fetcher> fetcher;
   while (!workload.stopping) {
     if (!fetcher) fetcher.emplace(make_fetcher(cluster, workload, reader));
-    if (reader.next.empty() || !co_await poll(*fetcher, workload, reader)) {
+    if (reader.positions.empty() || !co_await poll(*fetcher, workload, reader)) {
       co_await runtime::sleep_ms(100);
       fetcher.reset();
     }
-    if (random.chance(workload.draining ? 0.7 : 0.3) && !co_await commit(cluster, workload, reader, member.self()))
+    if (random.chance(workload.draining ? 0.7 : 0.3) &&
+        !co_await commit(cluster, workload, reader, member.member_identity()))
       co_return;
     if (random.chance(0.05)) (void)co_await fetch_committed(cluster, workload, reader.group);
-    const auto is_active = co_await member.keep_alive();
+    const auto is_active = co_await member.maybe_heartbeat();
     if (!is_active || !*is_active) {
       // Commit the remaining progress. The coordinator must reject this commit if a newer generation has started.
-      if (random.chance(0.5)) (void)co_await commit(cluster, workload, reader, member.self());
+      if (random.chance(0.5)) (void)co_await commit(cluster, workload, reader, member.member_identity());
       co_return;
     }
     if (random.chance(0.01)) {
@@ -70,27 +71,29 @@ task<void> commit_late(runtime::Environment& environment, Workload& workload, Re
 
 }  // namespace
 
-task<void> join_and_consume(runtime::Environment& environment, Workload& workload, std::string group,
-                            std::string instance_id, uint64_t seed) {
+task<void> join_classic_group(runtime::Environment& environment, Workload& workload, std::string group,
+                              std::string instance_id, uint64_t seed) {
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
-  Reader reader{.group = group, .process = workload.next_process++, .next = {}};
+  Reader reader{.group = group, .process = workload.next_process++, .positions = {}};
   runtime::Scope late_commits;
   while (!workload.stopping) {
     Cluster cluster(environment, cluster_options(workload));
     GroupMembership member(cluster, membership_options(reader, instance_id));
     while (!workload.stopping) {
       if (member.generation() >= 0 && random.chance(0.3))
-        late_commits.spawn(commit_late(environment, workload, reader, member.self(), random.between(0, 1000)));
+        late_commits.spawn(
+            commit_late(environment, workload, reader, member.member_identity(), random.between(0, 1000)));
       const int64_t requested_us = Shard::current().now_us();
-      const client::CommittingMember before = member.self();
+      const client::CommittingMember previous_member = member.member_identity();
       const auto joined = co_await member.join();
       if (!joined) {
         check_client_error(workload, "a joining member", joined.error());
         // The next generation may have started even though the join response was lost; in that case, the coordinator
         // must reject this commit. The commit uses the old generation id, because with the new id the member could
         // commit offsets for partitions that it does not own.
-        if (before.generation >= 0 && random.chance(0.5)) (void)co_await commit(cluster, workload, reader, before);
+        if (previous_member.generation >= 0 && random.chance(0.5))
+          (void)co_await commit(cluster, workload, reader, previous_member);
         break;
       }
       record_membership(workload, reader, instance_id.empty() ? member.member_id() : instance_id, member.generation(),

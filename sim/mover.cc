@@ -8,14 +8,14 @@ using client::Cluster;
 using runtime::task;
 using runtime::simulated::Random;
 
-task<void> move_partitions(runtime::Environment& environment, Workload& workload, int64_t every_ms, uint64_t seed) {
+task<void> move_partitions(runtime::Environment& environment, Workload& workload, int64_t interval_ms, uint64_t seed) {
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
   while (!workload.stopping) {
     Cluster cluster(environment, cluster_options(workload));
     bool is_connected = true;
     while (!workload.stopping && is_connected) {
-      co_await runtime::sleep_ms(random.between(every_ms / 4, every_ms * 7 / 4));
+      co_await runtime::sleep_ms(random.between(interval_ms / 4, interval_ms * 7 / 4));
       const bool is_offsets_topic = random.chance(0.2);
       const auto partition = static_cast<int>(
           random.below(static_cast<uint64_t>(is_offsets_topic ? offsets_partitions : workload.partitions)));

@@ -92,16 +92,16 @@ task<bool> assign_to_all_brokers(Cluster& cluster, Workload& workload) {
 
 }  // namespace
 
-task<void> operate(runtime::Environment& environment, Workload& workload, int64_t every_ms, uint64_t seed) {
+task<void> run_operator(runtime::Environment& environment, Workload& workload, int64_t interval_ms, uint64_t seed) {
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
   bool is_done = false;
-  int64_t settled_ms = 0;  // after this time, no earlier request can still take effect
+  int64_t quiescent_at_ms = 0;  // after this time, no earlier request can still take effect
   while (!is_done) {
     Cluster cluster(environment, cluster_options(workload));
     bool is_connected = true;
     while (!workload.draining && is_connected) {
-      co_await runtime::sleep_ms(random.between(every_ms / 4, every_ms * 7 / 4));
+      co_await runtime::sleep_ms(random.between(interval_ms / 4, interval_ms * 7 / 4));
       const client::TopicPartition partition = pick_partition(workload, random);
       if (random.chance(0.5)) {
         is_connected = co_await elect_leader(cluster, workload, partition);
@@ -110,12 +110,12 @@ task<void> operate(runtime::Environment& environment, Workload& workload, int64_
         if (random.chance(0.2)) replicas.reset();
         const auto error = co_await reassign(cluster, workload, partition, std::move(replicas));
         is_connected = error.has_value();
-        if (!is_connected) settled_ms = runtime::Shard::current().now_ms() + forwarding_timeout_ms;
+        if (!is_connected) quiescent_at_ms = runtime::Shard::current().now_ms() + forwarding_timeout_ms;
         if (error == ErrorCode::none) ++workload.moves;
       }
     }
     if (workload.draining) {
-      const int64_t wait_ms = settled_ms - runtime::Shard::current().now_ms();
+      const int64_t wait_ms = quiescent_at_ms - runtime::Shard::current().now_ms();
       if (wait_ms > 0) co_await runtime::sleep_ms(wait_ms);
       is_done = co_await assign_to_all_brokers(cluster, workload);
     }

@@ -16,7 +16,7 @@ static void add_transactions(Plan& plan, Random& random) {
   plan.writers = static_cast<int>(random.below(4));
   plan.transactional_ids = static_cast<int>(1 + random.below(2));
   plan.processors = static_cast<int>(plan.writers == 0 ? 2 : random.below(3));
-  plan.old_transactions = random.chance(0.3);
+  plan.uses_legacy_transactions = random.chance(0.3);
   plan.producers = 1;
   plan.consumers = 1;
   plan.reads_committed = true;
@@ -39,7 +39,8 @@ static void add_share_group(Plan& plan, Random& random) {
 // Delayed records are never combined with clock jumps: a leader with an incorrect clock would deliver them at the wrong
 // time.
 static void add_delayed_records(Plan& plan, Random& random) {
-  plan.has_delayed_records = random.chance(0.3) && plan.clock_jump_every_us == 0 && plan.clock_leap_every_us == 0;
+  plan.has_delayed_records =
+      random.chance(0.3) && plan.clock_jump_interval_us == 0 && plan.large_clock_jump_interval_us == 0;
 }
 
 std::string Plan::to_string() const {
@@ -50,39 +51,41 @@ std::string Plan::to_string() const {
       "client crash {} move {}; segment reset {}",
       shards, partitions, producers, wraps_sequences ? " (sequence wraparound)" : "", consumers,
       reads_committed ? " (read_committed)" : "", members, static_members, duration_us / 1'000'000, roll_ms,
-      retention_ms, retention_bytes, index_interval_bytes, checkpoint_ms, disk_latency_us_max, writeback_fraction,
+      retention_ms, retention_bytes, index_interval_bytes, checkpoint_ms, max_disk_latency_us, writeback_fraction,
       !has_power_loss ? "kills"
       : durable_acks  ? "power loss, durable acks"
                       : "power loss",
-      crash_every_us / 1000, restart_every_us / 1000, reset_every_us / 1000, block_every_us / 1000,
-      pause_every_us / 1000, clock_jump_every_us / 1000, clock_leap_every_us / 1000, full_disk_every_us / 1000,
-      failed_sync_every_us / 1000, client_crash_every_us / 1000, move_every_us / 1000, segment_reset);
+      crash_interval_us / 1000, restart_interval_us / 1000, connection_reset_interval_us / 1000,
+      client_isolation_interval_us / 1000, pause_interval_us / 1000, clock_jump_interval_us / 1000,
+      large_clock_jump_interval_us / 1000, full_disk_interval_us / 1000, failed_sync_interval_us / 1000,
+      client_crash_interval_us / 1000, log_dir_move_interval_us / 1000, tcp_reset_probability);
   if (group_protocol == GroupProtocol::streams)
     text += "; streams group";
   else if (group_protocol != GroupProtocol::classic)
     text += group_protocol == GroupProtocol::consumer ? "; KIP-848 consumer group" : "; mixed group protocols";
   if (has_transactions())
     text += fmt::format("; {} writers with {} transactional ids and {} processors{}", writers, transactional_ids,
-                        processors, old_transactions ? ", transaction.version 0" : "");
+                        processors, uses_legacy_transactions ? ", transaction.version 0" : "");
   if (share_workers > 0) text += fmt::format("; {} share group workers, {} keys", share_workers, share_keys);
   if (has_delayed_records) text += "; delayed records";
   if (cluster)
     text += fmt::format(
         "; cluster{}{} with session timeout {} ms, max lag {} ms, leaders balanced every {} s; every (ms) blocked link "
         "{} slow link {} wipe {} controller restart {} operation {} blackout {}",
-        cluster->is_combined_mode ? " in combined mode" : "", cluster->relies_on_replicas ? " without flushing" : "",
-        cluster->session_timeout_ms, cluster->max_lag_ms, cluster->balance_every_s, cluster->block_link_every_us / 1000,
-        cluster->slow_link_every_us / 1000, cluster->wipe_every_us / 1000, cluster->controller_restart_every_us / 1000,
-        cluster->operate_every_us / 1000, cluster->blackout_every_us / 1000);
+        cluster->is_combined_mode ? " in combined mode" : "", cluster->relies_on_replication ? " without flushing" : "",
+        cluster->session_timeout_ms, cluster->max_lag_ms, cluster->leader_balance_interval_s,
+        cluster->block_link_interval_us / 1000, cluster->slow_link_interval_us / 1000,
+        cluster->disk_wipe_interval_us / 1000, cluster->controller_restart_interval_us / 1000,
+        cluster->admin_operation_interval_us / 1000, cluster->blackout_interval_us / 1000);
   if (cluster)
-    text +=
-        fmt::format(" corruption {} slow disk {} outage {} full shutdown {} swap {}", cluster->corrupt_every_us / 1000,
-                    cluster->slow_disk_every_us / 1000, cluster->outage_every_us / 1000,
-                    cluster->stop_all_every_us / 1000, cluster->swap_every_us / 1000);
+    text += fmt::format(" corruption {} slow disk {} outage {} full shutdown {} swap {}",
+                        cluster->corruption_interval_us / 1000, cluster->slow_disk_interval_us / 1000,
+                        cluster->outage_interval_us / 1000, cluster->full_shutdown_interval_us / 1000,
+                        cluster->address_swap_interval_us / 1000);
   return text;
 }
 
-Plan draw_plan(uint64_t seed) {
+Plan generate_plan(uint64_t seed) {
   Random random(Random::mix(seed + 1));
   Plan plan{.seed = seed};
   plan.shards = static_cast<int>(1ULL << random.below(3));
@@ -93,19 +96,19 @@ Plan draw_plan(uint64_t seed) {
   plan.roll_ms = random.chance(0.5) ? 0 : random.between(100, 5'000);
   plan.has_power_loss = random.chance(0.5);
   // Each run omits some kinds of faults, because a fault that always happens can hide other bugs.
-  const auto every = [&](double likely, int64_t from_ms, int64_t to_ms) {
-    return random.chance(likely) ? random.between(from_ms, to_ms) * 1000 : 0;
+  const auto random_interval_us = [&](double likely, int64_t min_ms, int64_t max_ms) {
+    return random.chance(likely) ? random.between(min_ms, max_ms) * 1000 : 0;
   };
-  plan.crash_every_us = every(0.7, 1500, 10'000);
-  plan.restart_every_us = every(0.3, 3000, 10'000);
-  plan.reset_every_us = every(0.5, 300, 5000);
-  plan.block_every_us = every(0.4, 1000, 8000);
-  plan.pause_every_us = every(0.3, 1000, 8000);
-  plan.clock_jump_every_us = every(0.2, 2000, 8000);
-  plan.full_disk_every_us = every(0.2, 3000, 8000);
-  plan.failed_sync_every_us = plan.has_power_loss ? every(0.2, 3000, 8000) : 0;
-  plan.segment_reset = random.chance(0.3) ? 0.002 : 0;
-  plan.client_crash_every_us = every(0.4, 1000, 6000);
+  plan.crash_interval_us = random_interval_us(0.7, 1500, 10'000);
+  plan.restart_interval_us = random_interval_us(0.3, 3000, 10'000);
+  plan.connection_reset_interval_us = random_interval_us(0.5, 300, 5000);
+  plan.client_isolation_interval_us = random_interval_us(0.4, 1000, 8000);
+  plan.pause_interval_us = random_interval_us(0.3, 1000, 8000);
+  plan.clock_jump_interval_us = random_interval_us(0.2, 2000, 8000);
+  plan.full_disk_interval_us = random_interval_us(0.2, 3000, 8000);
+  plan.failed_sync_interval_us = plan.has_power_loss ? random_interval_us(0.2, 3000, 8000) : 0;
+  plan.tcp_reset_probability = random.chance(0.3) ? 0.002 : 0;
+  plan.client_crash_interval_us = random_interval_us(0.4, 1000, 6000);
 
   plan.members = random.chance(0.6) ? static_cast<int>(1 + random.below(3)) : 0;
   plan.static_members =
@@ -115,18 +118,18 @@ Plan draw_plan(uint64_t seed) {
   if (random.chance(0.5)) plan.index_interval_bytes = random.between(0, 1000);
   if (random.chance(0.6)) plan.checkpoint_ms = random.between(20, 2000);
   // On a slow disk, appends and flushes take longer, so faults are more likely to interrupt them.
-  if (random.chance(0.5)) plan.disk_latency_us_max = random.between(1000, 40'000);
+  if (random.chance(0.5)) plan.max_disk_latency_us = random.between(1000, 40'000);
   const uint64_t retention = random.below(6);
   if (retention < 2) {
     plan.roll_ms = random.between(100, 2000);
     (retention == 0 ? plan.retention_ms : plan.retention_bytes) =
         retention == 0 ? random.between(500, 5000) : random.between(1000, 30'000);
-    if (retention == 0) plan.clock_jump_every_us = 0;  // otherwise the checker cannot tell what retention may remove
+    if (retention == 0) plan.clock_jump_interval_us = 0;  // otherwise the checker cannot tell what retention may remove
   }
   plan.durable_acks = plan.has_power_loss && random.chance(0.25);
-  plan.move_every_us = every(0.35, 200, 3000);
-  plan.clock_leap_every_us = every(plan.retention_ms >= 0 ? 0.6 : 0.1, 500, 5000);
-  if (plan.clock_leap_every_us > 0) plan.clock_jump_every_us = 0;
+  plan.log_dir_move_interval_us = random_interval_us(0.35, 200, 3000);
+  plan.large_clock_jump_interval_us = random_interval_us(plan.retention_ms >= 0 ? 0.6 : 0.1, 500, 5000);
+  if (plan.large_clock_jump_interval_us > 0) plan.clock_jump_interval_us = 0;
   plan.writeback_fraction = random.chance(0.3) ? 0.2 : 0;
   add_transactions(plan, random);
   choose_group_protocol(plan, random);
@@ -135,10 +138,10 @@ Plan draw_plan(uint64_t seed) {
   return plan;
 }
 
-Plan draw_cluster_plan(uint64_t seed) {
+Plan generate_cluster_plan(uint64_t seed) {
   Random random(Random::mix(~seed));
-  const auto every = [&](double likely, int64_t from_ms, int64_t to_ms) {
-    return random.chance(likely) ? random.between(from_ms, to_ms) * 1000 : 0;
+  const auto random_interval_us = [&](double likely, int64_t min_ms, int64_t max_ms) {
+    return random.chance(likely) ? random.between(min_ms, max_ms) * 1000 : 0;
   };
   Plan plan{.seed = seed};
   ClusterPlan& cluster = plan.cluster.emplace();
@@ -152,46 +155,46 @@ Plan draw_cluster_plan(uint64_t seed) {
   plan.wraps_sequences = random.chance(0.2);
   if (random.chance(0.5)) plan.roll_ms = random.between(100, 5'000);
   if (random.chance(0.6)) plan.checkpoint_ms = random.between(20, 2000);
-  if (random.chance(0.4)) plan.disk_latency_us_max = random.between(1000, 20'000);
+  if (random.chance(0.4)) plan.max_disk_latency_us = random.between(1000, 20'000);
   if (random.chance(0.15)) {
     plan.roll_ms = random.between(100, 2000);
     plan.retention_bytes = random.between(1000, 30'000);
   }
   cluster.session_timeout_ms = random.between(1000, 4000);
   cluster.max_lag_ms = random.between(600, 4000);
-  if (random.chance(0.5)) cluster.balance_every_s = random.between(1, 5);
+  if (random.chance(0.5)) cluster.leader_balance_interval_s = random.between(1, 5);
 
   // Three modes: process kills, power loss with flushing, and power loss without flushing.
   plan.has_power_loss = random.chance(0.67);
-  cluster.relies_on_replicas = plan.has_power_loss && random.chance(0.5);
-  plan.durable_acks = plan.has_power_loss && !cluster.relies_on_replicas && random.chance(0.5);
+  cluster.relies_on_replication = plan.has_power_loss && random.chance(0.5);
+  plan.durable_acks = plan.has_power_loss && !cluster.relies_on_replication && random.chance(0.5);
   plan.writeback_fraction = random.chance(0.3) ? 0.2 : 0;
 
-  plan.crash_every_us = every(0.6, 1500, 8000);
-  plan.restart_every_us = every(0.4, 2000, 8000);
-  plan.reset_every_us = every(0.3, 500, 5000);
-  plan.pause_every_us = every(0.4, 1000, 6000);
-  plan.client_crash_every_us = every(0.3, 1000, 6000);
-  plan.segment_reset = random.chance(0.2) ? 0.001 : 0;
-  cluster.block_link_every_us = every(0.6, 500, 4000);
-  cluster.slow_link_every_us = every(0.3, 500, 4000);
-  cluster.wipe_every_us = every(0.3, 3000, 8000);
-  cluster.controller_restart_every_us = every(0.3, 2000, 8000);
-  cluster.operate_every_us = every(0.5, 200, 3000);
+  plan.crash_interval_us = random_interval_us(0.6, 1500, 8000);
+  plan.restart_interval_us = random_interval_us(0.4, 2000, 8000);
+  plan.connection_reset_interval_us = random_interval_us(0.3, 500, 5000);
+  plan.pause_interval_us = random_interval_us(0.4, 1000, 6000);
+  plan.client_crash_interval_us = random_interval_us(0.3, 1000, 6000);
+  plan.tcp_reset_probability = random.chance(0.2) ? 0.001 : 0;
+  cluster.block_link_interval_us = random_interval_us(0.6, 500, 4000);
+  cluster.slow_link_interval_us = random_interval_us(0.3, 500, 4000);
+  cluster.disk_wipe_interval_us = random_interval_us(0.3, 3000, 8000);
+  cluster.controller_restart_interval_us = random_interval_us(0.3, 2000, 8000);
+  cluster.admin_operation_interval_us = random_interval_us(0.5, 200, 3000);
   add_transactions(plan, random);
   choose_group_protocol(plan, random);
   cluster.is_combined_mode = random.chance(0.5);
-  if (plan.durable_acks) cluster.blackout_every_us = every(0.7, 2000, 6000);
+  if (plan.durable_acks) cluster.blackout_interval_us = random_interval_us(0.7, 2000, 6000);
   add_share_group(plan, random);
   add_delayed_records(plan, random);
-  cluster.slow_disk_every_us = every(0.2, 2000, 8000);
-  cluster.outage_every_us = every(0.2, 2000, 8000);
-  cluster.stop_all_every_us = every(0.15, 3000, 10'000);
-  cluster.swap_every_us = every(0.15, 3000, 8000);
-  cluster.corrupt_every_us = every(0.35, 1000, 5000);
+  cluster.slow_disk_interval_us = random_interval_us(0.2, 2000, 8000);
+  cluster.outage_interval_us = random_interval_us(0.2, 2000, 8000);
+  cluster.full_shutdown_interval_us = random_interval_us(0.15, 3000, 10'000);
+  cluster.address_swap_interval_us = random_interval_us(0.15, 3000, 8000);
+  cluster.corruption_interval_us = random_interval_us(0.35, 1000, 5000);
   if (random.chance(0.3)) cluster.replica_fetchers = 2;
   // The durability guarantee covers corruption on only one node.
-  if (cluster.corrupt_every_us > 0) cluster.wipe_every_us = cluster.blackout_every_us = 0;
+  if (cluster.corruption_interval_us > 0) cluster.disk_wipe_interval_us = cluster.blackout_interval_us = 0;
   return plan;
 }
 

@@ -14,22 +14,22 @@ struct ClusterPlan {
   int64_t session_timeout_ms = 2000;  // broker.session.timeout.ms
   int64_t max_lag_ms = 2000;          // replica.lag.time.max.ms
   int replica_fetchers = 1;           // num.replica.fetchers
-  int64_t balance_every_s = 300;      // leader.imbalance.check.interval.seconds
+  int64_t leader_balance_interval_s = 300;  // leader.imbalance.check.interval.seconds
   // If true, brokers acknowledge without flushing, so records that one broker loses in a power loss survive only on the
   // other replicas.
-  bool relies_on_replicas = false;
+  bool relies_on_replication = false;
   // Mean time between faults of each kind; 0 disables the fault.
-  int64_t block_link_every_us = 0;          // a link is temporarily blocked in one or both directions
-  int64_t slow_link_every_us = 0;           // a link is temporarily slow and drops connections
-  int64_t wipe_every_us = 0;                // a broker comes back with an empty disk
-  int64_t controller_restart_every_us = 0;  // kill, power loss or clean shutdown
-  int64_t operate_every_us = 0;             // an operator elects leaders or reassigns partitions
-  int64_t blackout_every_us = 0;            // all nodes lose power, and one broker's disk is lost or corrupted
-  int64_t corrupt_every_us = 0;             // a file is corrupted, always on the same broker
-  int64_t slow_disk_every_us = 0;           // one node's disk operations temporarily take up to seconds
-  int64_t outage_every_us = 0;              // a broker stays down for longer than its session timeout
-  int64_t stop_all_every_us = 0;            // all nodes shut down cleanly in quick succession
-  int64_t swap_every_us = 0;                // two brokers' addresses are temporarily swapped
+  int64_t block_link_interval_us = 0;          // a link is temporarily blocked in one or both directions
+  int64_t slow_link_interval_us = 0;           // a link is temporarily slow and drops connections
+  int64_t disk_wipe_interval_us = 0;           // a broker comes back with an empty disk
+  int64_t controller_restart_interval_us = 0;  // kill, power loss or clean shutdown
+  int64_t admin_operation_interval_us = 0;     // an operator elects leaders or reassigns partitions
+  int64_t blackout_interval_us = 0;            // all nodes lose power, and one broker's disk is lost or corrupted
+  int64_t corruption_interval_us = 0;          // a file is corrupted, always on the same broker
+  int64_t slow_disk_interval_us = 0;           // one node's disk operations temporarily take up to seconds
+  int64_t outage_interval_us = 0;              // a broker stays down for longer than its session timeout
+  int64_t full_shutdown_interval_us = 0;       // all nodes shut down cleanly in quick succession
+  int64_t address_swap_interval_us = 0;        // two brokers' addresses are temporarily swapped
 };
 
 struct Plan {
@@ -38,15 +38,15 @@ struct Plan {
   int shards = 1;                      // per broker
   int partitions = 1;
   int producers = 2;
-  int consumers = 1;              // standalone consumers, each reading all partitions
-  int members = 0;                // members of one consumer group
-  int static_members = 0;         // how many of `members` are static
-  int writers = 0;                // number of transactional producers
-  int transactional_ids = 1;      // number of ids that the transactional producers share
-  int processors = 0;             // transactional consume-transform-produce clients; one is active at a time
-  int share_workers = 0;          // share group members
-  int share_keys = 0;             // number of keys for key-ordered delivery; 0 means unordered
-  bool old_transactions = false;  // use transaction.version 0 instead of 2
+  int consumers = 1;                      // standalone consumers, each reading all partitions
+  int members = 0;                        // members of one consumer group
+  int static_members = 0;                 // how many of `members` are static
+  int writers = 0;                        // number of transactional producers
+  int transactional_ids = 1;              // number of ids that the transactional producers share
+  int processors = 0;                     // transactional consume-transform-produce clients; one is active at a time
+  int share_workers = 0;                  // share group members
+  int share_keys = 0;                     // number of keys for key-ordered delivery; 0 means unordered
+  bool uses_legacy_transactions = false;  // use transaction.version 0 instead of 2
   bool has_delayed_records = false;
   // The group protocol that members use. With `mixed`, each member picks classic or consumer at startup, so the group
   // migrates back and forth between the two.
@@ -58,7 +58,7 @@ struct Plan {
   int64_t retention_bytes = -1;
   int64_t index_interval_bytes = 4096;
   int64_t checkpoint_ms = 60'000;  // recovery point checkpoint interval
-  int64_t disk_latency_us_max = 1000;
+  int64_t max_disk_latency_us = 1000;
   double writeback_fraction = 0;  // fraction of the writes that reach the disk without a sync
   bool wraps_sequences = false;
   bool reads_committed = false;
@@ -69,26 +69,26 @@ struct Plan {
   // With power loss: flush using moldau.durable.acks instead of log.flush.interval.messages=1.
   bool durable_acks = false;
   // Mean time between faults of each kind; 0 disables the fault. In a cluster, each fault hits one broker.
-  int64_t crash_every_us = 0;    // kill or power loss
-  int64_t restart_every_us = 0;  // clean shutdown
-  int64_t reset_every_us = 0;    // all of the node's connections are reset
-  int64_t block_every_us = 0;    // a client is temporarily isolated
-  int64_t pause_every_us = 0;
-  int64_t clock_jump_every_us = 0;  // the wall clock jumps by up to an hour
-  int64_t clock_leap_every_us = 0;  // the wall clock jumps by hours to years, which the node distrusts
-  int64_t move_every_us = 0;        // a partition moves to the other log directory
-  int64_t full_disk_every_us = 0;
-  int64_t failed_sync_every_us = 0;
-  int64_t client_crash_every_us = 0;  // a client is killed and restarted
-  double segment_reset = 0;           // probability that a TCP segment resets its connection
+  int64_t crash_interval_us = 0;             // kill or power loss
+  int64_t restart_interval_us = 0;           // clean shutdown
+  int64_t connection_reset_interval_us = 0;  // all of the node's connections are reset
+  int64_t client_isolation_interval_us = 0;  // a client is temporarily isolated
+  int64_t pause_interval_us = 0;
+  int64_t clock_jump_interval_us = 0;        // the wall clock jumps by up to an hour
+  int64_t large_clock_jump_interval_us = 0;  // the wall clock jumps by hours to years, which the node distrusts
+  int64_t log_dir_move_interval_us = 0;      // a partition moves to the other log directory
+  int64_t full_disk_interval_us = 0;
+  int64_t failed_sync_interval_us = 0;
+  int64_t client_crash_interval_us = 0;  // a client is killed and restarted
+  double tcp_reset_probability = 0;      // probability that a TCP segment resets its connection
 
   [[nodiscard]] bool has_transactions() const { return writers + processors > 0; }
   [[nodiscard]] std::string to_string() const;
 };
 
 // Generates the plan for a single-node run.
-[[nodiscard]] Plan draw_plan(uint64_t seed);
+[[nodiscard]] Plan generate_plan(uint64_t seed);
 // Generates the plan for a cluster run.
-[[nodiscard]] Plan draw_cluster_plan(uint64_t seed);
+[[nodiscard]] Plan generate_cluster_plan(uint64_t seed);
 
 }  // namespace moldau::sim

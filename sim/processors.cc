@@ -14,10 +14,10 @@ namespace {
 // Processes the last poll's records in one transaction. Returns false if the producer must be replaced.
 task<bool> process_polled(RecordedTransactions& transactions, Workload& workload, const Reader& reader,
                           Random& random) {
-  const std::vector<Read> read = workload.history.operations[reader.last_poll].read;
+  const std::vector<ConsumedRecord> input_records = workload.history.operations[reader.last_poll_index].read;
   transactions.begin();
   bool is_ok = true;
-  for (const Read& record : read) {
+  for (const ConsumedRecord& record : input_records) {
     if (!is_ok) break;
     const auto partition = static_cast<int32_t>(record.value % static_cast<Value>(workload.partitions));
     is_ok = co_await transactions.send({derived_topic_name, partition}, random.below(100), record.value);
@@ -39,18 +39,18 @@ task<void> process_until_failure(Cluster& cluster, RecordedTransactions& transac
     // Count the fetched offsets as acknowledged commits: a commit may have taken effect even though its producer was
     // fenced before receiving the response.
     if (!is_committed)
-      for (const auto& [partition, offset] : reader.next) {
+      for (const auto& [partition, offset] : reader.positions) {
         int64_t& highest = workload.acknowledged_commits[{reader.group, partition_name(partition)}];
         highest = std::max(highest, offset);
       }
     if (!is_committed || !fetcher) fetcher.emplace(make_fetcher(cluster, workload, reader));
     is_committed = true;
-    const std::map<int, int64_t> before = reader.next;
+    const std::map<int, int64_t> previous_positions = reader.positions;
     if (!co_await poll(*fetcher, workload, reader)) {
       fetcher.reset();
       co_await runtime::sleep_ms(100);
     }
-    if (reader.next == before) continue;
+    if (reader.positions == previous_positions) continue;
     if (!co_await process_polled(transactions, workload, reader, random)) co_return;
     is_committed = transactions.is_committed();
     co_await runtime::sleep_ms(random.between(0, 50));
@@ -62,7 +62,7 @@ task<void> process_until_failure(Cluster& cluster, RecordedTransactions& transac
 task<void> process(runtime::Environment& environment, Workload& workload, std::string group, uint64_t seed) {
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
-  Reader reader{.group = group, .process = workload.next_process++, .next = {}};
+  Reader reader{.group = group, .process = workload.next_process++, .positions = {}};
   while (!workload.stopping) {
     Cluster cluster(environment, cluster_options(workload));
     RecordedTransactions transactions(cluster, workload, group, random, group);

@@ -14,7 +14,7 @@ using runtime::simulated::Random;
 namespace {
 
 // Returns the current time or, occasionally, an earlier time, because timestamps in a log need not be monotonic.
-int64_t draw_timestamp_ms(Environment& environment, Random& random) {
+int64_t random_timestamp_ms(Environment& environment, Random& random) {
   return environment.wall_clock_ms() - (random.chance(0.2) ? random.between(0, 3000) : 0);
 }
 
@@ -28,16 +28,16 @@ client::ProducerOptions producer_options(const Workload& workload, Random& rando
 // Runs one producer until the workload stops or the outcome of a record is unknown.
 task<void> produce_session(Cluster& cluster, Workload& workload, Random& random) {
   const int process = workload.next_process++;
-  const int boots = workload.boots();
+  const int boots_before = workload.total_boot_count();
   client::Producer producer(cluster, producer_options(workload, random));
-  bool broken = false;
+  bool has_failed = false;
   std::vector<Operation>& operations = workload.history.operations;
-  while (!workload.producers_stopping && !broken) {
+  while (!workload.producers_stopping && !has_failed) {
     const auto burst = random.between(1, 6);
-    for (int64_t i = 0; i < burst && !broken; ++i) {
+    for (int64_t i = 0; i < burst && !has_failed; ++i) {
       const int partition = static_cast<int>(random.below(static_cast<uint64_t>(workload.partitions)));
       const Value value = workload.next_value++;
-      const int64_t timestamp_ms = draw_timestamp_ms(cluster.environment(), random);
+      const int64_t timestamp_ms = random_timestamp_ms(cluster.environment(), random);
       const size_t operation_index = operations.size();
       operations.push_back({.process = process,
                             .invoked_us = Shard::current().now_us(),
@@ -45,17 +45,17 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
                             .outcome = Outcome::info,
                             .sent = {{partition_name(partition), value, {}, timestamp_ms}}});
       const size_t size = random.chance(0.15) ? random.below(5000) : random.below(200);
-      const auto on_delivery = [&workload, &broken, operation_index,
-                                boots](const client::client_result<client::Delivery>& delivery) {
+      const auto on_delivery = [&workload, &has_failed, operation_index,
+                                boots_before](const client::client_result<client::RecordMetadata>& delivery) {
         Operation& operation = workload.history.operations[operation_index];
         operation.completed_us = Shard::current().now_us();
         if (!delivery) {
           // OUT_OF_ORDER_SEQUENCE_NUMBER is legitimate after a broker restart: the broker recovers only a producer's
           // last batch, so it rejects the retry of an earlier batch.
-          const bool may_have_lost_state = boots != workload.boots();
+          const bool may_have_lost_state = boots_before != workload.total_boot_count();
           if (!may_have_lost_state || delivery.error().code != protocol::ErrorCode::out_of_order_sequence_number)
             check_client_error(workload, "a producer", delivery.error());
-          broken = true;
+          has_failed = true;
           return;
         }
         operation.outcome = Outcome::ok;
@@ -71,7 +71,7 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
       if (!queued) {
         operations[operation_index].completed_us = Shard::current().now_us();
         operations[operation_index].outcome = Outcome::fail;
-        broken = true;
+        has_failed = true;
       }
     }
     if (random.chance(0.3)) co_await producer.flush();

@@ -10,7 +10,7 @@ using runtime::task;
 
 client::Fetcher make_fetcher(Cluster& cluster, const Workload& workload, const Reader& reader) {
   client::Fetcher fetcher(cluster, {.isolation = workload.isolation});
-  for (const auto& [partition, next] : reader.next) fetcher.assign(topic_partition(partition), next);
+  for (const auto& [partition, next] : reader.positions) fetcher.assign(topic_partition(partition), next);
   return fetcher;
 }
 
@@ -31,30 +31,30 @@ task<bool> move_to_log_start(Cluster& cluster, Workload& workload, Reader& reade
   const auto found = co_await client::find_offsets(cluster, std::move(queries));
   if (!found || found->front().error) co_return false;
   record_log_start(workload, cluster, partition, found->front().offset);
-  if (found->front().offset < reader.next[partition]) co_return false;
-  reader.next[partition] = found->front().offset;
+  if (found->front().offset < reader.positions[partition]) co_return false;
+  reader.positions[partition] = found->front().offset;
   reader.repositioned.insert(partition_name(partition));
   co_return false;
 }
 
 // Identifies the broker process that served a request. Returns nullopt if any broker has restarted since the request
 // was sent, because the process is then ambiguous.
-std::optional<int64_t> server_of(const Workload& workload, int32_t broker_id, int boots_before) {
+std::optional<int64_t> broker_incarnation_of(const Workload& workload, int32_t broker_id, int boots_before) {
   if (!workload.is_cluster()) return 0;  // a single node's watermarks never regress, even across restarts
-  if (broker_id < 0 || workload.boots() != boots_before) return std::nullopt;
+  if (broker_id < 0 || workload.total_boot_count() != boots_before) return std::nullopt;
   return int64_t{workload.brokers.at(static_cast<size_t>(broker_id - 1))->machine.boots()} * 1000 + broker_id;
 }
 
 void record_watermarks(Workload& workload, Cluster& cluster, const client::FetchedPartition& fetched,
                        int64_t invoked_us, int boots_before) {
-  const std::optional<int64_t> server = server_of(workload, fetched.broker_id, boots_before);
+  const std::optional<int64_t> server = broker_incarnation_of(workload, fetched.broker_id, boots_before);
   if (fetched.high_watermark < 0 || !server) return;
   workload.history.watermarks.push_back({.partition = partition_name(fetched.partition.partition),
                                          .invoked_us = invoked_us,
                                          .completed_us = Shard::current().now_us(),
                                          .high_watermark = fetched.high_watermark,
                                          .last_stable_offset = fetched.last_stable_offset,
-                                         .server = *server});
+                                         .broker_incarnation = *server});
   record_log_start(workload, cluster, fetched.partition.partition, fetched.log_start_offset);
 }
 
@@ -62,7 +62,7 @@ void record_watermarks(Workload& workload, Cluster& cluster, const client::Fetch
 
 task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader) {
   Operation operation{.process = reader.process, .invoked_us = Shard::current().now_us(), .group = reader.group};
-  const int boots_before = workload.boots();
+  const int boots_before = workload.total_boot_count();
   const auto fetched = co_await fetcher.poll(500);
   if (!fetched) co_return false;
   operation.completed_us = Shard::current().now_us();
@@ -80,9 +80,9 @@ task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader) {
     } else {
       record_watermarks(workload, fetcher.cluster(), entry, operation.invoked_us, boots_before);
     }
-    if (entry.next_offset >= 0) reader.next[partition] = entry.next_offset;
+    if (entry.next_offset >= 0) reader.positions[partition] = entry.next_offset;
   }
-  reader.last_poll = workload.history.operations.size();
+  reader.last_poll_index = workload.history.operations.size();
   workload.history.operations.push_back(std::move(operation));
   if (out_of_range) co_return co_await move_to_log_start(fetcher.cluster(), workload, reader, *out_of_range);
   co_return is_ok;
@@ -91,7 +91,7 @@ task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader) {
 RecordedCommits record_commits(Workload& workload, const Reader& reader, int generation, Outcome outcome) {
   std::vector<Commit>& commits = workload.history.commits;
   RecordedCommits recorded{.offsets = {}, .first = commits.size()};
-  for (const auto& [partition, next] : reader.next) {
+  for (const auto& [partition, next] : reader.positions) {
     recorded.offsets.push_back(
         {.partition = topic_partition(partition), .offset = next, .leader_epoch = -1, .metadata = {}});
     commits.push_back({.group = reader.group,
@@ -101,7 +101,7 @@ RecordedCommits record_commits(Workload& workload, const Reader& reader, int gen
                        .outcome = outcome,
                        .generation = generation,
                        .offset = next,
-                       .processed = next,
+                       .processed_offset = next,
                        .member = reader.member,
                        .assigned_us = reader.assigned_us});
   }
@@ -137,7 +137,7 @@ task<std::map<int, int64_t>> fetch_committed(Cluster& cluster, Workload& workloa
   for (int i = 0; i < workload.partitions; ++i) offsets[i] = -1;
   for (const client::CommittedOffset& entry : *found) offsets[entry.partition.partition] = entry.offset;
   for (const auto& [partition, offset] : offsets)
-    workload.history.committed.push_back(
+    workload.history.fetched_offsets.push_back(
         {group, partition_name(partition), invoked_us, Shard::current().now_us(), offset});
   co_return offsets;
 }
@@ -145,9 +145,9 @@ task<std::map<int, int64_t>> fetch_committed(Cluster& cluster, Workload& workloa
 task<bool> seek_to_committed(Cluster& cluster, Workload& workload, Reader& reader, std::set<int> partitions) {
   const std::map<int, int64_t> committed = co_await fetch_committed(cluster, workload, reader.group);
   if (committed.empty()) co_return false;
-  reader.next.clear();
+  reader.positions.clear();
   for (const int partition : partitions) {
-    reader.next[partition] = std::max<int64_t>(committed.at(partition), 0);
+    reader.positions[partition] = std::max<int64_t>(committed.at(partition), 0);
     reader.repositioned.insert(partition_name(partition));
   }
   co_return true;

@@ -16,9 +16,9 @@ namespace moldau::sim {
 struct Reader {
   std::string group;
   int process = 0;
-  std::map<int, int64_t> next;         // partition -> next offset to read
+  std::map<int, int64_t> positions;    // partition -> next offset to read
   std::set<Partition> repositioned{};  // partitions with a seek since the last poll
-  size_t last_poll = 0;                // index into History::operations
+  size_t last_poll_index = 0;          // index into History::operations
   std::string member = {};             // see Membership::identity; empty for a non-member
   int64_t assigned_us = INT64_MAX;     // when the consumer received its assignment
 };

@@ -12,10 +12,10 @@ static client::TransactionOptions transaction_options(std::string transactional_
                                                       Random& random) {
   client::TransactionOptions options{.transactional_id = std::move(transactional_id),
                                      .timeout_ms = static_cast<int32_t>(timeout_ms)};
-  if (random.chance(0.4)) options.max_level = 0;
-  options.records.linger_ms = random.between(0, 20);
-  options.records.delivery_timeout_ms = 10'000;
-  options.records.allow_auto_create = false;
+  if (random.chance(0.4)) options.max_transaction_version = 0;
+  options.producer_options.linger_ms = random.between(0, 20);
+  options.producer_options.delivery_timeout_ms = 10'000;
+  options.producer_options.allow_auto_create = false;
   return options;
 }
 
@@ -34,13 +34,13 @@ void RecordedTransactions::check_error(const client::Error& error) {
   if (error.code == protocol::ErrorCode::invalid_producer_epoch) return;
   // OUT_OF_ORDER_SEQUENCE_NUMBER is legitimate after a broker restart: the broker recovers only a producer's last
   // batch, so it rejects the retry of an earlier batch.
-  const bool may_have_lost_state = boots_ != workload_.boots();
+  const bool may_have_lost_state = boots_at_begin_ != workload_.total_boot_count();
   if (may_have_lost_state && error.code == protocol::ErrorCode::out_of_order_sequence_number) return;
   sim::check_client_error(workload_, "a transaction", error);
 }
 
-void RecordedTransactions::trace(std::string_view what) {
-  workload_.world.trace(what, fmt::format("process {}", process_),
+void RecordedTransactions::trace(std::string_view event) {
+  workload_.world.trace(event, fmt::format("process {}", process_),
                         static_cast<uint64_t>(producer_.producer_id().value()),
                         static_cast<uint64_t>(producer_.producer_epoch().value()));
 }
@@ -54,9 +54,9 @@ task<bool> RecordedTransactions::init() {
 
 void RecordedTransactions::begin() {
   producer_.begin();
-  boots_ = workload_.boots();
+  boots_at_begin_ = workload_.total_boot_count();
   commits_.reset();
-  operation_ = workload_.history.operations.size();
+  operation_index_ = workload_.history.operations.size();
   workload_.history.operations.push_back({.process = process_,
                                           .invoked_us = Shard::current().now_us(),
                                           .completed_us = INT64_MAX,
@@ -73,8 +73,8 @@ task<bool> RecordedTransactions::send(client::TopicPartition partition, size_t s
   const int64_t timestamp_ms = cluster_.environment().wall_clock_ms();
   const size_t sent_index = operation().sent.size();
   operation().sent.push_back({partition_name(partition), value, {}, timestamp_ms, source});
-  const auto on_delivery = [&workload = workload_, operation_index = operation_,
-                            sent_index](const client::client_result<client::Delivery>& delivery) {
+  const auto on_delivery = [&workload = workload_, operation_index = operation_index_,
+                            sent_index](const client::client_result<client::RecordMetadata>& delivery) {
     if (delivery && delivery->offset >= 0)
       workload.history.operations[operation_index].sent[sent_index].offset = delivery->offset;
   };

@@ -26,16 +26,18 @@ class RecordedTransactions {
   // Aborts the transaction if it cannot be committed.
   runtime::task<bool> end(bool should_commit);
   // Whether the last transaction is known to be committed.
-  [[nodiscard]] bool is_committed() const { return workload_.history.operations[operation_].outcome == Outcome::ok; }
+  [[nodiscard]] bool is_committed() const {
+    return workload_.history.operations[operation_index_].outcome == Outcome::ok;
+  }
   runtime::task<void> close() { return producer_.close(); }
 
   [[nodiscard]] int64_t timeout_ms() const { return timeout_ms_; }
 
  private:
-  Operation& operation() { return workload_.history.operations[operation_]; }
+  Operation& operation() { return workload_.history.operations[operation_index_]; }
   void set_outcome(Outcome outcome);
   void check_error(const client::Error& error);
-  void trace(std::string_view what);  // traces the event with the producer id and epoch
+  void trace(std::string_view event);  // traces the event with the producer id and epoch
 
   client::Cluster& cluster_;
   Workload& workload_;
@@ -43,8 +45,8 @@ class RecordedTransactions {
   const int process_;
   const int64_t timeout_ms_;
   client::TransactionalProducer producer_;
-  int boots_ = 0;         // total broker boot count when the transaction began
-  size_t operation_ = 0;  // index into History::operations
+  int boots_at_begin_ = 0;      // total broker boot count when the transaction began
+  size_t operation_index_ = 0;  // index into History::operations
   std::optional<RecordedCommits> commits_;
 };
 

@@ -38,28 +38,28 @@ std::vector<std::pair<std::string, std::string>> topic_configs(const Plan& plan)
 class Scenario {
  public:
   explicit Scenario(const SeedOptions& options)
-      : plan_(options.cluster ? draw_cluster_plan(options.seed) : draw_plan(options.seed)),
+      : plan_(options.cluster ? generate_cluster_plan(options.seed) : generate_plan(options.seed)),
         world_(options.seed),
         clients_(world_),
         workload_{.world = world_,
                   .partitions = plan_.partitions,
                   .topic_configs = topic_configs(plan_),
                   .has_derived_topic = plan_.processors > 0,
-                  .has_old_transactions = plan_.has_transactions() && plan_.old_transactions,
+                  .uses_legacy_transactions = plan_.has_transactions() && plan_.uses_legacy_transactions,
                   .wraps_sequences = plan_.wraps_sequences,
                   .isolation =
                       plan_.reads_committed ? client::Isolation::read_committed : client::Isolation::read_uncommitted,
                   .has_delayed_topic = plan_.has_delayed_records,
-                  .removes_records = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0,
+                  .has_retention = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0,
                   .has_disk_corruption =
-                      plan_.cluster && plan_.cluster->blackout_every_us + plan_.cluster->corrupt_every_us > 0,
+                      plan_.cluster && plan_.cluster->blackout_interval_us + plan_.cluster->corruption_interval_us > 0,
                   .history = {}} {
     workload_.history.retention_ms = plan_.retention_ms;
     workload_.history.retention_bytes = plan_.retention_bytes;
     workload_.history.has_transactions = plan_.has_transactions();
     workload_.history.has_share_group = plan_.share_workers > 0;
     workload_.history.share_keys = plan_.share_keys;
-    if (plan_.cluster) workload_.history.stale_us = plan_.cluster->session_timeout_ms * 1000 + second_us;
+    if (plan_.cluster) workload_.history.max_staleness_us = plan_.cluster->session_timeout_ms * 1000 + second_us;
     add_servers();
     if (options.trace) {
       fmt::print(stderr, "seed {}: {}\n", options.seed, plan_.to_string());
@@ -87,12 +87,12 @@ class Scenario {
       // After a crash and restart, the servers must recover the same state from disk.
       crash_all_servers();
       if (read_all("10.0.3.2", after))
-        if (const auto differs = difference(before, after, workload_.removes_records))
-          result_.failures.push_back("a restart changed the state: " + *differs);
+        if (const auto mismatch_text = describe_state_difference(before, after, workload_.has_retention))
+          result_.failures.push_back("a restart changed the state: " + *mismatch_text);
       check_replicas("10.0.3.4");
     }
     for (const auto& server : servers_)
-      if (faults_ && server.get() != faults_->bad_node() && !server->failure().empty())
+      if (faults_ && server.get() != faults_->faulty_node() && !server->failure().empty())
         result_.failures.push_back(fmt::format("healthy node {} exited: {}", server->id, server->failure()));
     for (std::string& violation : workload_.violations) result_.failures.push_back(std::move(violation));
     for (const Finding& finding : check(workload_.history))
@@ -105,12 +105,12 @@ class Scenario {
   // Records the offset at which a follower truncated its log fully. No API exposes this offset, so it is parsed from
   // the follower's log message.
   void record_full_truncation(std::string_view line) {
-    constexpr std::string_view before_offset = ", starts at offset ";
-    const size_t at = line.find(before_offset);
-    if (at == std::string_view::npos || !line.contains("truncating fully")) return;
+    constexpr std::string_view offset_prefix = ", starts at offset ";
+    const size_t position = line.find(offset_prefix);
+    if (position == std::string_view::npos || !line.contains("truncating fully")) return;
     const Partition partition(line.substr(0, line.find(':')));
-    workload_.history.replicated_from[partition].insert(
-        std::stoll(std::string(line.substr(at + before_offset.size()))));
+    workload_.history.full_truncation_offsets[partition].insert(
+        std::stoll(std::string(line.substr(position + offset_prefix.size()))));
   }
 
   void add_servers() {
@@ -169,7 +169,8 @@ class Scenario {
         return process(environment, workload_, "processors", world_.random().next());
       });
     if (plan_.members > 0) groups_.push_back("team");
-    if (plan_.group_protocol != Plan::GroupProtocol::classic) workload_.history.groups_with_epochs.insert("team");
+    if (plan_.group_protocol != Plan::GroupProtocol::classic)
+      workload_.history.groups_with_member_epochs.insert("team");
     for (int i = 0; i < plan_.members; ++i) {
       const std::string instance_id = i < plan_.static_members ? fmt::format("instance-{}", i) : "";
       clients_.add(
@@ -180,8 +181,8 @@ class Scenario {
               return join_streams_group(environment, workload_, "team", instance_id, world_.random().next());
             const bool is_classic =
                 plan_.group_protocol == classic || (plan_.group_protocol == mixed && world_.random().chance(0.5));
-            return (is_classic ? join_and_consume : join_consumer_group)(environment, workload_, "team", instance_id,
-                                                                         world_.random().next());
+            return (is_classic ? join_classic_group : join_consumer_group)(environment, workload_, "team", instance_id,
+                                                                           world_.random().next());
           },
           true);
     }
@@ -194,13 +195,14 @@ class Scenario {
           [this](Environment& environment) { return write_delayed(environment, workload_, world_.random().next()); });
       clients_.add("10.0.2.240", [this](Environment& environment) { return read_delayed(environment, workload_); });
     }
-    if (plan_.move_every_us > 0)
+    if (plan_.log_dir_move_interval_us > 0)
       clients_.add("10.0.2.250", [this](Environment& environment) {
-        return move_partitions(environment, workload_, plan_.move_every_us / 1000, world_.random().next());
+        return move_partitions(environment, workload_, plan_.log_dir_move_interval_us / 1000, world_.random().next());
       });
-    if (plan_.cluster && plan_.cluster->operate_every_us > 0)
+    if (plan_.cluster && plan_.cluster->admin_operation_interval_us > 0)
       clients_.add("10.0.2.251", [this](Environment& environment) {
-        return operate(environment, workload_, plan_.cluster->operate_every_us / 1000, world_.random().next());
+        return run_operator(environment, workload_, plan_.cluster->admin_operation_interval_us / 1000,
+                            world_.random().next());
       });
   }
   void add_producer(Clients::Main main) {
@@ -220,9 +222,9 @@ class Scenario {
     if (!world_.run_until(producers_ended, recovery_timeout_us))
       result_.failures.push_back("producers did not finish within two minutes after the last fault");
     workload_.draining = true;
-    const std::map<Partition, int64_t> goals = acknowledged_ends();
+    const std::map<Partition, int64_t> target_offsets = acknowledged_end_offsets();
     std::string lag;
-    if (!world_.run_until([&] { return (lag = find_lagging_group(goals)).empty(); }, recovery_timeout_us))
+    if (!world_.run_until([&] { return (lag = find_lagging_group(target_offsets)).empty(); }, recovery_timeout_us))
       result_.failures.push_back("a consumer did not catch up within two minutes after the last fault: " + lag);
     if (plan_.share_workers > 0) {
       await("10.0.3.6", "the share group has not caught up", await_share_group);
@@ -240,7 +242,8 @@ class Scenario {
   void explain_stall() {
     metadata::MetadataImagePtr image;
     for (const auto& server : servers_)
-      if (auto known = server->metadata(); known && (!image || known->offset > image->offset)) image = std::move(known);
+      if (auto server_image = server->metadata(); server_image && (!image || server_image->offset > image->offset))
+        image = std::move(server_image);
     if (!image) return;
     for (const auto& [id, broker] : image->brokers)
       if (broker->fenced) result_.failures.push_back(fmt::format("broker {} is fenced", id));
@@ -253,20 +256,22 @@ class Scenario {
   }
 
   // Returns the end offset of the acknowledged records in each partition.
-  std::map<Partition, int64_t> acknowledged_ends() const {
+  std::map<Partition, int64_t> acknowledged_end_offsets() const {
     std::map<Partition, int64_t> ends;
     for (const Operation& operation : workload_.history.operations)
-      for (const Sent& sent : operation.sent)
+      for (const SentRecord& sent : operation.sent)
         if (operation.outcome == Outcome::ok && sent.offset && !sent.source)
           ends[sent.partition] = std::max(ends[sent.partition], *sent.offset + 1);
     return ends;
   }
   // Describes a group whose committed offset is below its goal. Returns an empty string if there is none.
-  std::string find_lagging_group(const std::map<Partition, int64_t>& goals) {
+  std::string find_lagging_group(const std::map<Partition, int64_t>& target_offsets) {
     for (const std::string& group : groups_)
-      for (const auto& [partition, goal] : goals)
-        if (const int64_t at = workload_.acknowledged_commits[{group, partition}]; at < goal)
-          return fmt::format("group {} is at offset {} of {}, which ends at {}", group, at, partition, goal);
+      for (const auto& [partition, target_offset] : target_offsets)
+        if (const int64_t committed_offset = workload_.acknowledged_commits[{group, partition}];
+            committed_offset < target_offset)
+          return fmt::format("group {} is at offset {} of {}, which ends at {}", group, committed_offset, partition,
+                             target_offset);
     return "";
   }
 
@@ -303,7 +308,7 @@ class Scenario {
   }
 
   void crash_all_servers() {
-    const bool is_power_loss = plan_.has_power_loss && !(plan_.cluster && plan_.cluster->relies_on_replicas);
+    const bool is_power_loss = plan_.has_power_loss && !(plan_.cluster && plan_.cluster->relies_on_replication);
     for (const auto& server : servers_) {
       if (!server->machine.is_running()) continue;
       is_power_loss ? world_.crash(server->machine) : world_.kill(server->machine);
@@ -314,7 +319,7 @@ class Scenario {
     result_.trace_hash = world_.trace_hash();
     result_.events = world_.events();
     result_.simulated_us = world_.now_us();
-    result_.boots = workload_.boots();
+    result_.boots = workload_.total_boot_count();
     for (const Operation& operation : workload_.history.operations) {
       if (operation.outcome == Outcome::ok) result_.acknowledged += operation.sent.size();
       result_.read += operation.read.size();
@@ -328,7 +333,7 @@ class Scenario {
   std::vector<std::unique_ptr<Server>> servers_;
   Clients clients_;
   Workload workload_;
-  Targets targets_;
+  FaultTargets targets_;
   std::unique_ptr<Faults> faults_;
   std::vector<std::string> producers_;  // producer hosts
   std::vector<std::string> groups_;

@@ -34,7 +34,7 @@ std::string broker_properties(const Plan& plan) {
       "group.share.min.record.lock.duration.ms={}\ngroup.share.record.lock.duration.ms={}\n"
       "group.share.delivery.count.limit={}\n"
       "transaction.abort.timed.out.transaction.cleanup.interval.ms=500\n",
-      plan.move_every_us > 0 ? fmt::format("{}", fmt::join(log_directories, ",")) : log_directories[0],
+      plan.log_dir_move_interval_us > 0 ? fmt::format("{}", fmt::join(log_directories, ",")) : log_directories[0],
       offsets_partitions, plan.checkpoint_ms, share_lock_ms, share_lock_ms, share_delivery_limit);
 }
 
@@ -61,14 +61,14 @@ std::string cluster_properties(const Plan& plan, int id) {
     return common + fmt::format(
                         "process.roles=controller\nlisteners=CONTROLLER://{}:9093\nlog.dirs={}\n"
                         "leader.imbalance.check.interval.seconds={}\n",
-                        host_of(id), log_directories[0], cluster.balance_every_s);
+                        host_of(id), log_directories[0], cluster.leader_balance_interval_s);
   const std::string roles =
       cluster.is_combined_mode
           ? fmt::format(
                 "process.roles=broker,controller\nlisteners=PLAINTEXT://{0}:9092,CONTROLLER://{0}:9093\n"
                 "controller.quorum.voters=1@{1}:9093,2@{2}:9093,3@{3}:9093\nleader.imbalance.check.interval.seconds={4}"
                 "\n",
-                host_of(id), host_of(1), host_of(2), host_of(3), cluster.balance_every_s)
+                host_of(id), host_of(1), host_of(2), host_of(3), cluster.leader_balance_interval_s)
           : fmt::format(
                 "process.roles=broker\nlisteners=PLAINTEXT://{}:9092\ncontroller.quorum.bootstrap.servers={}:9093\n",
                 host_of(id), host_of(controller_id));
@@ -83,7 +83,7 @@ metadata::LoadedConfig config_of(const Plan& plan, int id) {
   metadata::ConfigInput input{.file_name = "server.properties", .file_bytes = properties, .overrides = {}};
   const bool is_broker = id != controller_id;
   if (plan.roll_ms > 0 && is_broker) input.overrides.push_back(fmt::format("log.roll.ms={}", plan.roll_ms));
-  if (plan.has_power_loss && !(plan.cluster && plan.cluster->relies_on_replicas) && is_broker)
+  if (plan.has_power_loss && !(plan.cluster && plan.cluster->relies_on_replication) && is_broker)
     input.overrides.push_back(plan.durable_acks ? "moldau.durable.acks=true" : "log.flush.interval.messages=1");
   auto loaded = metadata::load_node_config(input);
   if (!loaded) fmt::print(stderr, "{}\n", fmt::join(loaded.error(), "\n"));

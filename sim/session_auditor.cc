@@ -12,18 +12,18 @@ using runtime::task;
 
 // Returns false if the session is lost.
 static task<bool> audit_fetch(SessionReader& reader, Workload& workload) {
-  const std::vector<SessionReader::Position> known = reader.positions;
+  const std::vector<SessionReader::Position> previous_positions = reader.positions;
   SessionReader before = reader.sessionless();
   SessionReader after = reader.sessionless();
   if (!co_await before.fetch(0) || !co_await reader.fetch(0) || !co_await after.fetch(0)) co_return false;
-  for (size_t i = 0; i < known.size(); ++i) {
+  for (size_t i = 0; i < previous_positions.size(); ++i) {
     const SessionReader::Position& actual = before.positions[i];
-    if (actual.error != ErrorCode::none || known[i].error != ErrorCode::none) continue;
-    if (actual == after.positions[i] && actual != known[i] && reader.positions[i] == known[i])
+    if (actual.error != ErrorCode::none || previous_positions[i].error != ErrorCode::none) continue;
+    if (actual == after.positions[i] && actual != previous_positions[i] && reader.positions[i] == previous_positions[i])
       workload.violations.push_back(fmt::format(
           "a fetch session stalls at offset {} of partition {} with log [{}, {}), although the log is [{}, {})",
-          known[i].offset, i, known[i].log_start_offset, known[i].high_watermark, actual.log_start_offset,
-          actual.high_watermark));
+          previous_positions[i].offset, i, previous_positions[i].log_start_offset, previous_positions[i].high_watermark,
+          actual.log_start_offset, actual.high_watermark));
   }
   co_return true;
 }

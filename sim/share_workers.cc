@@ -74,11 +74,11 @@ class Session {
     topic.topic_id = topic_id_;
     auto& partition = topic.partitions.emplace_back();
     partition.partition_index = partition_;
-    std::vector<AcquiredRecord> kept;
+    std::vector<AcquiredRecord> unacknowledged;
     const size_t first = workload_.history.share_acknowledgements.size();
     for (const AcquiredRecord& acquired : acquired_) {
       if (!workload_.draining && random_.chance(0.15)) {
-        kept.push_back(acquired);
+        unacknowledged.push_back(acquired);
         continue;
       }
       AcknowledgeType type = workload_.draining || random_.chance(0.8) ? ack_accept
@@ -95,7 +95,7 @@ class Session {
                                                             .invoked_us = Shard::current().now_us()});
     }
     const size_t end = workload_.history.share_acknowledgements.size();
-    acquired_ = std::move(kept);
+    acquired_ = std::move(unacknowledged);
     if (partition.acknowledgement_batches.empty()) co_return true;
     ++epoch_;
     const int64_t requested_us = Shard::current().now_us();
@@ -103,10 +103,10 @@ class Session {
     if (!decoded || decoded->message.error_code != ErrorCode::none || decoded->message.responses.size() != 1)
       co_return false;
     confirm_locks(requested_us);
-    const bool is_stored = decoded->message.responses.front().partitions.front().error_code == ErrorCode::none;
-    for (size_t at = first; at < end && is_stored; ++at)
-      workload_.history.share_acknowledgements[at].stored_us = Shard::current().now_us();
-    co_return is_stored;
+    const bool was_confirmed = decoded->message.responses.front().partitions.front().error_code == ErrorCode::none;
+    for (size_t index = first; index < end && was_confirmed; ++index)
+      workload_.history.share_acknowledgements[index].confirmed_us = Shard::current().now_us();
+    co_return was_confirmed;
   }
 
  private:

@@ -29,8 +29,8 @@ namespace {
 
 struct Settings {
   bool cluster = false;
-  uint64_t first = 0;
-  uint64_t last = 199;
+  uint64_t first_seed = 0;
+  uint64_t last_seed = 199;
   int jobs = 2;
   uint64_t rerun_every = 10;
   int limit_seconds = 120;  // CPU time per seed, so that a busy machine causes no false failures
@@ -63,9 +63,9 @@ Settings parse(int argc, char** argv) {
     const std::string value = argv[++i];
     if (argument == "--seeds") {
       const size_t dots = value.find("..");
-      settings.first = dots == std::string::npos ? 0 : std::strtoull(value.c_str(), nullptr, 10);
-      settings.last = dots == std::string::npos ? std::strtoull(value.c_str(), nullptr, 10) - 1
-                                                : std::strtoull(value.c_str() + dots + 2, nullptr, 10);
+      settings.first_seed = dots == std::string::npos ? 0 : std::strtoull(value.c_str(), nullptr, 10);
+      settings.last_seed = dots == std::string::npos ? std::strtoull(value.c_str(), nullptr, 10) - 1
+                                                     : std::strtoull(value.c_str() + dots + 2, nullptr, 10);
     } else if (argument == "--jobs") {
       settings.jobs = std::max(1, std::atoi(value.c_str()));
     } else if (argument == "--again") {
@@ -76,7 +76,7 @@ Settings parse(int argc, char** argv) {
       usage();
     }
   }
-  if (settings.trace && settings.first != settings.last) usage();
+  if (settings.trace && settings.first_seed != settings.last_seed) usage();
   return settings;
 }
 
@@ -88,10 +88,10 @@ void run_in_child(SeedOptions options, int out) {
                   result.trace_hash, result.events, result.simulated_us / 1000, result.acknowledged, result.read,
                   result.commits, result.boots, result.moves);
   for (const std::string& failure : result.failures) text += "fault " + failure + "\n";
-  for (size_t done = 0; done < text.size();) {
-    const ssize_t n = write(out, text.data() + done, text.size() - done);
+  for (size_t bytes_written = 0; bytes_written < text.size();) {
+    const ssize_t n = write(out, text.data() + bytes_written, text.size() - bytes_written);
     if (n <= 0) break;
-    done += static_cast<size_t>(n);
+    bytes_written += static_cast<size_t>(n);
   }
 }
 
@@ -103,24 +103,24 @@ struct Child {
 };
 
 Child start(uint64_t seed, const Settings& settings) {
-  int ends[2];
-  if (pipe(ends) != 0) std::exit(2);
+  int pipe_fds[2];
+  if (pipe(pipe_fds) != 0) std::exit(2);
   std::fflush(stdout);
   const pid_t process = fork();
   if (process == 0) {
-    close(ends[0]);
-    dup2(ends[1], STDERR_FILENO);  // a failed assertion's message is part of the result
+    close(pipe_fds[0]);
+    dup2(pipe_fds[1], STDERR_FILENO);  // a failed assertion's message is part of the result
     const itimerval limit{.it_value = {.tv_sec = settings.limit_seconds}};
     setitimer(ITIMER_PROF, &limit, nullptr);
-    run_in_child({.seed = seed, .cluster = settings.cluster}, ends[1]);
+    run_in_child({.seed = seed, .cluster = settings.cluster}, pipe_fds[1]);
     _exit(0);
   }
-  close(ends[1]);
-  return {seed, process, ends[0], {}};
+  close(pipe_fds[1]);
+  return {seed, process, pipe_fds[0], {}};
 }
 
 struct ChildExit {
-  std::string first_line;
+  std::string summary_line;
   std::vector<std::string> failures;
 };
 
@@ -131,16 +131,16 @@ ChildExit finish(Child& child, int limit_seconds) {
   ChildExit outcome;
   std::string other_output;
   if (!child.output.empty() && child.output.back() != '\n') child.output += '\n';
-  for (size_t at = 0; at < child.output.size();) {
-    const size_t end = child.output.find('\n', at);
-    const std::string line = child.output.substr(at, end - at);
+  for (size_t position = 0; position < child.output.size();) {
+    const size_t end = child.output.find('\n', position);
+    const std::string line = child.output.substr(position, end - position);
     if (line.starts_with("fault "))
       outcome.failures.push_back(line.substr(6));
     else if (line.starts_with("hash "))
-      outcome.first_line = line;
+      outcome.summary_line = line;
     else if (other_output.size() < 600)
       other_output += "\n    " + line;
-    at = end + 1;
+    position = end + 1;
   }
   if (WIFSIGNALED(status))
     outcome.failures.push_back(WTERMSIG(status) == SIGPROF
@@ -153,8 +153,8 @@ ChildExit finish(Child& child, int limit_seconds) {
 int run_all(const Settings& settings) {
   const auto started = std::chrono::steady_clock::now();
   std::vector<Child> running;
-  std::map<uint64_t, std::string> first_lines;
-  uint64_t next = settings.first;
+  std::map<uint64_t, std::string> summary_lines;
+  uint64_t next = settings.first_seed;
   std::vector<uint64_t> reruns;
   int passed = 0;
   int failed = 0;
@@ -166,7 +166,7 @@ int run_all(const Settings& settings) {
       if (!reruns.empty()) {
         running.push_back(start(reruns.back(), settings));
         reruns.pop_back();
-      } else if (next <= settings.last && (!settings.until_failure || failed == 0)) {
+      } else if (next <= settings.last_seed && (!settings.until_failure || failed == 0)) {
         running.push_back(start(next++, settings));
       } else {
         break;
@@ -187,15 +187,15 @@ int run_all(const Settings& settings) {
       Child child = std::move(running[i]);
       running.erase(running.begin() + static_cast<ptrdiff_t>(i));
       ChildExit outcome = finish(child, settings.limit_seconds);
-      if (const auto first = first_lines.find(child.seed); first != first_lines.end()) {
-        if (outcome.failures.empty() && first->second == outcome.first_line) continue;
-        if (first->second != outcome.first_line)
+      if (const auto first = summary_lines.find(child.seed); first != summary_lines.end()) {
+        if (outcome.failures.empty() && first->second == outcome.summary_line) continue;
+        if (first->second != outcome.summary_line)
           outcome.failures.push_back("the same seed produced a different trace: " + first->second + ", then " +
-                                     outcome.first_line);
+                                     outcome.summary_line);
       } else {
-        first_lines[child.seed] = outcome.first_line;
+        summary_lines[child.seed] = outcome.summary_line;
         unsigned long long boots = 0, acks = 0, reads = 0, commits = 0, moves_started = 0, ms = 0, count = 0, hash = 0;
-        if (std::sscanf(outcome.first_line.c_str(),
+        if (std::sscanf(outcome.summary_line.c_str(),
                         "hash %llx events %llu simulated_ms %llu acknowledged %llu read %llu commits %llu boots %llu "
                         "moves %llu",
                         &hash, &count, &ms, &acks, &reads, &commits, &boots, &moves_started) == 8) {
@@ -212,7 +212,7 @@ int run_all(const Settings& settings) {
         continue;
       }
       ++failed;
-      fmt::print("seed {}: {}\n", child.seed, outcome.first_line);
+      fmt::print("seed {}: {}\n", child.seed, outcome.summary_line);
       for (const std::string& failure : outcome.failures) fmt::print("  {}\n", failure);
       fmt::print("  reproduce with: ./dev sim {0}--seeds {1}..{1} --trace\n", settings.cluster ? "--cluster " : "",
                  child.seed);
@@ -229,7 +229,7 @@ int run_all(const Settings& settings) {
 int simulate(int argc, char** argv) {
   const Settings settings = parse(argc, argv);
   if (!settings.trace) return run_all(settings);
-  const SeedResult result = run_seed({.seed = settings.first, .cluster = settings.cluster, .trace = true});
+  const SeedResult result = run_seed({.seed = settings.first_seed, .cluster = settings.cluster, .trace = true});
   for (const std::string& failure : result.failures) fmt::print("{}\n", failure);
   fmt::print("hash {:016x}, {} events, {} acknowledged, {} read, {} boots, {} faults\n", result.trace_hash,
              result.events, result.acknowledged, result.read, result.boots, result.failures.size());

@@ -19,7 +19,7 @@ namespace {
 
 class StreamsMembership {
  public:
-  using Change = client::ConsumerMembership::Change;
+  using Change = client::ConsumerMembership::AssignmentChange;
   using Request = protocol::StreamsGroupHeartbeatRequest;
   using Response = protocol::StreamsGroupHeartbeatResponse;
 
@@ -28,7 +28,7 @@ class StreamsMembership {
         options_(std::move(options)),
         member_id_(fmt::format("{:x}", cluster.environment().random())) {}
 
-  task<client_result<Change>> keep_alive() {
+  task<client_result<Change>> maybe_heartbeat() {
     const runtime::Shard& shard = runtime::Shard::current();
     if (epoch_ > 0 && !owned_changed_ && shard.now_us() < last_heartbeat_us_ + heartbeat_interval_ms_ * 1000)
       co_return Change::none;
@@ -52,7 +52,7 @@ class StreamsMembership {
       assigned_ = {partitions_in(*response.active_tasks), partitions_in(*response.standby_tasks)};
     co_return assigned_ == owned_ ? Change::none : Change::assigned;
   }
-  void accept() {
+  void acknowledge_assignment() {
     owned_ = assigned_;
     owned_changed_ = true;
   }
@@ -62,7 +62,7 @@ class StreamsMembership {
 
   [[nodiscard]] const std::string& member_id() const { return member_id_; }
   [[nodiscard]] int32_t epoch() const { return epoch_; }
-  [[nodiscard]] client::CommittingMember self() const { return {epoch_, member_id_, options_.instance_id}; }
+  [[nodiscard]] client::CommittingMember member_identity() const { return {epoch_, member_id_, options_.instance_id}; }
   [[nodiscard]] int64_t last_heartbeat_us() const { return last_heartbeat_us_; }
   [[nodiscard]] std::vector<client::TopicPartition> assignment() const {
     std::vector<client::TopicPartition> partitions;

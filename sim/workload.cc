@@ -25,10 +25,10 @@ std::vector<client::TopicPartition> all_partitions(const Workload& workload) {
   return all;
 }
 
-int Workload::boots() const {
-  int boots = 0;
-  for (const Server* broker : brokers) boots += broker->machine.boots();
-  return boots;
+int Workload::total_boot_count() const {
+  int total_boot_count = 0;
+  for (const Server* broker : brokers) total_boot_count += broker->machine.boots();
+  return total_boot_count;
 }
 
 client::ClusterOptions cluster_options(const Workload& workload) {
@@ -46,7 +46,7 @@ client::ClusterOptions cluster_options(const Workload& workload) {
   return options;
 }
 
-void check_client_error(Workload& workload, const char* what, const client::Error& error) {
+void check_client_error(Workload& workload, const char* client_name, const client::Error& error) {
   bool is_violation = error.kind == client::Error::Kind::malformed;
   switch (error.code) {
     case ErrorCode::unknown_server_error:
@@ -61,14 +61,14 @@ void check_client_error(Workload& workload, const char* what, const client::Erro
       is_violation = !workload.has_disk_corruption;
       break;
     case ErrorCode::offset_out_of_range:
-      is_violation = !workload.removes_records;
+      is_violation = !workload.has_retention;
       break;
     default:
       break;
   }
   if (is_violation)
     workload.violations.push_back(
-        fmt::format("{} got an unexpected error at {} us: {}", what, workload.world.now_us(), error.message));
+        fmt::format("{} got an unexpected error at {} us: {}", client_name, workload.world.now_us(), error.message));
 }
 
 namespace {
@@ -85,7 +85,7 @@ task<bool> ensure_topic(Cluster& cluster, const Workload& workload, const char* 
 }
 
 // Downgrades transaction.version to 0, the Kafka 3 transaction protocol.
-task<bool> use_old_transactions(Cluster& cluster) {
+task<bool> downgrade_transaction_version(Cluster& cluster) {
   constexpr int8_t safe_downgrade = 2;
   protocol::UpdateFeaturesRequest request;
   auto& update = request.feature_updates.emplace_back();
@@ -109,7 +109,7 @@ task<void> prepare_cluster(runtime::Environment& environment, Workload& workload
   while (!workload.topic_exists) {
     Cluster cluster(environment, cluster_options(workload));
     workload.topic_exists =
-        (!workload.has_old_transactions || co_await use_old_transactions(cluster)) &&
+        (!workload.uses_legacy_transactions || co_await downgrade_transaction_version(cluster)) &&
         (!workload.has_derived_topic ||
          co_await ensure_topic(cluster, workload, derived_topic_name,
                                {{"message.timestamp.after.max.ms", "9223372036854775807"}})) &&

@@ -35,7 +35,7 @@ inline constexpr const char* target_topic_name = "due";
 struct DelayedRecord {
   int64_t due_ms = 0;
   std::optional<int64_t> acknowledged_ms;
-  bool is_delivered = false;
+  bool was_delivered = false;
 };
 
 struct Workload {
@@ -44,16 +44,16 @@ struct Workload {
   int partitions = 1;
   std::vector<std::pair<std::string, std::string>> topic_configs;
   bool has_derived_topic = false;
-  bool has_old_transactions = false;  // transaction.version is 0
-  bool wraps_sequences = false;       // producers start with sequence numbers just below the maximum
+  bool uses_legacy_transactions = false;  // transaction.version is 0
+  bool wraps_sequences = false;           // producers start with sequence numbers just below the maximum
   client::Isolation isolation = client::Isolation::read_uncommitted;
   bool has_delayed_topic = false;
-  bool removes_records = false;      // retention is on
+  bool has_retention = false;        // retention is on
   bool has_disk_corruption = false;  // readers may get CORRUPT_MESSAGE until the records are repaired
 
   [[nodiscard]] bool is_cluster() const { return brokers.size() > 1; }
   // The total number of broker starts so far.
-  [[nodiscard]] int boots() const;
+  [[nodiscard]] int total_boot_count() const;
 
   History history;
   bool topic_exists = false;
@@ -64,9 +64,9 @@ struct Workload {
   int next_process = 0;
   size_t moves = 0;                                                           // replica moves started
   std::map<std::pair<std::string, Partition>, int64_t> acknowledged_commits;  // highest offset by group and partition
-  std::map<Value, DelayedRecord> delayed;
-  std::set<std::pair<int64_t, int64_t>> delivered;  // (due time, schedule topic offset) of each delivered record
-  int64_t next_delayed_offset = 0;                  // the delayed-record consumer's position
+  std::map<Value, DelayedRecord> delayed_records;
+  std::set<std::pair<int64_t, int64_t>> deliveries;  // (due time, schedule topic offset) of each delivered record
+  int64_t next_delayed_offset = 0;                   // the delayed-record consumer's position
   // Violations detected by clients, such as a rejected sequence number. Each one fails the seed.
   std::vector<std::string> violations;
 
@@ -75,7 +75,7 @@ struct Workload {
     struct Log {
       int64_t start_offset = 0;
       int64_t size_bytes = -1;
-      std::vector<Read> records;
+      std::vector<ConsumedRecord> records;
     };
     std::map<Partition, Log> logs;
     std::map<std::pair<std::string, Partition>, int64_t> committed;
@@ -93,7 +93,7 @@ struct Workload {
 [[nodiscard]] std::optional<Bytes> key_for(Workload& workload, Value value);
 [[nodiscard]] client::ClusterOptions cluster_options(const Workload& workload);
 // Adds `error` to `violations` if a correct client must never receive it.
-void check_client_error(Workload& workload, const char* what, const client::Error& error);
+void check_client_error(Workload& workload, const char* client_name, const client::Error& error);
 
 // The main functions of the client processes.
 runtime::task<void> prepare_cluster(runtime::Environment& environment, Workload& workload);
@@ -104,8 +104,8 @@ runtime::task<void> process(runtime::Environment& environment, Workload& workloa
 runtime::task<void> consume(runtime::Environment& environment, Workload& workload, std::string group, uint64_t seed);
 runtime::task<void> audit_sessions(runtime::Environment& environment, Workload& workload, uint64_t seed);
 // Runs a member of a classic consumer group. `instance_id` is empty for a dynamic member.
-runtime::task<void> join_and_consume(runtime::Environment& environment, Workload& workload, std::string group,
-                                     std::string instance_id, uint64_t seed);
+runtime::task<void> join_classic_group(runtime::Environment& environment, Workload& workload, std::string group,
+                                       std::string instance_id, uint64_t seed);
 // Runs a member of a KIP-848 consumer group. `instance_id` is empty for a dynamic member.
 runtime::task<void> join_consumer_group(runtime::Environment& environment, Workload& workload, std::string group,
                                         std::string instance_id, uint64_t seed);
@@ -124,15 +124,16 @@ runtime::task<void> read_delayed(runtime::Environment& environment, Workload& wo
 // Describes an acknowledged delayed record that has not been delivered. Returns an empty string if there is none.
 [[nodiscard]] std::string find_undelivered(const Workload& workload);
 // Moves a random partition between log directories, every `interval_ms` on average.
-runtime::task<void> move_partitions(runtime::Environment& environment, Workload& workload, int64_t every_ms,
+runtime::task<void> move_partitions(runtime::Environment& environment, Workload& workload, int64_t interval_ms,
                                     uint64_t seed);
 // Runs a preferred leader election or a partition reassignment every `interval_ms` on average.
-runtime::task<void> operate(runtime::Environment& environment, Workload& workload, int64_t every_ms, uint64_t seed);
+runtime::task<void> run_operator(runtime::Environment& environment, Workload& workload, int64_t interval_ms,
+                                 uint64_t seed);
 // Describes the first difference between the states before and after a crash, or returns nullopt if they match. Ignores
 // records below either log start offset: retention may have deleted them in the meantime, or the crash may have undone
 // their deletion.
-[[nodiscard]] std::optional<std::string> difference(const Workload::State& before, const Workload::State& after,
-                                                    bool removes_records);
+[[nodiscard]] std::optional<std::string> describe_state_difference(const Workload::State& before,
+                                                                   const Workload::State& after, bool has_retention);
 // Reads all partitions, group offsets, producers and topics, and retries until everything succeeds. Then sets `done`.
 runtime::task<void> read_state(runtime::Environment& environment, Workload& workload, std::vector<std::string> groups,
                                Workload::State& state, bool& done);

@@ -48,10 +48,10 @@ task<void> write_transactions(runtime::Environment& environment, Workload& workl
 static task<std::string> find_open_transaction(Cluster& cluster) {
   const auto listed = co_await client::list_transactions(cluster);
   if (!listed) co_return listed.error().message;
-  for (const client::ListedTransaction& transaction : *listed)
+  for (const client::TransactionListing& transaction : *listed)
     if (transaction.state == "Ongoing" || transaction.state.starts_with("Prepare"))
       co_return fmt::format("transactional id {} is in state {}", transaction.id, transaction.state);
-  const auto open = co_await client::open_transactions(cluster);
+  const auto open = co_await client::list_open_transactions(cluster);
   if (!open) co_return open.error().message;
   if (open->empty()) co_return "";
   co_return fmt::format("producer {} with epoch {} has an open transaction in {} starting at offset {}",

@@ -90,7 +90,7 @@ def header(lines: list[tuple[tables.Api, list[Check]]]) -> str:
                 f"  static constexpr std::array<Check, {len(checks)}> checks{{{{"]
         out += [f"      {check.cpp}," for check in checks]
         out += ["  }};", "};"]
-    out += ["", f"inline constexpr std::array<AccessLine, {len(lines)}> access_table{{{{"]
+    out += ["", f"inline constexpr std::array<ApiAccessChecks, {len(lines)}> access_table{{{{"]
     out += [f"    {{protocol::ApiKey::{api.enumerator}, AccessOf<protocol::ApiKey::{api.enumerator}>::checks}}," for api, _ in lines]
     out += ["}};", "", "}  // namespace moldau::security", ""]
     return "\n".join(out)

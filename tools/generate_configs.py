@@ -117,9 +117,9 @@ def allowed_cpp(arrays, allowed, where):
                "bootstrap-servers": "bootstrap_servers", "throttled-replicas": "throttled_replicas",
                "offset-reset": "offset_reset"}
     if allowed in special:
-        return f"{{.kind = Allowed::Kind::{special[allowed]}}}"
+        return f"{{.kind = Validator::Kind::{special[allowed]}}}"
     if m := re.fullmatch(r"(-?[\d.]+?)\.\.(-?[\d.]*)(?:\|(-?\d+))?", allowed):
-        parts = [".kind = Allowed::Kind::range", f".minimum = {float(m[1])!r}"]
+        parts = [".kind = Validator::Kind::range", f".minimum = {float(m[1])!r}"]
         if m[2]:
             parts.append(f".maximum = {float(m[2])!r}")
         if m[3]:
@@ -127,10 +127,10 @@ def allowed_cpp(arrays, allowed, where):
         return "{" + ", ".join(parts) + "}"
     if m := re.fullmatch(r"(i?)\{(.+)\}", allowed):
         kind = "one_of_ignore_case" if m[1] else "one_of"
-        return f"{{.kind = Allowed::Kind::{kind}, .choices = {string_array(arrays, m[2].split('|'))}}}"
+        return f"{{.kind = Validator::Kind::{kind}, .choices = {string_array(arrays, m[2].split('|'))}}}"
     if m := re.fullmatch(r"\[(.+)\](\+?)(\??)", allowed):
         choices = [] if m[1] == "any" else m[1].split("|")
-        return (f"{{.kind = Allowed::Kind::list_of, .choices = {string_array(arrays, choices)}, "
+        return (f"{{.kind = Validator::Kind::list_of, .choices = {string_array(arrays, choices)}, "
                 f".empty_list = {'false' if m[2] else 'true'}, .null = {'true' if m[3] else 'false'}}}")
     sys.exit(f"{where}: invalid description of the allowed values: {allowed}")
 

@@ -21,7 +21,7 @@ namespace {
 using runtime::Environment;
 using runtime::task;
 
-constexpr int records_in_batch = 16;  // fits into the default batch.size of producers
+constexpr int records_per_batch = 16;  // fits into the default batch.size of producers
 constexpr size_t value_bytes = 1000;
 
 storage::LogOptions options_of(Environment& environment, storage::OpenFiles& open_files, const std::string& directory) {
@@ -56,9 +56,9 @@ task<void> create_log(Environment& environment, std::string directory, protocol:
   MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().message.c_str());
   storage::Log& log = **opened;
   std::mt19937_64 random(1);
-  for (int64_t done = 0; done < records; done += records_in_batch) {
+  for (int64_t records_written = 0; records_written < records; records_written += records_per_batch) {
     protocol::BatchBuilder builder({.codec = codec});
-    for (int i = 0; i < records_in_batch; ++i) {
+    for (int i = 0; i < records_per_batch; ++i) {
       const std::string key = fmt::format("key-{:012}", random() % static_cast<uint64_t>(keys));
       builder.append(environment.wall_clock_ms(), as_bytes(key), as_bytes(random_value(random)));
     }
@@ -90,13 +90,13 @@ task<void> clean(Environment& environment, std::string directory) {
   storage::Log& log = **opened;
   log.update_high_watermark(log.log_end_offset());
   const uint64_t before_bytes = log.size_bytes();
-  const double before = cpu_seconds();
+  const double cpu_before = cpu_seconds();
   const auto start = std::chrono::steady_clock::now();
-  const auto found = co_await storage::measure_cleanable(log, std::nullopt, environment.wall_clock_ms());
-  MOLDAU_ASSERT_MSG(found.has_value(), found ? "" : found.error().message.c_str());
-  const auto outcome = co_await storage::clean_log(log, found->range, storage::CleaningOptions());
+  const auto cleanable = co_await storage::measure_cleanable(log, std::nullopt, environment.wall_clock_ms());
+  MOLDAU_ASSERT_MSG(cleanable.has_value(), cleanable ? "" : cleanable.error().message.c_str());
+  const auto outcome = co_await storage::clean_log(log, cleanable->range, storage::CleaningOptions());
   MOLDAU_ASSERT_MSG(outcome.has_value(), outcome ? "" : outcome.error().message.c_str());
-  const double cpu = cpu_seconds() - before;
+  const double cpu = cpu_seconds() - cpu_before;
   const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - start;
   std::printf(
       "{\"bytes\": %llu, \"left_bytes\": %llu, \"left_records\": %llu, \"cpu_seconds\": %.3f, \"wall_seconds\": "

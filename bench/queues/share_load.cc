@@ -47,9 +47,9 @@ struct Run {
   std::string topic = settings.text("topic", "bench");
   int64_t members = settings.number("members", 1);
   int64_t max_records = settings.number("records", 1'000'000);
-  bool acknowledges_each = settings.number("each", 0) != 0;
+  bool acks_each_record = settings.number("each", 0) != 0;
 
-  int64_t joined = 0;
+  int64_t joined_count = 0;
   runtime::Signal all_joined;
   int64_t started_us = 0;
   int64_t end_us = 0;
@@ -102,15 +102,15 @@ class Member {
     co_await session_.call<ShareGroupHeartbeatResponse>(heartbeat_, heartbeat_version);
   }
 
-  task<void> work() {
+  task<void> consume_loop() {
     while (!run_.is_done()) {
       const std::vector<Range> acquired = co_await fetch();
-      if (run_.acknowledges_each) {
+      if (run_.acks_each_record) {
         for (const Range& range : acquired)
           for (int64_t offset = range.first; offset <= range.last && !run_.is_done(); ++offset)
             co_await acknowledge({range.partition, offset, offset});
       } else {
-        to_accept_ = acquired;
+        pending_acks_ = acquired;
       }
     }
   }
@@ -131,7 +131,7 @@ class Member {
     topic.topic_id = topic_id_;
     if (next_epoch_ == 0)
       for (const int32_t partition : partitions_) topic.partitions.emplace_back().partition_index = partition;
-    for (const Range& range : to_accept_) {
+    for (const Range& range : pending_acks_) {
       if (topic.partitions.empty() || topic.partitions.back().partition_index != range.partition)
         topic.partitions.emplace_back().partition_index = range.partition;
       topic.partitions.back().acknowledgement_batches.push_back({range.first, range.last, {accept}});
@@ -141,7 +141,7 @@ class Member {
     const auto response = co_await session_.call<ShareFetchResponse>(request, share_version);
     check_ok(response.error_code, "ShareFetch");
     ++run_.fetches;
-    for (const Range& range : std::exchange(to_accept_, {})) run_.records += range.records();
+    for (const Range& range : std::exchange(pending_acks_, {})) run_.records += range.records();
     std::vector<Range> acquired;
     for (const auto& topic_response : response.responses)
       for (const auto& partition : topic_response.partitions) {
@@ -178,22 +178,22 @@ class Member {
   Uuid topic_id_;
   std::vector<int32_t> partitions_;
   int32_t next_epoch_ = 0;  // share session epoch
-  std::vector<Range> to_accept_;
+  std::vector<Range> pending_acks_;
 };
 
 task<void> run_member(Run& run, std::string id) {
   Member member(run, Session(co_await connect(run.environment, run.settings.text("server", "127.0.0.1:9092"))),
                 std::move(id));
   co_await member.join();
-  if (++run.joined == run.members) {
+  if (++run.joined_count == run.members) {
     fmt::print("reading\n");  // the caller measures the server's CPU time from here
     std::fflush(stdout);
     run.started_us = Shard::current().now_us();
     run.end_us = run.started_us + run.settings.number("seconds", 4) * 1'000'000;
     run.all_joined.notify_all();
   }
-  while (run.joined < run.members) co_await run.all_joined.wait();
-  co_await member.work();
+  while (run.joined_count < run.members) co_await run.all_joined.wait();
+  co_await member.consume_loop();
   co_await member.leave();
 }
 

@@ -26,7 +26,7 @@ std::string_view name_of(Anomaly anomaly) {
       return "backwards between polls";
     case Anomaly::reordered_send:
       return "reordered send";
-    case Anomaly::real_time_order:
+    case Anomaly::real_time_order_violation:
       return "real-time order violation";
     case Anomaly::watermark_regression:
       return "watermark regression";
@@ -34,17 +34,17 @@ std::string_view name_of(Anomaly anomaly) {
       return "commit ahead of processing";
     case Anomaly::stale_commit:
       return "stale commit";
-    case Anomaly::committed_lost:
+    case Anomaly::lost_commit:
       return "committed offset lost";
-    case Anomaly::committed_phantom:
+    case Anomaly::phantom_commit:
       return "phantom committed offset";
-    case Anomaly::committed_aborted:
+    case Anomaly::aborted_commit_visible:
       return "aborted offset commit visible";
-    case Anomaly::committed_unread:
+    case Anomaly::commit_past_unread_record:
       return "committed but never read";
     case Anomaly::owned_twice:
       return "owned twice";
-    case Anomaly::wrong_lookup:
+    case Anomaly::wrong_timestamp_lookup:
       return "wrong timestamp lookup";
     case Anomaly::removed_too_early:
       return "removed too early";

@@ -23,17 +23,17 @@ enum class Anomaly : uint8_t {
   backwards_in_poll,
   skipped_between_polls,
   backwards_between_polls,
-  reordered_send,   // a process's later value has a lower offset than its earlier one
-  real_time_order,  // an operation started after another had ended, but got a lower offset
+  reordered_send,             // a process's later value has a lower offset than its earlier one
+  real_time_order_violation,  // an operation started after another had ended, but got a lower offset
   watermark_regression,
   commit_ahead_of_processing,
   stale_commit,                // a commit of an old generation succeeded after a newer generation had started
-  committed_lost,              // a coordinator returned an older offset than one that it had acknowledged
-  committed_phantom,           // a coordinator returned an offset that was never committed
-  committed_aborted,           // a coordinator returned an offset whose commit, or its transaction, had failed
-  committed_unread,            // a group committed past a record that none of its consumers had read
+  lost_commit,                 // a coordinator returned an older offset than one that it had acknowledged
+  phantom_commit,              // a coordinator returned an offset that was never committed
+  aborted_commit_visible,      // a coordinator returned an offset whose commit, or its transaction, had failed
+  commit_past_unread_record,   // a group committed past a record that none of its consumers had read
   owned_twice,                 // two members had the same partition at the same time
-  wrong_lookup,                // a timestamp lookup did not return the first record at or after that time
+  wrong_timestamp_lookup,      // a timestamp lookup did not return the first record at or after that time
   removed_too_early,           // records were deleted that retention should have kept
   invalid_last_stable_offset,  // the LSO is above the high watermark, or below it without transactions
   torn_transaction,            // only part of an operation took effect

@@ -22,7 +22,7 @@ enum class Outcome : uint8_t {
   info,  // unknown: a timeout, a broken connection, or an error that can follow a successful write
 };
 
-struct Sent {
+struct SentRecord {
   Partition partition;
   Value value = 0;
   std::optional<int64_t> offset;     // from the produce response, if one was received
@@ -30,7 +30,7 @@ struct Sent {
   std::optional<Value> source = {};  // the input value from which this one was derived
 };
 
-struct Read {
+struct ConsumedRecord {
   Partition partition;
   int64_t offset = 0;
   Value value = 0;
@@ -44,8 +44,8 @@ struct Operation {
   int64_t invoked_us = 0;
   int64_t completed_us = 0;
   Outcome outcome = Outcome::ok;
-  std::vector<Sent> sent;
-  std::vector<Read> read;  // in the order of arrival
+  std::vector<SentRecord> sent;
+  std::vector<ConsumedRecord> read;  // in the order of arrival
   // Partitions whose position changed before this operation, by a seek, an assignment or a rebalance.
   std::set<Partition> repositioned;
   std::string group = {};  // the consumer's group, if any
@@ -60,7 +60,7 @@ struct Watermarks {
   int64_t last_stable_offset = 0;
   // The responding broker process. A new leader's high watermark may lag the previous leader's, so watermarks are
   // monotonic only within one process.
-  int64_t server = 0;
+  int64_t broker_incarnation = 0;
 };
 
 // The log start offset in one response. Records below that offset were deleted, but a power loss may undo the deletion.
@@ -103,7 +103,7 @@ struct Commit {
   Outcome outcome = Outcome::ok;
   int generation = -1;              // -1 for a non-member commit
   int64_t offset = 0;               // the next offset to process
-  int64_t processed = 0;            // offset after the last record processed, or the initial position
+  int64_t processed_offset = 0;     // offset after the last record processed, or the initial position
   std::string member = {};          // see Membership::identity
   int64_t assigned_us = INT64_MAX;  // when the member received the corresponding assignment
 };
@@ -137,7 +137,7 @@ struct ShareAcknowledgement {
   int64_t offset = 0;
   bool is_terminal = true;  // accepted or rejected, not released
   int64_t invoked_us = 0;
-  int64_t stored_us = INT64_MAX;  // when the broker confirmed the acknowledgment
+  int64_t confirmed_us = INT64_MAX;  // when the broker confirmed the acknowledgment
 };
 
 struct History {
@@ -145,11 +145,11 @@ struct History {
   std::vector<Watermarks> watermarks;
   std::vector<LogStart> log_starts;
   std::vector<Commit> commits;
-  std::vector<CommittedOffset> committed;
+  std::vector<CommittedOffset> fetched_offsets;
   std::vector<TimeLookup> lookups;
   std::vector<Membership> memberships;
   // Groups whose members advance their epochs independently, and which may be recreated with epoch 1.
-  std::set<std::string> groups_with_epochs;
+  std::set<std::string> groups_with_member_epochs;
   bool has_share_group = false;
   std::vector<ShareDelivery> share_deliveries;
   std::vector<ShareAcknowledgement> share_acknowledgements;
@@ -159,20 +159,20 @@ struct History {
   // The clients use transactions and read committed data.
   bool has_transactions = false;
   // How long a deposed leader may keep serving stale data.
-  int64_t stale_us = 0;
+  int64_t max_staleness_us = 0;
   // The topic's retention settings; -1: unlimited.
   int64_t retention_ms = -1;
   int64_t retention_bytes = -1;
   // Offsets at which a follower restarted its log after a full truncation, because the leader had deleted the earlier
   // records. The follower never receives the producer state for those records, so if it becomes leader, it cannot
   // recognize their retries as duplicates.
-  std::map<Partition, std::set<int64_t>> replicated_from;
+  std::map<Partition, std::set<int64_t>> full_truncation_offsets;
   // A read of a whole partition, from the log start offset to the end, after all other operations. Records that are
   // missing here are lost, unless they are below the log start offset.
   struct FinalRead {
     Partition partition;
     int64_t log_start_offset = 0;
-    std::vector<Read> read;
+    std::vector<ConsumedRecord> read;
     int64_t size_bytes = -1;  // log size, or -1 if unknown
   };
   std::vector<FinalRead> final_reads;

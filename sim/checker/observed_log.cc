@@ -15,20 +15,20 @@ void record_value(ObservedLogs& observed, const Partition& partition, int64_t of
 
 ObservedLogs observe(const History& history) {
   ObservedLogs observed;
-  const auto record_read = [&](const Read& read) {
+  const auto record_read = [&](const ConsumedRecord& read) {
     record_value(observed, read.partition, read.offset, read.value);
     observed.logs[read.partition].read.insert(read.value);
   };
   for (const Operation& operation : history.operations) {
-    for (const Read& read : operation.read) record_read(read);
-    for (const Sent& sent : operation.sent) {
+    for (const ConsumedRecord& read : operation.read) record_read(read);
+    for (const SentRecord& sent : operation.sent) {
       observed.writer[sent.value] = &operation;
       if (operation.outcome == Outcome::ok && sent.offset)
         record_value(observed, sent.partition, *sent.offset, sent.value);
     }
   }
   for (const History::FinalRead& final_read : history.final_reads)
-    for (const Read& read : final_read.read) record_read(read);
+    for (const ConsumedRecord& read : final_read.read) record_read(read);
   return observed;
 }
 
@@ -44,12 +44,12 @@ int ObservedLogs::values_between(const Partition& partition, int64_t low, int64_
 void check_log(const History& history, const ObservedLogs& observed, Findings& findings) {
   std::map<Value, int> occurrences;
   for (const auto& [partition, log] : observed.logs) {
-    const auto replicated_from = history.replicated_from.find(partition);
-    const auto is_retry_of_unknown_record = [&](Value value, int64_t offset) {
-      if (replicated_from == history.replicated_from.end()) return false;
+    const auto truncations = history.full_truncation_offsets.find(partition);
+    const auto is_retry_after_full_truncation = [&](Value value, int64_t offset) {
+      if (truncations == history.full_truncation_offsets.end()) return false;
       const auto& [first_partition, first_offset] = observed.location.at(value);
-      const auto start = replicated_from->second.upper_bound(first_offset);
-      return first_partition == partition && start != replicated_from->second.end() && *start <= offset;
+      const auto start = truncations->second.upper_bound(first_offset);
+      return first_partition == partition && start != truncations->second.end() && *start <= offset;
     };
     for (const auto& [offset, values] : log.values_at) {
       if (values.size() > 1)
@@ -57,7 +57,7 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
                      fmt::join(values, " and "));
       for (const Value value : values)
         if (const int copies = ++occurrences[value];
-            copies > 2 || (copies == 2 && !is_retry_of_unknown_record(value, offset)))
+            copies > 2 || (copies == 2 && !is_retry_after_full_truncation(value, offset)))
           findings.add(Anomaly::duplicate, "value {} at offset {} is also at {} offset {}", value,
                        observed.location.at(value).second, partition, offset);
       for (const Value value : values) {
@@ -73,10 +73,10 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
   // Every value that was acknowledged or read must be present in the final read.
   for (const History::FinalRead& final_read : history.final_reads) {
     std::set<Value> present;
-    for (const Read& read : final_read.read) present.insert(read.value);
+    for (const ConsumedRecord& read : final_read.read) present.insert(read.value);
     for (const Operation& operation : history.operations) {
       if (operation.outcome == Outcome::fail) continue;
-      for (const Sent& sent : operation.sent) {
+      for (const SentRecord& sent : operation.sent) {
         if (sent.partition != final_read.partition || present.contains(sent.value)) continue;
         const auto location = observed.location.find(sent.value);
         const bool was_seen =
@@ -90,8 +90,8 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
     }
   }
   for (const Operation& operation : history.operations)
-    for (const Sent& sent : operation.sent)
-      for (const Read& read : operation.read)
+    for (const SentRecord& sent : operation.sent)
+      for (const ConsumedRecord& read : operation.read)
         if (read.value == sent.value)
           findings.add(Anomaly::own_read, "process {} read {} in the operation that wrote it", operation.process,
                        read.value);

@@ -18,17 +18,17 @@ struct RecordLifecycle {
 using RecordLifecycles = std::map<std::pair<Partition, int64_t>, RecordLifecycle>;
 
 // At the delivery limit, the leader may archive the record without any acknowledgment.
-bool is_last(const ShareDelivery& delivery) { return delivery.delivery_count >= share_delivery_limit; }
+bool is_final_delivery(const ShareDelivery& delivery) { return delivery.delivery_count >= share_delivery_limit; }
 
-void check_record(const std::pair<Partition, int64_t>& location, const RecordLifecycle& lifecycle, int64_t stale_us,
-                  Findings& findings) {
+void check_record(const std::pair<Partition, int64_t>& location, const RecordLifecycle& lifecycle,
+                  int64_t max_staleness_us, Findings& findings) {
   const auto& [partition, offset] = location;
   for (const ShareDelivery* later : lifecycle.deliveries) {
-    if (later->requested_us - stale_us > lifecycle.ack_confirmed_us)
+    if (later->requested_us - max_staleness_us > lifecycle.ack_confirmed_us)
       findings.add(Anomaly::delivered_again,
                    "offset {} of {} was acknowledged at {} us, but was delivered to {} at {} us", offset, partition,
                    lifecycle.ack_confirmed_us, later->member, later->received_us);
-    if (stale_us > 0) continue;  // skip in clusters: a leader change releases all acquisition locks
+    if (max_staleness_us > 0) continue;  // skip in clusters: a leader change releases all acquisition locks
     for (const ShareDelivery* earlier : lifecycle.deliveries)
       if (earlier->received_us < later->requested_us && later->received_us < earlier->held_until_us)
         findings.add(Anomaly::locked_twice,
@@ -48,20 +48,21 @@ void check_share_group(const History& history, Findings& findings) {
   for (const ShareDelivery& event : history.share_deliveries) {
     RecordLifecycle& lifecycle = lifecycles[{event.partition, event.offset}];
     lifecycle.deliveries.push_back(&event);
-    if (is_last(event)) lifecycle.ack_sent_us = std::min(lifecycle.ack_sent_us, event.requested_us);
+    if (is_final_delivery(event)) lifecycle.ack_sent_us = std::min(lifecycle.ack_sent_us, event.requested_us);
   }
   for (const ShareAcknowledgement& event : history.share_acknowledgements) {
     if (!event.is_terminal) continue;
     RecordLifecycle& lifecycle = lifecycles[{event.partition, event.offset}];
     lifecycle.ack_sent_us = std::min(lifecycle.ack_sent_us, event.invoked_us);
-    lifecycle.ack_confirmed_us = std::min(lifecycle.ack_confirmed_us, event.stored_us);
+    lifecycle.ack_confirmed_us = std::min(lifecycle.ack_confirmed_us, event.confirmed_us);
   }
-  for (const auto& [location, lifecycle] : lifecycles) check_record(location, lifecycle, history.stale_us, findings);
+  for (const auto& [location, lifecycle] : lifecycles)
+    check_record(location, lifecycle, history.max_staleness_us, findings);
 
   for (const History::FinalRead& log : history.final_reads) {
     std::map<int, int64_t>
         unblocked_us_by_key;  // earliest time at which all preceding records with the key may have completed
-    for (const Read& record : log.read) {
+    for (const ConsumedRecord& record : log.read) {
       const auto found = lifecycles.find({log.partition, record.offset});
       const bool is_done = found != lifecycles.end() && found->second.ack_sent_us < INT64_MAX;
       if (!is_done && history.drained_share_partitions.contains(log.partition) && !has_retention)

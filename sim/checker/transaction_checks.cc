@@ -18,7 +18,7 @@ std::map<Partition, FinalLog> final_logs(const History& history) {
   for (const History::FinalRead& log : history.final_reads) {
     FinalLog& final_log = logs[log.partition];
     final_log.log_start_offset = log.log_start_offset;
-    for (const Read& read : log.read) final_log.values.insert(read.value);
+    for (const ConsumedRecord& read : log.read) final_log.values.insert(read.value);
   }
   return logs;
 }
@@ -29,9 +29,9 @@ void check_transactions(const History& history, const ObservedLogs& observed, Fi
   const std::map<Partition, FinalLog> logs = final_logs(history);
   for (const Operation& operation : history.operations) {
     if (operation.sent.size() < 2 || operation.outcome == Outcome::fail) continue;
-    const Sent* visible = nullptr;
-    const Sent* missing = nullptr;
-    for (const Sent& sent : operation.sent) {
+    const SentRecord* visible = nullptr;
+    const SentRecord* missing = nullptr;
+    for (const SentRecord& sent : operation.sent) {
       const auto log = logs.find(sent.partition);
       if (log == logs.end()) continue;
       const auto location = observed.location.find(sent.value);
@@ -53,7 +53,7 @@ void check_processing(const History& history, Findings& findings) {
   const std::map<Partition, FinalLog> logs = final_logs(history);
   std::map<std::string, std::map<Value, Value>> outputs;  // group -> input value -> visible output value
   for (const Operation& operation : history.operations)
-    for (const Sent& sent : operation.sent) {
+    for (const SentRecord& sent : operation.sent) {
       if (!sent.source) continue;
       std::map<Value, Value>& group_outputs = outputs[operation.group];
       const auto log = logs.find(sent.partition);
@@ -64,13 +64,13 @@ void check_processing(const History& history, Findings& findings) {
                      first->second, sent.value, *sent.source);
     }
 
-  std::map<Partition, int64_t> removed_below;
+  std::map<Partition, int64_t> max_log_start_offsets;
   for (const LogStart& observation : history.log_starts) {
-    int64_t& below = removed_below[observation.partition];
-    below = std::max(below, observation.offset);
+    int64_t& log_start = max_log_start_offsets[observation.partition];
+    log_start = std::max(log_start, observation.offset);
   }
   std::map<std::pair<std::string, Partition>, int64_t> positions;  // highest committed offset observed
-  for (const CommittedOffset& observation : history.committed) {
+  for (const CommittedOffset& observation : history.fetched_offsets) {
     int64_t& position = positions[{observation.group, observation.partition}];
     position = std::max(position, observation.offset);
   }
@@ -78,8 +78,8 @@ void check_processing(const History& history, Findings& findings) {
     for (const History::FinalRead& log : history.final_reads) {
       const auto position = positions.find({group, log.partition});
       if (position == positions.end()) continue;
-      for (const Read& read : log.read)
-        if (read.offset >= removed_below[log.partition] && read.offset < position->second &&
+      for (const ConsumedRecord& read : log.read)
+        if (read.offset >= max_log_start_offsets[log.partition] && read.offset < position->second &&
             !group_outputs.contains(read.value))
           findings.add(Anomaly::never_processed,
                        "group {} committed offset {} of {}, but never processed value {} at offset {}", group,

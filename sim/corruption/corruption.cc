@@ -76,11 +76,11 @@ class FileCorruptions {
   std::vector<Corruption> all;
 
  private:
-  bool is_new(std::string_view fault, size_t a, size_t b) { return known_.emplace(fault, a, b).second; }
+  bool is_new(std::string_view fault, size_t a, size_t b) { return seen_.emplace(fault, a, b).second; }
 
   const std::string& path_;
   const Bytes& bytes_;
-  std::set<std::tuple<std::string_view, size_t, size_t>> known_;
+  std::set<std::tuple<std::string_view, size_t, size_t>> seen_;
 };
 
 Corruption deletion_of(const std::string& path) {
@@ -98,60 +98,63 @@ std::vector<Range> batches_of(const Bytes& bytes) {
   }
 }
 
-void add_batch_corruptions(FileCorruptions& corruptions, std::string_view which, Range batch) {
+void add_batch_corruptions(FileCorruptions& corruptions, std::string_view batch_label, Range batch) {
   for (const auto& [name, field] : header_fields) {
-    const auto detail = [&](const char* bit) { return fmt::format("{} bit of the {} batch's {}", bit, which, name); };
+    const auto detail = [&](const char* bit) {
+      return fmt::format("{} bit of the {} batch's {}", bit, batch_label, name);
+    };
     corruptions.flip(detail("low"), batch.begin + field.end - 1, 0);
     // Not the sign bit: negative values are too easy to detect.
     corruptions.flip(detail("high"), batch.begin + field.begin, 6);
     if (field.end <= unchecked_header_bytes) corruptions.flip(detail("ninth"), batch.begin + field.end - 2, 0);
   }
-  corruptions.flip(fmt::format("a record of the {} batch", which), batch.end - 2, 0);
-  corruptions.zero(fmt::format("the {} batch", which), batch);
-  corruptions.shorten(fmt::format("before the {} batch", which), batch.begin);
+  corruptions.flip(fmt::format("a record of the {} batch", batch_label), batch.end - 2, 0);
+  corruptions.zero(fmt::format("the {} batch", batch_label), batch);
+  corruptions.shorten(fmt::format("before the {} batch", batch_label), batch.begin);
 }
 
 // Returns the byte ranges of the tokens (names, numbers and ids) in a text file, or nothing if the file is not text.
-std::vector<Range> words_of(const Bytes& bytes) {
-  std::vector<Range> words;
-  for (size_t at = 0; at < bytes.size(); ++at) {
-    const int character = static_cast<int>(bytes[at]);
+std::vector<Range> token_ranges(const Bytes& bytes) {
+  std::vector<Range> tokens;
+  for (size_t position = 0; position < bytes.size(); ++position) {
+    const int character = static_cast<int>(bytes[position]);
     if (character != '\n' && !std::isprint(character)) return {};
     if (std::string_view("\n \",:=[]{}").contains(static_cast<char>(character))) continue;
-    if (words.empty() || words.back().end != at) words.push_back({at, at});
-    ++words.back().end;
+    if (tokens.empty() || tokens.back().end != position) tokens.push_back({position, position});
+    ++tokens.back().end;
   }
-  return words;
+  return tokens;
 }
 
 // Most of these flips turn a digit into another digit, so that the file still parses.
-void add_text_corruptions(FileCorruptions& corruptions, const Bytes& bytes, const std::vector<Range>& words) {
-  for (size_t i = 0; i < words.size(); ++i) {
-    const Range word = words[i];
-    if (!std::isdigit(static_cast<int>(bytes[word.begin]))) {
-      corruptions.flip(fmt::format("a letter of word {}", i + 1), word.middle(), 0);
+void add_text_corruptions(FileCorruptions& corruptions, const Bytes& bytes, const std::vector<Range>& tokens) {
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    const Range token = tokens[i];
+    if (!std::isdigit(static_cast<int>(bytes[token.begin]))) {
+      corruptions.flip(fmt::format("a letter of word {}", i + 1), token.middle(), 0);
       continue;
     }
-    corruptions.flip(fmt::format("the last digit of word {}", i + 1), word.end - 1, 0);
-    corruptions.flip(fmt::format("the first digit of word {}", i + 1), word.begin, 2);
+    corruptions.flip(fmt::format("the last digit of word {}", i + 1), token.end - 1, 0);
+    corruptions.flip(fmt::format("the first digit of word {}", i + 1), token.begin, 2);
   }
 }
 
 // Index entries are 8 or 12 bytes long, so the chosen positions include the low bytes of the fields in the first and
 // last entries.
 void add_binary_corruptions(FileCorruptions& corruptions, size_t size) {
-  for (const size_t at : {size_t{0}, size_t{3}, size_t{7}, size_t{11}})
-    if (at < size) corruptions.flip(fmt::format("byte {}", at), at, 1);
+  for (const size_t position : {size_t{0}, size_t{3}, size_t{7}, size_t{11}})
+    if (position < size) corruptions.flip(fmt::format("byte {}", position), position, 1);
   corruptions.flip("the middle byte", size / 2, 6);
-  for (const size_t back : {size_t{1}, size_t{5}, size_t{9}})
-    if (back <= size) corruptions.flip(fmt::format("byte {} from the end", back), size - back, 1);
+  for (const size_t distance_from_end : {size_t{1}, size_t{5}, size_t{9}})
+    if (distance_from_end <= size)
+      corruptions.flip(fmt::format("byte {} from the end", distance_from_end), size - distance_from_end, 1);
 }
 
 // Removes everything at and under `path`, except for the files in `remaining` and their directories.
-void remove_others(Disk& disk, const std::string& path, const Files& remaining) {
+void remove_all_except(Disk& disk, const std::string& path, const Files& remaining) {
   std::vector<runtime::DirectoryEntry> entries;
   disk.list(path, entries);
-  for (const runtime::DirectoryEntry& entry : entries) remove_others(disk, path + "/" + entry.name, remaining);
+  for (const runtime::DirectoryEntry& entry : entries) remove_all_except(disk, path + "/" + entry.name, remaining);
   const bool is_mount_point = path.rfind('/') == 0;
   if (!remaining.contains(path) && !is_mount_point) disk.remove(path);
 }
@@ -185,8 +188,8 @@ std::vector<Corruption> file_corruptions(const std::string& path, const Bytes& b
     add_batch_corruptions(corruptions, "last", batches.back());
     add_batch_corruptions(corruptions, "first", batches.front());
     add_batch_corruptions(corruptions, "middle", batches[batches.size() / 2]);
-  } else if (const std::vector<Range> words = words_of(bytes); !words.empty()) {
-    add_text_corruptions(corruptions, bytes, words);
+  } else if (const std::vector<Range> tokens = token_ranges(bytes); !tokens.empty()) {
+    add_text_corruptions(corruptions, bytes, tokens);
   } else {
     add_binary_corruptions(corruptions, size);
   }
@@ -220,7 +223,7 @@ void inject(const Corruption& corruption, runtime::simulated::Node& machine) {
   for (const InodePtr& file : disk.all_files()) newest_ms = std::max(newest_ms, file->modified_ms);
   Files remaining = copy_files(disk, corruption.path);
   corruption.change(remaining);
-  remove_others(disk, corruption.path, remaining);
+  remove_all_except(disk, corruption.path, remaining);
   for (const auto& [path, bytes] : remaining) {
     InodePtr file;
     MOLDAU_ASSERT(disk.create_directories(path.substr(0, path.rfind('/'))) == 0);

@@ -8,7 +8,7 @@ namespace moldau::sim::fuzz {
 using protocol::Codec;
 
 // Returns the uncompressed records for a batch of the given kind, and sets `count` to their number.
-static Bytes plain_records(std::string_view kind, int32_t& count) {
+static Bytes uncompressed_records(std::string_view kind, int32_t& count) {
   const bool is_huge = kind.starts_with("huge-");
   const size_t size_bytes = is_huge ? 200 << 20 : 14 << 20;
   protocol::Writer writer;
@@ -40,7 +40,7 @@ static Bytes plain_records(std::string_view kind, int32_t& count) {
 Bytes make_batch(std::string_view kind, bool is_transactional, const Values& variables, int64_t now_ms,
                  runtime::simulated::Random& random) {
   protocol::RecordBatchHeader header{.base_offset = Offset(0), .base_timestamp_ms = now_ms, .max_timestamp_ms = now_ms};
-  const Bytes records = plain_records(kind, header.count);
+  const Bytes records = uncompressed_records(kind, header.count);
   const Codec codec = kind.starts_with("offsets") ? Codec::none  // Kafka accepts odd deltas only uncompressed
                       : records.size() > 20 << 20 ? Codec::zstd
                       : records.size() > 1000     ? static_cast<Codec>(random.between(1, 4))

@@ -58,7 +58,7 @@ static int64_t cpu_us() {
 
 // Calibrates the CPU time limit for an event loop iteration, as a multiple of the time to sort the maximum number of
 // elements in a request. A quadratic algorithm on that many elements takes hundreds of times as long as the sort.
-static int64_t measure_max_turn_us() {
+static int64_t calibrate_max_iteration_us() {
   const size_t weight =
       runtime::MemoryPlan::of(MonitoredNode::memory_limit_bytes, MonitoredNode::shards).max_request_weight_bytes;
 #ifdef __OPTIMIZE__
@@ -106,15 +106,15 @@ log.cleaner.backoff.ms=5000
 MonitoredNode::MonitoredNode()
     : machine_(world_.add_node("10.0.0.1", shards)),
       client_(world_.add_node("10.0.0.2")),
-      max_turn_us_(measure_max_turn_us()) {
+      max_iteration_us_(calibrate_max_iteration_us()) {
   machine_.memory_limit_bytes = memory_limit_bytes;
   machine_.disk.max_preallocation_bytes = 4096;
   machine_.disk_faults.slow = 0;
-  world_.turn_us = [this] { return cpu_us() - turn_start_us_; };
-  world_.off_shard = [this](runtime::Job& work) {
+  world_.iteration_elapsed_us = [this] { return cpu_us() - iteration_start_us_; };
+  world_.off_shard_hook = [this](runtime::Job& work) {
     const int64_t start_us = cpu_us();
     work();
-    turn_start_us_ += cpu_us() - start_us;
+    iteration_start_us_ += cpu_us() - start_us;
   };
   world_.boot(client_, [](runtime::Environment&) -> task<void> { co_await runtime::sleep_ms(INT32_MAX); });
   baseline_bytes_ = heap_bytes;
@@ -139,22 +139,22 @@ void MonitoredNode::restart() {
   should_stop_ = true;
   if (!run_until([this] { return !machine_.is_running(); }, 600'000)) fail_round("the node did not shut down");
   should_stop_ = false;
-  for (ConnectionPtr& connection : connections_) flooding_.push_back(std::move(connection));
+  for (ConnectionPtr& connection : connections_) retained_connections_.push_back(std::move(connection));
   boot();
 }
 
-bool MonitoredNode::run_until(const std::function<bool()>& done, int64_t limit_ms) {
-  const int64_t end_us = world_.now_us() + limit_ms * 1000;
+bool MonitoredNode::run_until(const std::function<bool()>& done, int64_t timeout_ms) {
+  const int64_t end_us = world_.now_us() + timeout_ms * 1000;
   while (!done()) {
     if (world_.now_us() > end_us) return false;
     heap_peak_bytes = heap_bytes;
-    turn_start_us_ = cpu_us();
+    iteration_start_us_ = cpu_us();
     if (!world_.step()) return false;
-    const int64_t turn_us = cpu_us() - turn_start_us_;
-    peak_turn_us_ = std::max(peak_turn_us_, turn_us);
-    if (turn_us > max_turn_us_)
-      fail_round(fmt::format("an event loop iteration took {} ms of CPU time; the limit is {} ms", turn_us / 1000,
-                             max_turn_us_ / 1000));
+    const int64_t iteration_us = cpu_us() - iteration_start_us_;
+    peak_iteration_us_ = std::max(peak_iteration_us_, iteration_us);
+    if (iteration_us > max_iteration_us_)
+      fail_round(fmt::format("an event loop iteration took {} ms of CPU time; the limit is {} ms", iteration_us / 1000,
+                             max_iteration_us_ / 1000));
     const size_t overhead_bytes = baseline_bytes_ + client_bytes_ + flooded_frame_.size();
     if (heap_peak_bytes <= overhead_bytes + peak_bytes_) continue;
     peak_bytes_ = heap_peak_bytes - overhead_bytes;
@@ -177,12 +177,12 @@ int64_t MonitoredNode::wall_clock_ms() const { return client_.environment()->wal
 
 std::string MonitoredNode::take_peaks() {
   return fmt::format("{} MiB, longest event loop iteration {} % of the limit", std::exchange(peak_bytes_, 0) >> 20,
-                     std::exchange(peak_turn_us_, 0) * 100 / max_turn_us_);
+                     std::exchange(peak_iteration_us_, 0) * 100 / max_iteration_us_);
 }
 
-void MonitoredNode::on_client(std::function<task<void>()> work) {
+void MonitoredNode::run_on_client(std::function<task<void>()> work) {
   client_.environment()->shards().front()->post(
-      [this, &kept = client_work_.emplace_back(std::move(work))] { client_tasks_.spawn(kept()); });
+      [this, &stored_work = client_work_.emplace_back(std::move(work))] { client_tasks_.spawn(stored_work()); });
 }
 
 // Connects first if `connection` is null.
@@ -197,11 +197,11 @@ task<void> MonitoredNode::send(ConnectionPtr& connection, const Bytes& frame, Li
   (void)co_await connection->write(std::span(&part, 1));
 }
 
-static task<bool> read_fully(runtime::Connection& connection, MutableByteView into) {
-  while (!into.empty()) {
-    const auto read = co_await connection.read(into);
+static task<bool> read_fully(runtime::Connection& connection, MutableByteView buffer) {
+  while (!buffer.empty()) {
+    const auto read = co_await connection.read(buffer);
     if (!read || *read == 0) co_return false;
-    into = into.subspan(*read);
+    buffer = buffer.subspan(*read);
   }
   co_return true;
 }
@@ -209,12 +209,12 @@ static task<bool> read_fully(runtime::Connection& connection, MutableByteView in
 std::optional<Bytes> MonitoredNode::exchange(const Bytes& frame, Listener listener) {
   ConnectionPtr& connection = connections_[std::to_underlying(listener)];
   Bytes response(sizeof(int32_t));
-  bool is_sent = false;
+  bool was_sent = false;
   std::optional<bool> has_response;
   client_bytes_ = frame.capacity();
-  on_client([&]() -> task<void> {
+  run_on_client([&]() -> task<void> {
     co_await send(connection, frame, listener);
-    is_sent = true;
+    was_sent = true;
     const bool has_size = co_await read_fully(*connection, response);
     if (has_size) {
       const auto size = load_be<uint32_t>(response.data());
@@ -223,21 +223,21 @@ std::optional<Bytes> MonitoredNode::exchange(const Bytes& frame, Listener listen
     }
     has_response = has_size && co_await read_fully(*connection, response);
   });
-  if (!run_until([&] { return is_sent; }, 600'000)) fail_round("the node did not read the request");
+  if (!run_until([&] { return was_sent; }, 600'000)) fail_round("the node did not read the request");
   if (!run_until([&] { return has_response.has_value(); }, 15'000)) {
-    on_client([&connection]() -> task<void> { co_return connection->close(); });
+    run_on_client([&connection]() -> task<void> { co_return connection->close(); });
     run_until([&] { return has_response.has_value(); }, 1000);
   }
   client_bytes_ = 0;
   if (has_response.value()) return response;
-  flooding_.push_back(std::move(connection));
+  retained_connections_.push_back(std::move(connection));
   return std::nullopt;
 }
 
 void MonitoredNode::flood(Bytes frame, Listener listener, int count) {
   flooded_frame_ = std::move(frame);
   for (int i = 0; i < count; ++i)
-    on_client([this, listener, &connection = flooding_.emplace_back()] {
+    run_on_client([this, listener, &connection = retained_connections_.emplace_back()] {
       return send(connection, flooded_frame_, listener);
     });
   run_for(2000);

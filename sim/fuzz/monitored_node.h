@@ -41,8 +41,8 @@ class MonitoredNode {
   using ConnectionPtr = std::shared_ptr<runtime::Connection>;
 
   void boot();
-  bool run_until(const std::function<bool()>& done, int64_t limit_ms);
-  void on_client(std::function<runtime::task<void>()> work);
+  bool run_until(const std::function<bool()>& done, int64_t timeout_ms);
+  void run_on_client(std::function<runtime::task<void>()> work);
   runtime::task<void> send(ConnectionPtr& connection, const Bytes& frame, Listener listener);
 
   runtime::simulated::World world_{1};
@@ -53,14 +53,14 @@ class MonitoredNode {
   runtime::Scope client_tasks_;
   std::deque<std::function<runtime::task<void>()>> client_work_;  // keeps the lambda captures alive
   ConnectionPtr connections_[3];                                  // indexed by Listener
-  std::deque<ConnectionPtr> flooding_;
+  std::deque<ConnectionPtr> retained_connections_;
   Bytes flooded_frame_;
   size_t client_bytes_ = 0;
   size_t baseline_bytes_ = 0;
   size_t peak_bytes_ = 0;
-  int64_t max_turn_us_ = 0;
-  int64_t turn_start_us_ = 0;
-  int64_t peak_turn_us_ = 0;
+  int64_t max_iteration_us_ = 0;
+  int64_t iteration_start_us_ = 0;
+  int64_t peak_iteration_us_ = 0;
 };
 
 }  // namespace moldau::sim::fuzz

@@ -50,15 +50,15 @@ std::string text_of(ValueKind kind, void* value) {
   return text;
 }
 
-void add_attacks(const ValueType& type, std::vector<const FieldType*>& path, std::vector<Attack>& all) {
+void add_attacks(const ValueType& type, std::vector<const FieldType*>& path, std::vector<Attack>& attacks) {
   const auto add = [&](const auto& kinds) {
-    for (const char* kind : kinds) all.push_back({path, kind, type.kind == ValueKind::array});
+    for (const char* kind : kinds) attacks.push_back({path, kind, type.kind == ValueKind::array});
   };
   switch (type.kind) {
     case ValueKind::structure:
       for (const FieldType& field : type.fields) {
         path.push_back(&field);
-        add_attacks(*field.type, path, all);
+        add_attacks(*field.type, path, attacks);
         path.pop_back();
       }
       return;
@@ -66,7 +66,7 @@ void add_attacks(const ValueType& type, std::vector<const FieldType*>& path, std
       add(std::array{"distinct", "same", "named", "beyond", "flood"});
       [[fallthrough]];
     case ValueKind::optional:
-      return add_attacks(*type.element, path, all);
+      return add_attacks(*type.element, path, attacks);
     case ValueKind::string:
     case ValueKind::bytes:
       return add(std::array{"longest", "odd"});
@@ -95,11 +95,11 @@ struct RequestFiller {
   size_t position = 0;                     // index in the innermost array
   std::map<std::string, Bytes> batches{};  // by kind
 
-  [[nodiscard]] bool leads_to_attack() const {
+  [[nodiscard]] bool is_on_attack_path() const {
     return attack != nullptr && path.size() <= attack->path.size() &&
            std::ranges::equal(path, std::span(attack->path).first(path.size()));
   }
-  [[nodiscard]] bool is_attacked() const { return leads_to_attack() && path.size() == attack->path.size(); }
+  [[nodiscard]] bool is_attacked() const { return is_on_attack_path() && path.size() == attack->path.size(); }
 
   // The current field's value from the step or the defaults. Cached, because arrays are long.
   const std::string* configured_value(std::string_view suffix = "") {
@@ -109,7 +109,7 @@ struct RequestFiller {
     const std::string name = fmt::format("{}{}", path.back()->name, suffix);
     for (const Values* values : {&step.values, &default_values()})
       for (const std::string& key : {fmt::format("{}.{}", parent == nullptr ? "" : parent->name, name), name})
-        if (const auto at = values->find(key); at != values->end()) return found->second = &at->second;
+        if (const auto entry = values->find(key); entry != values->end()) return found->second = &entry->second;
     return nullptr;
   }
 
@@ -120,13 +120,13 @@ struct RequestFiller {
     const std::string* const text = configured_value();
     if (type.kind == ValueKind::optional) {
       const bool is_scalar = type.element->kind == ValueKind::string || type.element->kind == ValueKind::bytes;
-      if (!leads_to_attack() && text == nullptr && is_scalar) return;
-      const bool is_null = !leads_to_attack() && text != nullptr && *text == "null";
+      if (!is_on_attack_path() && text == nullptr && is_scalar) return;
+      const bool is_null = !is_on_attack_path() && text != nullptr && *text == "null";
       if (void* inner = type.reset_elements(value, is_null ? 0 : 1)) fill(*type.element, inner, index);
     } else if (type.kind == ValueKind::array) {
       const bool is_long = is_attacked() && attack->is_on_array;
       const std::string* const size = configured_value("#");
-      const size_t count = is_long ? attacked_count : leads_to_attack() || size == nullptr ? 1 : std::stoul(*size);
+      const size_t count = is_long ? attacked_count : is_on_attack_path() || size == nullptr ? 1 : std::stoul(*size);
       auto* const elements = static_cast<std::byte*>(type.reset_elements(value, count));
       for (size_t i = 0; i < count; ++i) {
         position = i;
@@ -201,22 +201,22 @@ struct RequestFiller {
   }
 
   void make_extreme(ValueKind kind, void* value) {
-    const bool is_odd = attack->kind == "odd";
+    const bool is_edge_case = attack->kind == "odd";
     const auto one_of = [this](const auto& choices) { return choices[random.below(std::size(choices))]; };
     if (kind == ValueKind::boolean) *static_cast<bool*>(value) ^= true;
     if (kind == ValueKind::uuid)
       *static_cast<Uuid*>(value) = one_of(std::array{zero_uuid, metadata_topic_id, Uuid{-1, -1}});
     if (kind == ValueKind::string) {
-      const std::string odd[] = {"", std::string("\0/../\xff", 6), "([ab]{1000})*.*", "__consumer_offsets"};
-      if (is_odd) *static_cast<std::string*>(value) = one_of(odd);
-      if (!is_odd) static_cast<std::string*>(value)->resize(protocol::Writer::max_string_bytes, 'x');
+      const std::string edge_cases[] = {"", std::string("\0/../\xff", 6), "([ab]{1000})*.*", "__consumer_offsets"};
+      if (is_edge_case) *static_cast<std::string*>(value) = one_of(edge_cases);
+      if (!is_edge_case) static_cast<std::string*>(value)->resize(protocol::Writer::max_string_bytes, 'x');
     }
-    if (kind == ValueKind::bytes) static_cast<Bytes*>(value)->resize(is_odd ? 0 : 900'000, std::byte{1});
+    if (kind == ValueKind::bytes) static_cast<Bytes*>(value)->resize(is_edge_case ? 0 : 900'000, std::byte{1});
     visit_number(kind, value, [&]<class Number>(Number& number) {
       using Limits = std::numeric_limits<Number>;
-      const Number odd[] = {Limits::lowest(), static_cast<Number>(-1), 0, static_cast<Number>(Limits::max() - 1),
-                            static_cast<Number>(std::min<double>(Limits::max(), 9'999))};
-      number = is_odd ? one_of(odd) : Limits::max();
+      const Number edge_cases[] = {Limits::lowest(), static_cast<Number>(-1), 0, static_cast<Number>(Limits::max() - 1),
+                                   static_cast<Number>(std::min<double>(Limits::max(), 9'999))};
+      number = is_edge_case ? one_of(edge_cases) : Limits::max();
     });
   }
 
@@ -242,10 +242,10 @@ std::string Attack::name() const {
 }
 
 std::vector<Attack> attacks_on(const protocol::ApiInfo& api) {
-  std::vector<Attack> all;
+  std::vector<Attack> attacks;
   std::vector<const FieldType*> path;
-  add_attacks(*type_of(api, MessageKind::request).type, path, all);
-  return all;
+  add_attacks(*type_of(api, MessageKind::request).type, path, attacks);
+  return attacks;
 }
 
 RequestBuilder::Request RequestBuilder::build(const Step& step, const Attack* attack, int64_t now_ms) {
@@ -254,9 +254,9 @@ RequestBuilder::Request RequestBuilder::build(const Step& step, const Attack* at
   Request request{.listener = api.broker_versions.is_empty() ? Listener::controller : Listener::broker};
   if (const auto listener_value = step.values.find("listener"); listener_value != step.values.end())
     request.listener = listener_value->second == "sasl" ? Listener::sasl : Listener::controller;
-  const protocol::VersionRange served =
+  const protocol::VersionRange supported_versions =
       request.listener == Listener::controller ? api.controller_versions : api.broker_versions;
-  protocol::VersionRange versions{std::max(served.min, type.valid_versions.min), served.max};
+  protocol::VersionRange versions{std::max(supported_versions.min, type.valid_versions.min), supported_versions.max};
   for (const FieldType* field : attack == nullptr ? std::vector<const FieldType*>() : attack->path)
     if (field->versions.min <= versions.max && field->versions.max >= versions.min)
       versions = {std::max(versions.min, field->versions.min), std::min(versions.max, field->versions.max)};

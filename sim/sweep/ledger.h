@@ -41,7 +41,7 @@ class Ledger {
   // Writes to each topic, commits and aborts a transaction, commits an offset, and accepts the new records.
   void write_round();
   // Writes one batch from a producer that writes nothing else.
-  void write_once();
+  void write_from_idle_producer();
   void leave_transaction_open();
   // Does nothing if no transaction is open.
   void abort_open_transaction();
@@ -99,7 +99,7 @@ class Ledger {
                                     int64_t max_offset);
   [[nodiscard]] std::string compare_replicas(const std::string& topic);
   [[nodiscard]] std::string compare_metadata() const;
-  [[nodiscard]] bool is_replaced(const std::string& topic, int64_t offset) const;
+  [[nodiscard]] bool is_superseded(const std::string& topic, int64_t offset) const;
 
   ThreeNodes& nodes_;
   BlockingClient& client_;
@@ -108,22 +108,22 @@ class Ledger {
   std::map<std::string, Uuid> topic_ids_;
   Producer active_producer_;
   Producer idle_producer_;
-  Producer transactional_{.transactional_id = "writer"};
+  Producer transactional_producer_{.transactional_id = "writer"};
   bool is_transaction_open_ = false;
   int rounds_ = 0;
-  int64_t values_ = 0;
+  int64_t value_count_ = 0;
   int64_t committed_offset_ = -1;
-  int64_t delivered_until_ = 0;  // end offset of the records delivered to the share group
-  int64_t accepted_until_ = 0;
+  int64_t delivered_end_offset_ = 0;  // end offset of the records delivered to the share group
+  int64_t accepted_end_offset_ = 0;
   int64_t share_members_ = 0;
 };
 
 // The message for an error code or a failed call; empty on success.
-[[nodiscard]] inline std::string problem_of(protocol::ErrorCode code) {
+[[nodiscard]] inline std::string error_message_of(protocol::ErrorCode code) {
   return code == protocol::ErrorCode::none ? "" : std::string(protocol::error_name(code));
 }
 template <class T>
-[[nodiscard]] std::string problem_of(const client::client_result<T>& result) {
+[[nodiscard]] std::string error_message_of(const client::client_result<T>& result) {
   return result ? "" : result.error().message;
 }
 

@@ -44,7 +44,7 @@ std::optional<std::string> text_of(const std::optional<Bytes>& bytes) {
 }  // namespace
 
 // Whether a later record has the same key, so that compaction may have removed the record at `offset`.
-bool Ledger::is_replaced(const std::string& topic, int64_t offset) const {
+bool Ledger::is_superseded(const std::string& topic, int64_t offset) const {
   const std::map<int64_t, Record>& records = logs_.at(topic).records;
   return topic == compacted_topic && std::any_of(records.upper_bound(offset), records.end(), [&](const auto& later) {
            return later.second.key == records.at(offset).key;
@@ -70,16 +70,16 @@ std::string Ledger::read(int broker, const std::string& topic, int64_t from, Bat
   for (int64_t offset = from; offset < log.end_offset;) {
     const auto response =
         client_.send<protocol::FetchResponse>(broker, fetch_request(topic, topic_ids_.at(topic), offset));
-    if (!response) return fmt::format("{}: {}", location(offset), problem_of(response));
+    if (!response) return fmt::format("{}: {}", location(offset), error_message_of(response));
     if (response->message.responses.empty()) return fmt::format("{}: empty response", location(offset));
     const auto& data = response->message.responses.front().partitions.at(0);
     // Treat this as data loss: a real consumer would reset its offset and skip records.
     if (data.error_code == protocol::ErrorCode::offset_out_of_range && broker == nodes_.leader_of(topic))
       throw InvariantViolation{fmt::format("record lost: {} is out of range", location(offset))};
     if (data.error_code != protocol::ErrorCode::none)
-      return fmt::format("{}: {}", location(offset), problem_of(data.error_code));
+      return fmt::format("{}: {}", location(offset), error_message_of(data.error_code));
 
-    const client::FetchedPartition fetched = client::read_fetched(data, {topic, 0}, offset, committed_only);
+    const client::FetchedPartition fetched = client::decode_partition(data, {topic, 0}, offset, committed_only);
     for (const client::FetchedRecord& record : fetched.records) {
       const auto written = unread.find(record.offset);
       if (written == unread.end() || written->second.key != text_of(record.key) ||
@@ -87,11 +87,11 @@ std::string Ledger::read(int broker, const std::string& topic, int64_t from, Bat
         throw InvariantViolation{fmt::format("wrong record read: {} is {}={}", location(record.offset),
                                              text_of(record.key).value_or(""), text_of(record.value).value_or("null"))};
       outdated.erase(written->second.key);
-      if (written->second.value && is_replaced(topic, record.offset)) outdated[written->second.key] = record.offset;
+      if (written->second.value && is_superseded(topic, record.offset)) outdated[written->second.key] = record.offset;
       unread.erase(written);
     }
     for (const auto& [unread_offset, record] : unread)
-      if (unread_offset < fetched.next_offset && record.value && !is_replaced(topic, unread_offset))
+      if (unread_offset < fetched.next_offset && record.value && !is_superseded(topic, unread_offset))
         throw InvariantViolation{fmt::format("record skipped: {}", location(unread_offset))};
     if (fetched.next_offset > skip_repeated_markers(data.records.bytes, log.end_offset))
       throw InvariantViolation{
@@ -124,9 +124,10 @@ std::string Ledger::look_up(const std::string& topic, int64_t timestamp_ms, int6
   request.topics.emplace_back().name = topic;
   request.topics.back().partitions.emplace_back().timestamp = timestamp_ms;
   const auto response = client_.send<protocol::ListOffsetsResponse>(nodes_.leader_of(topic), request);
-  if (!response) return problem_of(response);
+  if (!response) return error_message_of(response);
   const auto& data = response->message.topics.at(0).partitions.at(0);
-  if (data.error_code != protocol::ErrorCode::none) return fmt::format("{}: {}", topic, problem_of(data.error_code));
+  if (data.error_code != protocol::ErrorCode::none)
+    return fmt::format("{}: {}", topic, error_message_of(data.error_code));
   if (data.offset >= min_offset && data.offset <= max_offset) return "";
   const std::string found =
       fmt::format("{} instead of {} for timestamp {} in {}", data.offset, max_offset, timestamp_ms, topic);
@@ -141,7 +142,7 @@ void Ledger::check_leaders() {
     if (offsets && (offsets->size() != 1 || offsets->front().offset != committed_offset_))
       throw InvariantViolation{fmt::format("committed offset lost: {} instead of {}",
                                            offsets->empty() ? -1 : offsets->front().offset, committed_offset_)};
-    return problem_of(offsets);
+    return error_message_of(offsets);
   });
   for (const auto& [topic, log] : logs_)
     nodes_.retry_until_ok("a lookup", [&] { return look_up(topic, client::earliest_offset, 0, log.start_offset); });

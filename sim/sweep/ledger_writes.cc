@@ -45,10 +45,10 @@ void Ledger::open() {
   create_topic(transactional_topic, 3);
   create_topic(compacted_topic, 3,
                {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0.01"}, {"delete.retention.ms", "1000"}});
-  for (Producer* producer : {&active_producer_, &idle_producer_, &transactional_}) init(*producer);
+  for (Producer* producer : {&active_producer_, &idle_producer_, &transactional_producer_}) init(*producer);
   nodes_.retry_until_ok("the share group", [&] {
-    return problem_of(client_.call(client::set_share_group_offsets, share_group_name,
-                                   {{.partition = {plain_topic, 0}, .offset = 0}}));
+    return error_message_of(client_.call(client::set_share_group_offsets, share_group_name,
+                                         {{.partition = {plain_topic, 0}, .offset = 0}}));
   });
 }
 
@@ -74,10 +74,10 @@ void Ledger::init(Producer& producer) {
     const auto response = producer.transactional_id ? client_.call(call_transaction_coordinator<Response>,
                                                                    *producer.transactional_id, request)
                                                     : client_.send<Response>(nodes_.leader_of(plain_topic), request);
-    if (!response) return problem_of(response);
+    if (!response) return error_message_of(response);
     producer.id = response->message.producer_id;
     producer.epoch = response->message.producer_epoch;
-    return problem_of(response->message.error_code);
+    return error_message_of(response->message.error_code);
   });
 }
 
@@ -85,7 +85,7 @@ void Ledger::init(Producer& producer) {
 
 Ledger::Record Ledger::new_record(std::string key) {
   nodes_.run_for(1000);  // gives each record a unique timestamp
-  return {std::move(key), fmt::format("{} {}", cluster_name_, ++values_), client_.wall_clock_ms()};
+  return {std::move(key), fmt::format("{} {}", cluster_name_, ++value_count_), client_.wall_clock_ms()};
 }
 
 // Produces the batch, retrying until it is acknowledged. Returns the batch's base offset.
@@ -101,13 +101,14 @@ int64_t Ledger::send(const Producer& producer, const Batch& batch) {
   nodes_.retry_until_ok("an acknowledgement", [&]() -> std::string {
     const auto response =
         client_.send<protocol::ProduceResponse>(nodes_.leader_of(batch.topic), request, produce_by_name_version);
-    if (!response) return fmt::format("{}: {}", batch.topic, problem_of(response));
+    if (!response) return fmt::format("{}: {}", batch.topic, error_message_of(response));
     const auto& data = response->message.responses.at(0).partition_responses.at(0);
     if (data.error_code == ErrorCode::out_of_order_sequence_number)
       throw InvariantViolation{
           fmt::format("producer state lost: {} returned OUT_OF_ORDER_SEQUENCE_NUMBER", batch.topic)};
     offset = data.base_offset;
-    return data.error_code == ErrorCode::none ? "" : fmt::format("{}: {}", batch.topic, problem_of(data.error_code));
+    return data.error_code == ErrorCode::none ? ""
+                                              : fmt::format("{}: {}", batch.topic, error_message_of(data.error_code));
   });
   return offset;
 }
@@ -137,7 +138,7 @@ void Ledger::write(Producer& producer, const std::string& topic, const std::vect
   }
 }
 
-void Ledger::write_once() { write(idle_producer_, plain_topic, {new_record("once")}); }
+void Ledger::write_from_idle_producer() { write(idle_producer_, plain_topic, {new_record("once")}); }
 
 void Ledger::resend_last_batches() {
   for (const Producer* producer : {&idle_producer_, &active_producer_})
@@ -155,7 +156,8 @@ void Ledger::delete_records_before(int64_t offset) {
   topic.partitions.emplace_back().offset = offset;
   nodes_.retry_until_ok("DeleteRecords to succeed", [&] {
     const auto response = client_.send<protocol::DeleteRecordsResponse>(nodes_.leader_of(plain_topic), request);
-    return response ? problem_of(response->message.topics.at(0).partitions.at(0).error_code) : problem_of(response);
+    return response ? error_message_of(response->message.topics.at(0).partitions.at(0).error_code)
+                    : error_message_of(response);
   });
   Log& log = logs_[plain_topic];
   log.start_offset = offset;
@@ -165,7 +167,7 @@ void Ledger::delete_records_before(int64_t offset) {
 // --- transactions ---
 
 void Ledger::leave_transaction_open() {
-  write(transactional_, transactional_topic, {new_record("aborted"), new_record("aborted")}, false);
+  write(transactional_producer_, transactional_topic, {new_record("aborted"), new_record("aborted")}, false);
   is_transaction_open_ = true;
 }
 
@@ -175,18 +177,18 @@ void Ledger::abort_open_transaction() {
 
 void Ledger::end_transaction(bool is_commit) {
   protocol::EndTxnRequest request;
-  request.transactional_id = *transactional_.transactional_id;
-  request.producer_id = transactional_.id;
-  request.producer_epoch = transactional_.epoch;
+  request.transactional_id = *transactional_producer_.transactional_id;
+  request.producer_id = transactional_producer_.id;
+  request.producer_epoch = transactional_producer_.epoch;
   request.committed = is_commit;
   nodes_.retry_until_ok("EndTxn to succeed", [&] {
     const auto response =
         client_.call(call_transaction_coordinator<protocol::EndTxnResponse>, request.transactional_id, request);
-    if (!response) return problem_of(response);
-    transactional_.epoch = response->message.producer_epoch;
-    return problem_of(response->message.error_code);
+    if (!response) return error_message_of(response);
+    transactional_producer_.epoch = response->message.producer_epoch;
+    return error_message_of(response->message.error_code);
   });
-  transactional_.sequences.clear();
+  transactional_producer_.sequences.clear();
   is_transaction_open_ = false;
   ++logs_[transactional_topic].end_offset;  // the transaction marker occupies one offset
 }
@@ -204,8 +206,8 @@ std::string Ledger::fetch_and_accept() {
   fetch.topics.emplace_back().topic_id = topic_ids_.at(plain_topic);
   fetch.topics.back().partitions.emplace_back();
   const auto fetched = client_.send<protocol::ShareFetchResponse>(leader, fetch);
-  if (!fetched) return problem_of(fetched);
-  if (fetched->message.error_code != ErrorCode::none) return problem_of(fetched->message.error_code);
+  if (!fetched) return error_message_of(fetched);
+  if (fetched->message.error_code != ErrorCode::none) return error_message_of(fetched->message.error_code);
 
   protocol::ShareAcknowledgeRequest accept;
   accept.group_id = fetch.group_id;
@@ -215,13 +217,13 @@ std::string Ledger::fetch_and_accept() {
   auto& accepted = accept.topics.back().partitions.emplace_back().acknowledgement_batches;
   std::string problem;
   for (const auto& topic : fetched->message.responses) {
-    problem = problem_of(topic.partitions.at(0).error_code);
+    problem = error_message_of(topic.partitions.at(0).error_code);
     for (const auto& range : topic.partitions.at(0).acquired_records) {
-      if (range.first_offset < accepted_until_)
+      if (range.first_offset < accepted_end_offset_)
         throw InvariantViolation{fmt::format("accepted record was redelivered: offset {}", range.first_offset)};
-      if (range.first_offset > delivered_until_)
-        throw InvariantViolation{fmt::format("the share group skipped a record: offset {}", delivered_until_)};
-      delivered_until_ = std::max(delivered_until_, range.last_offset + 1);
+      if (range.first_offset > delivered_end_offset_)
+        throw InvariantViolation{fmt::format("the share group skipped a record: offset {}", delivered_end_offset_)};
+      delivered_end_offset_ = std::max(delivered_end_offset_, range.last_offset + 1);
       auto& batch = accepted.emplace_back();
       batch.first_offset = range.first_offset;
       batch.last_offset = range.last_offset;
@@ -229,19 +231,19 @@ std::string Ledger::fetch_and_accept() {
     }
   }
   const auto acknowledged = client_.send<protocol::ShareAcknowledgeResponse>(leader, accept);
-  return acknowledged ? problem : problem_of(acknowledged);
+  return acknowledged ? problem : error_message_of(acknowledged);
 }
 
 void Ledger::drain_share_group() {
   const int64_t end = logs_[plain_topic].end_offset;
   nodes_.retry_until_ok("the share group's progress", [&]() -> std::string {
     if (std::string problem = fetch_and_accept(); !problem.empty()) return problem;
-    if (delivered_until_ < end) return fmt::format("offset {} has not been delivered", delivered_until_);
+    if (delivered_end_offset_ < end) return fmt::format("offset {} has not been delivered", delivered_end_offset_);
     const auto offsets = client_.call(client::share_group_offsets, share_group_name);
-    if (!offsets) return problem_of(offsets);
+    if (!offsets) return error_message_of(offsets);
     return offsets->size() == 1 && offsets->front().lag == 0 ? "" : "the persisted share group state still shows lag";
   });
-  accepted_until_ = end;
+  accepted_end_offset_ = end;
 }
 
 void Ledger::write_round() {
@@ -257,12 +259,12 @@ void Ledger::write_round() {
   write(active_producer_, compacted_topic, changes);
   if (!is_transaction_open_) leave_transaction_open();
   abort_open_transaction();
-  write(transactional_, transactional_topic, {new_record("committed"), new_record("committed")});
+  write(transactional_producer_, transactional_topic, {new_record("committed"), new_record("committed")});
   end_transaction(true);
   committed_offset_ = logs_[plain_topic].end_offset;
   nodes_.retry_until_ok("an offset commit", [&] {
-    return problem_of(client_.call(client::commit_offsets, group_name,
-                                   {{.partition = {plain_topic, 0}, .offset = committed_offset_}}, {}));
+    return error_message_of(client_.call(client::commit_offsets, group_name,
+                                         {{.partition = {plain_topic, 0}, .offset = committed_offset_}}, {}));
   });
   drain_share_group();
 }

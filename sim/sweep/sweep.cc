@@ -38,7 +38,7 @@ namespace {
 
 constexpr const char* role_names[] = {"leader", "follower", "active controller", "last to stop"};
 constexpr const char* state_names[] = {"stopped", "killed", "running"};
-constexpr size_t situations = std::size(role_names) * std::size(state_names);
+constexpr size_t situation_count = std::size(role_names) * std::size(state_names);
 constexpr int case_limit_seconds = 30;  // CPU time
 
 struct Settings {
@@ -71,21 +71,21 @@ Settings parse(int argc, char** argv) {
     else
       usage();
   }
-  if (settings.every == 0) settings.every = settings.only.empty() ? situations : 1;
+  if (settings.every == 0) settings.every = settings.only.empty() ? situation_count : 1;
   return settings;
 }
 
 // --- processes ---
 
 // Runs `work` in a forked process. Returns its result, or "fails: ..." if it throws or crashes.
-std::string in_child(const std::function<std::string()>& work) {
-  int ends[2];
-  if (pipe(ends) != 0) std::exit(2);
+std::string run_in_subprocess(const std::function<std::string()>& work) {
+  int pipe_fds[2];
+  if (pipe(pipe_fds) != 0) std::exit(2);
   std::fflush(stdout);
   const pid_t child = fork();
   if (child < 0) std::exit(2);
   if (child == 0) {
-    dup2(ends[1], STDERR_FILENO);  // a failed assertion's message is part of the result
+    dup2(pipe_fds[1], STDERR_FILENO);  // a failed assertion's message is part of the result
     try {
       std::fputs(work().c_str(), stderr);
     } catch (const InvariantViolation& violation) {
@@ -94,11 +94,12 @@ std::string in_child(const std::function<std::string()>& work) {
     std::fflush(stdout);
     _exit(0);
   }
-  close(ends[1]);
+  close(pipe_fds[1]);
   std::string output;
   char buffer[4096];
-  for (ssize_t n = 0; (n = read(ends[0], buffer, sizeof buffer)) > 0;) output.append(buffer, static_cast<size_t>(n));
-  close(ends[0]);
+  for (ssize_t n = 0; (n = read(pipe_fds[0], buffer, sizeof buffer)) > 0;)
+    output.append(buffer, static_cast<size_t>(n));
+  close(pipe_fds[0]);
   int status = 0;
   waitpid(child, &status, 0);
   if (status == 0) return output;
@@ -183,30 +184,31 @@ std::string run_case(SweepCluster& cluster, const Case& test_case, const Setting
 // Directory-level corruptions are few and depend heavily on the situation, so they are sampled more densely.
 bool is_sampled(const Case& candidate, size_t situation, size_t every) {
   if (candidate.corruption.path.empty()) return true;
-  if (candidate.kind == "directory" || candidate.kind == "volume") every = std::max<size_t>(every / situations, 1);
+  if (candidate.kind == "directory" || candidate.kind == "volume") every = std::max<size_t>(every / situation_count, 1);
   return (crc32c(as_bytes(candidate.name())) + situation) % every == 0;
 }
 
 // Runs the selected cases in one situation. Returns one outcome line per case, in the format that Table::add() reads.
-std::string run_situation(SweepCluster& cluster, size_t number, const std::map<int, Files>& foreign,
+std::string run_situation(SweepCluster& cluster, size_t situation_index, const std::map<int, Files>& foreign,
                           const Settings& settings) {
   regex_t only;
   if (regcomp(&only, settings.only.c_str(), REG_EXTENDED | REG_NOSUB) != 0) usage();
-  const size_t role = number / std::size(state_names);
-  const size_t state = number % std::size(state_names);
-  cluster.enter({static_cast<Situation::Role>(role), static_cast<Situation::State>(state)});
+  const size_t role = situation_index / std::size(state_names);
+  const size_t state = situation_index % std::size(state_names);
+  cluster.enter_situation({static_cast<Situation::Role>(role), static_cast<Situation::State>(state)});
   std::vector<Case> cases = list_cases(cluster.files(), cluster.older_files(), foreign.at(cluster.victim()));
   cases.insert(cases.begin(), {"volume", "nothing", {.fault = "no damage"}});
 
   std::string lines;
   for (const Case& test_case : cases) {
     const std::string name = fmt::format("{}, {}: {}", role_names[role], state_names[state], test_case.name());
-    if (!is_sampled(test_case, number, settings.every) || regexec(&only, name.c_str(), 0, nullptr, 0) != 0) continue;
+    if (!is_sampled(test_case, situation_index, settings.every) || regexec(&only, name.c_str(), 0, nullptr, 0) != 0)
+      continue;
     if (settings.list_only) {
       fmt::print("{}\n", name);
       continue;
     }
-    const std::string output = in_child([&] { return run_case(cluster, test_case, settings); });
+    const std::string output = run_in_subprocess([&] { return run_case(cluster, test_case, settings); });
     const auto outcome = output == "in sync"           ? Table::in_sync
                          : output.starts_with("out: ") ? Table::out_of_service
                                                        : Table::failed;
@@ -218,15 +220,16 @@ std::string run_situation(SweepCluster& cluster, size_t number, const std::map<i
 
 int sweep(const Settings& settings) {
   set_log_level(LogLevel::off);
-  SweepCluster& other = *new SweepCluster("foreign", 2);
+  SweepCluster& foreign_cluster = *new SweepCluster("foreign", 2);
   SweepCluster& cluster = *new SweepCluster("own", 1);
   if (settings.is_tracing && settings.only.empty()) trace(cluster.world());
   cluster.prepare(1);
-  other.prepare(3);  // the foreign cluster has the same addresses but higher epochs
-  const std::map<int, Files> foreign = other.stop_and_copy_volumes();
+  foreign_cluster.prepare(3);  // the foreign cluster has the same addresses but higher epochs
+  const std::map<int, Files> foreign = foreign_cluster.stop_and_copy_volumes();
   Table table;
-  for (size_t number = 0; number < situations; ++number) {
-    const std::string lines = in_child([&] { return run_situation(cluster, number, foreign, settings); });
+  for (size_t situation_index = 0; situation_index < situation_count; ++situation_index) {
+    const std::string lines =
+        run_in_subprocess([&] { return run_situation(cluster, situation_index, foreign, settings); });
     if (lines.starts_with("fails: ")) throw InvariantViolation{lines};
     table.add(lines);
   }

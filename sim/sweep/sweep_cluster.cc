@@ -21,7 +21,7 @@ static int next_node(int id) { return id % static_cast<int>(node_ids.size()) + 1
 
 void SweepCluster::prepare(int restarts) {
   for (const int id : node_ids) nodes_.start(id);
-  await_all();
+  wait_for_all_nodes();
   ledger_.open();
   write_rounds(1);
   for (const char* topic : {"__consumer_offsets", "__transaction_state", "__share_group_state"})
@@ -30,13 +30,13 @@ void SweepCluster::prepare(int restarts) {
   for (int i = 0; i < restarts; ++i)
     for (const int id : node_ids) {
       nodes_.stop(id);
-      older_[id] = copy_files(nodes_.machine(id).disk, volume_path);
+      older_files_[id] = copy_files(nodes_.machine(id).disk, volume_path);
       nodes_.start(id);
-      await_all();
+      wait_for_all_nodes();
       write_rounds(2);
     }
   ledger_.delete_records_before(25);
-  ledger_.write_once();  // after DeleteRecords, so that a rebuilt replica also gets this producer's state
+  ledger_.write_from_idle_producer();  // after DeleteRecords, so that a rebuilt replica also gets this producer's state
   // Let the cleaner remove the existing tombstones. Later ones are retained.
   nodes_.run_for(8 * second_us);
   configure(compacted_topic, {"delete.retention.ms", std::nullopt});
@@ -67,15 +67,16 @@ std::map<int, Files> SweepCluster::stop_and_copy_volumes() {
 // --- operator actions ---
 
 void SweepCluster::configure(const std::string& topic, client::ConfigChange change) {
-  nodes_.retry_until_ok("a config change",
-                        [&] { return problem_of(client_.call(client::alter_topic_configs, topic, {change}, false)); });
+  nodes_.retry_until_ok("a config change", [&] {
+    return error_message_of(client_.call(client::alter_topic_configs, topic, {change}, false));
+  });
 }
 
 void SweepCluster::write_rounds(int count) {
   for (int i = 0; i < count; ++i) ledger_.write_round();
 }
 
-void SweepCluster::await_all() {
+void SweepCluster::wait_for_all_nodes() {
   for (const int id : node_ids)
     nodes_.retry_until_ok("a node to be in sync or report an actionable error",
                           [&] { return nodes_.is_out_of_service(id) ? "" : nodes_.out_of_sync_reason(id); });
@@ -84,7 +85,7 @@ void SweepCluster::await_all() {
 void SweepCluster::restart(int id) {
   nodes_.stop(id);
   nodes_.start(id);
-  await_all();
+  wait_for_all_nodes();
 }
 
 int SweepCluster::active_controller() {
@@ -92,7 +93,7 @@ int SweepCluster::active_controller() {
   nodes_.retry_until_ok("an active controller", [&] {
     const auto quorum = client_.call(client::describe_quorum);
     if (quorum) id = quorum->leader_id;
-    return problem_of(quorum);
+    return error_message_of(quorum);
   });
   return id;
 }
@@ -102,7 +103,7 @@ void SweepCluster::make_leader(int id) {
   nodes_.retry_until_ok("a preferred leader election", [&]() -> std::string {
     if (nodes_.is_out_of_service(id)) return "";
     if (std::string lag = nodes_.out_of_sync_reason(id); !lag.empty()) return lag;
-    std::vector<client::NewReplicas> reassignments;
+    std::vector<client::NewPartitionReassignment> reassignments;
     std::vector<client::TopicPartition> partitions;
     const metadata::MetadataImagePtr image = nodes_.metadata();
     for (const auto& [name, topic] : image->topics_by_name) {
@@ -112,9 +113,9 @@ void SweepCluster::make_leader(int id) {
     }
     if (partitions.empty()) return "";
     if (const auto reassigned = client_.call(client::reassign, reassignments); !reassigned)
-      return problem_of(reassigned);
-    const auto elected = client_.call(client::elect_leaders, client::Election::preferred, partitions);
-    return fmt::format("node {} does not lead {} {}", id, partitions.front().topic, problem_of(elected));
+      return error_message_of(reassigned);
+    const auto elected = client_.call(client::elect_leaders, client::ElectionType::preferred, partitions);
+    return fmt::format("node {} does not lead {} {}", id, partitions.front().topic, error_message_of(elected));
   });
 }
 
@@ -130,7 +131,7 @@ void SweepCluster::make_active_controller(int id) {
 
 // --- running a case ---
 
-void SweepCluster::enter(Situation situation) {
+void SweepCluster::enter_situation(Situation situation) {
   situation_ = situation;
   victim_ = situation.role == Role::follower            ? next_node(leader_)
             : situation.role == Role::active_controller ? controller_
@@ -148,7 +149,7 @@ void SweepCluster::enter(Situation situation) {
 
 // Makes the victim the leader if the cluster considers it eligible, and runs all checks.
 void SweepCluster::verify_victim() {
-  await_all();
+  wait_for_all_nodes();
   make_leader(victim_);
   ledger_.spot_check();
   ledger_.resend_last_batches();

@@ -40,11 +40,11 @@ class SweepCluster {
   // Stops the cluster, and returns the volume of each node.
   [[nodiscard]] std::map<int, Files> stop_and_copy_volumes();
 
-  void enter(Situation situation);
+  void enter_situation(Situation situation);
   // The node to be corrupted, its current files, and an older copy of those files.
   [[nodiscard]] int victim() const { return victim_; }
   [[nodiscard]] Files files() const { return copy_files(nodes_.machine(victim_).disk, volume_path); }
-  [[nodiscard]] const Files& older_files() const { return older_.at(victim_); }
+  [[nodiscard]] const Files& older_files() const { return older_files_.at(victim_); }
 
   // Returns the victim's reported problem if it cannot rejoin, or an empty string if it is back in sync. A null
   // `corruption` runs the control case.
@@ -53,7 +53,7 @@ class SweepCluster {
  private:
   void configure(const std::string& topic, client::ConfigChange change);
   void write_rounds(int count);
-  void await_all();
+  void wait_for_all_nodes();
   void restart(int id);
   void make_leader(int id);
   void make_active_controller(int id);
@@ -63,7 +63,7 @@ class SweepCluster {
   ThreeNodes nodes_;
   BlockingClient client_;
   Ledger ledger_;
-  std::map<int, Files> older_;
+  std::map<int, Files> older_files_;
   int leader_ = 0;
   int controller_ = 0;
   Situation situation_{};

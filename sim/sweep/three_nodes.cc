@@ -39,7 +39,7 @@ metadata::LoadedConfig config_of(int id) {
 // Progress messages, such as "the node is opening its logs", are not actionable.
 bool is_actionable(const std::string& reason) { return !reason.starts_with("the node is ") || reason.contains(':'); }
 
-bool is_ever_compacted(const std::string& path) {
+bool is_in_compacted_topic(const std::string& path) {
   return path.contains("/compacted-") || (path.contains("/__") && !path.contains("/__cluster_metadata-"));
 }
 
@@ -80,12 +80,13 @@ runtime::task<void> ThreeNodes::serve(runtime::Environment& environment, const M
 }
 
 void ThreeNodes::start(int id) {
-  Member& started = members_.at(static_cast<size_t>(id - 1));
-  if (started.machine->is_running()) return;
-  started.process = std::make_shared<Process>();
-  world.boot(*started.machine, [&started, process = started.process](runtime::Environment& environment) {
-    return serve(environment, started, *process);
-  });
+  Member& target_member = members_.at(static_cast<size_t>(id - 1));
+  if (target_member.machine->is_running()) return;
+  target_member.process = std::make_shared<Process>();
+  world.boot(*target_member.machine,
+             [&target_member, process = target_member.process](runtime::Environment& environment) {
+               return serve(environment, target_member, *process);
+             });
 }
 
 void ThreeNodes::stop(int id) {
@@ -109,17 +110,18 @@ void ThreeNodes::set_victim(int id) {
     for (const std::string& path : machine(other_id).disk.files(volume_path)) {
       runtime::simulated::InodePtr file;
       if (other_id != id && path.ends_with(".log") && machine(other_id).disk.find(path, file) == 0)
-        committed_.push_back({other_id, path, file, file->cached.size()});
+        committed_segments_.push_back({other_id, path, file, file->cached.size()});
     }
 }
 
 void ThreeNodes::check_segments() const {
-  for (const Segment& segment : committed_) {
+  for (const Segment& segment : committed_segments_) {
     runtime::simulated::InodePtr file;
-    const bool exists = machine(segment.id).disk.find(segment.path, file) == 0 && file == segment.file;
-    if (!exists && !is_ever_compacted(segment.path) && !is_replaced_by_snapshot(machine(segment.id).disk, segment.path))
+    const bool exists = machine(segment.node_id).disk.find(segment.path, file) == 0 && file == segment.file;
+    if (!exists && !is_in_compacted_topic(segment.path) &&
+        !is_replaced_by_snapshot(machine(segment.node_id).disk, segment.path))
       throw InvariantViolation{
-          fmt::format("a healthy node discarded committed data: node {} removed {}", segment.id, segment.path)};
+          fmt::format("a healthy node discarded committed data: node {} removed {}", segment.node_id, segment.path)};
   }
 }
 
@@ -127,11 +129,11 @@ void ThreeNodes::check_healthy_nodes() const {
   for (const int id : node_ids)
     if (const auto& process = member(id).process; id != victim_ && process && !process->failure.empty())
       throw InvariantViolation{fmt::format("healthy node {} failed: {}", id, process->failure)};
-  for (const Segment& segment : committed_)
+  for (const Segment& segment : committed_segments_)
     if (segment.file->cached.size() < segment.size_bytes)
       throw InvariantViolation{
-          fmt::format("a healthy node discarded committed data: node {} truncated {} from {} to {} bytes", segment.id,
-                      segment.path, segment.size_bytes, segment.file->cached.size())};
+          fmt::format("a healthy node discarded committed data: node {} truncated {} from {} to {} bytes",
+                      segment.node_id, segment.path, segment.size_bytes, segment.file->cached.size())};
 }
 
 void ThreeNodes::check_victim() {

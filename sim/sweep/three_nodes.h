@@ -82,7 +82,7 @@ class ThreeNodes {
     std::shared_ptr<Process> process;
   };
   struct Segment {
-    int id;
+    int node_id;
     std::string path;
     runtime::simulated::InodePtr file;
     size_t size_bytes;
@@ -99,7 +99,7 @@ class ThreeNodes {
   int restarts_left_ = 2;
   std::string reported_problem_;
   int64_t last_healthy_us_ = 0;  // when the victim last reported no problem
-  std::vector<Segment> committed_;
+  std::vector<Segment> committed_segments_;
   int64_t last_check_us_ = 0;
 };
 

@@ -11,7 +11,7 @@ namespace moldau {
 enum class AlarmLevel : uint8_t { none, no_new_ids, no_new_members, no_growth };
 
 // Describes what is rejected at `level`, for operator-facing messages.
-[[nodiscard]] constexpr std::string_view rejected_at(AlarmLevel level) {
+[[nodiscard]] constexpr std::string_view describe_rejected_operations(AlarmLevel level) {
   switch (level) {
     case AlarmLevel::none:
       break;

@@ -5,21 +5,21 @@
 namespace moldau {
 namespace {
 
-bool is_in(std::string_view address, std::string_view subnet) {
+bool is_in_subnet(std::string_view address, std::string_view subnet) {
   return parse_subnet(subnet).value().contains(parse_ip_address(address).value());
 }
 
 TEST(Subnet, contains_addresses_with_matching_prefix) {
-  EXPECT_TRUE(is_in("10.1.2.3", "10.1.0.0/16"));
-  EXPECT_FALSE(is_in("10.2.2.3", "10.1.0.0/16"));
-  EXPECT_TRUE(is_in("10.1.2.3", "10.1.2.2/31"));
-  EXPECT_FALSE(is_in("10.1.2.4", "10.1.2.2/31"));
-  EXPECT_TRUE(is_in("10.1.2.3", "10.1.2.3/32"));
-  EXPECT_TRUE(is_in("200.1.2.3", "0.0.0.0/0"));
-  EXPECT_TRUE(is_in("fd00:1::5", "fd00::/8"));
-  EXPECT_FALSE(is_in("fe00:1::5", "fd00::/8"));
-  EXPECT_FALSE(is_in("10.1.2.3", "::/0"));
-  EXPECT_FALSE(is_in("::1", "0.0.0.0/0"));
+  EXPECT_TRUE(is_in_subnet("10.1.2.3", "10.1.0.0/16"));
+  EXPECT_FALSE(is_in_subnet("10.2.2.3", "10.1.0.0/16"));
+  EXPECT_TRUE(is_in_subnet("10.1.2.3", "10.1.2.2/31"));
+  EXPECT_FALSE(is_in_subnet("10.1.2.4", "10.1.2.2/31"));
+  EXPECT_TRUE(is_in_subnet("10.1.2.3", "10.1.2.3/32"));
+  EXPECT_TRUE(is_in_subnet("200.1.2.3", "0.0.0.0/0"));
+  EXPECT_TRUE(is_in_subnet("fd00:1::5", "fd00::/8"));
+  EXPECT_FALSE(is_in_subnet("fe00:1::5", "fd00::/8"));
+  EXPECT_FALSE(is_in_subnet("10.1.2.3", "::/0"));
+  EXPECT_FALSE(is_in_subnet("::1", "0.0.0.0/0"));
 }
 
 TEST(Subnet, rejects_invalid_cidr_notation) {
@@ -34,8 +34,8 @@ TEST(IpAddress, unmaps_ipv4_mapped_addresses) {
 }
 
 TEST(IpAddress, leading_zeros_are_decimal) {
-  EXPECT_TRUE(is_in("10.0.100.9", "010.000.100.009/32"));
-  EXPECT_TRUE(is_in("a00:a::", "0a00:000a::0000/128"));
+  EXPECT_TRUE(is_in_subnet("10.0.100.9", "010.000.100.009/32"));
+  EXPECT_TRUE(is_in_subnet("a00:a::", "0a00:000a::0000/128"));
 }
 
 TEST(IpAddress, rejects_embedded_nul_and_oversized_input) {

@@ -39,17 +39,17 @@ std::optional<EpochEnd> LeaderEpochs::end_offset_for(LeaderEpoch epoch, Offset l
 }
 
 bool LeaderEpochs::truncate_from_end(Offset end_offset) {
-  const size_t before = entries_.size();
+  const size_t old_size = entries_.size();
   while (!entries_.empty() && entries_.back().start_offset >= end_offset) entries_.pop_back();
-  return entries_.size() != before;
+  return entries_.size() != old_size;
 }
 
 bool LeaderEpochs::truncate_from_start(Offset start_offset) {
-  const auto kept = std::ranges::upper_bound(entries_, start_offset, {}, &EpochEntry::start_offset);
-  if (kept == entries_.begin()) return false;
-  const EpochEntry first{std::prev(kept)->epoch, start_offset};
-  const bool changed = std::prev(kept) != entries_.begin() || entries_.front() != first;
-  entries_.erase(entries_.begin(), std::prev(kept));
+  const auto next_entry = std::ranges::upper_bound(entries_, start_offset, {}, &EpochEntry::start_offset);
+  if (next_entry == entries_.begin()) return false;
+  const EpochEntry first{std::prev(next_entry)->epoch, start_offset};
+  const bool changed = std::prev(next_entry) != entries_.begin() || entries_.front() != first;
+  entries_.erase(entries_.begin(), std::prev(next_entry));
   entries_.front() = first;
   return changed;
 }

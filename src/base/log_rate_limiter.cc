@@ -11,11 +11,12 @@ std::vector<LogRateLimiter::Suppressed> LogRateLimiter::take_suppressed() {
   for (const auto& [name, source] : sources_) {
     for (const auto& [line, count] : source.repeats)
       if (count > 0) suppressed.push_back({.source = name, .line = line, .count = count});
-    if (source.over_limit > 0) suppressed.push_back({.source = name, .line = {}, .count = source.over_limit});
+    if (source.over_limit_count > 0)
+      suppressed.push_back({.source = name, .line = {}, .count = source.over_limit_count});
   }
   if (untracked_lines_ > 0) suppressed.push_back({.source = {}, .line = {}, .count = untracked_lines_});
   sources_.clear();
-  lines_ = 0;
+  logged_lines_ = 0;
   untracked_lines_ = 0;
   interval_start_ms_ = now;
   return suppressed;
@@ -29,15 +30,15 @@ bool LogRateLimiter::should_log(const std::string& source, const std::string& li
       ++duplicate->second;
       return false;
     }
-    if (found.repeats.size() == max_lines_per_source || lines_ == max_lines) {
-      ++found.over_limit;
+    if (found.repeats.size() == max_lines_per_source || logged_lines_ == max_lines) {
+      ++found.over_limit_count;
       return false;
     }
-  } else if (lines_ == max_lines) {
+  } else if (logged_lines_ == max_lines) {
     ++untracked_lines_;
     return false;
   }
-  ++lines_;
+  ++logged_lines_;
   sources_[source].repeats.emplace(line, 0);
   return true;
 }

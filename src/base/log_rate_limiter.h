@@ -35,13 +35,13 @@ class LogRateLimiter {
  private:
   struct Source {
     std::map<std::string, uint64_t> repeats;  // repeat count by line
-    uint64_t over_limit = 0;
+    uint64_t over_limit_count = 0;
   };
 
   std::function<int64_t()> now_ms_;
   int64_t interval_start_ms_ = 0;
   std::map<std::string, Source> sources_;
-  size_t lines_ = 0;
+  size_t logged_lines_ = 0;
   uint64_t untracked_lines_ = 0;
 };
 

@@ -47,7 +47,7 @@ MetricRegistry::~MetricRegistry() = default;
 const std::shared_ptr<MetricRegistry::Series>& MetricRegistry::get_or_create(std::string_view name,
                                                                              std::string_view help, MetricKind kind,
                                                                              MetricLabels labels) {
-  auto& slot = by_key_[key_of(name, labels)];
+  auto& slot = series_by_key_[key_of(name, labels)];
   if (slot) {
     MOLDAU_ASSERT_MSG(slot->kind == kind, "a metric cannot be registered again with a different kind");
     return slot;
@@ -81,11 +81,11 @@ std::shared_ptr<Counter> MetricRegistry::shared_counter(std::string_view name, s
 }
 
 void MetricRegistry::retire(std::string_view name, const MetricLabels& labels) {
-  const auto found = by_key_.find(key_of(name, labels));
-  if (found == by_key_.end()) return;
+  const auto found = series_by_key_.find(key_of(name, labels));
+  if (found == series_by_key_.end()) return;
   unlink(*found->second);
   retired_.push_back(std::move(found->second));
-  by_key_.erase(found);
+  series_by_key_.erase(found);
   free_retired();
 }
 
@@ -100,11 +100,11 @@ void MetricRegistry::unlink(Series& series) {
 // later scrape starts after unlink() and cannot reach a retired series, so those series can be freed. Otherwise they
 // are kept until the next call.
 void MetricRegistry::free_retired() {
-  if (scrapes_.load() == 0) retired_.clear();
+  if (active_scrapes_.load() == 0) retired_.clear();
 }
 
 std::vector<MetricFamily> MetricRegistry::collect() const {
-  const ScrapeGuard guard(scrapes_);
+  const ScrapeGuard guard(active_scrapes_);
   std::vector<MetricFamily> families;
   std::unordered_map<std::string_view, size_t> family_indexes;
   for (const Series* series = first_.load(); series != nullptr; series = series->next.load()) {

@@ -134,12 +134,12 @@ class MetricRegistry {
   void unlink(Series& series);
   void free_retired();
 
-  std::unordered_map<std::string, std::shared_ptr<Series>> by_key_;  // accessed only by the owning shard
-  Series* last_ = nullptr;                                           // accessed only by the owning shard
+  std::unordered_map<std::string, std::shared_ptr<Series>> series_by_key_;  // accessed only by the owning shard
+  Series* last_ = nullptr;                                                  // accessed only by the owning shard
   // Series that are unlinked from the list but that a scrape may still be reading. Accessed only by the owning shard.
   std::vector<std::shared_ptr<Series>> retired_;
   std::atomic<Series*> first_{nullptr};
-  mutable std::atomic<int> scrapes_{0};  // scrapes in progress
+  mutable std::atomic<int> active_scrapes_{0};  // scrapes in progress
 };
 
 // Merges the metrics of several shards: adds up samples with the same name and labels.

@@ -55,13 +55,15 @@ class PersistentVector {
   [[nodiscard]] const T& front() const { return at(0); }
 
   // Returns a mutable reference to the element, valid until the vector grows or is copied.
-  [[nodiscard]] T& edit(size_t position) { return unshare(chunks_[position / chunk_size])[position % chunk_size]; }
+  [[nodiscard]] T& mutable_at(size_t position) {
+    return unshare(chunks_[position / chunk_size])[position % chunk_size];
+  }
   void push_back(T value) {
     if (size() % chunk_size == 0) chunks_.push_back(std::make_shared<Chunk>());
     unshare(chunks_.back()).push_back(std::move(value));
   }
   void insert(size_t position, T value) {
-    for (; position < size(); ++position) std::swap(value, edit(position));
+    for (; position < size(); ++position) std::swap(value, mutable_at(position));
     push_back(std::move(value));
   }
 

@@ -8,20 +8,20 @@ namespace moldau::broker {
 
 namespace {
 
-struct Entry {
+struct HandlerEntry {
   ApiKey key;
   Handler handle;
 };
 
 template <ApiKey key, runtime::task<Reply> (*handle)(RequestContext&, Gate<key>)>
-runtime::task<Reply> through_gate(RequestContext& context) {
+runtime::task<Reply> call_with_gate(RequestContext& context) {
   return handle(context, Gate<key>(*context.shard.authorizer, caller_of(context.connection)));
 }
 
 template <ApiKey key, runtime::task<Reply> (*handle)(RequestContext&, Gate<key>)>
-constexpr Entry serve{key, through_gate<key, handle>};
+constexpr HandlerEntry serve{key, call_with_gate<key, handle>};
 
-constexpr Entry handler_entries[] = {
+constexpr HandlerEntry handler_entries[] = {
     serve<ApiKey::produce, handle_produce>,
     serve<ApiKey::fetch, handle_fetch>,
     serve<ApiKey::list_offsets, handle_list_offsets>,
@@ -117,9 +117,9 @@ constexpr Entry handler_entries[] = {
 
 constexpr size_t table_size = 128;
 
-std::array<ApiHandler, table_size> make_table(ListenerRole role) {
+std::array<ApiHandler, table_size> make_handler_table(ListenerRole role) {
   std::array<ApiHandler, table_size> table{};
-  for (const Entry& entry : handler_entries) {
+  for (const HandlerEntry& entry : handler_entries) {
     const protocol::ApiInfo& info = protocol::api_info(entry.key);
     protocol::VersionRange versions = advertised_versions(info, role);
     if (versions.is_empty()) continue;
@@ -131,7 +131,7 @@ std::array<ApiHandler, table_size> make_table(ListenerRole role) {
   }
   // A controller hosts no topic partitions; its Fetch API serves the metadata log.
   if (role == ListenerRole::controller)
-    table[static_cast<size_t>(ApiKey::fetch)].handle = through_gate<ApiKey::fetch, handle_fetch_metadata_log>;
+    table[static_cast<size_t>(ApiKey::fetch)].handle = call_with_gate<ApiKey::fetch, handle_fetch_metadata_log>;
   return table;
 }
 
@@ -142,11 +142,11 @@ const protocol::VersionRange& advertised_versions(const protocol::ApiInfo& api, 
 }
 
 const ApiHandler& find_handler(int16_t api_key, ListenerRole role) {
-  static const auto broker_table = make_table(ListenerRole::broker);
-  static const auto controller_table = make_table(ListenerRole::controller);
-  static const ApiHandler none{};
+  static const auto broker_table = make_handler_table(ListenerRole::broker);
+  static const auto controller_table = make_handler_table(ListenerRole::controller);
+  static const ApiHandler no_handler{};
   const auto& table = role == ListenerRole::broker ? broker_table : controller_table;
-  return api_key >= 0 && static_cast<size_t>(api_key) < table_size ? table[static_cast<size_t>(api_key)] : none;
+  return api_key >= 0 && static_cast<size_t>(api_key) < table_size ? table[static_cast<size_t>(api_key)] : no_handler;
 }
 
 }  // namespace moldau::broker

@@ -8,7 +8,7 @@ namespace moldau::broker {
 
 static constexpr const char* fetched_bytes_name = "moldau_partition_sent_bytes_total";
 
-static size_t session_slots(const replicas::Replicas& replicas) {
+static size_t fetch_session_slots(const replicas::Replicas& replicas) {
   const int32_t node_slots = replicas.config.fetch.max_incremental_fetch_session_cache_slots;
   return static_cast<size_t>(std::max(node_slots, 0)) / replicas.environment.shards().size();
 }
@@ -31,7 +31,7 @@ static std::unique_ptr<security::Authorizer> make_authorizer(replicas::ReplicaSh
       *config, [&clock = shard.shard] { return clock.now_us() / 1000; }, count_denial);
 }
 
-ApiShard::ApiShard(replicas::ReplicaShard& replica_shard, SharedBuckets& buckets)
+ApiShard::ApiShard(replicas::ReplicaShard& replica_shard, SharedQuotaBuckets& buckets)
     : replicas(replica_shard),
       shard(replica_shard.shard),
       authorizer(make_authorizer(replica_shard)),
@@ -40,34 +40,35 @@ ApiShard::ApiShard(replicas::ReplicaShard& replica_shard, SharedBuckets& buckets
       request_memory(
           memory_plan.requests_bytes,
           [&replica_shard] { return replica_shard.replicas.environment.memory_alarm() >= AlarmLevel::no_new_members; }),
-      describe_pool{MOLDAU_MUTANT("descriptions-unbounded") ? SIZE_MAX : memory_plan.descriptions_bytes},
-      fetch_sessions(session_slots(replica_shard.replicas), replica_shard.replicas.environment.random(),
+      describe_pool{MOLDAU_MUTANT("descriptions-unbounded") ? SIZE_MAX : memory_plan.describe_responses_bytes},
+      fetch_sessions(fetch_session_slots(replica_shard.replicas), replica_shard.replicas.environment.random(),
                      SessionMemory::of(memory_plan)),
       partition_reads(replica_shard.metrics.counter(
           "moldau_fetch_partition_reads_total",
           "Partition reads for Fetch requests, including those that returned no records.")),
-      max_fetched_files(std::max<size_t>(replica_shard.replicas.environment.descriptor_limit() / 16 /
-                                             replica_shard.replicas.environment.shards().size(),
-                                         16)),
+      max_open_files_per_fetch(std::max<size_t>(replica_shard.replicas.environment.descriptor_limit() / 16 /
+                                                    replica_shard.replicas.environment.shards().size(),
+                                                16)),
       share_sessions(share_session_slots(replica_shard.replicas), replica_shard.shard.index(),
                      SessionMemory::of(memory_plan)),
       metered_clients(buckets, replica_shard.replicas.static_config, replica_shard.metrics) {}
 
 const metadata::MetadataImagePtr& ApiShard::image() const {
-  static const metadata::MetadataImagePtr none = std::make_shared<const metadata::MetadataImage>();
-  return replicas.image == nullptr ? none : replicas.image;
+  static const metadata::MetadataImagePtr empty_image = std::make_shared<const metadata::MetadataImage>();
+  return replicas.image == nullptr ? empty_image : replicas.image;
 }
 
-static std::shared_ptr<Counter> fetched_counter(MetricRegistry& metrics, const std::string& topic, int32_t partition) {
+static std::shared_ptr<Counter> fetched_bytes_counter(MetricRegistry& metrics, const std::string& topic,
+                                                      int32_t partition) {
   return metrics.shared_counter(fetched_bytes_name, "Bytes fetched by clients.",
                                 replicas::partition_labels(topic, partition));
 }
 
 void ApiShard::register_fetch_metrics(const std::string& topic, int32_t partition) {
-  (void)fetched_counter(replicas.metrics, topic, partition);
+  (void)fetched_bytes_counter(replicas.metrics, topic, partition);
 }
 
-void ApiShard::count_fetched(const replicas::PartitionKey& key, uint64_t bytes) {
+void ApiShard::record_fetched_bytes(const replicas::PartitionKey& key, uint64_t bytes) {
   std::shared_ptr<Counter>& counter = fetched_bytes_[key];
   if (counter == nullptr) {
     const metadata::Topic* topic = image()->find_topic(key.topic_id);
@@ -75,7 +76,7 @@ void ApiShard::count_fetched(const replicas::PartitionKey& key, uint64_t bytes) 
       fetched_bytes_.erase(key);
       return;
     }
-    counter = fetched_counter(replicas.metrics, topic->name, key.partition);
+    counter = fetched_bytes_counter(replicas.metrics, topic->name, key.partition);
   }
   counter->add(bytes);
 }
@@ -87,10 +88,10 @@ void ApiShard::remove_fetch_metrics(const metadata::Topic& topic) {
   }
 }
 
-bool ApiShard::may_log_missing_topic() {
+bool ApiShard::should_log_auto_create_failure() {
   constexpr int64_t interval_us = 60'000'000;
-  if (shard.now_us() < next_missing_topic_log_us_) return false;
-  next_missing_topic_log_us_ = shard.now_us() + interval_us;
+  if (shard.now_us() < next_auto_create_log_us_) return false;
+  next_auto_create_log_us_ = shard.now_us() + interval_us;
   return true;
 }
 

@@ -27,7 +27,7 @@ struct ApiMetrics {
 
 class ApiShard {
  public:
-  ApiShard(replicas::ReplicaShard& replicas, SharedBuckets& buckets);
+  ApiShard(replicas::ReplicaShard& replicas, SharedQuotaBuckets& buckets);
 
   replicas::ReplicaShard& replicas;
   runtime::Shard& shard;
@@ -38,12 +38,12 @@ class ApiShard {
   RequestMemory request_memory;
   protocol::ResponsePool describe_pool;
   DescribeLimiter describe_limiter;
-  runtime::Mutex regex_matching;  // allows one regex matching job at a time; see match_names.h
+  runtime::Mutex regex_mutex;  // allows one regex matching job at a time; see match_names.h
   FetchSessionCache fetch_sessions;
   Counter& partition_reads;  // partition reads for Fetch requests
   // The maximum number of files that one Fetch response keeps open per shard. Without this limit, consumers catching up
   // on many partitions could exhaust the file descriptors.
-  const size_t max_fetched_files;
+  const size_t max_open_files_per_fetch;
   ShareSessions share_sessions;
   NotableWriters notable_writers;
   MeteredClients metered_clients;
@@ -56,14 +56,14 @@ class ApiShard {
   void register_fetch_metrics(const std::string& topic, int32_t partition);
   // Adds to a partition's fetched-bytes metric for records sent to a connection on this shard. Any shard may own the
   // partition.
-  void count_fetched(const replicas::PartitionKey& key, uint64_t bytes);
+  void record_fetched_bytes(const replicas::PartitionKey& key, uint64_t bytes);
   void remove_fetch_metrics(const metadata::Topic& topic);
   // Whether a topic auto-creation failure may be logged now. Returns true at most once per minute, because clients
   // retry several times per second.
-  [[nodiscard]] bool may_log_missing_topic();
+  [[nodiscard]] bool should_log_auto_create_failure();
 
  private:
-  int64_t next_missing_topic_log_us_ = 0;
+  int64_t next_auto_create_log_us_ = 0;
   std::array<ApiMetrics, 128> api_metrics_{};
   std::unordered_map<replicas::PartitionKey, std::shared_ptr<Counter>, replicas::PartitionKeyHash> fetched_bytes_;
 };

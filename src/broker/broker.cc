@@ -29,8 +29,8 @@ Broker::Broker(replicas::Replicas& local_replicas, replicas::ReplicaMover& repli
                return std::make_unique<ApiShard>(local_replicas.shards.of(shard), quota_buckets);
              }),
       producer_ids(local_replicas, controller_channel),
-      telemetry(telemetry::Limits::of(local_replicas.environment.memory_limit_bytes(),
-                                      local_replicas.config.network.telemetry_max_bytes)) {}
+      telemetry(telemetry::Limits::for_memory_limit(local_replicas.environment.memory_limit_bytes(),
+                                                    local_replicas.config.network.telemetry_max_bytes)) {}
 
 ListenerRole Broker::role_of(std::string_view listener_name) const {
   const auto& controller_listeners = config.network.controller_listeners;

@@ -40,12 +40,12 @@ class Broker final : public replicas::Subscriber {
   queues::ShareReaders& share_readers;
   schedules::Schedules& schedules;
   const metadata::NodeConfig& config;
-  SharedBuckets quota_buckets;
+  SharedQuotaBuckets quota_buckets;
   runtime::PerShard<ApiShard> shards;
   ProducerIds producer_ids;
   LoggerLevel logger_level;
-  telemetry::ClientTelemetry telemetry;  // accessed only on shard 0
-  runtime::Mutex decoding_telemetry;     // serializes the decoding of pushed metrics; used only on shard 0
+  telemetry::ClientTelemetry telemetry;   // accessed only on shard 0
+  runtime::Mutex telemetry_decode_mutex;  // serializes the decoding of pushed metrics; used only on shard 0
   std::string cluster_id;
   // True while this node is a quorum voter that has no cluster id yet. Most requests are rejected in that state.
   std::atomic<bool> is_unformatted{false};

@@ -18,7 +18,7 @@ template <class Request>
   if (context.connection.role != ListenerRole::controller)
     co_return co_await controller.send(access, std::move(request), context.version, &requester);
   auto response = co_await controller.serve(access, std::move(request), context.version, &requester);
-  context.connection.got_not_controller = quorum::ControllerChannel::is_from_follower(response);
+  context.connection.failed_with_not_controller = quorum::ControllerChannel::has_not_controller_error(response);
   co_return response;
 }
 

@@ -28,17 +28,17 @@ class GatedAccess final : public metadata::ClientAccess {
            may<Operation::create, ResourceType::topic>(topic, true);
   }
   [[nodiscard]] int32_t topic_operations(std::string_view topic) const override {
-    return gate_.operations_on(ResourceType::topic, topic);
+    return gate_.authorized_operations(ResourceType::topic, topic);
   }
   [[nodiscard]] int32_t cluster_operations() const override {
     const bool may_describe = may<Operation::describe, ResourceType::cluster>(security::cluster_name, true);
-    return may_describe ? gate_.operations_on(ResourceType::cluster, security::cluster_name) : 0;
+    return may_describe ? gate_.authorized_operations(ResourceType::cluster, security::cluster_name) : 0;
   }
 
  private:
   template <Operation operation, ResourceType type>
   [[nodiscard]] bool may(std::string_view name, bool log_if_denied) const {
-    if constexpr (Gate::lists_check(operation, type))
+    if constexpr (Gate::is_check_declared(operation, type))
       return gate_.template may<operation, type>(name, log_if_denied).has_value();
     else
       return false;

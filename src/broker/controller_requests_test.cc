@@ -42,10 +42,10 @@ task<void> heartbeat_then_stop(TestBroker& node) {
   EXPECT_EQ((co_await register_broker(connection, {1, 2})).error_code, ErrorCode::duplicate_broker_registration);
   EXPECT_EQ((co_await heartbeat(connection, epoch - 1)).error_code, ErrorCode::stale_broker_epoch);
 
-  protocol::AllocateProducerIdsRequest ids;
-  ids.broker_id = 2;
-  ids.broker_epoch = epoch;
-  EXPECT_EQ((co_await connection.send<protocol::AllocateProducerIdsResponse>(ids)).producer_id_len, 1000);
+  protocol::AllocateProducerIdsRequest allocate_request;
+  allocate_request.broker_id = 2;
+  allocate_request.broker_epoch = epoch;
+  EXPECT_EQ((co_await connection.send<protocol::AllocateProducerIdsResponse>(allocate_request)).producer_id_len, 1000);
 
   for (int i = 0; i < 10; ++i) {
     co_await runtime::sleep_ms(2000);
@@ -118,18 +118,20 @@ task<void> forward(TestBroker& node) {
   protocol::Reader reader(*response.response_data);
   EXPECT_EQ(reader.int32(), 99);
   reader.unsigned_varint();
-  const auto created = protocol::decode<protocol::CreateTopicsResponse>(reader, version);
-  EXPECT_TRUE(created && created->topics.at(0).error_code == ErrorCode::none);
+  const auto create_response = protocol::decode<protocol::CreateTopicsResponse>(reader, version);
+  EXPECT_TRUE(create_response && create_response->topics.at(0).error_code == ErrorCode::none);
 
   // An Envelope may contain only forwardable APIs.
-  auto invalid = envelope_with(frame_of(protocol::FetchRequest{}, 13));
-  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid)).error_code, ErrorCode::invalid_request);
-  Bytes newer = frame_of(single_topic_request("t", 1), version);
-  store_be<int16_t>(newer.data() + sizeof(int16_t), 99);
-  invalid = envelope_with(std::move(newer));
-  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid)).error_code, ErrorCode::unsupported_version);
-  invalid.request_principal = Bytes{};
-  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid)).error_code,
+  auto invalid_envelope = envelope_with(frame_of(protocol::FetchRequest{}, 13));
+  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid_envelope)).error_code,
+            ErrorCode::invalid_request);
+  Bytes unsupported_version_frame = frame_of(single_topic_request("t", 1), version);
+  store_be<int16_t>(unsupported_version_frame.data() + sizeof(int16_t), 99);
+  invalid_envelope = envelope_with(std::move(unsupported_version_frame));
+  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid_envelope)).error_code,
+            ErrorCode::unsupported_version);
+  invalid_envelope.request_principal = Bytes{};
+  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid_envelope)).error_code,
             ErrorCode::principal_deserialization_failure);
 }
 

@@ -119,7 +119,7 @@ void add_names(const boost::json::value& request, std::set<std::string>& names) 
   if (const auto* array = request.if_array())
     for (const auto& member : *array) add_names(member, names);
   const auto* text = request.if_string();
-  if (text != nullptr && !protocol::invalid_topic_name(*text)) names.emplace(*text);
+  if (text != nullptr && !protocol::topic_name_error(*text)) names.emplace(*text);
 }
 
 std::set<std::string> names_in(const Case& test_case) {
@@ -155,7 +155,7 @@ task<void> create_referenced_resources(TestBroker& broker) {
 }
 
 // The responses were recorded from a Kafka cluster with share groups and streams groups disabled.
-task<void> disable_newer_groups(TestBroker& broker) {
+task<void> disable_share_and_streams_groups(TestBroker& broker) {
   protocol::UpdateFeaturesRequest request;
   for (const char* feature : {"share.version", "streams.version"}) {
     auto& update = request.feature_updates.emplace_back();
@@ -167,7 +167,7 @@ task<void> disable_newer_groups(TestBroker& broker) {
 }
 
 task<void> check_all_cases(TestBroker& broker) {
-  co_await disable_newer_groups(broker);
+  co_await disable_share_and_streams_groups(broker);
   broker.broker().cluster_id = "TW9sZGF1TW9sZGF1TW9sZA";  // the id of the recorded Kafka cluster
   deny_everything(broker.broker());
   for (const Case& test_case : cases()) {
@@ -210,7 +210,7 @@ task<void> check_cluster_action_apis(TestBroker& broker) {
   broker.client().role = ListenerRole::controller;
   broker.client().listener_name = "CONTROLLER";
   int checked_apis = 0;
-  for (const security::AccessLine& line : security::access_table) {
+  for (const security::ApiAccessChecks& line : security::access_table) {
     const auto is_cluster_action = [](const security::Check& check) {
       return check.operation == security::Operation::cluster_action;
     };
@@ -244,7 +244,7 @@ TEST(DeniedCaller, cannot_call_cluster_action_apis) { with_broker(check_cluster_
 TEST(DeniedCaller, every_served_api_has_a_recorded_case) {
   std::set<std::string> covered;
   for (const Case& test_case : cases()) covered.insert(test_case.api);
-  for (const security::AccessLine& line : security::access_table) {
+  for (const security::ApiAccessChecks& line : security::access_table) {
     const auto& handler = broker::find_handler(static_cast<int16_t>(line.api), broker::ListenerRole::broker);
     if (handler.handle != nullptr && !line.checks.empty())
       EXPECT_TRUE(covered.contains(handler.name)) << handler.name << " has no case in denied.txt";
@@ -254,7 +254,7 @@ TEST(DeniedCaller, every_served_api_has_a_recorded_case) {
 // A handler fails to compile if its API has no access table entry. This test covers the APIs without a handler.
 TEST(AccessTable, has_an_entry_for_every_api) {
   for (const protocol::ApiInfo& api : protocol::api_table())
-    EXPECT_EQ(std::ranges::count(security::access_table, api.key, &security::AccessLine::api), 1) << api.name;
+    EXPECT_EQ(std::ranges::count(security::access_table, api.key, &security::ApiAccessChecks::api), 1) << api.name;
 }
 
 }  // namespace

@@ -16,7 +16,7 @@
 
 namespace moldau::broker {
 
-[[nodiscard]] constexpr bool describes_stored_state(protocol::ApiKey key) {
+[[nodiscard]] constexpr bool is_describe_or_list_api(protocol::ApiKey key) {
   using enum protocol::ApiKey;
   return key == offset_fetch || key == describe_groups || key == consumer_group_describe ||
          key == share_group_describe || key == streams_group_describe || key == describe_share_group_offsets ||
@@ -31,14 +31,14 @@ class DescribeLimiter {
     const runtime::Shard& shard = runtime::Shard::current();
     auto slot = slot_deadlines_us_.begin();
     {
-      const runtime::Mutex::Guard lock = co_await queue_.lock();
+      const runtime::Mutex::Guard lock = co_await mutex_.lock();
       while (slot = std::ranges::min_element(slot_deadlines_us_), *slot > shard.now_us())
-        (void)co_await released_.wait_until(*slot);
+        (void)co_await slot_released_.wait_until(*slot);
     }
-    const int64_t end_us = *slot = shard.now_us() + slot_timeout_us;
+    const int64_t deadline_us = *slot = shard.now_us() + slot_timeout_us;
     Result result = co_await std::move(work);
-    if (*slot == end_us) *slot = 0;
-    released_.notify_one();
+    if (*slot == deadline_us) *slot = 0;
+    slot_released_.notify_one();
     co_return result;
   }
 
@@ -46,8 +46,8 @@ class DescribeLimiter {
   static constexpr int64_t slot_timeout_us = 100'000;
 
   std::array<int64_t, 3> slot_deadlines_us_{};
-  runtime::Mutex queue_;
-  runtime::Signal released_;
+  runtime::Mutex mutex_;
+  runtime::Signal slot_released_;
 };
 
 }  // namespace moldau::broker

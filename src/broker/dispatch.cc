@@ -13,7 +13,7 @@ namespace moldau::broker {
 using protocol::ApiKey;
 using runtime::task;
 
-bool may_overlap(ByteView frame) {
+bool can_pipeline_request(ByteView frame) {
   if (frame.size() < sizeof(int16_t)) return false;
   const auto key = load_be<int16_t>(frame.data());
   return key == static_cast<int16_t>(ApiKey::produce) || key == static_cast<int16_t>(ApiKey::fetch);
@@ -27,7 +27,7 @@ static Reply reject(RejectionKind kind, std::string detail) {
 
 // Whether a broker forwards this API's requests to the controller unchanged. Config changes are the exception, because
 // the receiving node handles part of them; see handlers/alter_configs.cc.
-static bool is_forwarded_whole(const protocol::ApiInfo& api) {
+static bool is_forwarded_unchanged(const protocol::ApiInfo& api) {
   return api.is_forwarded && api.key != ApiKey::alter_configs && api.key != ApiKey::incremental_alter_configs;
 }
 
@@ -66,7 +66,7 @@ static task<Reply> handle_raw_sasl_token(Broker& broker, ApiShard& shard, Client
 static Reply reject_unauthenticated(RequestContext& context) {
   const ClientConnection& connection = context.connection;
   const std::string_view name = protocol::api_info(static_cast<ApiKey>(context.api_key)).name;
-  if (context.api_key == static_cast<int16_t>(ApiKey::api_versions) && connection.sasl->is_exchanging()) {
+  if (context.api_key == static_cast<int16_t>(ApiKey::api_versions) && connection.sasl->is_authenticating()) {
     protocol::ApiVersionsResponse response;
     response.error_code = protocol::ErrorCode::illegal_sasl_state;
     context.version = 0;  // the only version that every client can parse
@@ -85,14 +85,15 @@ static Reply reject_unauthenticated(RequestContext& context) {
                             name, connection.listener_name));
 }
 
-static bool is_served_unformatted(ApiKey key) {
+static bool is_allowed_while_unformatted(ApiKey key) {
   return key == ApiKey::api_versions || key == ApiKey::sasl_handshake || key == ApiKey::sasl_authenticate ||
          key == ApiKey::describe_cluster;
 }
 
 task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView frame,
-                          std::shared_ptr<void> bytes) {
-  RequestContext context{.broker = broker, .shard = shard, .connection = connection, .bytes = std::move(bytes)};
+                          std::shared_ptr<void> frame_owner) {
+  RequestContext context{
+      .broker = broker, .shard = shard, .connection = connection, .frame_owner = std::move(frame_owner)};
   context.received_us = shard.shard.now_us();
   const int64_t started_us = shard.shard.read_clock_us();
 
@@ -112,7 +113,7 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   if (connection.sasl != nullptr &&
       !connection.sasl->may_send(static_cast<ApiKey>(context.api_key), context.received_us))
     co_return reject_unauthenticated(context);
-  if (broker.is_unformatted && !is_served_unformatted(static_cast<ApiKey>(context.api_key)))
+  if (broker.is_unformatted && !is_allowed_while_unformatted(static_cast<ApiKey>(context.api_key)))
     co_return reject(RejectionKind::unanswered, "this node has not joined a cluster yet");
   // ApiVersions responds to any version, because clients use it to discover the supported versions (KIP-511).
   const bool is_api_versions = context.api_key == static_cast<int16_t>(ApiKey::api_versions);
@@ -131,16 +132,16 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
     co_return reject(RejectionKind::header, fmt::format("malformed request header: {}", reader.error().to_string()));
   context.body = reader.rest();
 
-  const bool is_for_controller =
-      is_forwarded_whole(api) && connection.role == ListenerRole::broker && broker.controller.is_remote();
-  task<Reply> work = is_for_controller                 ? forward(context, frame)
-                     : describes_stored_state(api.key) ? shard.describe_limiter.run(handler.handle(context))
-                                                       : handler.handle(context);
+  const bool should_forward =
+      is_forwarded_unchanged(api) && connection.role == ListenerRole::broker && broker.controller.is_remote();
+  task<Reply> work = should_forward                     ? forward(context, frame)
+                     : is_describe_or_list_api(api.key) ? shard.describe_limiter.run(handler.handle(context))
+                                                        : handler.handle(context);
   // Quotas apply only after authentication. Otherwise an unauthenticated client could consume another client's quota,
   // or fill memory with quota state for arbitrary client ids.
   const bool is_authenticated = connection.sasl == nullptr || connection.sasl->is_authenticated();
   const bool has_quotas = is_authenticated && !shard.image()->client_quotas.empty() && !api.is_cluster_action;
-  Reply reply = co_await (has_quotas ? serve_metered(context, std::move(work)) : std::move(work));
+  Reply reply = co_await (has_quotas ? serve_with_quotas(context, std::move(work)) : std::move(work));
   ApiMetrics& metrics = shard.api_metrics(context.api_key);
   metrics.latency->record_us(shard.shard.read_clock_us() - started_us);
   metrics.requests->add();

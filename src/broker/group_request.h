@@ -8,7 +8,8 @@
 
 namespace moldau::broker {
 
-[[nodiscard]] inline groups::Call call_of(const RequestContext& context, protocol::ResponseBudget* budget = nullptr) {
+[[nodiscard]] inline groups::Call make_group_call(const RequestContext& context,
+                                                  protocol::ResponseBudget* budget = nullptr) {
   return {.version = context.version,
           .client_id = context.client_id,
           .client_host = "/" + context.connection.peer.host,
@@ -18,7 +19,7 @@ namespace moldau::broker {
 
 // The maximum id length of a group that stores offsets. The length is limited because the group id is repeated in every
 // committed offset, tombstone and metric series. Kafka has no such limit.
-inline constexpr size_t max_committing_group_id_bytes = 1000;
+inline constexpr size_t max_stored_group_id_bytes = 1000;
 inline constexpr const char* share_group_id_too_long = "A share group id must not exceed 1000 bytes.";
 
 // Maps a group id to its ACL resource, for use with Gate::filter_authorized.
@@ -29,12 +30,12 @@ inline constexpr const char* share_group_id_too_long = "A share group id must no
 // Sends the request to the coordinator of the group that `access` authorizes.
 [[nodiscard]] inline runtime::task<result<groups::Response, protocol::ErrorCode>> call_coordinator(
     const RequestContext& context, security::Authorized access, groups::Request request) {
-  return context.broker.groups.submit(access, call_of(context), std::move(request));
+  return context.broker.groups.submit(access, make_group_call(context), std::move(request));
 }
 
 // Authorizes a member's request, sends it to the group coordinator, and builds the response.
 template <class Response, protocol::ApiKey api, class Request>
-runtime::task<Reply> serve_member(RequestContext& context, security::Gate<api> gate, Request request) {
+runtime::task<Reply> serve_group_member_request(RequestContext& context, security::Gate<api> gate, Request request) {
   using security::Operation;
   using security::ResourceType;
   const auto reject = [&context](protocol::ErrorCode error) {

@@ -25,7 +25,7 @@ constexpr int group_count = 100;
 
 std::string group_name(int i) { return "group-" + std::to_string(i); }
 
-task<void> commit_in_each(TestBroker& broker) {
+task<void> commit_offset_in_each_group(TestBroker& broker) {
   co_await replicas::create(broker, "t", 1);
   protocol::FindCoordinatorRequest find;
   find.coordinator_keys = {"any"};
@@ -64,7 +64,7 @@ TEST(ManyGroups, are_described_and_deleted_together) {
     if (line.contains(" write /") && line.contains("__consumer_offsets") && line.contains(".log")) ++writes;
   });
   machine.run([&writes](TestBroker& broker) -> task<void> {
-    co_await commit_in_each(broker);
+    co_await commit_offset_in_each_group(broker);
     protocol::DescribeGroupsRequest describe;
     describe.groups = group_ids_with_unknown();
     check((co_await broker.send<protocol::DescribeGroupsResponse>(std::move(describe))).groups);

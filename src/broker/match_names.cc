@@ -12,7 +12,7 @@ static constexpr size_t steps_per_slice = size_t{1} << 22;
 static constexpr size_t max_steps_per_name = size_t{1} << 25;  // enough for any pattern on a topic name
 
 runtime::task<std::optional<std::vector<std::string>>> match_names(const RequestContext& context,
-                                                                   std::string_view pattern, NextName next) {
+                                                                   std::string_view pattern, NameSupplier next) {
   std::unique_ptr<const re2::RE2> expression;
   std::optional<std::vector<std::string>> matches(std::in_place);
   // Returns true if more names remain.
@@ -33,7 +33,7 @@ runtime::task<std::optional<std::vector<std::string>>> match_names(const Request
   const ClientConnection& connection = context.connection;
   RequestMemory::Charge memory;
   for (bool is_first = true;; is_first = false) {
-    const runtime::Mutex::Guard lock = co_await context.shard.regex_matching.lock();
+    const runtime::Mutex::Guard lock = co_await context.shard.regex_mutex.lock();
     if (connection.watch != nullptr && connection.watch->closed()) co_return std::nullopt;
     co_await context.broker.replicas.environment.run_off_shard([&] {
       if (!match_slice()) expression = nullptr;

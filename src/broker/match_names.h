@@ -15,12 +15,12 @@
 namespace moldau::broker {
 
 // Returns the next name to match, or null after the last name. Called on a worker thread.
-using NextName = std::function<const std::string*()>;
+using NameSupplier = std::function<const std::string*()>;
 
 // Returns the names that fully match, in input order. Returns null if the pattern is invalid or too expensive, or if
 // the connection has closed.
 [[nodiscard]] runtime::task<std::optional<std::vector<std::string>>> match_names(const RequestContext& context,
                                                                                  std::string_view pattern,
-                                                                                 NextName next);
+                                                                                 NameSupplier next);
 
 }  // namespace moldau::broker

@@ -63,12 +63,12 @@ TEST(MatchNames, runs_off_shard_in_slices) {
     for (size_t i = 0; i < topics; ++i) co_await replicas::create(broker, repeat("a", 240) + std::to_string(i), 1);
     EXPECT_EQ(co_await subscribe(broker, "b", "first"), 0u);
     size_t jobs = 0;
-    machine.world.off_shard = [&jobs](runtime::Job& work) {
+    machine.world.off_shard_hook = [&jobs](runtime::Job& work) {
       ++jobs;
       work();
     };
     EXPECT_EQ(co_await subscribe(broker, "a.*|" + repeat("b", 20'000)), topics);
-    machine.world.off_shard = nullptr;
+    machine.world.off_shard_hook = nullptr;
     EXPECT_GE(jobs, topics);
   });
 }

@@ -15,10 +15,10 @@ int32_t MeteredClient::max_fetch_bytes() const {
   return static_cast<int32_t>(std::min(burst_bytes, double{INT32_MAX}));
 }
 
-MeteredClients::MeteredClients(SharedBuckets& buckets, const metadata::ConfigMap& config, MetricRegistry& metrics)
+MeteredClients::MeteredClients(SharedQuotaBuckets& buckets, const metadata::ConfigMap& config, MetricRegistry& metrics)
     : buckets_(buckets),
       window_{.samples = static_cast<int32_t>(metadata::node_integer(config, "quota.window.num")),
-              .sample_s = static_cast<int32_t>(metadata::node_integer(config, "quota.window.size.seconds"))},
+              .sample_duration_s = static_cast<int32_t>(metadata::node_integer(config, "quota.window.size.seconds"))},
       metrics_(metrics) {}
 
 task<MeteredClientPtr> MeteredClients::find(const quotas::ClientQuotas& quotas, const std::string& user,
@@ -46,7 +46,7 @@ task<MeteredClientPtr> MeteredClients::create(quotas::ClientQuotas quotas, std::
   constexpr double us_per_percent = 10'000;
   QuotaSpec specs[] = {{client->produce, quotas::producer_byte_rate, 1, {}},
                        {client->fetch, quotas::consumer_byte_rate, 1, {}},
-                       {client->time, quotas::request_percentage, us_per_percent, {}}};
+                       {client->request_time, quotas::request_percentage, us_per_percent, {}}};
   bool is_limited = false;
   for (QuotaSpec& spec : specs) {
     spec.limit = quotas::find_limit(quotas, spec.key, client->user, client->client_id);
@@ -57,8 +57,9 @@ task<MeteredClientPtr> MeteredClients::create(quotas::ClientQuotas quotas, std::
     co_await runtime::call_on(buckets_.owner, [&] {
       for (QuotaSpec& spec : specs)
         if (spec.limit)
-          spec.quota = {.options = {.rate_per_s = spec.limit->rate * spec.unit, .burst_s = burst_s},
-                        .bucket = buckets_.table.bucket(spec.key, spec.limit->scope, burst_s, buckets_.owner.now_us())};
+          spec.quota = {
+              .options = {.rate_per_s = spec.limit->rate * spec.unit, .burst_s = burst_s},
+              .bucket = buckets_.table.get_or_create(spec.key, spec.limit->scope, burst_s, buckets_.owner.now_us())};
       return runtime::ready();
     });
   if (quotas.shares_root_with(quotas_)) {  // the quotas may have changed during the cross-shard call

@@ -22,20 +22,20 @@ class MeteredClient {
   // A single quota. Unlimited if `bucket` is null.
   struct Quota {
     quotas::BucketOptions options;
-    std::shared_ptr<quotas::Bucket> bucket;
+    std::shared_ptr<quotas::TokenBucket> bucket;
 
     // Records usage, in bytes or microseconds, and returns the resulting throttle time in milliseconds.
     int64_t charge(double amount, int64_t now_us) const {
       return bucket ? bucket->consume(amount, options, now_us) : 0;
     }
-    [[nodiscard]] int64_t wait_ms(int64_t now_us) const { return bucket ? bucket->wait_ms(now_us) : 0; }
+    [[nodiscard]] int64_t remaining_throttle_ms(int64_t now_us) const { return bucket ? bucket->wait_ms(now_us) : 0; }
   };
 
   std::string user;
   std::string client_id;
-  Quota produce;  // producer_byte_rate
-  Quota fetch;    // consumer_byte_rate
-  Quota time;     // request_percentage, in microseconds per second
+  Quota produce;       // producer_byte_rate
+  Quota fetch;         // consumer_byte_rate
+  Quota request_time;  // request_percentage, in microseconds per second
 
   // The maximum size of one fetch response, which equals the burst allowance of the fetch quota. A larger response
   // would throttle the client for longer than the burst window.
@@ -44,21 +44,21 @@ class MeteredClient {
 using MeteredClientPtr = std::shared_ptr<const MeteredClient>;
 
 // The token buckets shared by all shards, and the shard that creates them.
-struct SharedBuckets {
+struct SharedQuotaBuckets {
   runtime::Shard& owner;
   quotas::BucketTable table;
 };
 
 class MeteredClients {
  public:
-  MeteredClients(SharedBuckets& buckets, const metadata::ConfigMap& config, MetricRegistry& metrics);
+  MeteredClients(SharedQuotaBuckets& buckets, const metadata::ConfigMap& config, MetricRegistry& metrics);
 
   [[nodiscard]] runtime::task<MeteredClientPtr> find(const quotas::ClientQuotas& quotas, const std::string& user,
                                                      const std::string& client_id);
   // Records in the metrics that a client was throttled.
   void record_throttle(const MeteredClient& client, const char* quota, int64_t throttle_ms);
   // As in Kafka, the throttle time for request_percentage is capped at one quota window.
-  [[nodiscard]] int64_t max_request_throttle_ms() const { return int64_t{window_.sample_s} * 1000; }
+  [[nodiscard]] int64_t max_request_throttle_ms() const { return int64_t{window_.sample_duration_s} * 1000; }
 
  private:
   static constexpr size_t max_clients = 10'000;  // bounds memory use if clients keep changing their client id
@@ -66,8 +66,8 @@ class MeteredClients {
   [[nodiscard]] runtime::task<MeteredClientPtr> create(quotas::ClientQuotas quotas, std::string key, std::string user,
                                                        std::string client_id);
 
-  SharedBuckets& buckets_;
-  quotas::Window window_;
+  SharedQuotaBuckets& buckets_;
+  quotas::QuotaWindow window_;
   MetricRegistry& metrics_;
   quotas::ClientQuotas quotas_;                                // the quotas that `clients_` was built from
   std::unordered_map<std::string, MeteredClientPtr> clients_;  // by user and client id

@@ -8,7 +8,7 @@
 namespace moldau::broker {
 
 // `work` handles the request. While it runs, handlers find the client in `context.metered_client`.
-[[nodiscard]] runtime::task<Reply> serve_metered(RequestContext& context, runtime::task<Reply> work);
+[[nodiscard]] runtime::task<Reply> serve_with_quotas(RequestContext& context, runtime::task<Reply> work);
 
 // Mutes the connection of a client that exceeded the quota named `quota`. Returns the value for the response's
 // throttle_time_ms.

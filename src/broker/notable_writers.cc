@@ -27,9 +27,9 @@ NotableWriter& NotableWriters::find_or_add(std::string_view topic, std::string_v
   const auto found = std::ranges::find_if(
       writers_, [&](const NotableWriter& entry) { return entry.client_id == client_id && entry.topic == topic; });
   if (found != writers_.end()) return *found;
-  NotableWriter added{.topic = std::string(topic), .client_id = std::string(client_id)};
-  if (writers_.size() < max_writers) return writers_.emplace_back(std::move(added));
-  return *std::ranges::min_element(writers_, {}, last_seen_ms) = std::move(added);
+  NotableWriter new_writer{.topic = std::string(topic), .client_id = std::string(client_id)};
+  if (writers_.size() < max_writers) return writers_.emplace_back(std::move(new_writer));
+  return *std::ranges::min_element(writers_, {}, last_seen_ms) = std::move(new_writer);
 }
 
 }  // namespace moldau::broker

@@ -77,13 +77,13 @@ CreateTopicsRequest make_create_topics_request(const std::vector<std::string>& n
   }
   return request;
 }
-task<void> make_topics(TestBroker& broker, std::vector<std::string> names) {
+task<void> create_test_topics(TestBroker& broker, std::vector<std::string> names) {
   allow_all(broker);
   co_await broker.send<CreateTopicsResponse>(make_create_topics_request(names));
 }
 
 task<void> metadata_scenario(TestBroker& broker) {
-  co_await make_topics(broker, {"open", "secret"});
+  co_await create_test_topics(broker, {"open", "secret"});
   allow_only(broker, [](RuleAuthorizer& rules) {
     rules.allow(describe, topic, "open")
         .allow(describe, topic, "missing")
@@ -107,10 +107,10 @@ task<void> metadata_scenario(TestBroker& broker) {
   EXPECT_EQ(response.topics.at(0).error_code, denied_topic);
   EXPECT_EQ(response.topics.at(0).name, std::nullopt);
 
-  MetadataRequest named;
-  named.topics.emplace();
-  for (const auto* name : {"secret", "missing", "creatable", "open"}) named.topics->emplace_back().name = name;
-  response = co_await broker.send<MetadataResponse>(named);
+  MetadataRequest by_name;
+  by_name.topics.emplace();
+  for (const auto* name : {"secret", "missing", "creatable", "open"}) by_name.topics->emplace_back().name = name;
+  response = co_await broker.send<MetadataResponse>(by_name);
   std::vector<std::pair<std::string, ErrorCode>> seen;
   for (const auto& entry : response.topics) seen.emplace_back(*entry.name, entry.error_code);
   EXPECT_THAT(seen, UnorderedElementsAre(std::pair("open", ErrorCode::none),
@@ -119,16 +119,16 @@ task<void> metadata_scenario(TestBroker& broker) {
   EXPECT_EQ(broker.broker().replicas.first_shard().image->find_topic("missing"), nullptr);
   EXPECT_NE(broker.broker().replicas.first_shard().image->find_topic("creatable"), nullptr);
 
-  DescribeTopicPartitionsRequest pages;
-  pages.response_partition_limit = 100;
-  EXPECT_EQ((co_await broker.send<DescribeTopicPartitionsResponse>(pages)).topics.size(), 2U);
+  DescribeTopicPartitionsRequest describe_request;
+  describe_request.response_partition_limit = 100;
+  EXPECT_EQ((co_await broker.send<DescribeTopicPartitionsResponse>(describe_request)).topics.size(), 2U);
 }
 TEST(PartialAccess, metadata_hides_topics_and_creates_only_those_that_the_caller_may_create) {
   with_broker(metadata_scenario);
 }
 
-task<void> allow_some_schedules(TestBroker& broker) {
-  co_await make_topics(broker, {"open", "secret", "readable"});
+task<void> set_up_schedule_acls(TestBroker& broker) {
+  co_await create_test_topics(broker, {"open", "secret", "readable"});
   allow_only(broker, [](RuleAuthorizer& rules) {
     rules.allow(create, topic, "new").allow(alter_configs, topic, "*").allow(describe, topic, "*");
     rules.allow(read, topic, "readable").allow(write, topic, "open").allow(write, topic, " secret");
@@ -153,7 +153,7 @@ Request make_schedule_request(const char* name, const char* target, const char* 
 }
 
 task<void> schedule_scenario(TestBroker& broker) {
-  co_await allow_some_schedules(broker);
+  co_await set_up_schedule_acls(broker);
   const std::vector<std::tuple<const char*, const char*, ErrorCode>> cases = {{"secret", "", denied_topic},
                                                                               {" secret", "", denied_topic},
                                                                               {"missing", "", denied_topic},
@@ -163,18 +163,18 @@ task<void> schedule_scenario(TestBroker& broker) {
     CreateTopicsRequest request = make_create_topics_request({"new"});
     request.validate_only = true;
     add_schedule(request.topics[0].configs, target, group_id);
-    const auto created = co_await broker.send<CreateTopicsResponse>(request);
-    EXPECT_EQ(created.topics.at(0).error_code, expected) << target;
-    const auto replaced = co_await broker.send<AlterConfigsResponse>(
+    const auto create_response = co_await broker.send<CreateTopicsResponse>(request);
+    EXPECT_EQ(create_response.topics.at(0).error_code, expected) << target;
+    const auto legacy_alter_response = co_await broker.send<AlterConfigsResponse>(
         make_schedule_request<AlterConfigsRequest>("readable", target, group_id));
-    EXPECT_EQ(replaced.responses.at(0).error_code, expected) << target;
-    const auto altered = co_await broker.send<IncrementalAlterConfigsResponse>(
+    EXPECT_EQ(legacy_alter_response.responses.at(0).error_code, expected) << target;
+    const auto alter_results = co_await broker.send<IncrementalAlterConfigsResponse>(
         make_schedule_request<IncrementalAlterConfigsRequest>("readable", target, group_id));
-    EXPECT_EQ(altered.responses.at(0).error_code, expected) << target;
+    EXPECT_EQ(alter_results.responses.at(0).error_code, expected) << target;
   }
-  const auto leak =
+  const auto unreadable_source_response =
       co_await broker.send<AlterConfigsResponse>(make_schedule_request<AlterConfigsRequest>("secret", "open"));
-  EXPECT_EQ(leak.responses.at(0).error_code, denied_topic);
+  EXPECT_EQ(unreadable_source_response.responses.at(0).error_code, denied_topic);
 
   // If only the unauthorized entry were removed, its duplicate would reach the controller as a valid entry without
   // having been authorized.
@@ -186,7 +186,7 @@ task<void> schedule_scenario(TestBroker& broker) {
 TEST(PartialAccess, schedule_configs_require_permissions_on_source_target_and_group) { with_broker(schedule_scenario); }
 
 task<void> streams_schedule_scenario(TestBroker& broker) {
-  co_await allow_some_schedules(broker);
+  co_await set_up_schedule_acls(broker);
   FindCoordinatorRequest find;
   find.coordinator_keys = {"ours"};
   co_await broker.send<FindCoordinatorResponse>(find);
@@ -252,7 +252,7 @@ task<void> create_scenario(TestBroker& broker) {
 TEST(PartialAccess, create_topics_needs_topic_or_cluster_permission_and_hides_configs) { with_broker(create_scenario); }
 
 task<void> delete_scenario(TestBroker& broker) {
-  co_await make_topics(broker, {"mine", "seen", "hidden"});
+  co_await create_test_topics(broker, {"mine", "seen", "hidden"});
   const auto id_of = [&](std::string_view name) {
     return broker.broker().replicas.first_shard().image->find_topic(name)->id;
   };
@@ -284,8 +284,8 @@ task<void> delete_scenario(TestBroker& broker) {
 }
 TEST(PartialAccess, delete_topics_needs_topic_permission_and_hides_other_topics) { with_broker(delete_scenario); }
 
-task<void> data_scenario(TestBroker& broker) {
-  co_await make_topics(broker, {"mine", "theirs"});
+task<void> produce_fetch_scenario(TestBroker& broker) {
+  co_await create_test_topics(broker, {"mine", "theirs"});
   allow_only(broker, [](RuleAuthorizer& rules) { rules.allow(write, topic, "mine").allow(read, topic, "mine"); });
   const auto id_of = [&](std::string_view name) {
     return broker.broker().replicas.first_shard().image->find_topic(name)->id;
@@ -322,7 +322,7 @@ task<void> data_scenario(TestBroker& broker) {
   EXPECT_EQ(fetch_response.responses.at(0).partitions.at(0).error_code, denied_topic);
   EXPECT_EQ(fetch_response.responses.at(1).partitions.at(0).error_code, ErrorCode::none);
 }
-TEST(PartialAccess, produce_and_fetch_authorize_per_topic) { with_broker(data_scenario); }
+TEST(PartialAccess, produce_and_fetch_authorize_per_topic) { with_broker(produce_fetch_scenario); }
 
 task<void> producer_id_scenario(TestBroker& broker) {
   InitProducerIdRequest request;
@@ -339,7 +339,7 @@ TEST(PartialAccess, init_producer_id_needs_idempotent_write_or_write_on_any_topi
 }
 
 task<void> group_scenario(TestBroker& broker) {
-  co_await make_topics(broker, {"mine", "theirs"});
+  co_await create_test_topics(broker, {"mine", "theirs"});
   const auto id_of = [&](std::string_view name) {
     return broker.broker().replicas.first_shard().image->find_topic(name)->id;
   };
@@ -393,7 +393,7 @@ task<void> group_scenario(TestBroker& broker) {
 TEST(PartialAccess, group_offsets_need_group_and_topic_permissions) { with_broker(group_scenario); }
 
 task<void> config_scenario(TestBroker& broker) {
-  co_await make_topics(broker, {"mine", "theirs"});
+  co_await create_test_topics(broker, {"mine", "theirs"});
   allow_only(broker, [](RuleAuthorizer& rules) {
     rules.allow(describe_configs, topic, "mine").allow(alter_configs, topic, "mine");
   });
@@ -412,13 +412,13 @@ task<void> config_scenario(TestBroker& broker) {
   change.name = "retention.ms";
   change.value = "1000";
   std::vector<ErrorCode> describe_errors;
-  const auto described_configs = co_await broker.send<DescribeConfigsResponse>(describe_request);
-  for (const auto& entry : described_configs.results) describe_errors.push_back(entry.error_code);
+  const auto describe_response = co_await broker.send<DescribeConfigsResponse>(describe_request);
+  for (const auto& entry : describe_response.results) describe_errors.push_back(entry.error_code);
   EXPECT_THAT(describe_errors, ElementsAre(ErrorCode::none, denied_cluster, denied_topic, denied_group));
-  std::vector<ErrorCode> altered;
+  std::vector<ErrorCode> alter_results;
   const auto alter_response = co_await broker.send<IncrementalAlterConfigsResponse>(alter_request);
-  for (const auto& entry : alter_response.responses) altered.push_back(entry.error_code);
-  EXPECT_THAT(altered, ElementsAre(denied_cluster, denied_topic, ErrorCode::none, denied_group));
+  for (const auto& entry : alter_response.responses) alter_results.push_back(entry.error_code);
+  EXPECT_THAT(alter_results, ElementsAre(denied_cluster, denied_topic, ErrorCode::none, denied_group));
 }
 TEST(PartialAccess, configs_are_authorized_per_resource) { with_broker(config_scenario); }
 
@@ -439,10 +439,10 @@ task<void> duplicate_resource_scenario(TestBroker& broker) {
     change.name = name;
     change.value = "1000";
   }
-  std::vector<ErrorCode> altered;
+  std::vector<ErrorCode> alter_results;
   const auto alter_response = co_await broker.send<IncrementalAlterConfigsResponse>(alter_request);
-  for (const auto& entry : alter_response.responses) altered.push_back(entry.error_code);
-  EXPECT_THAT(altered, ElementsAre(ErrorCode::invalid_request, ErrorCode::invalid_request));
+  for (const auto& entry : alter_response.responses) alter_results.push_back(entry.error_code);
+  EXPECT_THAT(alter_results, ElementsAre(ErrorCode::invalid_request, ErrorCode::invalid_request));
 }
 TEST(PartialAccess, duplicate_resources_are_rejected_before_authorization) { with_broker(duplicate_resource_scenario); }
 

@@ -99,7 +99,7 @@ inline constexpr bool is_concurrent = requires { requires Call::is_concurrent; }
 template <PartitionOperation Call>
 runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const std::vector<Call>& calls) {
   runtime::Scope work;
-  size_t served = 0;
+  size_t served_count = 0;
   // Each concurrent call uses kilobytes of memory while it waits, so limit the number of duplicate partitions in a
   // request.
   constexpr size_t max_duplicates = 2000;
@@ -111,7 +111,7 @@ runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const s
     if (&shard.replicas.shard_of(call.key.topic_id, call.key.partition) != &shard) continue;
     // Never yield between concurrent calls, which include appends: the connection's next request could overtake the
     // remaining appends and reorder a producer's batches.
-    if (!is_concurrent<Call> && ++served % 16 == 0 && shard.shard.is_turn_long()) co_await runtime::yield();
+    if (!is_concurrent<Call> && ++served_count % 16 == 0 && shard.shard.should_yield()) co_await runtime::yield();
     replicas::Partition* partition = shard.find(call.key.topic_id, call.key.partition);
     if (partition == nullptr)
       call.reject(shard.missing_partition_error(call.key));
@@ -136,8 +136,9 @@ runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Ca
   const auto shard_of = [&](const Call& call) { return &replicas.shard_of(call.key.topic_id, call.key.partition); };
   const auto run_on_shard = [&, origin = &runtime::Shard::current()](replicas::ReplicaShard& shard) {
     auto work = call_local_partitions(shard, calls);
-    const bool is_timed = metered_client != nullptr && metered_client->time.bucket != nullptr;
-    return is_timed && &shard.shard != origin ? charge_time(metered_client, std::move(work)) : std::move(work);
+    const bool has_request_quota = metered_client != nullptr && metered_client->request_time.bucket != nullptr;
+    return has_request_quota && &shard.shard != origin ? charge_request_time(metered_client, std::move(work))
+                                                       : std::move(work);
   };
   if (calls.empty()) co_return;
   if (std::ranges::adjacent_find(calls, std::not_equal_to(), shard_of) == calls.end()) {

@@ -13,18 +13,18 @@ task<result<ProducerId, ErrorCode>> ProducerIds::next() {
 }
 
 task<result<ProducerId, ErrorCode>> ProducerIds::next_local() {
-  const runtime::Mutex::Guard lock = co_await allocating_.lock();
-  const std::optional<ProducerId> ready = ids_.allocate();
+  const runtime::Mutex::Guard lock = co_await mutex_.lock();
+  const std::optional<ProducerId> available_id = ids_.allocate();
   if (ids_.should_request_block(runtime::Shard::current().now_ms())) {
     protocol::AllocateProducerIdsRequest request;
     request.broker_id = replicas_.config.node_id.value();
-    const metadata::Broker* self = replicas_.self();
+    const metadata::Broker* self = replicas_.own_registration();
     request.broker_epoch = self == nullptr ? -1 : self->epoch;
     const protocol::AllocateProducerIdsResponse block =
         co_await controller_.send(security::Authorized::as_node(), std::move(request), 0);
     ids_.on_block(block, runtime::Shard::current().now_ms());
   }
-  if (ready) co_return *ready;
+  if (available_id) co_return *available_id;
   if (const std::optional<ProducerId> id = ids_.allocate()) co_return *id;
   co_return fail(ErrorCode::coordinator_load_in_progress);  // a retriable error
 }

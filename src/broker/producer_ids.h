@@ -28,7 +28,7 @@ class ProducerIds {
   replicas::Replicas& replicas_;
   quorum::ControllerChannel& controller_;
   transactions::ProducerIds ids_;
-  runtime::Mutex allocating_;
+  runtime::Mutex mutex_;
 };
 
 }  // namespace moldau::broker

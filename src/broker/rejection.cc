@@ -34,7 +34,7 @@ std::string_view rejection_kind_name(RejectionKind kind) {
 }
 
 RejectionLog::RejectionLog(MetricRegistry& metrics)
-    : metrics_(metrics), limit_([] { return runtime::Shard::current().now_us() / 1000; }) {
+    : metrics_(metrics), rate_limiter_([] { return runtime::Shard::current().now_us() / 1000; }) {
   for (size_t i = 0; i < rejection_kind_count; ++i)
     counters_[i] = &metrics.counter("moldau_refused_total", "Connections closed because client input was rejected.",
                                     {{"reason", std::string(rejection_kind_name(static_cast<RejectionKind>(i)))}});
@@ -49,17 +49,17 @@ static void log_suppressed(const LogRateLimiter::Suppressed& suppressed) {
     log_warning("closed {} connections from other addresses", suppressed.count);
 }
 
-void RejectionLog::count(const Rejection& rejection, std::string_view listener, std::string_view peer) {
+void RejectionLog::record(const Rejection& rejection, std::string_view listener, std::string_view peer) {
   counters_[static_cast<size_t>(rejection.kind)]->add();
-  for (const LogRateLimiter::Suppressed& suppressed : limit_.take_suppressed()) log_suppressed(suppressed);
+  for (const LogRateLimiter::Suppressed& suppressed : rate_limiter_.take_suppressed()) log_suppressed(suppressed);
   const std::string source = fmt::format("{} on listener {}", peer, listener);
   // Rate-limit authentication failures per message, which includes the user name, and all other rejections per kind.
   const bool is_authentication = rejection.kind == RejectionKind::authentication;
   const std::string line = is_authentication ? rejection.detail : std::string(rejection_kind_name(rejection.kind));
-  if (limit_.should_log(source, line)) log_warning("closed a connection from {}: {}", source, rejection.detail);
+  if (rate_limiter_.should_log(source, line)) log_warning("closed a connection from {}: {}", source, rejection.detail);
 }
 
-void RejectionLog::count_authentication_failure(const std::string& listener, const std::string& mechanism) {
+void RejectionLog::record_authentication_failure(const std::string& listener, const std::string& mechanism) {
   metrics_
       .counter("moldau_failed_logins_total", "Failed authentication attempts.",
                {{"listener", listener}, {"mechanism", mechanism}})

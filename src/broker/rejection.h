@@ -39,14 +39,14 @@ class RejectionLog {
  public:
   explicit RejectionLog(MetricRegistry& metrics);
   // Counts the rejection and logs it, subject to rate limiting. `peer` is the client's address.
-  void count(const Rejection& rejection, std::string_view listener, std::string_view peer);
+  void record(const Rejection& rejection, std::string_view listener, std::string_view peer);
   // Counts an authentication failure in the metrics. To log the failure, also call record().
-  void count_authentication_failure(const std::string& listener, const std::string& mechanism);
+  void record_authentication_failure(const std::string& listener, const std::string& mechanism);
 
  private:
   MetricRegistry& metrics_;
   std::array<Counter*, rejection_kind_count> counters_{};
-  LogRateLimiter limit_;
+  LogRateLimiter rate_limiter_;
 };
 
 }  // namespace moldau::broker

@@ -25,18 +25,18 @@ TEST(RejectionLog, noisy_client_does_not_suppress_logs_about_others) {
     RejectionLog rejections(metrics);
     const Rejection bob{RejectionKind::authentication, "authentication failed: wrong password for user bob"};
     const Rejection admin{RejectionKind::authentication, "authentication failed: wrong password for user admin"};
-    for (int i = 0; i < 100; ++i) rejections.count(bob, "INSIDE", "10.0.0.1");
-    rejections.count(bob, "OUTSIDE", "10.0.0.1");
-    rejections.count(bob, "INSIDE", "10.6.6.6");
-    rejections.count(admin, "INSIDE", "10.0.0.1");
+    for (int i = 0; i < 100; ++i) rejections.record(bob, "INSIDE", "10.0.0.1");
+    rejections.record(bob, "OUTSIDE", "10.0.0.1");
+    rejections.record(bob, "INSIDE", "10.6.6.6");
+    rejections.record(admin, "INSIDE", "10.0.0.1");
     for (int i = 1; i < 4; ++i)
-      rejections.count({RejectionKind::frame_size, fmt::format("invalid frame size -{}", i)}, "INSIDE", "10.0.0.1");
+      rejections.record({RejectionKind::frame_size, fmt::format("invalid frame size -{}", i)}, "INSIDE", "10.0.0.1");
     EXPECT_THAT(lines, ElementsAre(AllOf(HasSubstr("10.0.0.1 on listener INSIDE"), HasSubstr("user bob")),
                                    HasSubstr("10.0.0.1 on listener OUTSIDE"), HasSubstr("10.6.6.6 on listener INSIDE"),
                                    HasSubstr("user admin"), HasSubstr("invalid frame size -1")));
     lines.clear();
     co_await runtime::sleep_ms(LogRateLimiter::interval_ms);
-    rejections.count(admin, "INSIDE", "10.0.0.1");
+    rejections.record(admin, "INSIDE", "10.0.0.1");
     EXPECT_THAT(lines, ElementsAre(HasSubstr("closed 2 more connections from 10.0.0.1 on listener INSIDE: frame_size"),
                                    AllOf(HasSubstr("closed 99 more"), HasSubstr("user bob")), HasSubstr("user admin")));
     done = true;

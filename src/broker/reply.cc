@@ -35,9 +35,9 @@ Reply end_reply(const RequestContext& context, protocol::Writer writer) {
 Reply reject_malformed(const RequestContext& context, const protocol::DecodeError& error) {
   const protocol::ApiInfo* api = protocol::find_api(context.api_key);
   Reply reply;
-  const bool is_heavy = error.reason == protocol::DecodeError::Reason::weight_over_limit;
+  const bool is_too_large = error.reason == protocol::DecodeError::Reason::weight_over_limit;
   reply.rejection =
-      is_heavy
+      is_too_large
           ? Rejection{RejectionKind::memory,
                       fmt::format("{} request {}. Split it into smaller requests", api->name, error.to_string())}
           : Rejection{RejectionKind::malformed_request, fmt::format("malformed {} request, version {}: {}", api->name,
@@ -51,7 +51,7 @@ protocol::Reader body_reader(const RequestContext& context) {
   return protocol::Reader(context.body, context.shard.memory_plan.max_request_weight_bytes);
 }
 
-bool charge_request(RequestContext& context, const protocol::Reader& reader) {
+bool charge_request_memory(RequestContext& context, const protocol::Reader& reader) {
   // Estimate the peak memory use. For each array element in the request, a handler holds a partition call or record, a
   // larger result entry, and the encoded result, hence the factor of 8. Strings and byte arrays are copied fewer times,
   // hence the factor of 3.
@@ -60,13 +60,13 @@ bool charge_request(RequestContext& context, const protocol::Reader& reader) {
   const size_t bytes = 8 * (reader.weight_bytes() - copied_bytes) + 3 * copied_bytes;
   if (!is_produce) {  // release the frame, since the request may be parked for a long time
     context.body = {};
-    context.bytes = nullptr;
+    context.frame_owner = nullptr;
   }
-  RequestMemory::Holder* const holder = context.connection.memory;
-  if (holder == nullptr) return true;
-  const bool was_closed = holder->is_closed();
-  context.memory = RequestMemory::Charge(*holder, bytes, is_produce);
-  return was_closed || !holder->is_closed();
+  RequestMemory::Account* const account = context.connection.memory;
+  if (account == nullptr) return true;
+  const bool was_closed = account->is_closed();
+  context.memory = RequestMemory::Charge(*account, bytes, is_produce);
+  return was_closed || !account->is_closed();
 }
 
 }  // namespace moldau::broker

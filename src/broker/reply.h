@@ -25,13 +25,13 @@ inline constexpr const char* unencodable_response =
 [[nodiscard]] protocol::Reader body_reader(const RequestContext& context);
 // Charges the decoded request to the connection's memory account. Releases the request frame, except for Produce, whose
 // records point into the frame. Returns false if the charge caused the connection to be closed.
-[[nodiscard]] bool charge_request(RequestContext& context, const protocol::Reader& reader);
+[[nodiscard]] bool charge_request_memory(RequestContext& context, const protocol::Reader& reader);
 
 template <class Request>
 [[nodiscard]] result<Request, protocol::DecodeError> decode_request(RequestContext& context) {
   protocol::Reader reader = body_reader(context);
   auto request = protocol::decode<Request>(reader, context.version);
-  if (request && !charge_request(context, reader))
+  if (request && !charge_request_memory(context, reader))
     return fail(protocol::DecodeError{.reason = protocol::DecodeError::Reason::weight_over_limit});
   return request;
 }
@@ -40,22 +40,22 @@ template <class Request>
 // connection if this response version has no top-level error code.
 template <class Response>
 [[nodiscard]] Reply make_reply(const RequestContext& context, const Response& response) {
-  const auto encoded = [&context](const Response& message) {
+  const auto encode_frame = [&context](const Response& message) {
     protocol::Writer writer = begin_reply(context);
-    if constexpr (describes_stored_state(Response::api_key))
+    if constexpr (is_describe_or_list_api(Response::api_key))
       writer.reserve(protocol::encoded_size(message, context.version));
     protocol::encode(writer, message, context.version);
     return writer;
   };
-  protocol::Writer writer = encoded(response);
+  protocol::Writer writer = encode_frame(response);
   if constexpr (requires { response.error_code; }) {
     if (writer.failed()) [[unlikely]] {
       Response failure;
-      const protocol::Writer success = encoded(failure);
+      const protocol::Writer success = encode_frame(failure);
       failure.error_code = protocol::ErrorCode::unknown_server_error;
-      if (!equal(encoded(failure).view(), success.view())) {
+      if (!equal(encode_frame(failure).view(), success.view())) {
         if constexpr (requires { failure.error_message; }) failure.error_message = unencodable_response;
-        writer = encoded(failure);
+        writer = encode_frame(failure);
       }
     }
   }

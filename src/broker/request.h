@@ -53,14 +53,14 @@ struct ClientConnection {
   std::string software_name;  // from the ApiVersions request (KIP-511); "unknown" before that request
   std::string software_version;
   std::shared_ptr<ConnectionWatch> watch;
-  RequestMemory::Holder* memory = nullptr;  // null if request memory is not tracked
+  RequestMemory::Account* memory = nullptr;  // null if request memory is not tracked
   UnconfirmedBatches unconfirmed_batches;
   // The number of follower fetches received. When it changes, earlier parked fetches on this connection complete.
-  uint64_t follower_fetches = 0;
-  std::weak_ptr<replicas::FetchWatch> waiting_fetch;
-  bool is_forwarded = false;        // a broker forwarded the request in an Envelope
-  bool got_not_controller = false;  // the last request failed with NOT_CONTROLLER
-  int64_t throttled_until_us = 0;   // a quota mutes the connection until this time
+  uint64_t follower_fetch_count = 0;
+  std::weak_ptr<replicas::FetchWatch> parked_fetch;
+  bool is_forwarded = false;                // a broker forwarded the request in an Envelope
+  bool failed_with_not_controller = false;  // the last request failed with NOT_CONTROLLER
+  int64_t throttled_until_us = 0;           // a quota mutes the connection until this time
 };
 
 [[nodiscard]] inline security::Caller caller_of(const ClientConnection& connection) {
@@ -75,9 +75,9 @@ struct RequestContext {
   int16_t version = 0;
   int32_t correlation_id = 0;
   std::string client_id;
-  ByteView body;                // the request bytes after the header
-  std::shared_ptr<void> bytes;  // keeps `body` and all views into it alive
-  int64_t received_us = 0;      // arrival time, on the shard's clock
+  ByteView body;                      // the request bytes after the header
+  std::shared_ptr<void> frame_owner;  // keeps `body` and all views into it alive
+  int64_t received_us = 0;            // arrival time, on the shard's clock
   // The client's quota state, or null if no quota can apply. A handler clears it if the client turns out to be another
   // node, since nodes are exempt from client quotas.
   std::shared_ptr<const MeteredClient> metered_client = nullptr;

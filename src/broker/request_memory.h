@@ -19,20 +19,20 @@ namespace moldau::broker {
 class RequestMemory {
  public:
   // The memory guaranteed to every connection, regardless of total usage.
-  static constexpr size_t allowance_bytes = 32 << 10;
+  static constexpr size_t guaranteed_bytes = 32 << 10;
 
   // The memory account of one connection. Must outlive every Charge made against it.
-  class Holder {
+  class Account {
    public:
     // `evict` must close the connection, so that the connection's requests finish soon and release their memory.
-    Holder(RequestMemory& memory, std::function<void()> evict);
-    ~Holder();
-    Holder(const Holder&) = delete;
-    Holder& operator=(const Holder&) = delete;
+    Account(RequestMemory& memory, std::function<void()> evict);
+    ~Account();
+    Account(const Account&) = delete;
+    Account& operator=(const Account&) = delete;
 
     [[nodiscard]] size_t bytes() const { return bytes_; }
     // Whether the connection may start another request while earlier ones are in flight.
-    [[nodiscard]] bool may_hold_more() const;
+    [[nodiscard]] bool can_start_request() const;
     // Marks the connection as closed. It is then no longer an eviction candidate, because eviction would free no
     // additional memory.
     void mark_closed() { is_closed_ = true; }
@@ -42,7 +42,7 @@ class RequestMemory {
     friend RequestMemory;
     RequestMemory& memory_;
     std::function<void()> evict_;
-    std::list<Holder*>::iterator position_;
+    std::list<Account*>::iterator position_;
     size_t bytes_ = 0;
     size_t protected_bytes_ = 0;  // the part of `bytes_` from protected charges
     bool is_closed_ = false;
@@ -55,11 +55,11 @@ class RequestMemory {
     // May evict other connections. Evicts the charged connection instead if already evicted connections still use too
     // much memory. A protected charge, as used for Produce, does not make its connection an eviction candidate, because
     // closing the connection would lose records sent with acks=0.
-    Charge(Holder& holder, size_t bytes, bool is_protected = false);
+    Charge(Account& account, size_t bytes, bool is_protected = false);
     Charge(Charge&& other) noexcept
-        : holder_(std::exchange(other.holder_, nullptr)), bytes_(other.bytes_), is_protected_(other.is_protected_) {}
+        : account_(std::exchange(other.account_, nullptr)), bytes_(other.bytes_), is_protected_(other.is_protected_) {}
     Charge& operator=(Charge other) noexcept {
-      std::swap(holder_, other.holder_);
+      std::swap(account_, other.account_);
       std::swap(bytes_, other.bytes_);
       std::swap(is_protected_, other.is_protected_);
       return *this;
@@ -67,7 +67,7 @@ class RequestMemory {
     ~Charge();
 
    private:
-    Holder* holder_ = nullptr;
+    Account* account_ = nullptr;
     size_t bytes_ = 0;
     bool is_protected_ = false;
   };
@@ -80,14 +80,14 @@ class RequestMemory {
   [[nodiscard]] size_t used_bytes() const { return used_bytes_; }
 
  private:
-  void make_room(Holder& requester);
+  void make_room(Account& requester);
   // Evicts connections to enforce `limit_bytes`, considering only those that use at least `min_bytes`.
-  void enforce(Holder& requester, size_t limit_bytes, size_t min_bytes);
+  void enforce_limit(Account& requester, size_t limit_bytes, size_t min_bytes);
 
   size_t limit_bytes_;
   std::function<bool()> is_memory_low_;
   size_t used_bytes_ = 0;
-  std::list<Holder*> holders_;
+  std::list<Account*> accounts_;
 };
 
 }  // namespace moldau::broker

@@ -23,7 +23,8 @@ namespace moldau::broker {
 
 // Returns an error if the caller is not authorized to create a topic with these configs, otherwise null.
 template <protocol::ApiKey api>
-[[nodiscard]] std::optional<metadata::ApiError> schedule_denial(const security::Gate<api>& gate, const auto& configs) {
+[[nodiscard]] std::optional<metadata::ApiError> schedule_authorization_error(const security::Gate<api>& gate,
+                                                                             const auto& configs) {
   using security::Operation;
   using security::ResourceType;
   for (const auto& config : configs) {
@@ -42,9 +43,10 @@ template <protocol::ApiKey api>
 // Overload for an existing topic. Also requires Read permission on that topic, because its records would become
 // readable in the target topic.
 template <protocol::ApiKey api>
-[[nodiscard]] std::optional<metadata::ApiError> schedule_denial(const security::Gate<api>& gate, const auto& configs,
-                                                                std::string_view topic) {
-  if (auto denial = schedule_denial(gate, configs)) return denial;
+[[nodiscard]] std::optional<metadata::ApiError> schedule_authorization_error(const security::Gate<api>& gate,
+                                                                             const auto& configs,
+                                                                             std::string_view topic) {
+  if (auto denial = schedule_authorization_error(gate, configs)) return denial;
   for (const auto& config : configs)
     if (!value_set_by(config, metadata::schedule_target_key).empty() &&
         !gate.template may<security::Operation::read, security::ResourceType::topic>(topic))

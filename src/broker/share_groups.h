@@ -12,12 +12,12 @@ inline constexpr const char* share_groups_not_enabled =
     "share.version=1";
 
 // Whether the share.version feature is enabled in the cluster.
-[[nodiscard]] inline bool serves_share_groups(const RequestContext& context) {
+[[nodiscard]] inline bool are_share_groups_enabled(const RequestContext& context) {
   return context.image()->feature_level("share.version") >= 1;
 }
 
 // The group's acquisition lock duration.
-[[nodiscard]] inline int32_t share_lock_ms(const RequestContext& context, const std::string& group) {
+[[nodiscard]] inline int32_t share_lock_duration_ms(const RequestContext& context, const std::string& group) {
   return metadata::group_setting(*context.image(), group, "share.record.lock.duration.ms",
                                  context.broker.config.groups.share.record_lock_duration_ms);
 }

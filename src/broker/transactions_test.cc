@@ -36,7 +36,7 @@ constexpr int64_t producer = 5;
 constexpr int64_t time_ms = 1'750'000'000'000;
 
 // A fake transaction coordinator on broker 2 that handles only the requests of partition leaders.
-struct Coordinator {
+struct FakeTxnCoordinator {
   ErrorCode error = ErrorCode::none;
   int requests = 0;
   int64_t delay_ms = 0;  // delays every response except the first
@@ -78,7 +78,7 @@ struct Coordinator {
   }
 };
 
-task<void> serve(std::unique_ptr<runtime::Connection> connection, Coordinator& coordinator) {
+task<void> serve(std::unique_ptr<runtime::Connection> connection, FakeTxnCoordinator& coordinator) {
   Bytes input, chunk(4096);
   while (true) {
     const auto count = co_await connection->read(chunk);
@@ -96,7 +96,7 @@ task<void> serve(std::unique_ptr<runtime::Connection> connection, Coordinator& c
   connection->close();
 }
 
-task<void> coordinate(runtime::Environment& environment, Coordinator& coordinator, const bool& done) {
+task<void> run_fake_coordinator(runtime::Environment& environment, FakeTxnCoordinator& coordinator, const bool& done) {
   runtime::Scope connections;
   const auto listener = environment.network().listen(
       {"10.0.0.2", 9092}, [&](auto connection) { connections.spawn(serve(std::move(connection), coordinator)); });
@@ -125,7 +125,7 @@ task<void> register_coordinator(Broker& broker) {
 }
 
 // Creates a topic with replication factor 1 and the given partition leaders.
-task<void> make_topic(TestBroker& broker, std::string name, std::vector<int32_t> leaders) {
+task<void> create_topic_with_leaders(TestBroker& broker, std::string name, std::vector<int32_t> leaders) {
   CreateTopicsRequest request;
   auto& topic = request.topics.emplace_back();
   topic.name = std::move(name);
@@ -138,20 +138,21 @@ task<void> make_topic(TestBroker& broker, std::string name, std::vector<int32_t>
 
 task<void> run_with_topics(TestBroker& broker, const Scenario& scenario) {
   co_await register_coordinator(broker.broker());
-  co_await make_topic(broker, "__transaction_state", {2});
-  co_await make_topic(broker, "__consumer_offsets", {1});
-  co_await make_topic(broker, "t", {1, 1, 2});
+  co_await create_topic_with_leaders(broker, "__transaction_state", {2});
+  co_await create_topic_with_leaders(broker, "__consumer_offsets", {1});
+  co_await create_topic_with_leaders(broker, "t", {1, 1, 2});
   co_await scenario(broker);
 }
 
-void with_coordinator(Coordinator& coordinator, const Scenario& scenario, uint64_t seed = 1,
+void with_coordinator(FakeTxnCoordinator& coordinator, const Scenario& scenario, uint64_t seed = 1,
                       int64_t disk_latency_us = 0) {
   runtime::simulated::World world(seed);
   runtime::simulated::Node& server = world.add_node("10.0.0.1", 2);
   runtime::simulated::Node& other = world.add_node("10.0.0.2", 1);
   if (disk_latency_us > 0) server.disk_faults.max_latency_us = disk_latency_us;
   bool done = false;
-  world.boot(other, [&](runtime::Environment& environment) { return coordinate(environment, coordinator, done); });
+  world.boot(other,
+             [&](runtime::Environment& environment) { return run_fake_coordinator(environment, coordinator, done); });
   const Scenario full_scenario = [&](TestBroker& broker) { return run_with_topics(broker, scenario); };
   world.boot(server, [&](runtime::Environment& environment) {
     return run_scenario(environment, full_scenario, test_config(), done);
@@ -235,16 +236,16 @@ task<void> repeated_markers_scenario(TestBroker& broker) {
   EXPECT_EQ(errors, (Errors{ErrorCode::none, ErrorCode::none, ErrorCode::unknown_topic_or_partition}));
 }
 TEST(Transactions, write_txn_markers_response_has_one_entry_per_producer) {
-  Coordinator coordinator;
+  FakeTxnCoordinator coordinator;
   with_coordinator(coordinator, repeated_markers_scenario);
 }
 
 TEST(Transactions, last_stable_offset_advances_with_the_marker) {
-  Coordinator coordinator;
+  FakeTxnCoordinator coordinator;
   with_coordinator(coordinator, markers_scenario);
 }
 
-task<void> verification_scenario(TestBroker& broker, Coordinator& coordinator) {
+task<void> verification_scenario(TestBroker& broker, FakeTxnCoordinator& coordinator) {
   EXPECT_EQ(co_await produce(broker, {0}, 0), Errors{ErrorCode::none});
   EXPECT_EQ(coordinator.requests, 1);
   EXPECT_EQ(co_await produce(broker, {0}, 1), Errors{ErrorCode::none});
@@ -260,7 +261,7 @@ task<void> verification_scenario(TestBroker& broker, Coordinator& coordinator) {
   EXPECT_EQ(co_await fetch_last_stable_offset(broker, "t", 0), 3) << "a rejected batch was appended";
 }
 TEST(Transactions, first_transactional_batch_in_a_partition_is_verified) {
-  Coordinator coordinator;
+  FakeTxnCoordinator coordinator;
   with_coordinator(coordinator, [&](TestBroker& broker) { return verification_scenario(broker, coordinator); });
 }
 
@@ -282,7 +283,7 @@ task<void> pipeline_scenario(TestBroker& broker) {
 // coordinator. A batch that arrives after that write needs none, so it could overtake the batch that is being verified.
 TEST(Transactions, later_batches_do_not_overtake_a_batch_awaiting_verification) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    Coordinator coordinator{.delay_ms = 20};
+    FakeTxnCoordinator coordinator{.delay_ms = 20};
     with_coordinator(coordinator, pipeline_scenario, seed, 5000);
   }
 }
@@ -325,7 +326,7 @@ task<void> offsets_scenario(TestBroker& broker) {
   EXPECT_EQ((co_await fetch_offset(broker)).committed_offset, 7);
 }
 TEST(Transactions, transactional_offsets_take_effect_with_the_commit_marker) {
-  Coordinator coordinator;
+  FakeTxnCoordinator coordinator;
   with_coordinator(coordinator, offsets_scenario);
   EXPECT_EQ(coordinator.requests, 2);
 }
@@ -334,8 +335,8 @@ TEST(Transactions, transactional_offsets_take_effect_with_the_commit_marker) {
 // cannot be written.
 task<void> unwritable_marker_scenario(TestBroker& broker) {
   co_await register_coordinator(broker.broker());
-  co_await make_topic(broker, "__transaction_state", {1});
-  co_await make_topic(broker, "t", {2});
+  co_await create_topic_with_leaders(broker, "__transaction_state", {1});
+  co_await create_topic_with_leaders(broker, "t", {2});
   InitProducerIdRequest init;
   init.transactional_id = "tx";
   init.transaction_timeout_ms = 60'000;
@@ -383,7 +384,7 @@ task<void> find_coordinator_scenario(TestBroker& broker) {
   EXPECT_EQ(group_response.coordinators.at(0).host, "10.0.0.1");
 }
 TEST(Transactions, find_coordinator_returns_transaction_and_group_coordinators) {
-  Coordinator coordinator;
+  FakeTxnCoordinator coordinator;
   with_coordinator(coordinator, find_coordinator_scenario);
 }
 

@@ -12,21 +12,21 @@ static bool is_retriable_rejection(ErrorCode error) {
          error == ErrorCode::unknown_topic_id;
 }
 
-ErrorCode UnconfirmedBatches::complete(Key key, int32_t first_sequence, ErrorCode error, int64_t now_us) {
+ErrorCode UnconfirmedBatches::complete(Key key, int32_t base_sequence, ErrorCode error, int64_t now_us) {
   constexpr int8_t max_in_flight = 5;  // the in-flight request limit of idempotent producers
   if (is_retriable_rejection(error) && !MOLDAU_MUTANT("gap-after-rejection-reported")) {
-    (void)track(key, first_sequence, now_us);  // confirming an earlier batch may have erased the entry
-    oldest_.at(key).rejection = {first_sequence, error, max_in_flight};
+    (void)track(key, base_sequence, now_us);  // confirming an earlier batch may have erased the entry
+    oldest_batches_.at(key).rejection = {base_sequence, error, max_in_flight};
   }
-  const auto found = oldest_.find(key);
-  if (found == oldest_.end()) return error;
+  const auto found = oldest_batches_.find(key);
+  if (found == oldest_batches_.end()) return error;
   Rejection& rejection = found->second.rejection;
-  if (error == ErrorCode::out_of_order_sequence_number && first_sequence > rejection.sequence &&
+  if (error == ErrorCode::out_of_order_sequence_number && base_sequence > rejection.sequence &&
       rejection.in_flight > 0) {
     --rejection.in_flight;
     return rejection.error;
   }
-  if (error == ErrorCode::none && first_sequence >= rejection.sequence) oldest_.erase(found);
+  if (error == ErrorCode::none && base_sequence >= rejection.sequence) oldest_batches_.erase(found);
   return error;
 }
 

@@ -26,20 +26,19 @@ class UnconfirmedBatches {
   using Key = uint64_t;
 
   // Records an incoming batch. Returns whether an earlier batch with the same key is unconfirmed.
-  [[nodiscard]] bool track(Key key, int32_t first_sequence, int64_t now_us) {
-    if (now_us >= next_expiry_us_ || oldest_.size() >= max_keys) expire_entries(now_us);
-    OldestBatch& first = oldest_.try_emplace(key, OldestBatch{first_sequence, now_us}).first->second;
-    if (first_sequence <= first.sequence) {
-      first.sequence = first_sequence;
+  [[nodiscard]] bool track(Key key, int32_t base_sequence, int64_t now_us) {
+    if (now_us >= next_expiry_us_ || oldest_batches_.size() >= max_keys) expire_entries(now_us);
+    OldestBatch& first = oldest_batches_.try_emplace(key, OldestBatch{base_sequence, now_us}).first->second;
+    if (base_sequence <= first.sequence) {
+      first.sequence = base_sequence;
       first.arrived_us = now_us;
     }
-    return first_sequence > first.sequence;
+    return base_sequence > first.sequence;
   }
   // The estimated memory use.
-  [[nodiscard]] size_t size_bytes() const { return oldest_.size() * 80; }
+  [[nodiscard]] size_t size_bytes() const { return oldest_batches_.size() * 80; }
   // Records the result of a batch and returns the error code for its response.
-  [[nodiscard]] protocol::ErrorCode complete(Key key, int32_t first_sequence, protocol::ErrorCode error,
-                                             int64_t now_us);
+  [[nodiscard]] protocol::ErrorCode complete(Key key, int32_t base_sequence, protocol::ErrorCode error, int64_t now_us);
 
  private:
   static constexpr size_t max_keys = 10'000;
@@ -60,12 +59,13 @@ class UnconfirmedBatches {
   };
 
   void expire_entries(int64_t now_us) {
-    std::erase_if(oldest_, [now_us](const auto& entry) { return now_us - entry.second.arrived_us > retention_us; });
-    if (oldest_.size() >= max_keys * 3 / 4) oldest_.clear();
+    std::erase_if(oldest_batches_,
+                  [now_us](const auto& entry) { return now_us - entry.second.arrived_us > retention_us; });
+    if (oldest_batches_.size() >= max_keys * 3 / 4) oldest_batches_.clear();
     next_expiry_us_ = now_us + retention_us;
   }
 
-  std::map<Key, OldestBatch> oldest_;
+  std::map<Key, OldestBatch> oldest_batches_;
   int64_t next_expiry_us_ = 0;
 };
 

@@ -26,7 +26,7 @@ metadata::MetadataRecords records_of(const protocol::IncrementalAlterConfigsRequ
 
 // The broker's effective config after applying the change to one resource.
 template <class Request>
-metadata::ConfigMap config_after(const RequestContext& context, const Request& change) {
+metadata::ConfigMap effective_config_after(const RequestContext& context, const Request& change) {
   const auto& resource = change.resources.front();
   const metadata::MetadataImage& image = *context.image();
   const std::string self = std::to_string(context.broker.config.node_id.value());
@@ -57,8 +57,8 @@ task<std::vector<ConfigRejection>> reject_invalid_configs(const RequestContext& 
            setting.name.starts_with("sasl.");
   };
   constexpr bool replaces_all = std::is_same_v<Request, protocol::AlterConfigsRequest>;
-  auto kept = request.resources;
-  kept.clear();
+  auto valid_resources = request.resources;
+  valid_resources.clear();
   for (auto& resource : request.resources) {
     const bool affects_this_node =
         static_cast<metadata::ResourceType>(resource.resource_type) == metadata::ResourceType::broker &&
@@ -66,15 +66,15 @@ task<std::vector<ConfigRejection>> reject_invalid_configs(const RequestContext& 
     if (affects_this_node && (replaces_all || std::ranges::any_of(resource.configs, affects_listeners))) {
       Request change;
       change.resources.push_back(resource);
-      const auto status = co_await context.broker.validate_config(config_after(context, change));
+      const auto status = co_await context.broker.validate_config(effective_config_after(context, change));
       if (!status) {
         rejections.push_back({resource.resource_name, status.error()});
         continue;
       }
     }
-    kept.push_back(std::move(resource));
+    valid_resources.push_back(std::move(resource));
   }
-  request.resources = std::move(kept);
+  request.resources = std::move(valid_resources);
   co_return rejections;
 }
 

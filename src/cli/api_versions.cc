@@ -13,27 +13,27 @@ namespace moldau::cli {
 
 namespace {
 
-std::string range_text(protocol::VersionRange range) {
+std::string format_version_range(protocol::VersionRange range) {
   if (range.is_empty()) return "-";
   return range.min == range.max ? fmt::format("{}", range.min) : fmt::format("{} to {}", range.min, range.max);
 }
 
 // Compares the versions that the broker supports with those of Apache Kafka 4.4.
-std::string_view difference(protocol::VersionRange offered, protocol::VersionRange kafka) {
-  if (offered == kafka) return "";
-  if (offered.is_empty()) return "missing";
-  if (kafka.is_empty()) return "not in Kafka 4.4";
+std::string_view difference_label(protocol::VersionRange broker_versions, protocol::VersionRange kafka_versions) {
+  if (broker_versions == kafka_versions) return "";
+  if (broker_versions.is_empty()) return "missing";
+  if (kafka_versions.is_empty()) return "not in Kafka 4.4";
   return "differs";
 }
 
-task<ExitCode> show(const Context& context, bool only_differences, client::Cluster& cluster) {
+task<ExitCode> show_api_versions(const Context& context, bool only_differences, client::Cluster& cluster) {
   const auto broker = co_await cluster.any_broker();
   if (!broker) co_return fail_with(context, broker.error());
   struct Row {
     int16_t key;
     std::string name;
-    protocol::VersionRange offered;
-    protocol::VersionRange kafka;
+    protocol::VersionRange broker_versions;
+    protocol::VersionRange kafka_versions;
   };
   std::vector<Row> rows;
   for (const auto& api : (*broker)->api_versions().api_keys) {
@@ -49,7 +49,7 @@ task<ExitCode> show(const Context& context, bool only_differences, client::Clust
       continue;
     rows.push_back({key, std::string(api.name), {}, api.broker_versions});
   }
-  if (only_differences) std::erase_if(rows, [](const Row& row) { return row.offered == row.kafka; });
+  if (only_differences) std::erase_if(rows, [](const Row& row) { return row.broker_versions == row.kafka_versions; });
   std::ranges::sort(rows, {}, &Row::key);
   if (context.is_json) {
     boost::json::array list;
@@ -58,8 +58,10 @@ task<ExitCode> show(const Context& context, bool only_differences, client::Clust
       return boost::json::array{range.min, range.max};
     };
     for (const Row& row : rows) {
-      list.push_back(boost::json::object{
-          {"key", row.key}, {"api", row.name}, {"offered", json_of(row.offered)}, {"kafka_4_3", json_of(row.kafka)}});
+      list.push_back(boost::json::object{{"key", row.key},
+                                         {"api", row.name},
+                                         {"offered", json_of(row.broker_versions)},
+                                         {"kafka_4_3", json_of(row.kafka_versions)}});
     }
     boost::json::object features;
     for (const auto& feature : (*broker)->api_versions().finalized_features)
@@ -71,8 +73,9 @@ task<ExitCode> show(const Context& context, bool only_differences, client::Clust
   using enum tooling::Table::Align;
   tooling::Table table({{"KEY", right}, {"API"}, {"OFFERED"}, {"KAFKA 4.4"}, {""}});
   for (const Row& row : rows) {
-    table.add({std::to_string(row.key), row.name, range_text(row.offered), range_text(row.kafka),
-               std::string(difference(row.offered, row.kafka))});
+    table.add({std::to_string(row.key), row.name, format_version_range(row.broker_versions),
+               format_version_range(row.kafka_versions),
+               std::string(difference_label(row.broker_versions, row.kafka_versions))});
   }
   if (table.is_empty())
     print(fmt::format("Broker {} offers the same APIs and versions as Apache Kafka 4.4.\n", (*broker)->address()));
@@ -95,8 +98,8 @@ void add_api_versions(Command app, Context& context) {
   Command command = app.add_command("api-versions", "Compare a broker's APIs with those of Apache Kafka 4.4");
   command.add_flag("--differences", *only_differences, "Show only the differences");
   command.set_handler([only_differences, &context] {
-    return run_with_cluster(context,
-                            [&](client::Cluster& cluster) { return show(context, *only_differences, cluster); });
+    return run_with_cluster(
+        context, [&](client::Cluster& cluster) { return show_api_versions(context, *only_differences, cluster); });
   });
 }
 

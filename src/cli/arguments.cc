@@ -53,40 +53,40 @@ Command Command::add_command(std::string_view name, std::string_view description
   app_->require_subcommand(1);
   CLI::App* command = app_->add_subcommand(std::string(name), std::string(description));
   command->fallthrough();
-  return {*command, *chosen_};
+  return {*command, *selected_handler_};
 }
 
 namespace {
 
 template <class Value>
-Argument add(CLI::App& app, std::string_view names, Value& value, std::string_view description) {
+Argument add_typed_option(CLI::App& app, std::string_view names, Value& value, std::string_view description) {
   return Argument(*app.add_option(std::string(names), value, std::string(description)));
 }
 
 }  // namespace
 
 Argument Command::add_option(std::string_view names, std::string& value, std::string_view description) {
-  return add(*app_, names, value, description);
+  return add_typed_option(*app_, names, value, description);
 }
 
 Argument Command::add_option(std::string_view names, std::vector<std::string>& values, std::string_view description) {
-  return add(*app_, names, values, description);
+  return add_typed_option(*app_, names, values, description);
 }
 
 Argument Command::add_option(std::string_view names, int16_t& value, std::string_view description) {
-  return add(*app_, names, value, description);
+  return add_typed_option(*app_, names, value, description);
 }
 
 Argument Command::add_option(std::string_view names, int32_t& value, std::string_view description) {
-  return add(*app_, names, value, description);
+  return add_typed_option(*app_, names, value, description);
 }
 
 Argument Command::add_option(std::string_view names, int64_t& value, std::string_view description) {
-  return add(*app_, names, value, description);
+  return add_typed_option(*app_, names, value, description);
 }
 
 Argument Command::add_option(std::string_view names, double& value, std::string_view description) {
-  return add(*app_, names, value, description);
+  return add_typed_option(*app_, names, value, description);
 }
 
 void Command::add_flag(std::string_view names, bool& is_set, std::string_view description) {
@@ -94,7 +94,7 @@ void Command::add_flag(std::string_view names, bool& is_set, std::string_view de
 }
 
 void Command::set_handler(CommandHandler handler) {
-  app_->callback([handler = std::move(handler), chosen = chosen_] { *chosen = handler; });
+  app_->callback([handler = std::move(handler), selected_handler = selected_handler_] { *selected_handler = handler; });
 }
 
 CommandLine::CommandLine(const Program& program)
@@ -115,7 +115,7 @@ result<CommandHandler, UsageError> CommandLine::parse(int argc, const char* cons
     app_->exit(error);  // prints the --help or --version output
     return CommandHandler();
   }
-  return chosen_;
+  return selected_handler_;
 }
 
 }  // namespace moldau::cli

@@ -51,7 +51,7 @@ using CommandHandler = std::function<ExitCode()>;
 
 class Command {
  public:
-  Command(CLI::App& app, CommandHandler& chosen) : app_(&app), chosen_(&chosen) {}
+  Command(CLI::App& app, CommandHandler& selected_handler) : app_(&app), selected_handler_(&selected_handler) {}
 
   // Adds a subcommand, and makes choosing a subcommand mandatory.
   Command add_command(std::string_view name, std::string_view description);
@@ -70,7 +70,7 @@ class Command {
 
  private:
   CLI::App* app_;
-  CommandHandler* chosen_;
+  CommandHandler* selected_handler_;
 };
 
 // Parses the command line of a program. The root's options are also accepted after any subcommand.
@@ -89,7 +89,7 @@ class CommandLine {
   CommandLine(const CommandLine&) = delete;
   CommandLine& operator=(const CommandLine&) = delete;
 
-  [[nodiscard]] Command root() { return {*app_, chosen_}; }
+  [[nodiscard]] Command root() { return {*app_, selected_handler_}; }
 
   // Returns the handler of the selected command, or a usage error. For --help and --version, prints the requested
   // output and returns an empty handler.
@@ -98,7 +98,7 @@ class CommandLine {
  private:
   std::unique_ptr<CLI::App> app_;
   std::string footer_;
-  CommandHandler chosen_;
+  CommandHandler selected_handler_;
 };
 
 }  // namespace moldau::cli

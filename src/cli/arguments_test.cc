@@ -21,7 +21,7 @@ using ::testing::IsEmpty;
 class Arguments : public ::testing::Test {
  protected:
   Arguments() {
-    Command root = line.root();
+    Command root = command_line.root();
     root.add_option("-a,--at", at, "Where").from_environment("MOLDAU_TEST_AT").show_default();
     Command copy = root.add_command("copy", "Copy files");
     copy.add_option("from", from, "The files").required();
@@ -41,10 +41,10 @@ class Arguments : public ::testing::Test {
 
   result<CommandHandler, UsageError> parse(std::vector<const char*> args) {
     args.insert(args.begin(), "p");
-    return line.parse(static_cast<int>(args.size()), args.data());
+    return command_line.parse(static_cast<int>(args.size()), args.data());
   }
 
-  CommandLine line{
+  CommandLine command_line{
       {.name = "p", .description = "A program.", .version = "p 1.2", .footer = "The end.", .command_footer = "See p."}};
   std::string at = "here";
   std::vector<std::string> from;

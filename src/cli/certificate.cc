@@ -27,25 +27,25 @@ struct CertificateCommandOptions {
 };
 
 // Whether `text` is usable as a subject alternative name: a hostname, possibly with a wildcard, or an IP address.
-bool is_host(std::string_view text) {
+bool is_valid_host(std::string_view text) {
   constexpr std::string_view punctuation = "-._:*";
   return !text.empty() && text.size() <= 253 && std::ranges::all_of(text, [&](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.contains(c);
   });
 }
 
-ExitCode issue(const Context& context, const CertificateCommandOptions& options) {
+ExitCode run_certificate_command(const Context& context, const CertificateCommandOptions& options) {
   const auto reject = [&context](const std::string& problem, const std::string& advice) {
     print_error(context, problem, advice);
     return ExitCode::failed;
   };
   constexpr size_t max_common_name_length = 64;
-  if (options.name == "ca" || options.name == "ca.key" || !is_host(options.name) ||
+  if (options.name == "ca" || options.name == "ca.key" || !is_valid_host(options.name) ||
       options.name.size() > max_common_name_length)
     return reject(fmt::format("invalid node name '{}'", printable(options.name)),
                   "Use the machine's hostname, with at most 64 letters, digits, dots and hyphens");
   for (const std::string& host : options.hosts)
-    if (!is_host(host))
+    if (!is_valid_host(host))
       return reject(fmt::format("'{}' is not a hostname or IP address", printable(host)),
                     "Pass each host separately: --host broker2.example.com --host 10.0.0.2");
   std::error_code error;
@@ -66,7 +66,7 @@ ExitCode issue(const Context& context, const CertificateCommandOptions& options)
   else
     print(fmt::format(
         "{} is valid for {} days, for {}. A running node that uses this file reloads it within ten seconds.\n", path,
-        certificate_days, fmt::join(*hosts, ", ")));
+        certificate_validity_days, fmt::join(*hosts, ", ")));
   return ExitCode::ok;
 }
 
@@ -82,7 +82,7 @@ void add_certificate(Command app, Context& context) {
   command.add_option(
       "--folder", options->directory,
       "Directory of the signing CA (ca.pem and ca.key.pem); the CA is created if missing (default: moldau-secure)");
-  command.set_handler([options, &context] { return issue(context, *options); });
+  command.set_handler([options, &context] { return run_certificate_command(context, *options); });
 }
 
 }  // namespace moldau::cli

@@ -20,7 +20,7 @@ using client::client_result;
 using client::Error;
 using runtime::task;
 
-static Error invalid(std::string message, std::string advice = {}) {
+static Error invalid_config_error(std::string message, std::string advice = {}) {
   return {.kind = Error::Kind::invalid, .message = std::move(message), .advice = std::move(advice)};
 }
 
@@ -28,10 +28,11 @@ client_result<ClientProperties> ClientProperties::read(const std::string& path) 
   std::ifstream file(path, std::ios::binary);
   std::ostringstream contents;
   contents << file.rdbuf();
-  if (!file) return fail(invalid(fmt::format("cannot read {}: {}", path, std::strerror(errno))));
+  if (!file) return fail(invalid_config_error(fmt::format("cannot read {}: {}", path, std::strerror(errno))));
   const auto properties = metadata::parse_properties(contents.str());
   if (!properties)
-    return fail(invalid(fmt::format("{}:{}: {}", path, properties.error().line, properties.error().message)));
+    return fail(
+        invalid_config_error(fmt::format("{}:{}: {}", path, properties.error().line, properties.error().message)));
   ClientProperties parsed;
   parsed.path_ = path;
   for (const metadata::Property& property : *properties) {
@@ -42,7 +43,7 @@ client_result<ClientProperties> ClientProperties::read(const std::string& path) 
   if (const std::string* name = parsed.find("security.protocol")) {
     const auto protocol = metadata::find_security_protocol(upper_case(*name));
     if (!protocol)
-      return fail(invalid(fmt::format(
+      return fail(invalid_config_error(fmt::format(
           "{}: security.protocol: {} is not one of PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", path, *name)));
     parsed.protocol_ = *protocol;
   }
@@ -51,12 +52,13 @@ client_result<ClientProperties> ClientProperties::read(const std::string& path) 
 
 result<client::Credentials, std::string> ClientProperties::load_credentials() const {
   const std::string* mechanism = find("sasl.mechanism");
-  const std::string* text = find("sasl.jaas.config");
+  const std::string* jaas_config = find("sasl.jaas.config");
   if (mechanism == nullptr)
     return fail(
         std::string("sasl.mechanism: not set; specify the mechanism that the broker expects, such as SCRAM-SHA-512"));
-  if (text == nullptr) return fail(std::string("sasl.jaas.config: not set; it must provide the username and password"));
-  const auto login = sasl::parse_jaas_config(*text);
+  if (jaas_config == nullptr)
+    return fail(std::string("sasl.jaas.config: not set; it must provide the username and password"));
+  const auto login = sasl::parse_jaas_config(*jaas_config);
   if (!login) return fail("sasl.jaas.config: " + login.error());
   return client::make_credentials(*mechanism, *login, values_);
 }
@@ -67,11 +69,11 @@ task<client_result<client::SecurityPtr>> ClientProperties::load_security(runtime
   if (uses_tls(protocol_)) {
     security.tls = std::make_shared<tls::Context>(tls::Side::client);
     if (const auto loaded = co_await security.tls->load(environment, tls::Settings(values_)); !loaded)
-      co_return fail(invalid(fmt::format("{}: {}", path_, loaded.error())));
+      co_return fail(invalid_config_error(fmt::format("{}: {}", path_, loaded.error())));
   }
   if (uses_sasl(protocol_)) {
     auto credentials = load_credentials();
-    if (!credentials) co_return fail(invalid(fmt::format("{}: {}", path_, credentials.error())));
+    if (!credentials) co_return fail(invalid_config_error(fmt::format("{}: {}", path_, credentials.error())));
     security.credentials = std::make_shared<client::Credentials>(std::move(*credentials));
   }
   co_return std::make_shared<const client::Security>(std::move(security));

@@ -37,12 +37,12 @@ constexpr const char* command_footer = R"(
 
 int run_command_line(int argc, const char* const* argv) {
   Context context;
-  CommandLine line({.name = "moldau",
-                    .description = "Moldau: an Apache Kafka broker and its command-line client in one program.",
-                    .version = fmt::format("moldau {}", program_version),
-                    .footer = footer,
-                    .command_footer = command_footer});
-  Command app = line.root();
+  CommandLine command_line({.name = "moldau",
+                            .description = "Moldau: an Apache Kafka broker and its command-line client in one program.",
+                            .version = fmt::format("moldau {}", program_version),
+                            .footer = footer,
+                            .command_footer = command_footer});
+  Command app = command_line.root();
   const Argument bootstrap =
       app.add_option("-b,--bootstrap-server", context.bootstrap, "Brokers to connect to, as host:port[,host:port]...")
           .from_environment("MOLDAU_BOOTSTRAP_SERVER")
@@ -81,7 +81,7 @@ int run_command_line(int argc, const char* const* argv) {
       print_error(context, fmt::format("argument {} is longer than {} bytes", i, max_argument_bytes), "Shorten it");
       return static_cast<int>(ExitCode::usage);
     }
-  const auto handler = line.parse(argc, argv);
+  const auto handler = command_line.parse(argc, argv);
   if (!handler) {
     print_error(context, handler.error().message, fmt::format("See: {} --help", handler.error().command));
     return static_cast<int>(ExitCode::usage);

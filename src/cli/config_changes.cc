@@ -6,9 +6,9 @@
 
 namespace moldau::cli {
 
-std::optional<std::vector<client::ConfigChange>> config_changes(const Context& context,
-                                                                const std::vector<std::string>& set,
-                                                                const std::vector<std::string>& unset) {
+std::optional<std::vector<client::ConfigChange>> parse_config_changes(const Context& context,
+                                                                      const std::vector<std::string>& set,
+                                                                      const std::vector<std::string>& unset) {
   std::vector<client::ConfigChange> changes;
   for (const std::string& setting : set) {
     auto parsed = parse_key_value(setting);

@@ -12,8 +12,7 @@ namespace moldau::cli {
 
 // Parses the arguments of --set (key=value) and --unset (key). Prints an error and returns nullopt if any argument is
 // invalid.
-[[nodiscard]] std::optional<std::vector<client::ConfigChange>> config_changes(const Context& context,
-                                                                              const std::vector<std::string>& set,
-                                                                              const std::vector<std::string>& unset);
+[[nodiscard]] std::optional<std::vector<client::ConfigChange>> parse_config_changes(
+    const Context& context, const std::vector<std::string>& set, const std::vector<std::string>& unset);
 
 }  // namespace moldau::cli

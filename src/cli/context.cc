@@ -89,14 +89,14 @@ bool confirm(bool assume_yes, std::string_view prompt) {
   // Commands that shut down gracefully block SIGINT and SIGTERM. There is nothing to clean up at the prompt, so unblock
   // both signals and let them terminate the process.
   sigset_t stop_signals;
-  sigset_t before;
+  sigset_t previous_mask;
   sigemptyset(&stop_signals);
   sigaddset(&stop_signals, SIGINT);
   sigaddset(&stop_signals, SIGTERM);
-  pthread_sigmask(SIG_UNBLOCK, &stop_signals, &before);
+  pthread_sigmask(SIG_UNBLOCK, &stop_signals, &previous_mask);
   std::string answer;
   std::getline(std::cin, answer);
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  pthread_sigmask(SIG_SETMASK, &previous_mask, nullptr);
   return answer == "y" || answer == "Y" || answer == "yes";
 }
 

@@ -14,7 +14,7 @@ namespace moldau::cli {
 // The organizational unit (OU) in the certificate subject, which listeners use to distinguish nodes from clients.
 constexpr std::string_view node_organizational_unit = "moldau-node";
 
-constexpr int certificate_days = 825;  // some systems reject longer validity periods
+constexpr int certificate_validity_days = 825;  // some systems reject longer validity periods
 
 // Atomically creates or replaces the file at `path`, making it readable only by its owner (mode 0600).
 [[nodiscard]] result<void, std::string> write_secret(const std::filesystem::path& path, std::string_view text);

@@ -21,13 +21,13 @@ int64_t now_us() {
 
 }  // namespace
 
-Progress::Progress(bool is_enabled) : is_active_(is_enabled && is_error_terminal()), started_us_(now_us()) {}
+Progress::Progress(bool is_enabled) : is_active_(is_enabled && is_error_terminal()), start_us_(now_us()) {}
 
 bool Progress::is_due() {
   if (!is_active_) return false;
   const int64_t now = now_us();
-  if (now - started_us_ < progress_delay_us || now - shown_us_ < progress_interval_us) return false;
-  shown_us_ = now;
+  if (now - start_us_ < progress_delay_us || now - last_update_us_ < progress_interval_us) return false;
+  last_update_us_ = now;
   return true;
 }
 
@@ -45,6 +45,6 @@ void Progress::clear() {
   is_shown_ = false;
 }
 
-double Progress::seconds() const { return static_cast<double>(now_us() - started_us_) / 1e6; }
+double Progress::elapsed_seconds() const { return static_cast<double>(now_us() - start_us_) / 1e6; }
 
 }  // namespace moldau::cli

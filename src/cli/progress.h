@@ -19,14 +19,14 @@ class Progress {
   // text that would not be shown.
   [[nodiscard]] bool is_due();
   void show(std::string_view text);
-  void clear();                          // call this before writing anything else to the terminal
-  [[nodiscard]] double seconds() const;  // time elapsed since construction
+  void clear();                                  // call this before writing anything else to the terminal
+  [[nodiscard]] double elapsed_seconds() const;  // time elapsed since construction
 
  private:
   bool is_active_;
   bool is_shown_ = false;
-  int64_t started_us_;
-  int64_t shown_us_ = 0;
+  int64_t start_us_;
+  int64_t last_update_us_ = 0;
 };
 
 }  // namespace moldau::cli

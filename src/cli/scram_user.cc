@@ -13,28 +13,28 @@ namespace moldau::cli {
 
 namespace {
 
-using Parts = std::map<std::string, std::string, std::less<>>;
+using ScramFields = std::map<std::string, std::string, std::less<>>;
 
 // Splits a list such as name=alice,password="secret" into key-value pairs. Returns nullopt if an entry has no '='.
-std::optional<Parts> split_parts(std::string_view text) {
-  Parts parts;
+std::optional<ScramFields> parse_scram_fields(std::string_view text) {
+  ScramFields fields;
   while (!text.empty()) {
-    const std::string_view part = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(part.size() + 1, text.size()));
-    const size_t equals = part.find('=');
+    const std::string_view field = text.substr(0, text.find(','));
+    text.remove_prefix(std::min(field.size() + 1, text.size()));
+    const size_t equals = field.find('=');
     if (equals == std::string_view::npos) return std::nullopt;
-    std::string_view value = part.substr(equals + 1);
+    std::string_view value = field.substr(equals + 1);
     if (value.size() >= 2 && value.starts_with('"') && value.ends_with('"')) value = value.substr(1, value.size() - 2);
-    parts.insert_or_assign(std::string(part.substr(0, equals)), std::string(value));
+    fields.insert_or_assign(std::string(field.substr(0, equals)), std::string(value));
   }
-  return parts;
+  return fields;
 }
 
-std::string take(Parts& parts, std::string_view key) {
-  const auto found = parts.find(key);
-  if (found == parts.end()) return {};
+std::string extract_value(ScramFields& fields, std::string_view key) {
+  const auto found = fields.find(key);
+  if (found == fields.end()) return {};
   std::string value = std::move(found->second);
-  parts.erase(found);
+  fields.erase(found);
   return value;
 }
 
@@ -50,33 +50,34 @@ result<metadata::MetadataRecord, std::string> parse_scram_user(const std::string
   const std::string_view list = std::string_view(text).substr(equals + 1);
   if (!list.starts_with('[') || !list.ends_with(']'))
     return reject("the credentials must be enclosed in square brackets");
-  auto parts = split_parts(list.substr(1, list.size() - 2));
-  if (!parts) return reject("each part must have the form KEY=VALUE");
+  auto fields = parse_scram_fields(list.substr(1, list.size() - 2));
+  if (!fields) return reject("each part must have the form KEY=VALUE");
 
   protocol::UserScramCredentialRecord record;
-  record.name = take(*parts, "name");
+  record.name = extract_value(*fields, "name");
   record.mechanism = static_cast<int8_t>(*mechanism);
-  const std::string iterations = take(*parts, "iterations");
-  const std::string salt_text = take(*parts, "salt");
-  const std::string password = take(*parts, "password");
-  const std::string salted_text = take(*parts, "saltedpassword");
-  if (!parts->empty()) return reject("only name, password, salt, saltedpassword and iterations are allowed");
+  const std::string iterations = extract_value(*fields, "iterations");
+  const std::string salt_base64 = extract_value(*fields, "salt");
+  const std::string password = extract_value(*fields, "password");
+  const std::string salted_password_base64 = extract_value(*fields, "saltedpassword");
+  if (!fields->empty()) return reject("only name, password, salt, saltedpassword and iterations are allowed");
   if (record.name.empty()) return reject("the name is missing");
-  const auto count = iterations.empty()
-                         ? std::optional<int64_t>(sasl::min_scram_iterations)
+  const auto iteration_count =
+      iterations.empty() ? std::optional<int64_t>(sasl::min_scram_iterations)
                          : metadata::parse_integer(iterations, sasl::min_scram_iterations, sasl::max_scram_iterations);
-  if (!count)
+  if (!iteration_count)
     return reject(
         fmt::format("iterations must be from {} to {}", sasl::min_scram_iterations, sasl::max_scram_iterations));
-  const auto salt = salt_text.empty() ? std::optional(sasl::scram_salt()) : from_base64(salt_text);
+  const auto salt = salt_base64.empty() ? std::optional(sasl::scram_salt()) : from_base64(salt_base64);
   if (!salt) return reject("salt must be base64-encoded");
-  if (password.empty() && (salted_text.empty() || salt_text.empty()))
+  if (password.empty() && (salted_password_base64.empty() || salt_base64.empty()))
     return reject("the password is missing (or specify both salt and saltedpassword)");
-  const auto salted = password.empty()
-                          ? from_base64(salted_text)
-                          : std::optional(sasl::salt_password(*mechanism, password, *salt, static_cast<int>(*count)));
-  if (!salted) return reject("saltedpassword must be base64-encoded");
-  sasl::ScramKeys keys = sasl::scram_keys(*mechanism, *salted, *salt, static_cast<int32_t>(*count));
+  const auto salted_password =
+      password.empty()
+          ? from_base64(salted_password_base64)
+          : std::optional(sasl::salt_password(*mechanism, password, *salt, static_cast<int>(*iteration_count)));
+  if (!salted_password) return reject("saltedpassword must be base64-encoded");
+  sasl::ScramKeys keys = sasl::scram_keys(*mechanism, *salted_password, *salt, static_cast<int32_t>(*iteration_count));
   record.salt = std::move(keys.salt);
   record.stored_key = std::move(keys.stored_key);
   record.server_key = std::move(keys.server_key);

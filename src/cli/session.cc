@@ -67,9 +67,9 @@ void load_bootstrap_from_config(Context& context) {
 
 namespace {
 
-task<void> work_and_close(const Context& context, runtime::Environment& environment, ClusterOptions options,
-                          const ClientProperties& properties, const StoppableWork& work, StopRequest& stop,
-                          ExitCode& exit_code) {
+task<void> run_work_and_close(const Context& context, runtime::Environment& environment, ClusterOptions options,
+                              const ClientProperties& properties, const StoppableWork& work, StopRequest& stop,
+                              ExitCode& exit_code) {
   auto security = co_await properties.load_security(environment);
   if (!security) {
     exit_code = fail_with(context, security.error());
@@ -89,17 +89,18 @@ ExitCode run(const Context& context, const StoppableWork& work, bool handles_sig
   for (const std::string& warning : properties->warnings()) warn(context, warning);
   set_log_level(LogLevel::error);  // less severe messages matter only when running a node
   StopRequest stop;
-  runtime::RealOptions real;
+  runtime::RealOptions runtime_options;
   if (handles_signals) {
-    real.on_signal = [&stop](int) {
+    runtime_options.on_signal = [&stop](int) {
       if (stop.is_requested) ::_exit(static_cast<int>(ExitCode::interrupted));
       stop.is_requested = true;
       stop.changed.notify_all();
     };
   }
-  const auto environment = runtime::make_real_environment(std::move(real));
+  const auto environment = runtime::make_real_environment(std::move(runtime_options));
   ExitCode exit_code = ExitCode::failed;
-  environment->run([&] { return work_and_close(context, *environment, *options, *properties, work, stop, exit_code); });
+  environment->run(
+      [&] { return run_work_and_close(context, *environment, *options, *properties, work, stop, exit_code); });
   return exit_code;
 }
 

@@ -13,7 +13,7 @@ constexpr int64_t hour_ms = 60 * minute_ms;
 constexpr int64_t day_ms = 24 * hour_ms;
 
 // Consumes and returns a non-negative integer from the front of `text`.
-std::optional<int64_t> take_number(std::string_view& text) {
+std::optional<int64_t> consume_number(std::string_view& text) {
   int64_t number = 0;
   if (text.empty() || text.front() < '0' || text.front() > '9') return std::nullopt;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -22,14 +22,14 @@ std::optional<int64_t> take_number(std::string_view& text) {
   return number;
 }
 
-bool take(std::string_view& text, std::string_view token) {
+bool consume_prefix(std::string_view& text, std::string_view token) {
   if (!text.starts_with(token)) return false;
   text.remove_prefix(token.size());
   return true;
 }
 
 // Consumes and returns a number of exactly `digits` digits from the front of `text`.
-std::optional<int> take_digits(std::string_view& text, size_t digits) {
+std::optional<int> consume_digits(std::string_view& text, size_t digits) {
   if (text.size() < digits) return std::nullopt;
   int number = 0;
   for (size_t i = 0; i < digits; ++i) {
@@ -40,29 +40,29 @@ std::optional<int> take_digits(std::string_view& text, size_t digits) {
   return number;
 }
 
-std::optional<int64_t> unit_ms(std::string_view& text, bool is_iso, bool is_time_part) {
+std::optional<int64_t> consume_unit_ms(std::string_view& text, bool is_iso, bool is_time_part) {
   if (is_iso) {
     if (!is_time_part) {
-      if (take(text, "W")) return 7 * day_ms;
-      if (take(text, "D")) return day_ms;
+      if (consume_prefix(text, "W")) return 7 * day_ms;
+      if (consume_prefix(text, "D")) return day_ms;
       return std::nullopt;
     }
-    if (take(text, "H")) return hour_ms;
-    if (take(text, "M")) return minute_ms;
-    if (take(text, "S")) return second_ms;
+    if (consume_prefix(text, "H")) return hour_ms;
+    if (consume_prefix(text, "M")) return minute_ms;
+    if (consume_prefix(text, "S")) return second_ms;
     return std::nullopt;
   }
-  if (take(text, "ms")) return 1;
-  if (take(text, "s")) return second_ms;
-  if (take(text, "m")) return minute_ms;
-  if (take(text, "h")) return hour_ms;
-  if (take(text, "d")) return day_ms;
-  if (take(text, "w")) return 7 * day_ms;
+  if (consume_prefix(text, "ms")) return 1;
+  if (consume_prefix(text, "s")) return second_ms;
+  if (consume_prefix(text, "m")) return minute_ms;
+  if (consume_prefix(text, "h")) return hour_ms;
+  if (consume_prefix(text, "d")) return day_ms;
+  if (consume_prefix(text, "w")) return 7 * day_ms;
   return std::nullopt;
 }
 
 // Consumes the digits after a decimal point and returns them as thousandths, rounded down.
-std::optional<int64_t> take_fraction(std::string_view& text) {
+std::optional<int64_t> consume_fraction(std::string_view& text) {
   int64_t fraction = 0;
   int64_t scale = 100;
   size_t digits = 0;
@@ -76,22 +76,22 @@ std::optional<int64_t> take_fraction(std::string_view& text) {
 }  // namespace
 
 std::optional<int64_t> parse_duration_ms(std::string_view text) {
-  const bool is_negative = take(text, "-");
+  const bool is_negative = consume_prefix(text, "-");
   bool is_time_part = false;
-  const bool is_iso = take(text, "P");
+  const bool is_iso = consume_prefix(text, "P");
   if (text.empty()) return std::nullopt;
   int64_t total = 0;
   bool has_part = false;
   while (!text.empty()) {
-    if (is_iso && !is_time_part && take(text, "T")) {
+    if (is_iso && !is_time_part && consume_prefix(text, "T")) {
       is_time_part = true;
       continue;
     }
-    const auto number = take_number(text);
+    const auto number = consume_number(text);
     if (!number) return std::nullopt;
     int64_t fraction = 0;
-    if (take(text, ".")) {
-      const auto parsed = take_fraction(text);
+    if (consume_prefix(text, ".")) {
+      const auto parsed = consume_fraction(text);
       if (!parsed) return std::nullopt;
       fraction = *parsed;
     }
@@ -99,7 +99,7 @@ std::optional<int64_t> parse_duration_ms(std::string_view text) {
     if (text.empty() && !is_iso && !has_part) {
       if (fraction != 0) return std::nullopt;
     } else {
-      const auto parsed = unit_ms(text, is_iso, is_time_part);
+      const auto parsed = consume_unit_ms(text, is_iso, is_time_part);
       if (!parsed) return std::nullopt;
       unit = *parsed;
     }
@@ -116,35 +116,35 @@ std::optional<int64_t> parse_duration_ms(std::string_view text) {
 
 std::optional<int64_t> parse_instant_ms(std::string_view text) {
   std::string_view rest = text;
-  const bool is_marked = take(rest, "@");
-  if (auto number = std::string_view(rest); is_marked || text.size() > 10) {
-    const auto ms = take_number(number);
+  const bool has_at_prefix = consume_prefix(rest, "@");
+  if (auto number = std::string_view(rest); has_at_prefix || text.size() > 10) {
+    const auto ms = consume_number(number);
     if (ms && number.empty()) return ms;
-    if (is_marked) return std::nullopt;
+    if (has_at_prefix) return std::nullopt;
   }
-  const auto year = take_digits(rest, 4);
-  if (!year || !take(rest, "-")) return std::nullopt;
-  const auto month = take_digits(rest, 2);
-  if (!month || !take(rest, "-")) return std::nullopt;
-  const auto day = take_digits(rest, 2);
+  const auto year = consume_digits(rest, 4);
+  if (!year || !consume_prefix(rest, "-")) return std::nullopt;
+  const auto month = consume_digits(rest, 2);
+  if (!month || !consume_prefix(rest, "-")) return std::nullopt;
+  const auto day = consume_digits(rest, 2);
   if (!day) return std::nullopt;
   const std::chrono::year_month_day date{std::chrono::year(*year), std::chrono::month(static_cast<unsigned>(*month)),
                                          std::chrono::day(static_cast<unsigned>(*day))};
   if (!date.ok()) return std::nullopt;
   int64_t ms = std::chrono::sys_days(date).time_since_epoch().count() * day_ms;
   if (rest.empty()) return ms;
-  if (!take(rest, "T") && !take(rest, " ")) return std::nullopt;
-  const auto hour = take_digits(rest, 2);
-  if (!hour || *hour > 23 || !take(rest, ":")) return std::nullopt;
-  const auto minute = take_digits(rest, 2);
+  if (!consume_prefix(rest, "T") && !consume_prefix(rest, " ")) return std::nullopt;
+  const auto hour = consume_digits(rest, 2);
+  if (!hour || *hour > 23 || !consume_prefix(rest, ":")) return std::nullopt;
+  const auto minute = consume_digits(rest, 2);
   if (!minute || *minute > 59) return std::nullopt;
   ms += *hour * hour_ms + *minute * minute_ms;
-  if (take(rest, ":")) {
-    const auto second = take_digits(rest, 2);
+  if (consume_prefix(rest, ":")) {
+    const auto second = consume_digits(rest, 2);
     if (!second || *second > 59) return std::nullopt;
     ms += *second * second_ms;
-    if (take(rest, ".")) {
-      const auto fraction = take_fraction(rest);
+    if (consume_prefix(rest, ".")) {
+      const auto fraction = consume_fraction(rest);
       if (!fraction) return std::nullopt;
       ms += *fraction;
     }
@@ -153,10 +153,10 @@ std::optional<int64_t> parse_instant_ms(std::string_view text) {
   const int sign = rest.front() == '+' ? 1 : rest.front() == '-' ? -1 : 0;
   if (sign == 0) return std::nullopt;
   rest.remove_prefix(1);
-  const auto zone_hour = take_digits(rest, 2);
+  const auto zone_hour = consume_digits(rest, 2);
   if (!zone_hour) return std::nullopt;
-  take(rest, ":");
-  const auto zone_minute = rest.empty() ? std::optional(0) : take_digits(rest, 2);
+  consume_prefix(rest, ":");
+  const auto zone_minute = rest.empty() ? std::optional(0) : consume_digits(rest, 2);
   if (!zone_minute || !rest.empty()) return std::nullopt;
   return ms - sign * (*zone_hour * hour_ms + *zone_minute * minute_ms);
 }
@@ -183,7 +183,7 @@ std::optional<int64_t> parse_size(std::string_view text) {
 std::optional<HostPort> parse_host_port(std::string_view text) {
   HostPort parsed;
   std::string_view rest = text;
-  if (take(rest, "[")) {
+  if (consume_prefix(rest, "[")) {
     const size_t end = rest.find(']');
     if (end == std::string_view::npos) return std::nullopt;
     parsed.host = rest.substr(0, end);
@@ -195,8 +195,8 @@ std::optional<HostPort> parse_host_port(std::string_view text) {
   }
   if (parsed.host.empty()) return std::nullopt;
   if (rest.empty()) return parsed;
-  if (!take(rest, ":")) return std::nullopt;
-  const auto port = take_number(rest);
+  if (!consume_prefix(rest, ":")) return std::nullopt;
+  const auto port = consume_number(rest);
   if (!port || !rest.empty() || *port < 1 || *port > 65535) return std::nullopt;
   parsed.port = static_cast<uint16_t>(*port);
   return parsed;

@@ -17,9 +17,9 @@ TEST(Units, durations_have_units_or_iso_8601_syntax) {
   EXPECT_EQ(parse_duration_ms("PT1H30M"), 5'400'000);
   EXPECT_EQ(parse_duration_ms("P1DT0.5S"), 86'400'500);
   EXPECT_EQ(parse_duration_ms("-5m"), -300'000);
-  for (const char* wrong :
+  for (const char* invalid_input :
        {"", "-", "s", "5x", "1h30", "P", "PT", "P1M", "99999999999999999999", "9999999999999999d", "1.s"})
-    EXPECT_FALSE(parse_duration_ms(wrong)) << wrong;
+    EXPECT_FALSE(parse_duration_ms(invalid_input)) << invalid_input;
 }
 
 TEST(Units, sizes_have_decimal_or_binary_units) {
@@ -30,8 +30,8 @@ TEST(Units, sizes_have_decimal_or_binary_units) {
   EXPECT_EQ(parse_size("2KB"), 2000);
   EXPECT_EQ(parse_size("3kiB"), 3072);
   EXPECT_EQ(parse_size("1TiB"), 1LL << 40);
-  for (const char* wrong : {"", "MB", "-5", "5M", "5iB", "5XB", "5MMB", "5 MB", "99999999999TB"})
-    EXPECT_FALSE(parse_size(wrong)) << wrong;
+  for (const char* invalid_input : {"", "MB", "-5", "5M", "5iB", "5XB", "5MMB", "5 MB", "99999999999TB"})
+    EXPECT_FALSE(parse_size(invalid_input)) << invalid_input;
 }
 
 TEST(Units, timestamps_accept_an_optional_time_zone) {
@@ -42,9 +42,9 @@ TEST(Units, timestamps_accept_an_optional_time_zone) {
   EXPECT_EQ(parse_instant_ms("2025-06-15T10:06-0500"), 1'749'999'960'000);
   EXPECT_EQ(parse_instant_ms("1750000000000"), 1'750'000'000'000);
   EXPECT_EQ(parse_instant_ms("@5"), 5);
-  for (const char* wrong :
+  for (const char* invalid_input :
        {"", "2025", "2025-02-30", "2025-06-15T25:00", "2025-06-15X", "2025-06-15T10:00:00Q", "yesterday", "@x"})
-    EXPECT_FALSE(parse_instant_ms(wrong)) << wrong;
+    EXPECT_FALSE(parse_instant_ms(invalid_input)) << invalid_input;
 }
 
 TEST(Units, formatted_timestamps_round_trip) {
@@ -57,8 +57,8 @@ TEST(Units, the_port_of_an_address_is_optional) {
   EXPECT_EQ(parse_host_port("broker")->port, 9092);
   EXPECT_EQ(parse_host_port("broker:1")->port, 1);
   EXPECT_EQ(parse_host_port("[::1]:9093")->host, "::1");
-  for (const char* wrong : {"", ":9092", "a:", "a:0", "a:65536", "a:9x", "[::1", "[::1]9092", "::1:9092"})
-    EXPECT_FALSE(parse_host_port(wrong)) << wrong;
+  for (const char* invalid_input : {"", ":9092", "a:", "a:0", "a:65536", "a:9x", "[::1", "[::1]9092", "::1:9092"})
+    EXPECT_FALSE(parse_host_port(invalid_input)) << invalid_input;
 }
 
 TEST(Table, columns_are_aligned_and_numbers_right_justified) {

@@ -11,7 +11,7 @@ namespace moldau::cli {
 namespace {
 
 // Returns the innermost command that was parsed.
-const CLI::App& innermost(const CLI::App& app) {
+const CLI::App& innermost_command(const CLI::App& app) {
   const CLI::App* current = &app;
   while (!current->get_subcommands().empty()) current = current->get_subcommands().front();
   return *current;
@@ -47,7 +47,7 @@ std::string missing_command_message(const CLI::App& command, const std::vector<s
 }
 
 // Reports the first argument that was not consumed by any option or positional parameter.
-std::string unexpected(const CLI::App& command, const std::vector<std::string>& args) {
+std::string unexpected_argument_message(const CLI::App& command, const std::vector<std::string>& args) {
   const CLI::App* root = &command;
   while (root->get_parent() != nullptr) root = root->get_parent();
   const std::vector<std::string> unparsed = root->remaining(true);
@@ -60,7 +60,7 @@ std::string unexpected(const CLI::App& command, const std::vector<std::string>& 
 }
 
 // Rewrites CLI11's "--count: Value -1 not in range 0.000000 to 17976..." so that it does not print DBL_MAX as a bound.
-std::string out_of_range(const std::string& raw_message) {
+std::string out_of_range_message(const std::string& raw_message) {
   constexpr std::string_view before_value = ": Value ";
   constexpr std::string_view before_range = " not in range ";
   const size_t value = raw_message.find(before_value);
@@ -75,7 +75,7 @@ std::string out_of_range(const std::string& raw_message) {
   return fmt::format("{}: {} is out of range ({})", name, input, bounds);
 }
 
-std::string missing(const CLI::App& command, const std::string& name) {
+std::string missing_argument_message(const CLI::App& command, const std::string& name) {
   return name.starts_with('-') ? fmt::format("{}missing option {}", prefix_of(command), name)
                                : fmt::format("{}missing argument '{}'", prefix_of(command), name);
 }
@@ -86,9 +86,9 @@ std::string message_of(const CLI::ParseError& error, const CLI::App& command, co
   switch (static_cast<CLI::ExitCodes>(error.get_exit_code())) {
     case CLI::ExitCodes::RequiredError:
       if (!command.get_subcommands({}).empty()) return missing_command_message(command, args);
-      return missing(command, raw_message.substr(0, raw_message.find(" is required")));
+      return missing_argument_message(command, raw_message.substr(0, raw_message.find(" is required")));
     case CLI::ExitCodes::ExtrasError:
-      return unexpected(command, args);
+      return unexpected_argument_message(command, args);
     case CLI::ExitCodes::ArgumentMismatch:
       return raw_message.find("At Most") == std::string::npos ? fmt::format("{} needs a value", name)
                                                               : fmt::format("{} was given more than once", name);
@@ -100,7 +100,7 @@ std::string message_of(const CLI::ParseError& error, const CLI::App& command, co
       }
       return raw_message;
     case CLI::ExitCodes::ValidationError:
-      return out_of_range(raw_message);
+      return out_of_range_message(raw_message);
     default:
       return raw_message;
   }
@@ -109,7 +109,7 @@ std::string message_of(const CLI::ParseError& error, const CLI::App& command, co
 }  // namespace
 
 UsageError to_usage_error(const CLI::ParseError& error, const CLI::App& app, const std::vector<std::string>& args) {
-  const CLI::App& command = innermost(app);
+  const CLI::App& command = innermost_command(app);
   return {.message = message_of(error, command, args), .command = path_of(command)};
 }
 

@@ -51,15 +51,15 @@ std::string read_password() {
 }
 
 task<ExitCode> list_users(const Context& context, client::Cluster& cluster) {
-  const auto users = co_await client::scram_users(cluster);
+  const auto users = co_await client::describe_scram_users(cluster);
   if (!users) co_return fail_with(context, users.error());
   tooling::Table table({{"USER"}, {"MECHANISMS"}});
-  for (const auto& [user, logins] : *users) {
+  for (const auto& [user, credentials] : *users) {
     boost::json::array names;
     std::string text;
-    for (const client::ScramCredentialInfo& login : logins) {
-      names.emplace_back(sasl::name_of(login.mechanism));
-      text.append(text.empty() ? "" : ", ").append(sasl::name_of(login.mechanism));
+    for (const client::ScramCredentialInfo& credential : credentials) {
+      names.emplace_back(sasl::name_of(credential.mechanism));
+      text.append(text.empty() ? "" : ", ").append(sasl::name_of(credential.mechanism));
     }
     if (context.is_json) print_json(boost::json::object{{"user", user}, {"mechanisms", std::move(names)}});
     table.add({printable(user), text});
@@ -78,27 +78,28 @@ void report_user(const Context& context, std::string_view name, std::string_view
 task<ExitCode> upsert_credentials(const Context& context, const UserOptions& options, const std::string& password,
                                   client::Cluster& cluster) {
   for (const sasl::ScramMechanism mechanism : mechanisms_of(options)) {
-    const auto put = co_await client::put_scram_user(cluster, options.name, password, {.mechanism = mechanism});
-    if (!put) co_return fail_with(context, put.error());
+    const auto upsert_result =
+        co_await client::upsert_scram_user(cluster, options.name, password, {.mechanism = mechanism});
+    if (!upsert_result) co_return fail_with(context, upsert_result.error());
   }
   report_user(context, options.name, "can log in");
   co_return ExitCode::ok;
 }
 
 task<ExitCode> remove_credentials(const Context& context, const UserOptions& options, client::Cluster& cluster) {
-  const auto users = co_await client::scram_users(cluster);
+  const auto users = co_await client::describe_scram_users(cluster);
   if (!users) co_return fail_with(context, users.error());
   const auto found = users->find(options.name);
-  bool is_removed = false;
+  bool removed_any = false;
   for (const sasl::ScramMechanism mechanism : mechanisms_of(options)) {
     if (found == users->end() ||
         std::ranges::find(found->second, mechanism, &client::ScramCredentialInfo::mechanism) == found->second.end())
       continue;
     const auto removed = co_await client::remove_scram_user(cluster, options.name, mechanism);
     if (!removed) co_return fail_with(context, removed.error());
-    is_removed = true;
+    removed_any = true;
   }
-  if (!is_removed) {
+  if (!removed_any) {
     print_error(context, fmt::format("no matching SCRAM credential for user {}", printable(options.name)),
                 "List the existing credentials with: moldau user list");
     co_return ExitCode::failed;
@@ -116,13 +117,14 @@ void add_user(Command app, Context& context) {
   });
 
   const auto options = std::make_shared<UserOptions>();
-  const auto declare = [&](Command command) {
+  const auto add_user_arguments = [&](Command command) {
     command.add_option("name", options->name, "The user's name").required();
     command.add_option("--mechanism", options->mechanism, "Only for this mechanism (default: both)")
         .one_of({"SCRAM-SHA-256", "SCRAM-SHA-512"});
     return command;
   };
-  declare(user.add_command("add", "Add a user or change a user's password; the password is read from standard input"))
+  add_user_arguments(
+      user.add_command("add", "Add a user or change a user's password; the password is read from standard input"))
       .set_handler([options, &context] {
         const std::string password = read_password();
         if (password.empty()) {
@@ -133,7 +135,7 @@ void add_user(Command app, Context& context) {
           return upsert_credentials(context, *options, password, cluster);
         });
       });
-  declare(user.add_command("remove", "Remove a user's SCRAM credentials")).set_handler([options, &context] {
+  add_user_arguments(user.add_command("remove", "Remove a user's SCRAM credentials")).set_handler([options, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return remove_credentials(context, *options, cluster); });
   });

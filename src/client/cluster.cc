@@ -36,7 +36,7 @@ task<bool> Cluster::back_off(int64_t deadline_us) {
 
 task<client_result<BrokerPtr>> Cluster::connect(runtime::Address address) {
   if (is_canceled_) co_return fail(Error{.kind = Error::Kind::disconnected, .message = "the command was stopped"});
-  co_return co_await BrokerConnection::open(environment_, readers_, std::move(address), options_.connection);
+  co_return co_await BrokerConnection::open(environment_, reader_tasks_, std::move(address), options_.connection);
 }
 
 task<client_result<RawResponse>> Cluster::exchange_with_any(AnyRequest request, int64_t extra_timeout_ms) {
@@ -65,9 +65,10 @@ task<client_result<RawResponse>> Cluster::exchange_with_coordinator(
     auto raw = co_await broker->exchange(request, extra_timeout_ms, max_version);
     if (raw) {
       const ErrorCode code = code_of(*raw);
-      const bool has_moved = code == ErrorCode::not_coordinator || code == ErrorCode::coordinator_not_available ||
-                             code == ErrorCode::coordinator_load_in_progress;
-      if (!has_moved) co_return raw;
+      const bool is_coordinator_error = code == ErrorCode::not_coordinator ||
+                                        code == ErrorCode::coordinator_not_available ||
+                                        code == ErrorCode::coordinator_load_in_progress;
+      if (!is_coordinator_error) co_return raw;
     } else if (raw.error().kind != Error::Kind::disconnected) {
       co_return raw;
     }
@@ -90,12 +91,12 @@ task<client_result<BrokerPtr>> Cluster::any_broker() {
                    .message = "no broker to connect to",
                    .advice = "Specify one with --bootstrap-server host:port"};
   for (const runtime::Address& address : candidates) {
-    auto opened = co_await connect(address);
-    if (opened) {
-      bootstrap_ = std::move(*opened);
+    auto connection = co_await connect(address);
+    if (connection) {
+      bootstrap_ = std::move(*connection);
       co_return bootstrap_;
     }
-    last_error = std::move(opened).error();
+    last_error = std::move(connection).error();
   }
   co_return fail(std::move(last_error));
 }
@@ -115,15 +116,15 @@ task<client_result<BrokerPtr>> Cluster::broker(int32_t node_id) {
     brokers_[node_id] = bootstrap_;
     co_return bootstrap_;
   }
-  MOLDAU_CO_TRY(BrokerPtr opened, co_await connect(address->second));
-  brokers_[node_id] = opened;
-  co_return opened;
+  MOLDAU_CO_TRY(BrokerPtr connection, co_await connect(address->second));
+  brokers_[node_id] = connection;
+  co_return connection;
 }
 
 task<client_result<BrokerPtr>> Cluster::coordinator(CoordinatorKey key) {
   if (const auto cached = coordinators_.find(key); cached != coordinators_.end()) {
-    auto connected = co_await broker(cached->second);
-    if (connected) co_return connected;
+    auto connection = co_await broker(cached->second);
+    if (connection) co_return connection;
     coordinators_.erase(key);
   }
   const int64_t deadline_us = retry_deadline_us();
@@ -148,9 +149,9 @@ task<client_result<BrokerPtr>> Cluster::coordinator(CoordinatorKey key) {
       addresses_[node.node_id] = {node.host, static_cast<uint16_t>(node.port)};
       // FindCoordinator keeps returning a crashed broker until the controller fences that broker, so retry if the
       // connection fails.
-      auto connected = co_await broker(node.node_id);
-      if (connected) coordinators_[key] = node.node_id;
-      if (connected || !co_await back_off(deadline_us)) co_return connected;
+      auto connection = co_await broker(node.node_id);
+      if (connection) coordinators_[key] = node.node_id;
+      if (connection || !co_await back_off(deadline_us)) co_return connection;
       continue;
     }
     if (!should_retry(node.error_code) || !co_await back_off(deadline_us)) {
@@ -205,7 +206,7 @@ static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse:
         .leader_epoch = partition.leader_epoch,
         .replicas = std::move(partition.replica_nodes),
         .isr = std::move(partition.isr_nodes),
-        .offline = std::move(partition.offline_replicas)};
+        .offline_replicas = std::move(partition.offline_replicas)};
   }
   return topic;
 }
@@ -229,13 +230,14 @@ void Cluster::cache_topics(const std::vector<TopicMetadata>& topics) {
 
 // KIP-320: never go back to an older leader epoch. A broker that is isolated from the controller still reports the
 // previous leader. That leader lacks the producer's latest batches, and would reject the next batch with a fatal error.
-TopicPtr Cluster::with_newest_leaders(TopicMetadata topic) {
-  TopicPtr& seen = last_seen_[topic.name];
-  if (seen && seen->id == topic.id && !topic.id.is_zero() && !MOLDAU_MUTANT("client-returns-to-deposed-leader"))
-    for (size_t i = 0; i < std::min(topic.partitions.size(), seen->partitions.size()); ++i)
-      if (topic.partitions[i].leader_epoch < seen->partitions[i].leader_epoch)
-        topic.partitions[i] = seen->partitions[i];
-  return seen = std::make_shared<const TopicMetadata>(std::move(topic));
+TopicPtr Cluster::discard_stale_leaders(TopicMetadata topic) {
+  TopicPtr& last_seen = last_seen_metadata_[topic.name];
+  if (last_seen && last_seen->id == topic.id && !topic.id.is_zero() &&
+      !MOLDAU_MUTANT("client-returns-to-deposed-leader"))
+    for (size_t i = 0; i < std::min(topic.partitions.size(), last_seen->partitions.size()); ++i)
+      if (topic.partitions[i].leader_epoch < last_seen->partitions[i].leader_epoch)
+        topic.partitions[i] = last_seen->partitions[i];
+  return last_seen = std::make_shared<const TopicMetadata>(std::move(topic));
 }
 
 task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_create, bool wait_for_leaders) {
@@ -254,12 +256,12 @@ task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_c
     auto& raw = response.message.topics.front();
     const ErrorCode code = raw.error_code;
     MOLDAU_CO_TRY(TopicMetadata latest, topic_of(name, std::move(raw)));
-    const TopicPtr topic = code == ErrorCode::none ? with_newest_leaders(std::move(latest)) : nullptr;
+    const TopicPtr topic = code == ErrorCode::none ? discard_stale_leaders(std::move(latest)) : nullptr;
     const auto has_leader = [](const PartitionMetadata& partition) { return partition.leader_id >= 0; };
     if (topic && (!wait_for_leaders || std::ranges::all_of(topic->partitions, has_leader)))
       co_return topics_[name] = topic;
-    const bool may_appear = code == ErrorCode::unknown_topic_or_partition && allow_auto_create;
-    const bool is_retriable = code == ErrorCode::none || should_retry(code) || may_appear;
+    const bool is_auto_creation_pending = code == ErrorCode::unknown_topic_or_partition && allow_auto_create;
+    const bool is_retriable = code == ErrorCode::none || should_retry(code) || is_auto_creation_pending;
     if (is_retriable && co_await back_off(deadline_us)) continue;
     // Retries are exhausted and some partitions are still leaderless. Return the metadata without caching it.
     if (topic) co_return topic;
@@ -279,7 +281,7 @@ void Cluster::close_connections() {
 
 task<void> Cluster::close() {
   close_connections();
-  co_await readers_.join();
+  co_await reader_tasks_.join();
 }
 
 }  // namespace moldau::client

@@ -22,7 +22,7 @@ struct ClusterOptions {
   ConnectionOptions connection;
   int64_t retry_timeout_ms = 30'000;  // how long to keep retrying retriable errors
   int64_t retry_backoff_ms = 100;
-  size_t groups_max_bytes = size_t{4} << 30;  // memory limit for group descriptions; see GroupBudget
+  size_t max_group_description_bytes = size_t{4} << 30;  // memory limit for group descriptions; see GroupBudget
 };
 
 struct PartitionMetadata {
@@ -30,7 +30,7 @@ struct PartitionMetadata {
   int32_t leader_epoch = -1;
   std::vector<int32_t> replicas;
   std::vector<int32_t> isr;
-  std::vector<int32_t> offline;
+  std::vector<int32_t> offline_replicas;
 };
 
 struct TopicMetadata {
@@ -126,17 +126,17 @@ class Cluster {
       int16_t max_version, int64_t extra_timeout_ms);
   task<client_result<BrokerPtr>> connect(runtime::Address address);
   void update_brokers(const protocol::MetadataResponse& response);
-  TopicPtr with_newest_leaders(TopicMetadata topic);
+  TopicPtr discard_stale_leaders(TopicMetadata topic);
   void close_connections();
 
   runtime::Environment& environment_;
   ClusterOptions options_;
-  runtime::Scope readers_;
+  runtime::Scope reader_tasks_;
   BrokerPtr bootstrap_;
   std::map<int32_t, runtime::Address> addresses_;
   std::map<int32_t, BrokerPtr> brokers_;
   std::map<std::string, TopicPtr> topics_;
-  std::map<std::string, TopicPtr> last_seen_;  // retains leader epochs even after a topic is invalidated
+  std::map<std::string, TopicPtr> last_seen_metadata_;  // retains leader epochs even after a topic is invalidated
   std::map<CoordinatorKey, int32_t> coordinators_;
   runtime::Mutex connect_mutex_;
   bool is_canceled_ = false;

@@ -16,7 +16,7 @@ using protocol::ApiKey;
 using protocol::ErrorCode;
 using protocol::VersionRange;
 
-struct BrokerConnection::Pending {
+struct BrokerConnection::InFlightRequest {
   int32_t correlation_id = 0;
   std::optional<client_result<Bytes>> outcome;
   runtime::Signal done;
@@ -24,8 +24,8 @@ struct BrokerConnection::Pending {
 
 namespace {
 
-constexpr size_t size_prefix = 4;
-constexpr size_t read_step_bytes = 1U << 20;  // allocate as data arrives; do not trust the size prefix
+constexpr size_t size_prefix_bytes = 4;
+constexpr size_t read_chunk_bytes = 1U << 20;  // allocate as data arrives; do not trust the size prefix
 
 Error connect_error(const std::string& address, const runtime::IoError& error) {
   if (error.operation == "resolve") {
@@ -55,7 +55,7 @@ std::string_view identify_service(std::string_view first_bytes) {
 
 // Rewrites an error from the initial ApiVersions request to explain that the port may not be a plaintext broker
 // listener.
-Error not_a_broker(const std::string& address, Error error) {
+Error not_a_broker_error(const std::string& address, Error error) {
   switch (error.kind) {
     case Error::Kind::disconnected:
       error.kind = Error::Kind::cannot_connect;
@@ -82,22 +82,22 @@ task<client_result<std::unique_ptr<tls::Connection>>> start_tls(const tls::Conte
                                                                 std::unique_ptr<runtime::Connection> connection,
                                                                 const runtime::Address& address,
                                                                 const ConnectionOptions& options) {
-  std::unique_ptr<tls::Connection> encrypted = context.wrap(std::move(connection), address.host);
+  std::unique_ptr<tls::Connection> tls_connection = context.wrap(std::move(connection), address.host);
   runtime::Shard& shard = runtime::Shard::current();
   bool has_timed_out = false;
   const runtime::TimerId timer = shard.call_at(shard.now_us() + options.connect_timeout_ms * 1000, [&] {
     has_timed_out = true;
-    encrypted->close();
+    tls_connection->close();
   });
-  const auto done = co_await encrypted->handshake();
+  const auto handshake_result = co_await tls_connection->handshake();
   shard.cancel(timer);
-  if (done) co_return std::move(encrypted);
-  const std::string& problem = encrypted->failure_reason();
+  if (handshake_result) co_return std::move(tls_connection);
+  const std::string& tls_error = tls_connection->failure_reason();
   co_return fail(Error{.kind = Error::Kind::cannot_connect,
                        .message = fmt::format("cannot connect to {} with TLS: {}", address.to_string(),
-                                              has_timed_out      ? "the handshake timed out"
-                                              : !problem.empty() ? problem
-                                                                 : done.error().message())});
+                                              has_timed_out        ? "the handshake timed out"
+                                              : !tls_error.empty() ? tls_error
+                                                                   : handshake_result.error().message())});
 }
 
 Error error_after_tls(const std::string& address, const tls::Connection& connection, Error error) {
@@ -120,24 +120,25 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
                                                                               ConnectionOptions options) {
   auto connected = co_await environment.network().connect(address, options.connect_timeout_ms);
   if (!connected) co_return fail(connect_error(address.to_string(), connected.error()));
-  const tls::Connection* encrypted = nullptr;
+  const tls::Connection* tls_connection = nullptr;
   if (options.security != nullptr && options.security->tls != nullptr) {
     auto wrapped = co_await start_tls(*options.security->tls, std::move(*connected), address, options);
     if (!wrapped)
       co_return fail(co_await diagnose_rejection(environment, address, options, std::move(wrapped).error()));
-    encrypted = wrapped->get();
+    tls_connection = wrapped->get();
     *connected = *std::move(wrapped);
   }
   auto self = std::make_shared<BrokerConnection>(std::move(*connected), std::move(options));
   self->peer_ = address;
   self->address_ = address.to_string();
   scope.spawn(self->read_responses());
-  if (auto negotiated = co_await self->negotiate(); !negotiated) {
+  if (auto negotiated = co_await self->negotiate_api_versions(); !negotiated) {
     self->close();
     // With TLS 1.3, the server verifies the client certificate after the client has completed its handshake, so a
     // rejected certificate only shows up as a failure of the first request.
-    Error error = encrypted != nullptr ? error_after_tls(self->address_, *encrypted, std::move(negotiated).error())
-                                       : not_a_broker(self->address_, std::move(negotiated).error());
+    Error error = tls_connection != nullptr
+                      ? error_after_tls(self->address_, *tls_connection, std::move(negotiated).error())
+                      : not_a_broker_error(self->address_, std::move(negotiated).error());
     co_return fail(co_await diagnose_rejection(environment, std::move(address), self->options_, std::move(error)));
   }
   if (self->options_.security != nullptr && self->options_.security->credentials != nullptr) {
@@ -158,10 +159,10 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
 void BrokerConnection::schedule_session_expiry(int64_t lifetime_ms) {
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t now_us = shard.now_us();
-  const int64_t end_us = now_us + lifetime_ms * 950;  // leaves a margin before the session really expires
-  session_timer_ = shard.call_at(now_us + lifetime_ms * 800, [this, end_us] {
+  const int64_t deadline_us = now_us + lifetime_ms * 950;  // leaves a margin before the session really expires
+  session_timer_ = shard.call_at(now_us + lifetime_ms * 800, [this, deadline_us] {
     is_session_expiring_ = true;
-    session_timer_ = runtime::Shard::current().call_at(end_us, [this] {
+    session_timer_ = runtime::Shard::current().call_at(deadline_us, [this] {
       session_timer_ = runtime::no_timer;
       close();
     });
@@ -173,7 +174,8 @@ BrokerConnection::BrokerConnection(std::unique_ptr<runtime::Connection> connecti
     : connection_(std::move(connection)), options_(std::move(options)) {}
 BrokerConnection::~BrokerConnection() = default;
 
-client_result<int16_t> BrokerConnection::choose_version(ApiKey key, VersionRange ours, int16_t max_version) const {
+client_result<int16_t> BrokerConnection::choose_version(ApiKey key, VersionRange client_versions,
+                                                        int16_t max_version) const {
   const auto supported = supported_versions_.find(static_cast<int16_t>(key));
   const std::string_view name = protocol::api_info(key).name;
   if (supported == supported_versions_.end()) {
@@ -182,15 +184,15 @@ client_result<int16_t> BrokerConnection::choose_version(ApiKey key, VersionRange
                       .message = fmt::format("the broker at {} does not support {}", address_, name),
                       .advice = "List the supported APIs with: moldau api-versions"});
   }
-  const int16_t low = std::max(ours.min, supported->second.min);
-  const int16_t high = std::min({ours.max, supported->second.max, max_version});
+  const int16_t low = std::max(client_versions.min, supported->second.min);
+  const int16_t high = std::min({client_versions.max, supported->second.max, max_version});
   if (low > high) {
     return fail(Error{
         .kind = Error::Kind::unsupported,
         .code = ErrorCode::unsupported_version,
-        .message =
-            fmt::format("the broker at {} supports {} versions {} to {}, but this client supports {} to {}", address_,
-                        name, supported->second.min, supported->second.max, ours.min, std::min(ours.max, max_version)),
+        .message = fmt::format("the broker at {} supports {} versions {} to {}, but this client supports {} to {}",
+                               address_, name, supported->second.min, supported->second.max, client_versions.min,
+                               std::min(client_versions.max, max_version)),
         .advice = "Use a version of this program that is compatible with the broker"});
   }
   return high;
@@ -198,7 +200,7 @@ client_result<int16_t> BrokerConnection::choose_version(ApiKey key, VersionRange
 
 client_result<Bytes> BrokerConnection::request_frame(const AnyRequest& request, int16_t version) {
   protocol::Writer writer;
-  writer.skip(size_prefix);
+  writer.skip(size_prefix_bytes);
   writer.int16(static_cast<int16_t>(request.key));
   writer.int16(version);
   writer.int32(next_correlation_id_++);
@@ -210,7 +212,7 @@ client_result<Bytes> BrokerConnection::request_frame(const AnyRequest& request, 
                       .message = fmt::format("cannot send {}: a name or value is longer than {} bytes",
                                              protocol::api_info(request.key).name, protocol::Writer::max_string_bytes),
                       .advice = "Shorten it: the Kafka protocol does not support longer strings"});
-  writer.patch_int32(0, static_cast<int32_t>(writer.size() - size_prefix));
+  writer.patch_int32(0, static_cast<int32_t>(writer.size() - size_prefix_bytes));
   return writer.take();
 }
 
@@ -225,8 +227,8 @@ ByteView RawResponse::body() const {
 }
 
 void RawResponse::throttle(int32_t duration_ms) const {
-  const int64_t end_us = runtime::Shard::current().now_us() + int64_t{duration_ms} * 1000;
-  connection->throttled_until_us_ = std::max(connection->throttled_until_us_, end_us);
+  const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{duration_ms} * 1000;
+  connection->throttled_until_us_ = std::max(connection->throttled_until_us_, deadline_us);
 }
 
 Error RawResponse::on_decode_error(const protocol::DecodeError& error) const {
@@ -243,7 +245,7 @@ task<client_result<RawResponse>> BrokerConnection::exchange(AnyRequest request, 
       .key = request.key, .version = version, .frame = std::move(frame), .connection = shared_from_this()};
 }
 
-task<client_result<>> BrokerConnection::send_only(AnyRequest request, int16_t max_version) {
+task<client_result<>> BrokerConnection::send_without_response(AnyRequest request, int16_t max_version) {
   MOLDAU_CO_TRY(const int16_t version, choose_version(request.key, request.versions, max_version));
   MOLDAU_CO_TRY(Bytes frame, request_frame(request, version));
   co_return co_await send(std::move(frame));
@@ -261,7 +263,7 @@ Error BrokerConnection::on_decode_error(ApiKey key, const protocol::DecodeError&
 // Sends ApiVersions in the highest version that this client supports. A broker that does not support that version
 // returns its supported range in a version 0 response (KIP-511), and the request is retried. Uses the connect timeout,
 // since the peer may not be a broker at all.
-task<client_result<>> BrokerConnection::negotiate() {
+task<client_result<>> BrokerConnection::negotiate_api_versions() {
   using Request = protocol::ApiVersionsRequest;
   using Response = protocol::ApiVersionsResponse;
   Request request;
@@ -280,12 +282,12 @@ task<client_result<>> BrokerConnection::negotiate() {
     auto response = protocol::decode<Response>(body, is_unsupported ? int16_t{0} : version);
     if (!response) co_return fail(on_decode_error(ApiKey::api_versions, response.error()));
     if (is_unsupported && version > 0) {
-      int16_t next = 0;
+      int16_t fallback_version = 0;
       for (const auto& api : response->api_keys) {
         if (api.api_key == static_cast<int16_t>(ApiKey::api_versions))
-          next = std::min(api.max_version, static_cast<int16_t>(version - 1));
+          fallback_version = std::min(api.max_version, static_cast<int16_t>(version - 1));
       }
-      version = std::max<int16_t>(next, 0);
+      version = std::max<int16_t>(fallback_version, 0);
       continue;
     }
     if (response->error_code != ErrorCode::none)
@@ -307,14 +309,14 @@ task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t
                       .message = fmt::format("no response from {} within {} ms", address_, timeout_ms),
                       .advice = "Check the broker's log, or increase --timeout"});
   });
-  Pending pending;
+  InFlightRequest pending;
   {
     const auto lock = co_await write_mutex_.lock();  // lock before waiting for a slot, to preserve call order
     while (!close_error_ && std::cmp_greater_equal(in_flight_.size(), options_.max_in_flight))
       co_await slot_free_.wait();
     while (!close_error_ && shard.now_us() < throttled_until_us_) co_await slot_free_.wait_until(throttled_until_us_);
     if (!close_error_) {
-      pending.correlation_id = load_be<int32_t>(frame.data() + size_prefix + 4);
+      pending.correlation_id = load_be<int32_t>(frame.data() + size_prefix_bytes + 4);
       in_flight_.push_back(&pending);
       const runtime::OutputPart part{.bytes = frame};
       if (auto written = co_await connection_->write(std::span(&part, 1)); !written && !close_error_) {
@@ -366,7 +368,7 @@ task<void> BrokerConnection::read_responses() {
            .advice = "Is this a Kafka broker? Check host and port"});
       break;
     }
-    Pending& pending = *in_flight_.front();
+    InFlightRequest& pending = *in_flight_.front();
     in_flight_.pop_front();
     pending.outcome = std::move(*frame);
     pending.done.notify_all();
@@ -387,13 +389,13 @@ task<runtime::io_result<size_t>> BrokerConnection::read_some(MutableByteView int
 }
 
 task<client_result<Bytes>> BrokerConnection::read_frame() {
-  Bytes frame(size_prefix);
+  Bytes frame(size_prefix_bytes);
   size_t filled = 0;
-  size_t expected_bytes = size_prefix;
+  size_t expected_bytes = size_prefix_bytes;
   bool is_size_known = false;
   while (true) {
     while (filled < expected_bytes) {
-      if (frame.size() == filled) frame.resize(std::min(expected_bytes, filled + read_step_bytes));
+      if (frame.size() == filled) frame.resize(std::min(expected_bytes, filled + read_chunk_bytes));
       auto bytes_read = co_await read_some(MutableByteView(frame).subspan(filled));
       if (!bytes_read || *bytes_read == 0) {
         co_return fail(
@@ -407,9 +409,9 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
     if (is_size_known) co_return frame;
     const auto size = load_be<int32_t>(frame.data());
     if (size < 4 || static_cast<uint32_t>(size) > options_.response_max_bytes) {
-      if (const std::string_view other = identify_service(as_text(frame)); !other.empty())
+      if (const std::string_view service = identify_service(as_text(frame)); !service.empty())
         co_return fail(
-            Error{.kind = Error::Kind::malformed, .message = fmt::format("{} is {}, not a broker", address_, other)});
+            Error{.kind = Error::Kind::malformed, .message = fmt::format("{} is {}, not a broker", address_, service)});
       if (has_responded_ && size > 0)
         co_return fail(Error{.kind = Error::Kind::malformed,
                              .code = ErrorCode::message_too_large,
@@ -425,7 +427,7 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
     expected_bytes = static_cast<size_t>(size);
     filled = 0;
     if (has_responded_) frame.reserve(expected_bytes);  // avoids reallocation; pages are committed only when written
-    frame.resize(std::min(expected_bytes, read_step_bytes));
+    frame.resize(std::min(expected_bytes, read_chunk_bytes));
   }
 }
 
@@ -440,7 +442,7 @@ void BrokerConnection::close_with_error(Error error) {
   if (session_timer_ != runtime::no_timer)
     runtime::Shard::current().cancel(std::exchange(session_timer_, runtime::no_timer));
   connection_->close();
-  for (Pending* pending : std::exchange(in_flight_, {})) {
+  for (InFlightRequest* pending : std::exchange(in_flight_, {})) {
     pending->outcome = fail(*close_error_);
     pending->done.notify_all();
   }

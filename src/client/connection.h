@@ -59,10 +59,10 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   task<client_result<RawResponse>> exchange(AnyRequest request, int64_t extra_timeout_ms, int16_t max_version);
 
   // Sends a request that has no response (Produce with acks=0).
-  task<client_result<>> send_only(AnyRequest request, int16_t max_version = INT16_MAX);
+  task<client_result<>> send_without_response(AnyRequest request, int16_t max_version = INT16_MAX);
 
   // Returns the highest API version that both client and broker support, or UNSUPPORTED_VERSION if there is none.
-  [[nodiscard]] client_result<int16_t> choose_version(protocol::ApiKey key, protocol::VersionRange ours,
+  [[nodiscard]] client_result<int16_t> choose_version(protocol::ApiKey key, protocol::VersionRange client_versions,
                                                       int16_t max_version = INT16_MAX) const;
 
   // Closes the connection; pending calls fail with `disconnected`. Idempotent.
@@ -78,13 +78,13 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   [[nodiscard]] const protocol::ApiVersionsResponse& api_versions() const { return api_versions_; }
 
  private:
-  struct Pending;  // a call awaiting its response; stored in that call's coroutine frame
+  struct InFlightRequest;  // a call awaiting its response; stored in that call's coroutine frame
 
   friend RawResponse;
   client_result<Bytes> request_frame(const AnyRequest& request, int16_t version);
   Error on_decode_error(protocol::ApiKey key, const protocol::DecodeError& error);
 
-  task<client_result<>> negotiate();
+  task<client_result<>> negotiate_api_versions();
   task<client_result<Bytes>> exchange_frame(Bytes frame, int64_t extra_timeout_ms);
   task<client_result<>> send(Bytes frame);
   task<void> read_responses();
@@ -102,7 +102,7 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   Bytes input_ = Bytes(8 << 10);
   ByteView unread_;  // the unread part of `input_`
   int32_t next_correlation_id_ = 0;
-  std::deque<Pending*> in_flight_;  // in send order
+  std::deque<InFlightRequest*> in_flight_;  // in send order
   runtime::Signal slot_free_;
   runtime::Mutex write_mutex_;
   std::optional<Error> close_error_;  // set once the connection is closed

@@ -35,19 +35,20 @@ ScriptedConnection::Handler after_handshake(ScriptedConnection::Handler next) {
 
 // Opens a connection to the scripted broker, passes it to `callback`, and closes it.
 using ConnectionCallback = std::function<task<void>(std::shared_ptr<BrokerConnection>)>;
-task<void> with_connection(ScriptedEnvironment& environment, ConnectionOptions options, const ConnectionCallback& use) {
+task<void> with_connection(ScriptedEnvironment& environment, ConnectionOptions options,
+                           const ConnectionCallback& callback) {
   runtime::Scope scope;
   auto opened = co_await BrokerConnection::open(environment, scope, {"script", 9092}, options);
   EXPECT_TRUE(opened) << (opened ? "" : opened.error().to_string());
   if (opened) {
-    co_await use(*opened);
+    co_await callback(*opened);
     (*opened)->close();
   }
   co_await scope.join();
 }
-void run(ScriptedConnection::Handler handler, ConnectionOptions options, ConnectionCallback use) {
+void run(ScriptedConnection::Handler handler, ConnectionOptions options, ConnectionCallback callback) {
   ScriptedEnvironment environment(std::move(handler));
-  environment.run([&]() -> task<void> { return with_connection(environment, options, use); });
+  environment.run([&]() -> task<void> { return with_connection(environment, options, callback); });
 }
 
 task<void> expect_version(std::shared_ptr<BrokerConnection> connection, ApiKey key, int16_t expected) {
@@ -87,7 +88,8 @@ TEST(BrokerConnection, identifies_services_that_are_not_brokers) {
 }
 
 TEST(BrokerConnection, suggests_tls_when_peer_closes_without_responding) {
-  const Error error = open_error([](ScriptedConnection& connection, const ScriptedRequest&) { connection.end(); });
+  const Error error =
+      open_error([](ScriptedConnection& connection, const ScriptedRequest&) { connection.close_from_broker(); });
   EXPECT_EQ(error.kind, Error::Kind::cannot_connect);
   EXPECT_THAT(error.message, HasSubstr("script:9092 closed the connection"));
   EXPECT_THAT(error.advice, HasSubstr("TLS"));
@@ -102,10 +104,10 @@ TEST(BrokerConnection, applies_connect_timeout_to_unresponsive_peer) {
 }
 
 TEST(BrokerConnection, downgrades_api_versions_request_for_old_broker) {
-  std::vector<int16_t> tried;
+  std::vector<int16_t> request_versions;
   run(
-      [&tried](ScriptedConnection& connection, const ScriptedRequest& request) {
-        tried.push_back(request.version);
+      [&request_versions](ScriptedConnection& connection, const ScriptedRequest& request) {
+        request_versions.push_back(request.version);
         protocol::ApiVersionsResponse response;
         auto& api_versions_entry = response.api_keys.emplace_back();
         api_versions_entry.api_key = 18;
@@ -118,7 +120,7 @@ TEST(BrokerConnection, downgrades_api_versions_request_for_old_broker) {
       },
       {},
       [](std::shared_ptr<BrokerConnection> connection) { return expect_version(connection, ApiKey::heartbeat, 3); });
-  EXPECT_EQ(tried, (std::vector<int16_t>{5, 2}));
+  EXPECT_EQ(request_versions, (std::vector<int16_t>{5, 2}));
 }
 
 TEST(BrokerConnection, rejects_oversized_string_and_stays_usable) {
@@ -155,20 +157,22 @@ TEST(BrokerConnection, reports_incompatible_version_ranges) {
       {}, expect_unsupported);
 }
 
-task<void> call_into(std::shared_ptr<BrokerConnection> connection, std::string group, std::vector<std::string>& log) {
+task<void> call_and_record(std::shared_ptr<BrokerConnection> connection, std::string group,
+                           std::vector<std::string>& outcomes) {
   auto response = co_await connection->call<HeartbeatResponse>(heartbeat(group));
-  log.push_back(response ? fmt::format("{}:{}", group, response->message.throttle_time_ms) : response.error().message);
+  outcomes.push_back(response ? fmt::format("{}:{}", group, response->message.throttle_time_ms)
+                              : response.error().message);
 }
 
 task<void> call_many(std::shared_ptr<BrokerConnection> connection, std::vector<std::string> groups,
-                     std::vector<std::string>& log) {
+                     std::vector<std::string>& outcomes) {
   runtime::Scope calls;
-  for (const std::string& group : groups) calls.spawn(call_into(connection, group, log));
+  for (const std::string& group : groups) calls.spawn(call_and_record(connection, group, outcomes));
   co_await calls.join();
 }
 
 TEST(BrokerConnection, sends_requests_in_order_up_to_max_in_flight) {
-  std::vector<std::string> log;
+  std::vector<std::string> outcomes;
   std::vector<ScriptedRequest> pending;
   size_t peak_in_flight = 0;
   int response_count = 0;
@@ -189,11 +193,11 @@ TEST(BrokerConnection, sends_requests_in_order_up_to_max_in_flight) {
           while (!pending.empty()) respond_to_oldest(connection);
         }
       }),
-      options, [&log](std::shared_ptr<BrokerConnection> connection) {
-        return call_many(connection, {"a", "b", "c", "d", "e", "f", "g"}, log);
+      options, [&outcomes](std::shared_ptr<BrokerConnection> connection) {
+        return call_many(connection, {"a", "b", "c", "d", "e", "f", "g"}, outcomes);
       });
   EXPECT_EQ(peak_in_flight, 3U);
-  EXPECT_EQ(log, (std::vector<std::string>{"a:1", "b:2", "c:3", "d:4", "e:5", "f:6", "g:7"}));
+  EXPECT_EQ(outcomes, (std::vector<std::string>{"a:1", "b:2", "c:3", "d:4", "e:5", "f:6", "g:7"}));
 }
 
 // KIP-219: the broker may mute the connection until the throttle time has elapsed.
@@ -215,58 +219,63 @@ TEST(BrokerConnection, delays_next_request_by_throttle_time) {
 }
 
 TEST(BrokerConnection, fails_every_call_when_the_peer_closes) {
-  std::vector<std::string> log;
+  std::vector<std::string> outcomes;
   run(after_handshake([&](ScriptedConnection& connection, const ScriptedRequest& request) {
-        if (request.correlation_id == 2) connection.end();
+        if (request.correlation_id == 2) connection.close_from_broker();
       }),
-      {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a", "b", "c"}, log); });
-  ASSERT_EQ(log.size(), 3U);
-  for (const std::string& line : log) EXPECT_THAT(line, HasSubstr("the broker closed it"));
+      {}, [&outcomes](std::shared_ptr<BrokerConnection> connection) {
+        return call_many(connection, {"a", "b", "c"}, outcomes);
+      });
+  ASSERT_EQ(outcomes.size(), 3U);
+  for (const std::string& line : outcomes) EXPECT_THAT(line, HasSubstr("the broker closed it"));
 }
 
 TEST(BrokerConnection, rejects_response_with_wrong_correlation_id) {
-  std::vector<std::string> log;
+  std::vector<std::string> outcomes;
   run(after_handshake([&](ScriptedConnection& connection, const ScriptedRequest& request) {
         ScriptedRequest other = request;
         other.correlation_id += 7;
         connection.respond(other, HeartbeatResponse{});
       }),
-      {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, log); });
-  EXPECT_THAT(log.at(0), HasSubstr("unexpected correlation id"));
+      {}, [&outcomes](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, outcomes); });
+  EXPECT_THAT(outcomes.at(0), HasSubstr("unexpected correlation id"));
 }
 
 TEST(BrokerConnection, rejects_invalid_frame_sizes_without_allocating) {
   for (const char* frame : {"7fffffff", "ffffffff", "00000003000000"}) {
-    std::vector<std::string> log;
+    std::vector<std::string> outcomes;
     run(after_handshake(
             [&](ScriptedConnection& connection, const ScriptedRequest&) { connection.send_raw(from_hex(frame)); }),
-        {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, log); });
-    EXPECT_THAT(log.at(0), HasSubstr("sent a frame of")) << frame;
+        {},
+        [&outcomes](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, outcomes); });
+    EXPECT_THAT(outcomes.at(0), HasSubstr("sent a frame of")) << frame;
   }
 }
 
 TEST(BrokerConnection, reports_undecodable_response) {
-  std::vector<std::string> log;
+  std::vector<std::string> outcomes;
   run(after_handshake([&](ScriptedConnection& connection, const ScriptedRequest& request) {
         Bytes frame = from_hex("0000000600000000001234");
         frame.resize(10);
         store_be<int32_t>(frame.data() + 4, request.correlation_id);
         connection.send_raw(frame);
       }),
-      {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a", "b"}, log); });
-  EXPECT_THAT(log.at(0), HasSubstr("cannot decode the Heartbeat response"));
+      {}, [&outcomes](std::shared_ptr<BrokerConnection> connection) {
+        return call_many(connection, {"a", "b"}, outcomes);
+      });
+  EXPECT_THAT(outcomes.at(0), HasSubstr("cannot decode the Heartbeat response"));
 }
 
 TEST(BrokerConnection, times_out_without_response) {
-  std::vector<std::string> log;
+  std::vector<std::string> outcomes;
   ConnectionOptions options;
   options.request_timeout_ms = 20;
   run(after_handshake([](ScriptedConnection&, const ScriptedRequest&) {}), options,
-      [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, log); });
-  EXPECT_THAT(log.at(0), HasSubstr("no response from script:9092 within 20 ms"));
+      [&outcomes](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, outcomes); });
+  EXPECT_THAT(outcomes.at(0), HasSubstr("no response from script:9092 within 20 ms"));
 }
 
-task<void> expect_no_handshake(ScriptedEnvironment& environment) {
+task<void> expect_cannot_connect(ScriptedEnvironment& environment) {
   runtime::Scope scope;
   auto opened = co_await BrokerConnection::open(environment, scope, {"script", 9092});
   EXPECT_FALSE(opened);
@@ -281,12 +290,12 @@ TEST(BrokerConnection, reports_peer_that_is_not_a_broker) {
   ScriptedEnvironment environment([](ScriptedConnection& connection, const ScriptedRequest&) {
     connection.send_raw(as_bytes("HTTP/1.1 400 Bad Request\r\n\r\n"));
   });
-  environment.run([&environment] { return expect_no_handshake(environment); });
+  environment.run([&environment] { return expect_cannot_connect(environment); });
 }
 
 TEST(BrokerConnection, reports_connection_refused) {
   ScriptedEnvironment environment(nullptr);
-  environment.run([&environment] { return expect_no_handshake(environment); });
+  environment.run([&environment] { return expect_cannot_connect(environment); });
 }
 
 }  // namespace

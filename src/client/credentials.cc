@@ -18,9 +18,9 @@ using runtime::task;
 using ExchangePtr = std::unique_ptr<sasl::ClientExchange>;
 
 result<Credentials, std::string> make_credentials(const std::string& mechanism, const sasl::LoginModule& login) {
-  const auto begin_with = [&mechanism](auto make) {
-    return Credentials{.mechanism = mechanism, .begin = [make](runtime::Environment&, const std::string&) {
-                         return runtime::ready(client_result<ExchangePtr>(make()));
+  const auto credentials_with = [&mechanism](auto make_exchange) {
+    return Credentials{.mechanism = mechanism, .begin = [make_exchange](runtime::Environment&, const std::string&) {
+                         return runtime::ready(client_result<ExchangePtr>(make_exchange()));
                        }};
   };
   const auto scram = sasl::find_scram_mechanism(mechanism);
@@ -31,15 +31,15 @@ result<Credentials, std::string> make_credentials(const std::string& mechanism, 
   const std::string_view module = scram ? "ScramLoginModule" : "PlainLoginModule";
   const auto user = login.option("username");
   const auto password = login.option("password");
-  if (!login.is(module) || !user || !password)
+  if (!login.has_class_name(module) || !user || !password)
     return fail(
         fmt::format("sasl.jaas.config: {} needs {} with username=\"...\" and password=\"...\"", mechanism, module));
   if (!scram)
-    return begin_with([user = std::string(*user), password = std::string(*password)]() -> ExchangePtr {
+    return credentials_with([user = std::string(*user), password = std::string(*password)]() -> ExchangePtr {
       return std::make_unique<sasl::PlainClient>(user, password);
     });
   const bool is_token = login.option("tokenauth") == "true";
-  return begin_with([=, user = std::string(*user), password = std::string(*password)]() -> ExchangePtr {
+  return credentials_with([=, user = std::string(*user), password = std::string(*password)]() -> ExchangePtr {
     return std::make_unique<sasl::ScramClient>(*scram, user, password, is_token);
   });
 }
@@ -53,7 +53,7 @@ static Error authentication_error(const BrokerConnection& connection, const Cred
           .advice = std::move(advice)};
 }
 
-static task<client_result<>> choose_mechanism(BrokerConnection& connection, const Credentials& credentials) {
+static task<client_result<>> send_sasl_handshake(BrokerConnection& connection, const Credentials& credentials) {
   protocol::SaslHandshakeRequest handshake;
   handshake.mechanism = credentials.mechanism;
   MOLDAU_CO_TRY(const auto response, co_await connection.call<protocol::SaslHandshakeResponse>(std::move(handshake)));
@@ -69,7 +69,7 @@ static task<client_result<>> choose_mechanism(BrokerConnection& connection, cons
 
 task<client_result<int64_t>> authenticate(BrokerConnection& connection, runtime::Environment& environment,
                                           const Credentials& credentials, std::string host) {
-  MOLDAU_CO_CHECK(co_await choose_mechanism(connection, credentials));
+  MOLDAU_CO_CHECK(co_await send_sasl_handshake(connection, credentials));
   MOLDAU_CO_TRY(const ExchangePtr exchange, co_await credentials.begin(environment, std::move(host)));
   Bytes challenge;
   int64_t lifetime_ms = 0;

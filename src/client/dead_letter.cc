@@ -41,7 +41,7 @@ client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, cons
   dead_letter.source_offset = *source_offset;
   dead_letter.source_topic_id = error_headers["topic.id"];
   dead_letter.group = error_headers["group"];
-  dead_letter.deliveries = error_headers["delivery.count"];
+  dead_letter.delivery_count = error_headers["delivery.count"];
   dead_letter.reason = error_headers["message"];
   dead_letter.record.topic = dead_letter.source.topic;
   dead_letter.record.partition = dead_letter.source.partition;

@@ -19,7 +19,7 @@ inline constexpr std::string_view default_dead_letter_prefix = "dlq.";
 // The prefix of the headers that identify a dead letter's source.
 inline constexpr std::string_view dead_letter_header_prefix = "__dlq.errors.";
 // The consumer group whose committed offsets track which dead letters have been resent.
-inline constexpr std::string_view resending_group = "moldau.dead-letters";
+inline constexpr std::string_view resend_group_id = "moldau.dead-letters";
 
 struct DeadLetter {
   TopicPartition topic;  // where the dead letter is stored
@@ -29,12 +29,12 @@ struct DeadLetter {
   int64_t source_offset = -1;
   std::string source_topic_id;  // empty if written by Apache Kafka
   std::string group;
-  std::string deliveries;
+  std::string delivery_count;
   std::string reason;
   // A copy of the original record, or only its topic and partition if the group does not copy records.
   OutgoingRecord record;
 
-  [[nodiscard]] bool has_copy() const { return record.key || record.value || !record.headers.empty(); }
+  [[nodiscard]] bool has_record_copy() const { return record.key || record.value || !record.headers.empty(); }
 };
 
 // Fails if the record lacks the source headers. Headers are untrusted, so the strings in the result are made printable

@@ -37,7 +37,7 @@ Bytes probe_request() {
 }
 
 // Uses TLS without certificate verification, which is safe because only the probe request above is sent.
-std::unique_ptr<tls::Connection> encrypt(std::unique_ptr<runtime::Connection> connection) {
+std::unique_ptr<tls::Connection> wrap_in_unverified_tls(std::unique_ptr<runtime::Connection> connection) {
   const tls::SslContextPtr context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
   tls::SslPtr ssl(SSL_new(context.get()));
   SSL_set_connect_state(ssl.get());
@@ -65,31 +65,31 @@ task<std::optional<SaslHandshakeResponse>> send_probe(runtime::Connection& conne
   co_return response ? std::optional(std::move(*response)) : std::nullopt;
 }
 
-struct Listener {
+struct ProbedListener {
   bool has_tls = false;
   // The enabled SASL mechanisms; empty without SASL.
   std::vector<std::string> mechanisms;
 };
 
-task<std::optional<Listener>> probe_listener(runtime::Environment& environment, const runtime::Address& address,
-                                             bool with_tls) {
+task<std::optional<ProbedListener>> probe_listener(runtime::Environment& environment, const runtime::Address& address,
+                                                   bool with_tls) {
   auto opened = co_await environment.network().connect(address, probe_timeout_ms);
   if (!opened) co_return std::nullopt;
   std::unique_ptr<runtime::Connection> connection = std::move(*opened);
   runtime::Shard& shard = runtime::Shard::current();
-  tls::Connection* encrypted = nullptr;
+  tls::Connection* tls_connection = nullptr;
   if (with_tls) {
-    auto wrapped = encrypt(std::move(connection));
-    encrypted = wrapped.get();
+    auto wrapped = wrap_in_unverified_tls(std::move(connection));
+    tls_connection = wrapped.get();
     connection = std::move(wrapped);
   }
   const runtime::TimerId timer =
       shard.call_at(shard.now_us() + probe_timeout_ms * 1000, [&connection] { connection->close(); });
-  std::optional<Listener> found;
-  const bool is_ready = encrypted == nullptr || (co_await encrypted->handshake()).has_value();
+  std::optional<ProbedListener> found;
+  const bool is_ready = tls_connection == nullptr || (co_await tls_connection->handshake()).has_value();
   if (is_ready) {
     if (const auto response = co_await send_probe(*connection))
-      found = Listener{.has_tls = with_tls, .mechanisms = response->mechanisms};
+      found = ProbedListener{.has_tls = with_tls, .mechanisms = response->mechanisms};
   }
   shard.cancel(timer);
   connection->close();
@@ -112,11 +112,11 @@ task<Error> diagnose_rejection(runtime::Environment& environment, runtime::Addre
   if (!listener) listener = co_await probe_listener(environment, address, !uses_tls);
   if (!listener) co_return error;
   const std::string_view expected = protocol_name(listener->has_tls, !listener->mechanisms.empty());
-  const std::string_view used = protocol_name(uses_tls, uses_sasl);
-  if (expected == used) co_return error;
+  const std::string_view configured = protocol_name(uses_tls, uses_sasl);
+  if (expected == configured) co_return error;
   error = {.kind = Error::Kind::cannot_connect,
            .message = fmt::format("cannot connect to {}: it expects security.protocol={}, but this client uses {}",
-                                  address.to_string(), expected, used)};
+                                  address.to_string(), expected, configured)};
   error.advice =
       options.security == nullptr
           ? fmt::format("Put security.protocol={} in a file, and pass it with --command-config FILE", expected)

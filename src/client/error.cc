@@ -75,13 +75,13 @@ std::string_view advice_for(ErrorCode code) {
 
 }  // namespace
 
-Error server_error(ErrorCode code, std::string_view what, std::string_view detail) {
+Error server_error(ErrorCode code, std::string_view subject, std::string_view detail) {
   std::string_view reason = detail.empty() ? protocol::error_message(code) : detail;
   // Kafka's message, about a server not hosting the partition, would be misleading here.
   if (code == ErrorCode::unknown_topic_or_partition) reason = "there is no such topic or partition";
   return {.kind = Error::Kind::server,
           .code = code,
-          .message = fmt::format("{}: {} ({})", what, reason, protocol::error_name(code)),
+          .message = fmt::format("{}: {} ({})", subject, reason, protocol::error_name(code)),
           .advice = std::string(advice_for(code))};
 }
 

@@ -38,7 +38,7 @@ using client_result = result<T, Error>;
 
 // Builds the error for an error code that a broker returned. `subject` prefixes the message ("topic orders", "orders-3
 // at 127.0.0.1:9092"); `detail` is the broker's error message.
-[[nodiscard]] Error server_error(protocol::ErrorCode code, std::string_view what, std::string_view detail = {});
+[[nodiscard]] Error server_error(protocol::ErrorCode code, std::string_view subject, std::string_view detail = {});
 
 // Whether the same request may succeed later, possibly on another broker. Matches Kafka's RetriableException, except
 // for UNKNOWN_TOPIC_OR_PARTITION.

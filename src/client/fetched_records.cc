@@ -25,11 +25,11 @@ uint32_t copy_field(const std::optional<ByteView>& view, size_t max_bytes, std::
   return static_cast<uint32_t>(view->size() - field->size());
 }
 
-Error corrupt_batch_error(const TopicPartition& partition, int64_t offset, const std::string& what) {
+Error corrupt_batch_error(const TopicPartition& partition, int64_t offset, const std::string& reason) {
   return {.kind = Error::Kind::malformed,
           .code = protocol::ErrorCode::corrupt_message,
           .message = fmt::format("{}-{}: the batch at offset {} is corrupt: {}", partition.topic, partition.partition,
-                                 offset, what),
+                                 offset, reason),
           .advice = "Check the broker's files with: moldau log verify DIRECTORY, or skip past the batch with --offset"};
 }
 
@@ -41,20 +41,20 @@ class AbortedProducers {
   explicit AbortedProducers(const protocol::FetchResponse::PartitionData& data) {
     if (!data.aborted_transactions) return;
     for (const auto& transaction : *data.aborted_transactions)
-      starts_.emplace_back(transaction.first_offset, transaction.producer_id);
-    std::ranges::sort(starts_, std::greater<>{});
+      pending_transactions_.emplace_back(transaction.first_offset, transaction.producer_id);
+    std::ranges::sort(pending_transactions_, std::greater<>{});
   }
   void advance_to(int64_t last_offset) {
-    while (!starts_.empty() && starts_.back().first <= last_offset) {
-      aborted_.insert(starts_.back().second);
-      starts_.pop_back();
+    while (!pending_transactions_.empty() && pending_transactions_.back().first <= last_offset) {
+      aborted_.insert(pending_transactions_.back().second);
+      pending_transactions_.pop_back();
     }
   }
-  void end(int64_t producer_id) { aborted_.erase(producer_id); }
+  void on_abort_marker(int64_t producer_id) { aborted_.erase(producer_id); }
   [[nodiscard]] bool contains(int64_t producer_id) const { return aborted_.contains(producer_id); }
 
  private:
-  std::vector<std::pair<int64_t, int64_t>> starts_;  // (first offset, producer id), in descending order
+  std::vector<std::pair<int64_t, int64_t>> pending_transactions_;  // (first offset, producer id), in descending order
   std::set<int64_t> aborted_;
 };
 
@@ -86,7 +86,7 @@ struct PartitionDecoder::State {
   size_t remaining_bytes = 0;          // budget left in the current decode() call
   bool is_done = false;
 
-  [[nodiscard]] bool wants_more() const { return !is_done && remaining_bytes > 0; }
+  [[nodiscard]] bool should_continue() const { return !is_done && remaining_bytes > 0; }
 
   void fail_with(Error error) {
     fetched.error = std::move(error);
@@ -119,7 +119,7 @@ struct PartitionDecoder::State {
     }
     for (const auto& legacy_record : legacy->records) {
       if (legacy_record.offset.value() < fetched.next_offset) continue;
-      if (!wants_more()) return false;
+      if (!should_continue()) return false;
       FetchedRecord record{.offset = legacy_record.offset.value(),
                            .timestamp_ms = legacy_record.timestamp_ms,
                            .timestamp_type = legacy->timestamp_type};
@@ -152,14 +152,14 @@ struct PartitionDecoder::State {
   bool decode_stream() {
     const protocol::RecordBatchHeader& header = stream->header();
     while (stream->has_next()) {
-      if (!wants_more()) return false;
+      if (!should_continue()) return false;
       FetchedRecord record;
       const size_t size_bytes = stream->next(record, fetched.next_offset, options.field_max_bytes);
       if (stream->corruption() || record.offset < fetched.next_offset) continue;
       if (!header.is_control())
         add(std::move(record), size_bytes);
       else if (is_abort_marker(record))
-        aborted.end(header.producer_id.value());
+        aborted.on_abort_marker(header.producer_id.value());
     }
     if (stream->corruption())
       fail_with(corrupt_batch_error(fetched.partition, header.base_offset.value(), *stream->corruption()));
@@ -170,7 +170,7 @@ struct PartitionDecoder::State {
   void add(FetchedRecord&& record, size_t size_bytes) {
     const bool is_truncated =
         record.omitted_key_bytes > 0 || record.omitted_value_bytes > 0 || record.omitted_headers > 0;
-    if (is_truncated && !options.truncate_fields) return fail_with(too_large(record));
+    if (is_truncated && !options.truncate_fields) return fail_with(record_too_large_error(record));
     const size_t cost = sizeof record + size_bytes + record.headers.capacity() * sizeof(record.headers.front());
     remaining_bytes -= std::min(cost, remaining_bytes);
     fetched.next_offset = protocol::wrapping_sum(record.offset, 1);
@@ -178,7 +178,7 @@ struct PartitionDecoder::State {
     is_done = options.first_record_only;
   }
 
-  [[nodiscard]] Error too_large(const FetchedRecord& record) const {
+  [[nodiscard]] Error record_too_large_error(const FetchedRecord& record) const {
     return {
         .kind = Error::Kind::invalid,
         .code = protocol::ErrorCode::message_too_large,
@@ -210,7 +210,7 @@ int64_t PartitionDecoder::next_offset() const { return state_->fetched.next_offs
 FetchedPartition PartitionDecoder::decode(size_t& remaining_bytes) {
   State& state = *state_;
   state.remaining_bytes = remaining_bytes;
-  while (state.wants_more()) state.decode_batch();
+  while (state.should_continue()) state.decode_batch();
   remaining_bytes = state.remaining_bytes;
   if (state.options.low_memory) state.stream.reset();
   std::vector<FetchedRecord> records = std::exchange(state.fetched.records, {});
@@ -219,8 +219,8 @@ FetchedPartition PartitionDecoder::decode(size_t& remaining_bytes) {
   return fetched;
 }
 
-FetchedPartition read_fetched(const protocol::FetchResponse::PartitionData& data, TopicPartition partition,
-                              int64_t offset, Isolation isolation) {
+FetchedPartition decode_partition(const protocol::FetchResponse::PartitionData& data, TopicPartition partition,
+                                  int64_t offset, Isolation isolation) {
   size_t unlimited = SIZE_MAX;
   return PartitionDecoder(data, std::move(partition), offset, {.isolation = isolation}).decode(unlimited);
 }

@@ -94,7 +94,7 @@ class PartitionDecoder {
 };
 
 // Decodes all of the partition's records in one call, without a memory limit.
-[[nodiscard]] FetchedPartition read_fetched(const protocol::FetchResponse::PartitionData& data,
-                                            TopicPartition partition, int64_t offset, Isolation isolation);
+[[nodiscard]] FetchedPartition decode_partition(const protocol::FetchResponse::PartitionData& data,
+                                                TopicPartition partition, int64_t offset, Isolation isolation);
 
 }  // namespace moldau::client

@@ -28,7 +28,7 @@ protocol::FetchRequest request_for(const FetchOptions& options, int32_t max_wait
 
 task<client_result<std::vector<FetchedPartition>>> Fetcher::poll(int32_t max_wait_ms) {
   if (!buffered_.empty()) co_await runtime::yield();  // this poll may not otherwise yield to other tasks
-  std::erase_if(buffered_, [this](const Buffered& entry) {
+  std::erase_if(buffered_, [this](const CompletedFetch& entry) {
     const auto position = positions_.find(entry.decoder.partition());
     return position == positions_.end() || position->second != entry.decoder.next_offset();
   });
@@ -46,11 +46,11 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::poll(int32_t max_wai
   co_return fetched;
 }
 
-void Fetcher::decode(std::vector<FetchedPartition>& into) {
+void Fetcher::decode(std::vector<FetchedPartition>& results) {
   while (!buffered_.empty() && remaining_bytes_ > 0) {
-    Buffered& first = buffered_.front();
-    into.push_back(first.decoder.decode(remaining_bytes_));
-    into.back().broker_id = first.broker_id;
+    CompletedFetch& first = buffered_.front();
+    results.push_back(first.decoder.decode(remaining_bytes_));
+    results.back().broker_id = first.broker_id;
     if (first.decoder.is_done()) buffered_.pop_front();
   }
 }
@@ -112,23 +112,23 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::fetch(int32_t max_wa
 
 task<void> Fetcher::fetch_from(int32_t leader, std::vector<TopicPartition> partitions,
                                const std::map<std::string, client_result<TopicPtr>>& topics, int32_t max_wait_ms,
-                               std::vector<FetchedPartition>& into) {
+                               std::vector<FetchedPartition>& results) {
   const auto fail_all = [&](const Error& error) {
     for (const TopicPartition& partition : partitions) {
       cluster_.invalidate_topic(partition.topic);
-      into.push_back({.partition = partition, .next_offset = positions_[partition], .error = error});
+      results.push_back({.partition = partition, .next_offset = positions_[partition], .error = error});
     }
   };
   auto broker = co_await cluster_.broker(leader);
   if (!broker) co_return fail_all(broker.error());
 
   protocol::FetchRequest request = request_for(options_, max_wait_ms);
-  std::map<Uuid, std::string> names;
-  bool has_ids = true;
+  std::map<Uuid, std::string> topic_names;
+  bool has_topic_ids = true;
   for (const TopicPartition& partition : partitions) {
     const TopicMetadata& topic = **topics.at(partition.topic);
-    has_ids = has_ids && !topic.id.is_zero();
-    names[topic.id] = topic.name;
+    has_topic_ids = has_topic_ids && !topic.id.is_zero();
+    topic_names[topic.id] = topic.name;
     if (request.topics.empty() || request.topics.back().topic != topic.name) {
       auto& request_entry = request.topics.emplace_back();
       request_entry.topic = topic.name;
@@ -140,7 +140,7 @@ task<void> Fetcher::fetch_from(int32_t leader, std::vector<TopicPartition> parti
     request_entry.fetch_offset = positions_[partition];
     request_entry.partition_max_bytes = options_.partition_max_bytes;
   }
-  const int16_t max_version = has_ids ? int16_t{INT16_MAX} : int16_t{12};  // version 13 uses topic ids
+  const int16_t max_version = has_topic_ids ? int16_t{INT16_MAX} : int16_t{12};  // version 13 uses topic ids
   auto response = co_await (*broker)->call<protocol::FetchResponse>(std::move(request), max_wait_ms, max_version);
   if (!response) co_return fail_all(response.error());
   if (response->message.error_code != protocol::ErrorCode::none)
@@ -148,25 +148,25 @@ task<void> Fetcher::fetch_from(int32_t leader, std::vector<TopicPartition> parti
         server_error(response->message.error_code, fmt::format("cannot fetch from {}", (*broker)->address())));
   const auto frame = std::make_shared<const Bytes>(std::move(response->frame));  // keeps the views valid
   for (const auto& topic : response->message.responses) {
-    const std::string name = response->version >= 13 ? names[topic.topic_id] : topic.topic;
+    const std::string name = response->version >= 13 ? topic_names[topic.topic_id] : topic.topic;
     for (const auto& data : topic.partitions) {
       const TopicPartition partition{name, data.partition_index};
       const auto position = positions_.find(partition);
       if (position == positions_.end()) continue;
       if (data.error_code == protocol::ErrorCode::none) {
         buffered_.push_back({frame, PartitionDecoder(data, partition, position->second, options_), leader});
-        decode(into);
+        decode(results);
         continue;
       }
       if (needs_metadata_refresh(data.error_code)) cluster_.invalidate_topic(partition.topic);
-      into.push_back({.partition = partition,
-                      .next_offset = position->second,
-                      .high_watermark = data.high_watermark,
-                      .last_stable_offset = data.last_stable_offset,
-                      .log_start_offset = data.log_start_offset,
-                      .broker_id = leader,
-                      .error = server_error(data.error_code, fmt::format("{}-{} at offset {}", partition.topic,
-                                                                         partition.partition, position->second))});
+      results.push_back({.partition = partition,
+                         .next_offset = position->second,
+                         .high_watermark = data.high_watermark,
+                         .last_stable_offset = data.last_stable_offset,
+                         .log_start_offset = data.log_start_offset,
+                         .broker_id = leader,
+                         .error = server_error(data.error_code, fmt::format("{}-{} at offset {}", partition.topic,
+                                                                            partition.partition, position->second))});
     }
   }
 }

@@ -37,7 +37,7 @@ class Fetcher {
   [[nodiscard]] bool has_buffered_records() const { return !buffered_.empty(); }
 
  private:
-  struct Buffered {
+  struct CompletedFetch {
     std::shared_ptr<const Bytes> frame;  // owns the bytes that `decoder` reads
     PartitionDecoder decoder;
     int32_t broker_id = -1;
@@ -45,17 +45,17 @@ class Fetcher {
 
   task<client_result<std::vector<FetchedPartition>>> fetch(int32_t max_wait_ms);
   // Decodes buffered records up to this poll's byte limit.
-  void decode(std::vector<FetchedPartition>& into);
+  void decode(std::vector<FetchedPartition>& results);
   // Fetches `partitions` from `leader`. `topics` supplies their topic ids and leader epochs.
   task<void> fetch_from(int32_t leader, std::vector<TopicPartition> partitions,
                         const std::map<std::string, client_result<TopicPtr>>& topics, int32_t max_wait_ms,
-                        std::vector<FetchedPartition>& into);
+                        std::vector<FetchedPartition>& results);
 
   Cluster& cluster_;
   FetchOptions options_;
   std::map<TopicPartition, int64_t> positions_;
   size_t rotation_ = 0;  // rotates the partition order in requests, so that no partition starves
-  std::list<Buffered> buffered_;
+  std::list<CompletedFetch> buffered_;
   size_t remaining_bytes_ = 0;  // remainder of poll_max_bytes in this poll
 };
 

@@ -52,7 +52,7 @@ struct FakeFetchResponse {
   }
   FetchedPartition read(int64_t offset, Isolation isolation = Isolation::read_uncommitted) {
     data.records = protocol::Records(bytes);
-    return read_fetched(data, partition, offset, isolation);
+    return decode_partition(data, partition, offset, isolation);
   }
   PartitionDecoder decoder(const FetchOptions& options) {
     data.records = protocol::Records(bytes);
@@ -160,8 +160,8 @@ TEST(FetchedRecords, oversized_records_are_truncated_or_rejected) {
   FakeFetchResponse response;
   response.add(builder.finish());
 
-  auto truncating = response.decoder(for_preview({}, 1000));
-  const FetchedPartition fetched = decode_up_to(truncating, SIZE_MAX);
+  auto truncating_decoder = response.decoder(for_preview({}, 1000));
+  const FetchedPartition fetched = decode_up_to(truncating_decoder, SIZE_MAX);
   ASSERT_THAT(values_of(fetched), ElementsAre(large.substr(0, 1000), "small"));
   const FetchedRecord& record = fetched.records.front();
   EXPECT_EQ(record.key->size(), 1000U);
@@ -170,8 +170,8 @@ TEST(FetchedRecords, oversized_records_are_truncated_or_rejected) {
   EXPECT_LE(record.headers.size() * sizeof record.headers.front(), 1000U);
   EXPECT_EQ(record.headers.size() + record.omitted_headers, 5000U);
 
-  auto exact = response.decoder({.field_max_bytes = 1000});
-  const FetchedPartition rejected = decode_up_to(exact, SIZE_MAX);
+  auto strict_decoder = response.decoder({.field_max_bytes = 1000});
+  const FetchedPartition rejected = decode_up_to(strict_decoder, SIZE_MAX);
   ASSERT_TRUE(rejected.error);
   EXPECT_EQ(rejected.error->code, protocol::ErrorCode::message_too_large);
   EXPECT_EQ(rejected.next_offset, 0);
@@ -184,17 +184,17 @@ TEST(FetchedRecords, corruption_detection_matches_record_iterator) {
   builder.append(1000, as_bytes(std::string_view("key")), as_bytes(std::string_view("value")), headers);
   builder.append(1001, std::nullopt, std::nullopt);
   const Bytes intact = builder.finish();
-  for (size_t at = protocol::record_batch_header_bytes - 4; at < intact.size(); ++at)
+  for (size_t position = protocol::record_batch_header_bytes - 4; position < intact.size(); ++position)
     for (int bit = 0; bit < 8; ++bit) {
       FakeFetchResponse response;
-      response.add(intact).bytes[at] ^= static_cast<std::byte>(1 << bit);
+      response.add(intact).bytes[position] ^= static_cast<std::byte>(1 << bit);
       protocol::RecordBatchHeader header = protocol::read_batch_header(response.bytes);
       header.crc = protocol::batch_crc(response.bytes);
       protocol::write_batch_header(response.bytes, header);
       protocol::RecordIterator reference(response.bytes);
       auto next = reference.next();
       while (next && *next != nullptr) next = reference.next();
-      EXPECT_EQ(response.read(INT64_MIN).error.has_value(), !next) << "byte " << at << ", bit " << bit;
+      EXPECT_EQ(response.read(INT64_MIN).error.has_value(), !next) << "byte " << position << ", bit " << bit;
     }
 }
 

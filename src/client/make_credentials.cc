@@ -14,23 +14,24 @@ using runtime::task;
 using TokenExchange = client_result<std::unique_ptr<sasl::ClientExchange>>;
 
 // Connections on all shards share one OAuth token retriever, which runs on shard 0.
-struct SharedTokens {
-  explicit SharedTokens(oauth::TokenSettings token_settings) : settings(std::move(token_settings)) {}
+struct SharedTokenRetriever {
+  explicit SharedTokenRetriever(oauth::TokenSettings token_settings) : settings(std::move(token_settings)) {}
 
   const oauth::TokenSettings settings;
-  std::optional<oauth::AccessTokens> tokens;
+  std::optional<oauth::AccessTokenRetriever> retriever;
 
   task<result<std::string, std::string>> token(runtime::Environment& environment) {
     return runtime::call_on(*environment.shards().front(), [this, &environment] {
-      if (!tokens) tokens.emplace(environment, settings);
-      return tokens->token();
+      if (!retriever) retriever.emplace(environment, settings);
+      return retriever->token();
     });
   }
 };
 
-static task<TokenExchange> begin_with_token(runtime::Environment& environment, std::shared_ptr<SharedTokens> tokens,
-                                            std::map<std::string, std::string> extensions) {
-  auto token = co_await tokens->token(environment);
+static task<TokenExchange> begin_oauthbearer_exchange(runtime::Environment& environment,
+                                                      std::shared_ptr<SharedTokenRetriever> retriever,
+                                                      std::map<std::string, std::string> extensions) {
+  auto token = co_await retriever->token(environment);
   if (!token)
     co_return fail(Error{.kind = Error::Kind::server,
                          .code = protocol::ErrorCode::sasl_authentication_failed,
@@ -40,27 +41,28 @@ static task<TokenExchange> begin_with_token(runtime::Environment& environment, s
 
 static result<Credentials, std::string> make_oauthbearer_credentials(const sasl::LoginModule& login,
                                                                      const oauth::Settings::Map& settings) {
-  if (!login.is("OAuthBearerLoginModule"))
+  if (!login.has_class_name("OAuthBearerLoginModule"))
     return fail(std::string("sasl.jaas.config: OAUTHBEARER needs OAuthBearerLoginModule"));
   MOLDAU_TRY(oauth::TokenSettings token, oauth::read_token_settings(settings, login));
   constexpr std::string_view prefix = "extension_";
   std::map<std::string, std::string> extensions;
   for (const auto& [name, value] : login.options)
     if (name.starts_with(prefix)) extensions.emplace(name.substr(prefix.size()), value);
-  auto tokens = std::make_shared<SharedTokens>(std::move(token));
+  auto retriever = std::make_shared<SharedTokenRetriever>(std::move(token));
   return Credentials{.mechanism = std::string(sasl::oauthbearer_mechanism),
                      .begin = [=](runtime::Environment& environment, const std::string&) {
-                       return begin_with_token(environment, tokens, extensions);
+                       return begin_oauthbearer_exchange(environment, retriever, extensions);
                      }};
 }
 
 static result<Credentials, std::string> make_gssapi_credentials(const sasl::LoginModule& login,
                                                                 const oauth::Settings::Map& settings) {
-  if (!login.is("Krb5LoginModule")) return fail(std::string("sasl.jaas.config: GSSAPI needs Krb5LoginModule"));
+  if (!login.has_class_name("Krb5LoginModule"))
+    return fail(std::string("sasl.jaas.config: GSSAPI needs Krb5LoginModule"));
   const auto kerberos = sasl::read_kerberos_login(login, false);
   if (!kerberos) return fail("sasl.jaas.config: " + kerberos.error());
   const std::string service =
-      oauth::Settings(settings).text_or("sasl.kerberos.service.name", login.option("serviceName").value_or(""));
+      oauth::Settings(settings).get_string_or("sasl.kerberos.service.name", login.option("serviceName").value_or(""));
   if (service.empty())
     return fail(
         std::string("sasl.kerberos.service.name: GSSAPI needs the brokers' Kerberos principal name, usually kafka"));
@@ -72,7 +74,7 @@ static result<Credentials, std::string> make_gssapi_credentials(const sasl::Logi
 
 result<Credentials, std::string> make_credentials(const std::string& mechanism, const sasl::LoginModule& login,
                                                   const oauth::Settings::Map& settings) {
-  const std::string handler = oauth::Settings(settings).text_or("sasl.login.callback.handler.class", "");
+  const std::string handler = oauth::Settings(settings).get_string_or("sasl.login.callback.handler.class", "");
   if (!handler.empty() && !handler.ends_with(".OAuthBearerLoginCallbackHandler"))
     return fail(fmt::format("sasl.login.callback.handler.class: {} is not supported; remove this config", handler));
   if (mechanism == sasl::oauthbearer_mechanism) return make_oauthbearer_credentials(login, settings);

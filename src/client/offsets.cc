@@ -30,10 +30,10 @@ protocol::ListOffsetsRequest request_for(const std::vector<OffsetQuery>& queries
 }
 
 // Returns the partition's leader, or an error if it has none.
-client_result<int32_t> leader_of(Cluster& cluster, const client_result<TopicPtr>& found,
+client_result<int32_t> leader_of(Cluster& cluster, const client_result<TopicPtr>& topic_lookup,
                                  const TopicPartition& partition) {
-  if (!found) return fail(Error(found.error()));
-  const TopicMetadata& topic = **found;
+  if (!topic_lookup) return fail(Error(topic_lookup.error()));
+  const TopicMetadata& topic = **topic_lookup;
   if (partition.partition < 0 || std::cmp_greater_equal(partition.partition, topic.partitions.size())) {
     return fail(Error{.kind = Error::Kind::invalid,
                       .code = protocol::ErrorCode::unknown_topic_or_partition,
@@ -51,20 +51,20 @@ client_result<int32_t> leader_of(Cluster& cluster, const client_result<TopicPtr>
 
 }  // namespace
 
-task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std::vector<OffsetQuery> queries,
-                                                           Isolation isolation) {
+task<client_result<std::vector<ListOffsetsResult>>> find_offsets(Cluster& cluster, std::vector<OffsetQuery> queries,
+                                                                 Isolation isolation) {
   const int64_t deadline_us = cluster.retry_deadline_us();
-  std::vector<FoundOffset> found(queries.size());
+  std::vector<ListOffsetsResult> results(queries.size());
   std::vector<size_t> pending(queries.size());
   for (size_t i = 0; i < queries.size(); ++i) {
-    found[i].partition = queries[i].partition;
+    results[i].partition = queries[i].partition;
     pending[i] = i;
   }
   while (true) {
     // A ListOffsets request may list a partition only once, so a second query for the same partition goes into a
     // separate request.
     std::map<std::pair<int32_t, int>, std::vector<size_t>> requests;
-    std::map<TopicPartition, int> repeats;
+    std::map<TopicPartition, int> query_counts;
     // Look up each topic only once: a topic with a leaderless partition is not cached, so each lookup sends a request.
     std::map<std::string, client_result<TopicPtr>> topics;
     for (const size_t index : pending) {
@@ -73,18 +73,18 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
       if (topic == topics.end()) topic = topics.emplace(name, co_await cluster.topic(name)).first;
       auto leader = leader_of(cluster, topic->second, queries[index].partition);
       if (leader) {
-        requests[{*leader, repeats[queries[index].partition]++}].push_back(index);
+        requests[{*leader, query_counts[queries[index].partition]++}].push_back(index);
       } else if (leader.error().kind == Error::Kind::cannot_connect) {
         co_return fail(std::move(leader).error());
       } else {
-        found[index].error = std::move(leader).error();
+        results[index].error = std::move(leader).error();
       }
     }
     for (const auto& [target, indexes] : requests) {
       std::map<TopicPartition, size_t> expected;
       for (const size_t index : indexes) {
         expected[queries[index].partition] = index;
-        found[index].error = Error{
+        results[index].error = Error{
             .kind = Error::Kind::malformed,
             .message = fmt::format("the ListOffsets response has no entry for {}", name_of(queries[index].partition))};
       }
@@ -94,7 +94,7 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
                  : fail(Error(broker.error()));
       if (!response) {
         for (const size_t index : indexes) {
-          found[index].error = response.error();
+          results[index].error = response.error();
           cluster.invalidate_topic(queries[index].partition.topic);
         }
         continue;
@@ -103,7 +103,7 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
         for (const auto& partition_response : topic.partitions) {
           const auto match = expected.find({topic.name, partition_response.partition_index});
           if (match == expected.end()) continue;
-          FoundOffset& entry = found[match->second];
+          ListOffsetsResult& entry = results[match->second];
           entry.error.reset();
           if (partition_response.error_code != protocol::ErrorCode::none) {
             entry.error = server_error(partition_response.error_code, name_of(entry.partition));
@@ -117,9 +117,9 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
     }
     std::vector<size_t> to_retry;
     for (const size_t index : pending) {
-      if (found[index].error && should_retry(*found[index].error)) to_retry.push_back(index);
+      if (results[index].error && should_retry(*results[index].error)) to_retry.push_back(index);
     }
-    if (to_retry.empty() || !co_await cluster.back_off(deadline_us)) co_return found;
+    if (to_retry.empty() || !co_await cluster.back_off(deadline_us)) co_return results;
     pending = std::move(to_retry);
   }
 }

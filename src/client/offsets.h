@@ -29,7 +29,7 @@ struct OffsetQuery {
   int64_t timestamp = latest_offset;  // Unix time in ms, or one of the sentinels above
 };
 
-struct FoundOffset {
+struct ListOffsetsResult {
   TopicPartition partition;
   int64_t offset = -1;     // -1 if no record is at or after the timestamp
   int64_t timestamp = -1;  // the record's timestamp; -1 for latest and earliest queries
@@ -39,8 +39,8 @@ struct FoundOffset {
 
 // Queries each partition's leader with as few requests as possible. Results are in query order. Transient errors, such
 // as a missing or changed leader, are retried up to the cluster's retry timeout.
-task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std::vector<OffsetQuery> queries,
-                                                           Isolation isolation = Isolation::read_uncommitted);
+task<client_result<std::vector<ListOffsetsResult>>> find_offsets(Cluster& cluster, std::vector<OffsetQuery> queries,
+                                                                 Isolation isolation = Isolation::read_uncommitted);
 
 [[nodiscard]] inline std::string name_of(const TopicPartition& partition) {
   return fmt::format("{}-{}", partition.topic, partition.partition);

@@ -6,16 +6,16 @@ int32_t murmur2(ByteView data) {
   constexpr uint32_t multiplier = 0x5bd1e995;
   const auto byte = [&data](size_t i) { return static_cast<uint32_t>(std::to_integer<uint8_t>(data[i])); };
   uint32_t hash = 0x9747b28cU ^ static_cast<uint32_t>(data.size());
-  size_t at = 0;
-  for (; at + 4 <= data.size(); at += 4) {
-    uint32_t word = byte(at) | byte(at + 1) << 8 | byte(at + 2) << 16 | byte(at + 3) << 24;
+  size_t position = 0;
+  for (; position + 4 <= data.size(); position += 4) {
+    uint32_t word = byte(position) | byte(position + 1) << 8 | byte(position + 2) << 16 | byte(position + 3) << 24;
     word *= multiplier;
     word ^= word >> 24;
     word *= multiplier;
     hash = (hash * multiplier) ^ word;
   }
-  if (const size_t left = data.size() - at; left > 0) {
-    for (size_t i = left; i-- > 0;) hash ^= byte(at + i) << (8 * i);
+  if (const size_t remaining = data.size() - position; remaining > 0) {
+    for (size_t i = remaining; i-- > 0;) hash ^= byte(position + i) << (8 * i);
     hash *= multiplier;
   }
   hash ^= hash >> 13;

@@ -32,7 +32,7 @@ struct TransactionalIdentity {
   int16_t produce_max_version = INT16_MAX;
   // Called before a record is queued, to add its partition to the transaction. An error rejects the record. May be
   // empty.
-  std::function<task<client_result<>>(const TopicPartition&)> admit;
+  std::function<task<client_result<>>(const TopicPartition&)> maybe_add_partition;
 };
 
 struct ProducerOptions {
@@ -58,14 +58,14 @@ struct OutgoingRecord {
   std::optional<int64_t> timestamp_ms;  // defaults to the current time
 };
 
-struct Delivery {
+struct RecordMetadata {
   int32_t partition = -1;
   int64_t offset = -1;  // -1 if unknown (acks=0, or DUPLICATE_SEQUENCE_NUMBER)
 };
 
 class Producer {
  public:
-  using Callback = std::function<void(const client_result<Delivery>&)>;
+  using Callback = std::function<void(const client_result<RecordMetadata>&)>;
 
   Producer(Cluster& cluster, ProducerOptions options);
   ~Producer();
@@ -85,30 +85,32 @@ class Producer {
   struct Batch;
   struct Partition;
 
-  task<client_result<>> get_producer_id();
+  task<client_result<>> init_producer_id();
   task<client_result<int32_t>> choose_partition(const OutgoingRecord& record);
   void close_batch(Partition& partition);
   [[nodiscard]] bool may_send(const Partition& partition) const;
-  task<void> run(Partition& partition);
-  task<void> recover(Partition& partition);
+  task<void> run_sender(Partition& partition);
+  task<void> prepare_retry(Partition& partition);
   task<client_result<BrokerPtr>> leader_of(const Partition& partition, const client_result<TopicPtr>& topic);
-  task<void> deliver(Partition& partition, BrokerPtr broker, std::shared_ptr<Batch> batch, Uuid topic_id);
-  task<client_result<Delivery>> attempt(const Partition& partition, BrokerPtr broker, const Batch& batch,
-                                        Uuid topic_id);
-  void handle_result(Partition& partition, const std::shared_ptr<Batch>& batch, const client_result<Delivery>& outcome);
-  void finish(Partition& partition, const std::shared_ptr<Batch>& batch, const client_result<Delivery>& outcome);
+  task<void> send_batch(Partition& partition, BrokerPtr broker, std::shared_ptr<Batch> batch, Uuid topic_id);
+  task<client_result<RecordMetadata>> send_produce_request(const Partition& partition, BrokerPtr broker,
+                                                           const Batch& batch, Uuid topic_id);
+  void handle_result(Partition& partition, const std::shared_ptr<Batch>& batch,
+                     const client_result<RecordMetadata>& outcome);
+  void complete_batch(Partition& partition, const std::shared_ptr<Batch>& batch,
+                      const client_result<RecordMetadata>& outcome);
 
   Cluster& cluster_;
   ProducerOptions options_;
   runtime::Scope tasks_;
   std::map<TopicPartition, std::unique_ptr<Partition>> partitions_;
-  std::map<std::string, int32_t> sticky_;
+  std::map<std::string, int32_t> sticky_partitions_;
   ProducerId producer_id_ = no_producer_id;
   ProducerEpoch producer_epoch_ = no_producer_epoch;
   runtime::Mutex init_mutex_;
-  std::optional<Error> fatal_;
+  std::optional<Error> fatal_error_;
   size_t buffered_bytes_ = 0;
-  int flushing_ = 0;
+  int flushes_in_progress_ = 0;
   bool is_closing_ = false;
   runtime::Signal batch_completed_;  // signaled when a batch completes
 };

@@ -17,11 +17,11 @@ using ::testing::HasSubstr;
 
 // A broker with one single-partition topic. Like a real leader, it appends batches only in sequence order.
 struct FakeBroker {
-  std::vector<std::string> stored;  // the appended batches, each as "sequence:values"
-  std::vector<ErrorCode> failures;  // returned for the next Produce requests, without appending
-  int closes_before_response = 0;   // the next N requests append, then disconnect without responding
-  bool holds_next_write = false;    // append, disconnect, and stall the client's next write
-  ScriptedConnection* held = nullptr;
+  std::vector<std::string> appended;       // the appended batches, each as "sequence:values"
+  std::vector<ErrorCode> injected_errors;  // returned for the next Produce requests, without appending
+  int responses_to_drop = 0;               // the next N requests append, then disconnect without responding
+  bool stall_next_write = false;           // append, disconnect, and stall the client's next write
+  ScriptedConnection* stalled_connection = nullptr;
   int produce_requests = 0;
   int32_t next_sequence = 0;
   int64_t end_offset = 0;
@@ -41,7 +41,7 @@ struct FakeBroker {
       case ApiKey::produce:
         return produce(connection, request);
       default:
-        return connection.end();
+        return connection.close_from_broker();
     }
   }
 
@@ -57,7 +57,7 @@ struct FakeBroker {
     std::string text = fmt::format("{}:", header.base_sequence);
     protocol::RecordIterator records(bytes);
     while (const protocol::Record* record = *records.next()) text += as_text(*record->value);
-    stored.push_back(text);
+    appended.push_back(text);
     end_offset += header.count;
     return ErrorCode::none;
   }
@@ -67,22 +67,22 @@ struct FakeBroker {
     const auto decoded = decode<protocol::ProduceRequest>(request);
     const ByteView bytes = decoded.topic_data.at(0).partition_data.at(0).records.bytes;
     ErrorCode code = ErrorCode::none;
-    if (!failures.empty()) {
-      code = failures.front();
-      failures.erase(failures.begin());
+    if (!injected_errors.empty()) {
+      code = injected_errors.front();
+      injected_errors.erase(injected_errors.begin());
     }
     // Sequences equal offsets here, so a duplicate gets its original offset.
     const auto header = protocol::read_batch_header(bytes);
     const int64_t base_offset = header.has_producer_id() ? header.base_sequence : end_offset;
     if (code == ErrorCode::none) code = append(bytes);
-    if (closes_before_response > 0) {
-      --closes_before_response;
-      return connection.end();
+    if (responses_to_drop > 0) {
+      --responses_to_drop;
+      return connection.close_from_broker();
     }
-    if (std::exchange(holds_next_write, false)) {
-      held = &connection;
-      connection.hold_write();
-      return connection.end();
+    if (std::exchange(stall_next_write, false)) {
+      stalled_connection = &connection;
+      connection.stall_write();
+      return connection.close_from_broker();
     }
     protocol::ProduceResponse response;
     auto& topic = response.responses.emplace_back();
@@ -134,49 +134,49 @@ ProducerOptions one_record_per_batch() { return {.batch_max_bytes = 1, .linger_m
 TEST(Producer, assigns_sequences_and_reports_each_record_offset) {
   FakeBroker broker;
   EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b", "c"}).lines, ElementsAre("0", "1", "2"));
-  EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c"));
+  EXPECT_THAT(broker.appended, ElementsAre("0:a", "1:b", "2:c"));
 }
 
 TEST(Producer, batches_records_sent_within_linger) {
   FakeBroker broker;
   EXPECT_THAT(run(broker, {.codec = protocol::Codec::lz4, .linger_ms = 1000}, {"a", "b", "c"}).lines,
               ElementsAre("0", "1", "2"));
-  EXPECT_THAT(broker.stored, ElementsAre("0:abc"));
+  EXPECT_THAT(broker.appended, ElementsAre("0:abc"));
 }
 
 TEST(Producer, keeps_order_and_sequences_when_in_flight_batch_is_retried) {
   FakeBroker broker;
-  broker.failures = {ErrorCode::none, ErrorCode::not_leader_or_follower};
+  broker.injected_errors = {ErrorCode::none, ErrorCode::not_leader_or_follower};
   EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b", "c", "d", "e", "f", "g"}).lines,
               ElementsAre("0", "1", "2", "3", "4", "5", "6"));
-  EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c", "3:d", "4:e", "5:f", "6:g"));
+  EXPECT_THAT(broker.appended, ElementsAre("0:a", "1:b", "2:c", "3:d", "4:e", "5:f", "6:g"));
 }
 
 TEST(Producer, sends_first_batch_alone_until_acknowledged) {
   FakeBroker broker;
-  broker.failures = {ErrorCode::not_leader_or_follower};
+  broker.injected_errors = {ErrorCode::not_leader_or_follower};
   EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b", "c"}).lines, ElementsAre("0", "1", "2"));
-  EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c"));
+  EXPECT_THAT(broker.appended, ElementsAre("0:a", "1:b", "2:c"));
 }
 
 TEST(Producer, does_not_duplicate_batch_after_lost_response) {
   FakeBroker broker;
-  broker.closes_before_response = 1;
+  broker.responses_to_drop = 1;
   EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b"}).lines, ElementsAre("0", "1"));
-  EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b"));
+  EXPECT_THAT(broker.appended, ElementsAre("0:a", "1:b"));
   EXPECT_GE(broker.produce_requests, 3);
 }
 
 TEST(Producer, continues_after_rejected_batch_without_sequence_gap) {
   FakeBroker broker;
-  broker.failures = {ErrorCode::message_too_large};
+  broker.injected_errors = {ErrorCode::message_too_large};
   EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b", "c"}).lines, ElementsAre("MESSAGE_TOO_LARGE", "0", "1"));
-  EXPECT_THAT(broker.stored, ElementsAre("0:b", "1:c"));
+  EXPECT_THAT(broker.appended, ElementsAre("0:b", "1:c"));
 }
 
 TEST(Producer, fails_permanently_when_batch_outcome_stays_unknown) {
   FakeBroker broker;
-  broker.closes_before_response = 1000;
+  broker.responses_to_drop = 1000;
   ProducerOptions options = one_record_per_batch();
   options.delivery_timeout_ms = 50;
   const auto lines = run(broker, options, {"a", "b"}).lines;
@@ -187,10 +187,10 @@ TEST(Producer, fails_permanently_when_batch_outcome_stays_unknown) {
 // The first batch is appended, its response is lost, and its retry is rejected. If the next batch reused that sequence,
 // the leader would acknowledge it as a duplicate without appending it.
 TEST(Producer, does_not_reuse_sequence_of_batch_rejected_after_lost_response) {
-  FakeBroker broker{.failures = {ErrorCode::none, ErrorCode::message_too_large}, .closes_before_response = 1};
+  FakeBroker broker{.injected_errors = {ErrorCode::none, ErrorCode::message_too_large}, .responses_to_drop = 1};
   EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b"}).lines,
               ElementsAre("MESSAGE_TOO_LARGE", "MESSAGE_TOO_LARGE"));
-  EXPECT_THAT(broker.stored, ElementsAre("0:a"));
+  EXPECT_THAT(broker.appended, ElementsAre("0:a"));
 }
 
 TEST(Producer, expects_no_response_with_acks_zero) {
@@ -199,7 +199,7 @@ TEST(Producer, expects_no_response_with_acks_zero) {
   options.acks = 0;
   options.idempotent = false;
   EXPECT_THAT(run(broker, options, {"a", "b"}).lines, ElementsAre("-1", "-1"));
-  EXPECT_THAT(broker.stored, ElementsAre("-1:a", "-1:b"));
+  EXPECT_THAT(broker.appended, ElementsAre("-1:a", "-1:b"));
 }
 
 // The second batch is appended, but the connection is lost before the response. The socket write for that batch stalls,
@@ -215,12 +215,12 @@ task<void> lose_response(ScriptedEnvironment& environment, FakeBroker& broker, O
   };
   EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("a")}, record_delivery));
   while (outcome.lines.empty()) co_await runtime::yield();
-  broker.holds_next_write = true;
+  broker.stall_next_write = true;
   EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("b")}, record_delivery));
-  while (broker.held == nullptr) co_await runtime::yield();
+  while (broker.stalled_connection == nullptr) co_await runtime::yield();
   EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("c")}, record_delivery));
   while (outcome.lines.size() == 1) co_await runtime::yield();
-  broker.held->release_write();
+  broker.stalled_connection->release_write();
   EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("d")}, record_delivery));
   co_await producer.close();
   co_await cluster.close();
@@ -233,7 +233,7 @@ TEST(Producer, does_not_rewind_sequence_when_later_batch_is_acknowledged_first) 
       [&broker](ScriptedConnection& connection, const ScriptedRequest& request) { broker(connection, request); });
   environment.run([&] { return lose_response(environment, broker, outcome); });
   EXPECT_THAT(outcome.lines, ElementsAre("0", "2", "3", "1"));
-  EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c", "3:d"));
+  EXPECT_THAT(broker.appended, ElementsAre("0:a", "1:b", "2:c", "3:d"));
 }
 
 TEST(Producer, rejects_nonexistent_partition) {
@@ -242,11 +242,11 @@ TEST(Producer, rejects_nonexistent_partition) {
   ScriptedEnvironment environment(
       [&broker](ScriptedConnection& connection, const ScriptedRequest& request) { broker(connection, request); });
   environment.run([&]() -> task<void> {
-    return [](ScriptedEnvironment& world, Outcome& seen) -> task<void> {
+    return [](ScriptedEnvironment& world, Outcome& send_outcome) -> task<void> {
       Cluster cluster(world, {.bootstrap = {{"script", 9092}}});
       Producer producer(cluster, {});
       auto queued = co_await producer.send({.topic = "t", .partition = 5, .value = to_bytes("x")});
-      seen.lines.push_back(queued ? "queued" : queued.error().message);
+      send_outcome.lines.push_back(queued ? "queued" : queued.error().message);
       co_await producer.close();
       co_await cluster.close();
     }(environment, outcome);

@@ -47,7 +47,7 @@ size_t RecordStream::next(FetchedRecord& record, int64_t first_offset, size_t fi
   read_headers(record, field_max_bytes);
   if (record.omitted_headers == 0 && remaining_bytes_ > 0) set_corruption("a record is longer than its fields");
   read_bytes(remaining_bytes_, nullptr);
-  if (--remaining_records_ == 0) check_end();
+  if (--remaining_records_ == 0) check_no_trailing_bytes();
   return static_cast<size_t>(length);
 }
 
@@ -73,11 +73,11 @@ void RecordStream::read_headers(FetchedRecord& record, size_t max_bytes) {
 uint32_t RecordStream::read_field(std::optional<Bytes>& field, size_t max_bytes) {
   const int64_t length = read_varlong();
   if (corruption_ || length < 0) return 0;
-  const size_t kept = std::min(static_cast<size_t>(length), max_bytes);
-  field.emplace().reserve(std::min({kept, remaining_bytes_, reserved_field_max_bytes}));
-  read_bytes(kept, &*field);
-  read_bytes(static_cast<size_t>(length) - kept, nullptr);
-  return static_cast<uint32_t>(static_cast<size_t>(length) - kept);
+  const size_t bytes_to_keep = std::min(static_cast<size_t>(length), max_bytes);
+  field.emplace().reserve(std::min({bytes_to_keep, remaining_bytes_, reserved_field_max_bytes}));
+  read_bytes(bytes_to_keep, &*field);
+  read_bytes(static_cast<size_t>(length) - bytes_to_keep, nullptr);
+  return static_cast<uint32_t>(static_cast<size_t>(length) - bytes_to_keep);
 }
 
 // Also reads varints, which have the same encoding.
@@ -116,13 +116,13 @@ void RecordStream::fill(size_t count) {
   peeked_bytes_ = window_.size();
 }
 
-void RecordStream::check_end() {
+void RecordStream::check_no_trailing_bytes() {
   fill(1);
   if (!window_.empty()) set_corruption("the batch has extra bytes after its last record");
 }
 
-void RecordStream::set_corruption(std::string what) {
-  if (!corruption_) corruption_ = std::move(what);
+void RecordStream::set_corruption(std::string reason) {
+  if (!corruption_) corruption_ = std::move(reason);
   window_ = {};
 }
 

@@ -35,8 +35,8 @@ class RecordStream {
   void read_bytes(size_t count, Bytes* into);
   // Grows `window_` to at least `count` bytes, unless the data ends first.
   void fill(size_t count);
-  void check_end();
-  void set_corruption(std::string what);
+  void check_no_trailing_bytes();
+  void set_corruption(std::string reason);
 
   protocol::RecordBatchHeader header_;
   std::optional<protocol::DecompressedBytes> decompressed_;

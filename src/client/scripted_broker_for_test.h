@@ -46,7 +46,7 @@ class ScriptedConnection : public runtime::Connection {
   explicit ScriptedConnection(Handler handler) : handler_(std::move(handler)) {}
 
   runtime::task<runtime::io_result<size_t>> read(MutableByteView into) override {
-    while (output_.empty() && !is_closed_ && !is_ended_) co_await changed_.wait();
+    while (output_.empty() && !is_closed_ && !is_closed_by_broker_) co_await changed_.wait();
     if (is_closed_) co_return fail(runtime::IoError{ECANCELED, "read", "script"});
     const size_t count = std::min(into.size(), output_.size());
     std::copy_n(output_.begin(), count, into.begin());
@@ -56,7 +56,7 @@ class ScriptedConnection : public runtime::Connection {
   runtime::task<runtime::io_result<>> write(std::span<const runtime::OutputPart> parts) override {
     if (is_closed_) return runtime::ready(runtime::io_result<>(fail(runtime::IoError{ECANCELED, "write", "script"})));
     for (const auto& part : parts) input_.insert(input_.end(), part.bytes.begin(), part.bytes.end());
-    while (input_.size() >= 12 && !is_ended_) {
+    while (input_.size() >= 12 && !is_closed_by_broker_) {
       const size_t size = static_cast<size_t>(load_be<int32_t>(input_.data())) + 4;
       if (input_.size() < size) break;
       ScriptedRequest request{.key = static_cast<protocol::ApiKey>(load_be<int16_t>(input_.data() + 4)),
@@ -66,7 +66,7 @@ class ScriptedConnection : public runtime::Connection {
       input_.erase(input_.begin(), input_.begin() + static_cast<ptrdiff_t>(size));
       handler_(*this, request);
     }
-    if (holds_write_) return write_when_released();
+    if (is_write_stalled_) return write_when_released();
     return runtime::ready(runtime::io_result<>());
   }
   void close() override {
@@ -77,14 +77,14 @@ class ScriptedConnection : public runtime::Connection {
   const runtime::Address& local() const override { return address_; }
 
   // Closes the broker's side once the client has read all pending output.
-  void end() {
-    is_ended_ = true;
+  void close_from_broker() {
+    is_closed_by_broker_ = true;
     changed_.notify_all();
   }
   // Stalls the client's current write: its bytes are delivered, but the call does not return until release_write().
-  void hold_write() { holds_write_ = true; }
+  void stall_write() { is_write_stalled_ = true; }
   void release_write() {
-    holds_write_ = false;
+    is_write_stalled_ = false;
     changed_.notify_all();
   }
   void send_raw(ByteView bytes) {
@@ -104,7 +104,7 @@ class ScriptedConnection : public runtime::Connection {
 
  private:
   runtime::task<runtime::io_result<>> write_when_released() {
-    while (holds_write_) co_await changed_.wait();
+    while (is_write_stalled_) co_await changed_.wait();
     co_return runtime::io_result<>();
   }
 
@@ -112,8 +112,8 @@ class ScriptedConnection : public runtime::Connection {
   Bytes input_;
   Bytes output_;
   bool is_closed_ = false;
-  bool is_ended_ = false;
-  bool holds_write_ = false;
+  bool is_closed_by_broker_ = false;
+  bool is_write_stalled_ = false;
   runtime::Signal changed_;
   runtime::Address address_{"script", 9092};
 };
@@ -145,17 +145,17 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
     work();
     return runtime::ready();
   }
-  runtime::io_result<std::unique_ptr<runtime::Listener>> listen(const runtime::Address&, Serve,
+  runtime::io_result<std::unique_ptr<runtime::Listener>> listen(const runtime::Address&, ConnectionHandler,
                                                                 const runtime::ListenOptions&) override {
     return fail(runtime::IoError{ENOTSUP, "listen", "script"});
   }
   runtime::task<runtime::io_result<std::unique_ptr<runtime::Connection>>> connect(runtime::Address address,
                                                                                   int64_t) override {
-    using Connected = runtime::io_result<std::unique_ptr<runtime::Connection>>;
+    using ConnectResult = runtime::io_result<std::unique_ptr<runtime::Connection>>;
     if (!handler_)
-      return runtime::ready(Connected(fail(runtime::IoError{ECONNREFUSED, "connect", address.to_string()})));
+      return runtime::ready(ConnectResult(fail(runtime::IoError{ECONNREFUSED, "connect", address.to_string()})));
     ++connections;
-    return runtime::ready(Connected(std::make_unique<ScriptedConnection>(handler_)));
+    return runtime::ready(ConnectResult(std::make_unique<ScriptedConnection>(handler_)));
   }
 
  private:

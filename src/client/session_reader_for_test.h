@@ -59,7 +59,7 @@ class SessionReader {
     for (const auto& topic : response->message.responses) {
       for (const auto& data : topic.partitions) {
         Position& position = positions.at(static_cast<size_t>(data.partition_index));
-        const int64_t next = read_fetched(data, {}, position.offset, Isolation::read_uncommitted).next_offset;
+        const int64_t next = decode_partition(data, {}, position.offset, Isolation::read_uncommitted).next_offset;
         position = {std::max(position.offset, next), data.high_watermark, data.log_start_offset,
                     data.preferred_read_replica, data.error_code};
       }

@@ -33,7 +33,7 @@ constexpr int16_t max_txn_offset_commit_version_tv1 = 4;
 constexpr int16_t max_end_txn_version_tv1 = 4;
 constexpr int16_t max_client_add_partitions_version = 3;
 // TxnOffsetCommit version 6 uses topic ids instead of names.
-constexpr int16_t last_offset_commit_with_names = 5;
+constexpr int16_t max_txn_offset_commit_version_with_names = 5;
 
 int16_t finalized_level(const protocol::ApiVersionsResponse& api_versions, std::string_view feature) {
   for (const auto& entry : api_versions.finalized_features)
@@ -61,7 +61,7 @@ TransactionalProducer::TransactionalProducer(Cluster& cluster, TransactionOption
 }
 TransactionalProducer::~TransactionalProducer() = default;
 
-CoordinatorKey TransactionalProducer::key() const {
+CoordinatorKey TransactionalProducer::txn_coordinator_key() const {
   return {CoordinatorKey::Kind::transaction, options_.transactional_id};
 }
 
@@ -69,15 +69,16 @@ CoordinatorKey TransactionalProducer::key() const {
 template <class Response, class CodeOf>
 task<client_result<Response>> TransactionalProducer::call_with_retries(CoordinatorKey coordinator_key,
                                                                        AnyRequest request, CodeOf code,
-                                                                       int16_t max_version, std::string_view what) {
+                                                                       int16_t max_version,
+                                                                       std::string_view error_prefix) {
   const int64_t deadline_us = cluster_.retry_deadline_us();
   while (true) {
     auto response = co_await cluster_.call_coordinator<Response>(coordinator_key, request, code, max_version);
     const ErrorCode error_code = response ? code(response->message) : ErrorCode::none;
     if (response && error_code == ErrorCode::none) co_return std::move(response->message);
-    Error error =
-        response ? server_error(error_code, fmt::format("{} for transactional id {}", what, options_.transactional_id))
-                 : std::move(response).error();
+    Error error = response ? server_error(error_code, fmt::format("{} for transactional id {}", error_prefix,
+                                                                  options_.transactional_id))
+                           : std::move(response).error();
     if (!should_retry(error) || !co_await cluster_.back_off(deadline_us)) co_return fail(std::move(error));
   }
 }
@@ -85,8 +86,9 @@ task<client_result<Response>> TransactionalProducer::call_with_retries(Coordinat
 // --- producer id and epoch ---
 
 task<client_result<>> TransactionalProducer::init() {
-  MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster_.coordinator(key()));
-  level_ = std::min(options_.max_level, finalized_level(coordinator->api_versions(), "transaction.version"));
+  MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster_.coordinator(txn_coordinator_key()));
+  transaction_version_ =
+      std::min(options_.max_transaction_version, finalized_level(coordinator->api_versions(), "transaction.version"));
   co_return co_await init_producer_id(false);
 }
 
@@ -101,7 +103,7 @@ task<client_result<>> TransactionalProducer::init_producer_id(bool bump_epoch) {
     request.producer_epoch = identity_.producer_epoch.value();
   }
   MOLDAU_CO_TRY(const InitProducerIdResponse response,
-                co_await call_with_retries<InitProducerIdResponse>(key(), std::move(request),
+                co_await call_with_retries<InitProducerIdResponse>(txn_coordinator_key(), std::move(request),
                                                                    top_level_code<InitProducerIdResponse>, INT16_MAX,
                                                                    "cannot initialize the producer"));
   co_await set_identity(response.producer_id, response.producer_epoch);
@@ -114,8 +116,8 @@ task<void> TransactionalProducer::set_identity(int64_t producer_id, int16_t prod
   identity_.producer_epoch = ProducerEpoch(producer_epoch);
   identity_.produce_max_version = is_transaction_v2() ? int16_t{INT16_MAX} : max_produce_version_tv1;
   if (!is_transaction_v2())
-    identity_.admit = [this](const TopicPartition& partition) { return add_partition(partition); };
-  ProducerOptions options = options_.records;
+    identity_.maybe_add_partition = [this](const TopicPartition& partition) { return add_partition(partition); };
+  ProducerOptions options = options_.producer_options;
   options.transaction = identity_;
   producer_ = std::make_unique<Producer>(cluster_, std::move(options));
 }
@@ -126,23 +128,23 @@ void TransactionalProducer::begin() {
   MOLDAU_ASSERT(!is_open_ && producer_);
   is_open_ = true;
   is_started_ = false;
-  failure_.reset();
+  abortable_error_.reset();
   partitions_.clear();
   groups_.clear();
 }
 
-client_result<> TransactionalProducer::track_failure(client_result<> outcome) {
-  if (!outcome && !failure_) failure_ = outcome.error();
+client_result<> TransactionalProducer::record_abortable_error(client_result<> outcome) {
+  if (!outcome && !abortable_error_) abortable_error_ = outcome.error();
   return outcome;
 }
 
 task<client_result<>> TransactionalProducer::send(OutgoingRecord record, Producer::Callback callback) {
   MOLDAU_ASSERT(is_open_);
-  if (failure_) co_return fail(*failure_);
+  if (abortable_error_) co_return fail(*abortable_error_);
   if (is_transaction_v2()) is_started_ = true;
-  co_return track_failure(co_await producer_->send(
-      std::move(record), [this, callback = std::move(callback)](const client_result<Delivery>& outcome) {
-        if (!outcome && !failure_) failure_ = outcome.error();
+  co_return record_abortable_error(co_await producer_->send(
+      std::move(record), [this, callback = std::move(callback)](const client_result<RecordMetadata>& outcome) {
+        if (!outcome && !abortable_error_) abortable_error_ = outcome.error();
         if (callback) callback(outcome);
       }));
 }
@@ -158,14 +160,14 @@ task<client_result<>> TransactionalProducer::add_partition(TopicPartition partit
   topic.name = partition.topic;
   topic.partitions = {partition.partition};
   MOLDAU_CO_CHECK(co_await call_with_retries<AddPartitionsToTxnResponse>(
-      key(), std::move(request), add_partitions_error, max_client_add_partitions_version,
+      txn_coordinator_key(), std::move(request), add_partitions_error, max_client_add_partitions_version,
       "cannot add a partition to the transaction"));
   is_started_ = true;
   partitions_.insert(std::move(partition));
   co_return client_result<>{};
 }
 
-task<client_result<>> TransactionalProducer::add_group(std::string group_id) {
+task<client_result<>> TransactionalProducer::add_offsets_to_txn(std::string group_id) {
   if (is_transaction_v2() || groups_.contains(group_id)) co_return client_result<>{};
   protocol::AddOffsetsToTxnRequest request;
   request.transactional_id = options_.transactional_id;
@@ -173,7 +175,7 @@ task<client_result<>> TransactionalProducer::add_group(std::string group_id) {
   request.producer_epoch = identity_.producer_epoch.value();
   request.group_id = group_id;
   MOLDAU_CO_CHECK(co_await call_with_retries<AddOffsetsToTxnResponse>(
-      key(), std::move(request), top_level_code<AddOffsetsToTxnResponse>, INT16_MAX,
+      txn_coordinator_key(), std::move(request), top_level_code<AddOffsetsToTxnResponse>, INT16_MAX,
       "cannot add a group to the transaction"));
   is_started_ = true;
   groups_.insert(std::move(group_id));
@@ -183,8 +185,8 @@ task<client_result<>> TransactionalProducer::add_group(std::string group_id) {
 task<client_result<>> TransactionalProducer::commit_offsets(std::string group_id, std::vector<CommittedOffset> offsets,
                                                             CommittingMember member) {
   MOLDAU_ASSERT(is_open_);
-  if (failure_) co_return fail(*failure_);
-  MOLDAU_CO_CHECK(track_failure(co_await add_group(group_id)));
+  if (abortable_error_) co_return fail(*abortable_error_);
+  MOLDAU_CO_CHECK(record_abortable_error(co_await add_offsets_to_txn(group_id)));
   is_started_ = true;
   protocol::TxnOffsetCommitRequest request;
   request.transactional_id = options_.transactional_id;
@@ -192,23 +194,24 @@ task<client_result<>> TransactionalProducer::commit_offsets(std::string group_id
   request.producer_id = identity_.producer_id.value();
   request.producer_epoch = identity_.producer_epoch.value();
   add_offsets(request, std::move(offsets), std::move(member));
-  const int16_t max_version = is_transaction_v2() ? last_offset_commit_with_names : max_txn_offset_commit_version_tv1;
+  const int16_t max_version =
+      is_transaction_v2() ? max_txn_offset_commit_version_with_names : max_txn_offset_commit_version_tv1;
   const auto committed = co_await call_with_retries<TxnOffsetCommitResponse>(
       std::move(group_id), std::move(request), first_error<TxnOffsetCommitResponse>, max_version,
       "cannot commit offsets in the transaction");
-  co_return track_failure(committed ? client_result<>{} : fail(Error(committed.error())));
+  co_return record_abortable_error(committed ? client_result<>{} : fail(Error(committed.error())));
 }
 
 task<client_result<>> TransactionalProducer::flush() {
   co_await producer_->flush();
-  if (failure_) co_return fail(*failure_);
+  if (abortable_error_) co_return fail(*abortable_error_);
   co_return client_result<>{};
 }
 
 task<client_result<>> TransactionalProducer::commit() {
   MOLDAU_ASSERT(is_open_);
   MOLDAU_CO_CHECK(co_await flush());
-  co_return co_await end(true);
+  co_return co_await end_transaction(true);
 }
 
 task<client_result<>> TransactionalProducer::abort() {
@@ -216,14 +219,14 @@ task<client_result<>> TransactionalProducer::abort() {
   if (producer_->pending_bytes() > 0)
     producer_->fail_all({.kind = Error::Kind::invalid, .message = "the transaction was aborted", .advice = {}});
   co_await producer_->flush();
-  MOLDAU_CO_CHECK(co_await end(false));
+  MOLDAU_CO_CHECK(co_await end_transaction(false));
   // A failed batch may have left a sequence gap. Below transaction.version 2, an abort does not change the producer
   // epoch, so bump the epoch explicitly to reset the sequences.
-  if (failure_ && !is_transaction_v2()) co_return co_await init_producer_id(true);
+  if (abortable_error_ && !is_transaction_v2()) co_return co_await init_producer_id(true);
   co_return client_result<>{};
 }
 
-task<client_result<>> TransactionalProducer::end(bool is_commit) {
+task<client_result<>> TransactionalProducer::end_transaction(bool is_commit) {
   is_open_ = false;
   if (!is_started_) co_return client_result<>{};
   protocol::EndTxnRequest request;
@@ -234,7 +237,7 @@ task<client_result<>> TransactionalProducer::end(bool is_commit) {
   const int16_t max_version = is_transaction_v2() ? int16_t{INT16_MAX} : max_end_txn_version_tv1;
   MOLDAU_CO_TRY(const EndTxnResponse response,
                 co_await call_with_retries<EndTxnResponse>(
-                    key(), std::move(request), top_level_code<EndTxnResponse>, max_version,
+                    txn_coordinator_key(), std::move(request), top_level_code<EndTxnResponse>, max_version,
                     is_commit ? "cannot commit the transaction" : "cannot abort the transaction"));
   if (is_transaction_v2()) co_await set_identity(response.producer_id, response.producer_epoch);
   co_return client_result<>{};

@@ -24,8 +24,8 @@ struct TransactionOptions {
   std::string transactional_id;
   int32_t timeout_ms = 60'000;  // transaction.timeout.ms, measured from the first record
   // The highest transaction.version level to use. Level 0 is the protocol used by clients before Kafka 4.0.
-  int16_t max_level = 2;
-  ProducerOptions records = {};
+  int16_t max_transaction_version = 2;
+  ProducerOptions producer_options = {};
 };
 
 class TransactionalProducer {
@@ -57,30 +57,30 @@ class TransactionalProducer {
  private:
   // With transaction.version 2 (KIP-890), leaders add partitions to the transaction implicitly, and each transaction
   // gets a new producer epoch, so that a delayed write cannot end up in the next transaction.
-  [[nodiscard]] bool is_transaction_v2() const { return level_ >= 2; }
-  [[nodiscard]] CoordinatorKey key() const;
+  [[nodiscard]] bool is_transaction_v2() const { return transaction_version_ >= 2; }
+  [[nodiscard]] CoordinatorKey txn_coordinator_key() const;
 
   template <class Response, class CodeOf>
   task<client_result<Response>> call_with_retries(CoordinatorKey coordinator_key, AnyRequest request, CodeOf code_of,
-                                                  int16_t max_version, std::string_view what);
+                                                  int16_t max_version, std::string_view error_prefix);
   task<client_result<>> init_producer_id(bool bump_epoch);
   task<void> set_identity(int64_t producer_id, int16_t producer_epoch);
   task<client_result<>> add_partition(TopicPartition partition);
-  task<client_result<>> add_group(std::string group_id);
-  task<client_result<>> end(bool is_commit);
-  client_result<> track_failure(client_result<> outcome);
+  task<client_result<>> add_offsets_to_txn(std::string group_id);
+  task<client_result<>> end_transaction(bool is_commit);
+  client_result<> record_abortable_error(client_result<> outcome);
 
   Cluster& cluster_;
   TransactionOptions options_;
-  int16_t level_ = 0;  // the transaction.version level in use
+  int16_t transaction_version_ = 0;  // the transaction.version level in use
   TransactionalIdentity identity_;
   std::unique_ptr<Producer> producer_;  // recreated for each producer id and epoch, since sequences restart
 
   // State of the current transaction:
   bool is_open_ = false;
-  bool is_started_ = false;              // the coordinator may know about the transaction
-  std::optional<Error> failure_;         // if set, the transaction can only be aborted
-  std::set<TopicPartition> partitions_;  // added with AddPartitionsToTxn (transaction.version < 2)
+  bool is_started_ = false;               // the coordinator may know about the transaction
+  std::optional<Error> abortable_error_;  // if set, the transaction can only be aborted
+  std::set<TopicPartition> partitions_;   // added with AddPartitionsToTxn (transaction.version < 2)
   std::set<std::string> groups_;
   runtime::Mutex add_partition_mutex_;
 };

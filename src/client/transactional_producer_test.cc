@@ -27,7 +27,7 @@ using ::testing::ElementsAre;
 
 // A broker that acts as every coordinator and leads the only partition. It records the requests it receives.
 struct TransactionalBroker {
-  int16_t level = 2;  // transaction.version
+  int16_t transaction_version = 2;  // transaction.version
   std::deque<ErrorCode> produce_errors, end_txn_errors;
   std::vector<std::string> requests;
   int16_t epoch = -1;
@@ -36,7 +36,7 @@ struct TransactionalBroker {
     switch (request.key) {
       case ApiKey::api_versions: {
         protocol::ApiVersionsResponse response = all_api_versions();
-        response.finalized_features.push_back({"transaction.version", level, level});
+        response.finalized_features.push_back({"transaction.version", transaction_version, transaction_version});
         return connection.respond(request, response);
       }
       case ApiKey::metadata:
@@ -76,7 +76,7 @@ struct TransactionalBroker {
         return connection.respond(request, response);
       }
       default:
-        return connection.end();
+        return connection.close_from_broker();
     }
   }
 
@@ -96,15 +96,16 @@ struct TransactionalBroker {
 
 using ProducerScript = task<void> (*)(TransactionalProducer& producer);
 
-void run(TransactionalBroker& broker, ProducerScript script, int16_t max_level = 2) {
+void run(TransactionalBroker& broker, ProducerScript script, int16_t max_transaction_version = 2) {
   ScriptedEnvironment environment(
       [&broker](ScriptedConnection& connection, const ScriptedRequest& request) { broker(connection, request); });
   const auto main = [&]() -> task<void> {
     ClusterOptions options{.bootstrap = {{"script", 9092}}, .connection = {}};
     options.retry_backoff_ms = 1;
     Cluster cluster(environment, options);
-    TransactionalProducer producer(cluster,
-                                   {.transactional_id = "x", .max_level = max_level, .records = {.linger_ms = 0}});
+    TransactionalProducer producer(cluster, {.transactional_id = "x",
+                                             .max_transaction_version = max_transaction_version,
+                                             .producer_options = {.linger_ms = 0}});
     co_await script(producer);
     co_await producer.close();
     co_await cluster.close();
@@ -137,7 +138,7 @@ TEST(TransactionalProducer, adds_partitions_implicitly_and_gets_new_epoch_from_e
 TEST(TransactionalProducer, adds_partitions_and_groups_explicitly_before_transaction_v2) {
   const auto expected = ElementsAre("init -1", "add t", "produce 0:0", "add g", "offset 5", "commit 0", "add t",
                                     "produce 0:1", "add g", "offset 6", "commit 0");
-  TransactionalBroker old_broker{.level = 0};
+  TransactionalBroker old_broker{.transaction_version = 0};
   run(old_broker, commit_twice);
   EXPECT_THAT(old_broker.requests, expected);
   TransactionalBroker broker;
@@ -179,7 +180,7 @@ TEST(TransactionalProducer, never_commits_after_rejected_record) {
 }
 
 TEST(TransactionalProducer, bumps_epoch_after_failure_before_transaction_v2) {
-  TransactionalBroker broker{.level = 0};
+  TransactionalBroker broker{.transaction_version = 0};
   broker.produce_errors = {ErrorCode::message_too_large};
   run(broker, fail_and_abort);
   EXPECT_THAT(broker.requests,

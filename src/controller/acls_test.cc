@@ -90,18 +90,18 @@ TEST(Acls, are_searched_in_linear_time) {
   World world;
   constexpr size_t count = 4000;
   CreateAclsRequest creation;
-  DeleteAclsRequest exact;
+  DeleteAclsRequest exact_filters;
   for (size_t i = 0; i < count; ++i) {
     creation.creations.push_back(read_acl(std::to_string(i)));
-    exact.filters.push_back({2, std::to_string(i), 3, "User:alice", "*", 3, 3, {}});
+    exact_filters.filters.push_back({2, std::to_string(i), 3, "User:alice", "*", 3, 3, {}});
   }
   (void)world.send(creation);
-  DeleteAclsRequest wide;
-  wide.filters.assign(500, {1, std::nullopt, 1, std::nullopt, "10.0.0.1", 1, 1, {}});
-  const auto results = world.send(wide).response.filter_results;
+  DeleteAclsRequest wildcard_filters;
+  wildcard_filters.filters.assign(500, {1, std::nullopt, 1, std::nullopt, "10.0.0.1", 1, 1, {}});
+  const auto results = world.send(wildcard_filters).response.filter_results;
   EXPECT_EQ(results.front().error_code, ErrorCode::none);
   EXPECT_THAT(results.back().error_message.value_or(""), HasSubstr("too many filters"));
-  EXPECT_EQ(world.send(exact).records.size(), count);
+  EXPECT_EQ(world.send(exact_filters).records.size(), count);
 }
 
 }  // namespace

@@ -18,19 +18,19 @@ using protocol::ErrorCode;
 
 namespace {
 
-using Members = std::vector<AlterPartitionRequest::BrokerState>;
+using IsrMembers = std::vector<AlterPartitionRequest::BrokerState>;
 
 constexpr int16_t first_version_with_broker_epochs = 3;
 constexpr int64_t unchecked_broker_epoch = -1;
 
-Members proposed_isr(const AlterPartitionRequest::PartitionData& partition_request, int16_t version) {
+IsrMembers proposed_isr(const AlterPartitionRequest::PartitionData& partition_request, int16_t version) {
   if (version >= first_version_with_broker_epochs) return partition_request.new_isr_with_epochs;
-  Members members;
+  IsrMembers members;
   for (const int32_t broker : partition_request.new_isr) members.push_back({broker, unchecked_broker_epoch, {}});
   return members;
 }
 
-std::vector<int32_t> ids_of(const Members& members) {
+std::vector<int32_t> ids_of(const IsrMembers& members) {
   std::vector<int32_t> ids;
   for (const auto& member : members) ids.push_back(member.broker_id);
   return ids;
@@ -92,23 +92,23 @@ ControllerResult<AlterPartitionResponse> Controller::handle(const AlterPartition
     outcome.response.error_code = ErrorCode::stale_broker_epoch;
     return outcome;
   }
-  PartitionSweep sweep(current, options_);
+  PartitionUpdater updater(current, options_);
   const auto alter = [&](const metadata::Topic& topic, const AlterPartitionRequest::PartitionData& partition_request,
                          AlterPartitionResponse::PartitionData& result) {
     const Partition* partition = topic.find(partition_request.partition_index);
     if (partition == nullptr) return ErrorCode::unknown_topic_or_partition;
     if (const ErrorCode error = check_epochs(*partition, sender->id, partition_request); error != ErrorCode::none)
       return error;
-    const Members members = proposed_isr(partition_request, context.version);
+    const IsrMembers members = proposed_isr(partition_request, context.version);
     std::vector<int32_t> isr = ids_of(members);
     if (!is_valid_isr(*partition, isr, partition_request.leader_recovery_state)) return ErrorCode::invalid_request;
     if (!std::ranges::all_of(members, [&](const auto& member) { return is_eligible(current, member); }))
       return ErrorCode::ineligible_replica;
 
     auto record =
-        sweep.change(topic, *partition,
-                     {.isr = std::move(isr),
-                      .recovery_state = static_cast<LeaderRecoveryState>(partition_request.leader_recovery_state)});
+        updater.change(topic, *partition,
+                       {.isr = std::move(isr),
+                        .recovery_state = static_cast<LeaderRecoveryState>(partition_request.leader_recovery_state)});
     if (!record) {
       fill_partition_response(*partition, result);
       return ErrorCode::none;

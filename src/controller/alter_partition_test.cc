@@ -64,9 +64,9 @@ TEST(AlterPartition, shrinks_and_expands_the_isr_without_a_new_leader_epoch) {
 
 TEST(AlterPartition, replicas_leaving_an_isr_below_min_isr_join_the_elr) {
   IsrWorld world;
-  protocol::IncrementalAlterConfigsRequest minimum;
-  minimum.resources.push_back({2, "t", {{"min.insync.replicas", 0, "2", {}}}, {}});
-  EXPECT_EQ(world.send(minimum).response.responses.at(0).error_code, ErrorCode::none);
+  protocol::IncrementalAlterConfigsRequest min_isr_request;
+  min_isr_request.resources.push_back({2, "t", {{"min.insync.replicas", 0, "2", {}}}, {}});
+  EXPECT_EQ(world.send(min_isr_request).response.responses.at(0).error_code, ErrorCode::none);
   world.propose(world.proposal({world.leader()}));
   EXPECT_EQ(world.partition("t").eligible_leader_replicas.size(), 2U);
   world.propose(world.proposal({world.leader(), world.follower()}));

@@ -22,14 +22,14 @@ ControllerResult<AssignReplicasToDirsResponse> Controller::handle(const AssignRe
   if (!current.metadata_version().has_directory_assignment()) return reject(ErrorCode::unsupported_version);
   const metadata::Broker* broker = current.find_broker(request.broker_id);
   if (broker == nullptr || broker->epoch != request.broker_epoch) return reject(ErrorCode::stale_broker_epoch);
-  PartitionSweep sweep(current, options_);
+  PartitionUpdater updater(current, options_);
   for (const auto& directory_request : request.directories) {
     auto& directory_response = outcome.response.directories.emplace_back();
     directory_response.id = directory_request.id;
     // If the directory is offline, the broker leaves the partition's ISR and loses its leadership.
     const bool is_online = broker->has_online_directory(directory_request.id);
     const PartitionEvent event{.broker_to_remove = is_online ? metadata::no_leader : broker->id,
-                               .broker_of_directory = broker->id,
+                               .directory_broker = broker->id,
                                .directory = directory_request.id};
     for (const auto& topic_request : directory_request.topics) {
       auto& topic_response = directory_response.topics.emplace_back();
@@ -47,7 +47,7 @@ ControllerResult<AssignReplicasToDirsResponse> Controller::handle(const AssignRe
           error = ErrorCode::unknown_topic_or_partition;
         else if (std::ranges::find(partition->replicas, broker->id) == partition->replicas.end())
           error = ErrorCode::not_leader_or_follower;
-        else if (auto record = sweep.change(*topic, *partition, event))
+        else if (auto record = updater.change(*topic, *partition, event))
           outcome.records.push_back(std::move(*record));
         partition_response.error_code = error;
       }

@@ -29,12 +29,12 @@ MetadataRecords Controller::elect_preferred_leaders() const {
   const MetadataImage& current = *image();
   MetadataRecords records;
   if (current.brokers.size() < 2) return records;
-  PartitionSweep sweep(current, options_);
+  PartitionUpdater updater(current, options_);
   for (const auto& [id, topic] : current.topics_by_id)
     for (const Partition& partition : topic->partitions) {
       if (!can_return_to_preferred(current, partition)) continue;
       if (records.size() == max_elections) return records;
-      if (auto record = sweep.election(*topic, partition, true)) records.push_back(std::move(*record));
+      if (auto record = updater.elect_leader(*topic, partition, true)) records.push_back(std::move(*record));
     }
   return records;
 }
@@ -42,7 +42,7 @@ MetadataRecords Controller::elect_preferred_leaders() const {
 MetadataRecords Controller::elect_unclean_leaders() const {
   const MetadataImage& current = *image();
   MetadataRecords records;
-  PartitionSweep sweep(current, options_);
+  PartitionUpdater updater(current, options_);
   for (const auto& [id, partitions] : broker_topics_.led_by(metadata::no_leader)) {
     const metadata::Topic* topic = current.find_topic(id);
     if (!effective_unclean_leader_election(current, topic->name, options_.default_unclean_leader_election_enable))
@@ -50,7 +50,7 @@ MetadataRecords Controller::elect_unclean_leaders() const {
     for (const Partition& partition : topic->partitions) {
       if (partition.leader != metadata::no_leader) continue;
       if (records.size() == max_elections) return records;
-      if (auto record = sweep.election(*topic, partition, false)) records.push_back(std::move(*record));
+      if (auto record = updater.elect_leader(*topic, partition, false)) records.push_back(std::move(*record));
     }
   }
   return records;

@@ -25,8 +25,8 @@ class BrokenLinks {
 
   // Returns the active brokers that `broker` cannot reach, or that cannot reach `broker`. A broker without a recent
   // heartbeat is treated as having no broken links: it is probably down, and will be fenced when its session expires.
-  [[nodiscard]] std::vector<int32_t> peers_of(const metadata::MetadataImage& image, int32_t broker,
-                                              int64_t now_ms) const;
+  [[nodiscard]] std::vector<int32_t> unreachable_peers(const metadata::MetadataImage& image, int32_t broker,
+                                                       int64_t now_ms) const;
   // Returns the active brokers with the most broken links. The result is empty until this set of brokers has been
   // stable long enough for every broker to report, because a single report does not show which end of the link is at
   // fault. Call several times per report interval.

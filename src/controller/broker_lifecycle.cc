@@ -32,8 +32,8 @@ protocol::BrokerRegistrationChangeRecord change_of(const metadata::Broker& broke
 
 }  // namespace
 
-void Controller::add_fencing(const metadata::Broker& broker, MetadataRecords& records) const {
-  PartitionSweep(*image(), options_)
+void Controller::add_fencing_records(const metadata::Broker& broker, MetadataRecords& records) const {
+  PartitionUpdater(*image(), options_)
       .add_changes({.broker_to_remove = broker.id}, broker_topics_.with_replicas_on(broker.id), in_isr(broker.id),
                    records);
   auto change = change_of(broker);
@@ -41,27 +41,27 @@ void Controller::add_fencing(const metadata::Broker& broker, MetadataRecords& re
   records.push_back({std::move(change), fenced_record_version});
 }
 
-void Controller::add_unfencing(const metadata::Broker& broker, MetadataRecords& records) const {
+void Controller::add_unfencing_records(const metadata::Broker& broker, MetadataRecords& records) const {
   auto change = change_of(broker);
   change.fenced = -1;
   records.push_back({std::move(change), fenced_record_version});
-  PartitionSweep(*image(), options_)
+  PartitionUpdater(*image(), options_)
       .add_changes(
           {.broker_to_add = broker.id}, broker_topics_.led_by(metadata::no_leader),
           [](const metadata::Partition& partition) { return partition.leader == metadata::no_leader; }, records);
 }
 
-void Controller::add_controlled_shutdown(const metadata::Broker& broker, MetadataRecords& records) const {
+void Controller::add_controlled_shutdown_records(const metadata::Broker& broker, MetadataRecords& records) const {
   auto change = change_of(broker);
   change.in_controlled_shutdown = 1;
   records.push_back({std::move(change), shutdown_record_version});
-  PartitionSweep(*image(), options_)
+  PartitionUpdater(*image(), options_)
       .add_changes({.broker_to_remove = broker.id}, broker_topics_.with_replicas_on(broker.id), in_isr(broker.id),
                    records);
 }
 
-void Controller::add_offline_directories(const metadata::Broker& broker, const std::vector<Uuid>& offline,
-                                         MetadataRecords& records) const {
+void Controller::add_offline_directory_records(const metadata::Broker& broker, const std::vector<Uuid>& offline,
+                                               MetadataRecords& records) const {
   std::set<Uuid> newly_offline;
   std::vector<Uuid> online;
   for (const Uuid& directory : broker.log_dirs) {
@@ -72,7 +72,7 @@ void Controller::add_offline_directories(const metadata::Broker& broker, const s
     }
   }
   if (newly_offline.empty()) return;
-  PartitionSweep(*image(), options_)
+  PartitionUpdater(*image(), options_)
       .add_changes(
           {.broker_to_remove = broker.id}, broker_topics_.with_replicas_on(broker.id),
           [&](const metadata::Partition& partition) {
@@ -95,7 +95,7 @@ bool Controller::can_shut_down(const metadata::Broker& broker, const RequestCont
   const Offset shutdown_offset = *sessions_.shutdown_offset(broker.id);
   return std::ranges::all_of(image()->brokers, [&](const auto& entry) {
     const int32_t id = entry.first;
-    const Offset applied = id == options_.node_id ? context.local_applied_offset : sessions_.applied(id);
+    const Offset applied = id == options_.node_id ? context.local_applied_offset : sessions_.applied_offset(id);
     return !image()->is_active(id) || applied >= shutdown_offset;
   });
 }
@@ -118,8 +118,8 @@ ControllerResult<protocol::BrokerHeartbeatResponse> Controller::handle(const Bro
   // A heartbeat can arrive late after a network partition heals, even from a process that has since exited. Such a
   // heartbeat must not unfence a broker that was fenced after the heartbeat was sent, so the reported metadata offset
   // must include the fencing record.
-  const auto fenced_at = fenced_at_.find(broker->id);
-  const bool has_seen_fencing = fenced_at == fenced_at_.end() || MOLDAU_MUTANT("late-heartbeat-unfences") ||
+  const auto fenced_at = fencing_offsets_.find(broker->id);
+  const bool has_seen_fencing = fenced_at == fencing_offsets_.end() || MOLDAU_MUTANT("late-heartbeat-unfences") ||
                                 Offset(request.current_metadata_offset) >= fenced_at->second;
 
   if (request.cordoned_log_dirs && current.metadata_version().has_cordoned_log_dirs() &&
@@ -128,23 +128,24 @@ ControllerResult<protocol::BrokerHeartbeatResponse> Controller::handle(const Bro
     change.cordoned_log_dirs = request.cordoned_log_dirs;
     outcome.records.push_back({std::move(change), cordoned_record_version});
   }
-  if (!request.offline_log_dirs.empty()) add_offline_directories(*broker, request.offline_log_dirs, outcome.records);
+  if (!request.offline_log_dirs.empty())
+    add_offline_directory_records(*broker, request.offline_log_dirs, outcome.records);
 
   if (request.want_shut_down) {
     if (broker->fenced || request.want_fence || can_shut_down(*broker, context)) {
-      if (!broker->fenced) add_fencing(*broker, outcome.records);
+      if (!broker->fenced) add_fencing_records(*broker, outcome.records);
       outcome.response.is_fenced = true;
       outcome.response.should_shut_down = true;
     } else if (!broker->in_controlled_shutdown) {
-      add_controlled_shutdown(*broker, outcome.records);
+      add_controlled_shutdown_records(*broker, outcome.records);
       sessions_.set_shutdown_offset(broker->id, context.next_offset + static_cast<int64_t>(outcome.records.size()) - 1);
     }
   } else if (broker->fenced && !request.want_fence && outcome.response.is_caught_up && has_seen_fencing &&
              outcome.response.isolated_from.empty()) {
-    add_unfencing(*broker, outcome.records);
+    add_unfencing_records(*broker, outcome.records);
     outcome.response.is_fenced = false;
   } else if (!broker->fenced && request.want_fence) {
-    add_fencing(*broker, outcome.records);
+    add_fencing_records(*broker, outcome.records);
     outcome.response.is_fenced = true;
   }
   return outcome;
@@ -155,7 +156,7 @@ ControllerResult<std::optional<int32_t>> Controller::fence_one_expired_broker(in
   sessions_.detect_stall(now_ms);
   for (const auto& [id, broker] : image()->brokers) {
     if (broker->fenced || !sessions_.has_expired(id, now_ms)) continue;
-    add_fencing(*broker, outcome.records);
+    add_fencing_records(*broker, outcome.records);
     outcome.response = id;
     break;
   }

@@ -15,14 +15,14 @@ TEST(BrokerLifecycle, registration_unfencing_and_clean_restart_write_the_same_re
   EXPECT_EQ(epoch, static_cast<int64_t>(before));
   EXPECT_TRUE(world.image().find_broker(1)->fenced);
   world.unfence(1);
-  EXPECT_EQ(world.names_from(before),
+  EXPECT_EQ(world.record_names_from(before),
             (std::vector<std::string_view>{"RegisterBrokerRecord", "BrokerRegistrationChangeRecord",
                                            "BrokerRegistrationChangeRecord"}));
   world.create("t", 2);
 
   before = world.log.size();
   world.shut_down(1);
-  ASSERT_EQ(world.names_from(before),
+  ASSERT_EQ(world.record_names_from(before),
             (std::vector<std::string_view>{"BrokerRegistrationChangeRecord", "PartitionChangeRecord",
                                            "PartitionChangeRecord", "BrokerRegistrationChangeRecord"}));
   const auto& change = std::get<protocol::PartitionChangeRecord>(world.log[before + 1].message);
@@ -34,7 +34,7 @@ TEST(BrokerLifecycle, registration_unfencing_and_clean_restart_write_the_same_re
   world.restart();
   before = world.log.size();
   world.register_broker(1, epoch);
-  EXPECT_EQ(world.names_from(before), std::vector<std::string_view>{"RegisterBrokerRecord"});
+  EXPECT_EQ(world.record_names_from(before), std::vector<std::string_view>{"RegisterBrokerRecord"});
   world.unfence(1);
   const auto& reelection = std::get<protocol::PartitionChangeRecord>(world.log.back().message);
   EXPECT_EQ(reelection.leader, 1);
@@ -149,14 +149,14 @@ TEST(BrokerLifecycle, a_stale_epoch_is_rejected) {
 
 TEST(BrokerLifecycle, a_delayed_heartbeat_does_not_unfence_a_stopped_broker) {
   World world(2);
-  protocol::BrokerHeartbeatRequest late;
-  late.broker_id = 2;
-  late.broker_epoch = world.image().find_broker(2)->epoch;
-  late.current_metadata_offset = world.end().value() - 1;
+  protocol::BrokerHeartbeatRequest delayed_heartbeat;
+  delayed_heartbeat.broker_id = 2;
+  delayed_heartbeat.broker_epoch = world.image().find_broker(2)->epoch;
+  delayed_heartbeat.current_metadata_offset = world.end().value() - 1;
   world.shut_down(2);
-  EXPECT_TRUE(world.send(late).response.is_fenced);
+  EXPECT_TRUE(world.send(delayed_heartbeat).response.is_fenced);
   world.restart();  // the same must hold after a controller failover
-  EXPECT_TRUE(world.send(late).response.is_fenced);
+  EXPECT_TRUE(world.send(delayed_heartbeat).response.is_fenced);
   world.unfence(2);
 }
 
@@ -256,10 +256,10 @@ TEST(LogDirectories, unknown_topics_and_partitions_are_rejected) {
   const Uuid topic = world.image().find_topic("t")->id;
   EXPECT_EQ(error_of(assign(world, id_of(9), 0, id_of(-1))), ErrorCode::unknown_topic_id);
   EXPECT_EQ(error_of(assign(world, topic, 7, id_of(-1))), ErrorCode::unknown_topic_or_partition);
-  protocol::AssignReplicasToDirsRequest old;
-  old.broker_id = 1;
-  old.broker_epoch = 0;
-  EXPECT_EQ(world.send(old).response.error_code, ErrorCode::stale_broker_epoch);
+  protocol::AssignReplicasToDirsRequest stale_request;
+  stale_request.broker_id = 1;
+  stale_request.broker_epoch = 0;
+  EXPECT_EQ(world.send(stale_request).response.error_code, ErrorCode::stale_broker_epoch);
 }
 
 }  // namespace

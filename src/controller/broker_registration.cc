@@ -100,18 +100,18 @@ ControllerResult<protocol::BrokerRegistrationResponse> Controller::handle(const 
   } else if (existing != nullptr) {
     // A broker that does not report its previous broker epoch was not shut down cleanly and may have lost unflushed
     // records, so it must leave the ELR as well as the ISR (KIP-966).
-    PartitionSweep sweep(current, options_);
+    PartitionUpdater updater(current, options_);
     const BrokerTopics::Topics& topics = broker_topics_.with_replicas_on(broker.id);
     const bool was_clean = request.previous_broker_epoch == existing->epoch;
-    if (!was_clean && sweep.has_elr()) {
-      sweep.add_changes({.broker_shut_down_uncleanly = broker.id}, topics, in_isr_or_elr(broker.id), outcome.records);
+    if (!was_clean && updater.has_elr()) {
+      updater.add_changes({.broker_shut_down_uncleanly = broker.id}, topics, in_isr_or_elr(broker.id), outcome.records);
     } else {
-      sweep.add_changes({.broker_to_remove = broker.id}, topics, in_isr(broker.id), outcome.records);
+      updater.add_changes({.broker_to_remove = broker.id}, topics, in_isr(broker.id), outcome.records);
     }
   }
   outcome.records.push_back(metadata::broker_record(broker, current.metadata_version()));
   outcome.response.broker_epoch = broker.epoch;
-  sessions_.registered(broker.id, context.now_ms);
+  sessions_.on_registered(broker.id, context.now_ms);
   return outcome;
 }
 
@@ -125,7 +125,7 @@ ControllerResult<protocol::UnregisterBrokerResponse> Controller::handle(
     return outcome;
   }
   outcome.response.error_message = std::nullopt;
-  PartitionSweep(*image(), options_)
+  PartitionUpdater(*image(), options_)
       .add_changes({.broker_to_remove = broker->id, .broker_shut_down_uncleanly = broker->id},
                    broker_topics_.with_replicas_on(broker->id), in_isr_or_elr(broker->id), outcome.records);
   protocol::UnregisterBrokerRecord record;

@@ -63,9 +63,9 @@ TEST(AlterClientQuotas, rejects_invalid_entities_and_values) {
   EXPECT_EQ(alter(world, {{"ip", default_entity}}, "connection_creation_rate", 3e9),
             "Proposed value for connection_creation_rate is too large for an INT.");
 
-  AlterClientQuotasRequest twice;
-  twice.entries = {quota_change(ann, "producer_byte_rate", 1), quota_change(ann, "consumer_byte_rate", 1)};
-  const auto outcome = world.send(twice);
+  AlterClientQuotasRequest duplicate_request;
+  duplicate_request.entries = {quota_change(ann, "producer_byte_rate", 1), quota_change(ann, "consumer_byte_rate", 1)};
+  const auto outcome = world.send(duplicate_request);
   EXPECT_EQ(outcome.records.size(), 1U);
   EXPECT_EQ(outcome.response.entries.at(1).error_code, ErrorCode::invalid_request);
 
@@ -112,9 +112,9 @@ TEST_F(MutationQuotaTest, exceeding_the_quota_rejects_new_api_versions_and_throt
 TEST_F(MutationQuotaTest, counts_new_partitions_and_deleted_topics) {
   create("a", 22, 7, &ann_);
   const RequestContext context{.version = 6, .now_ms = world_.now_ms, .next_offset = world_.end(), .requester = &ann_};
-  protocol::CreatePartitionsRequest more;
-  more.topics.push_back({.name = "a", .count = 24, .assignments = std::nullopt});
-  EXPECT_EQ(world_.controller().handle(more, context).response.results.at(0).error_code, ErrorCode::none);
+  protocol::CreatePartitionsRequest add_partitions;
+  add_partitions.topics.push_back({.name = "a", .count = 24, .assignments = std::nullopt});
+  EXPECT_EQ(world_.controller().handle(add_partitions, context).response.results.at(0).error_code, ErrorCode::none);
   protocol::DeleteTopicsRequest deletion;
   deletion.topics.push_back({.name = "a", .topic_id = {}});
   const auto deleted = world_.controller().handle(deletion, context);

@@ -17,9 +17,9 @@ namespace {
 constexpr int32_t producer_id_block_size = 1000;
 }  // namespace
 
-Controller::Controller(ControllerOptions options, metadata::MetadataImagePtr start)
+Controller::Controller(ControllerOptions options, metadata::MetadataImagePtr initial_image)
     : options_(std::move(options)),
-      loader_(std::move(start)),
+      loader_(std::move(initial_image)),
       broker_topics_(*loader_.image()),
       sessions_(options_.node_id, options_.broker_session_timeout_ms),
       mutation_quotas_(options_.mutation_quota_window) {
@@ -34,7 +34,7 @@ result<std::optional<metadata::PublishedMetadata>, std::string> Controller::repl
   for (size_t i = 0; i < records.size(); ++i)
     if (const auto* change = std::get_if<protocol::BrokerRegistrationChangeRecord>(&records[i].message);
         change != nullptr && change->fenced == 1)
-      fenced_at_[change->broker_id] = first_offset + static_cast<int64_t>(i);
+      fencing_offsets_[change->broker_id] = first_offset + static_cast<int64_t>(i);
   return published;
 }
 
@@ -44,7 +44,7 @@ static constexpr int32_t durable_min_insync_replicas = 2;
 MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t now_ms, size_t voters) {
   // Start a session for every unfenced broker. Otherwise a broker that failed along with the previous controller would
   // never time out and would remain a leader forever.
-  sessions_ = Sessions(options_.node_id, options_.broker_session_timeout_ms);
+  sessions_ = BrokerSessions(options_.node_id, options_.broker_session_timeout_ms);
   broken_links_ = BrokenLinks(options_.broker_session_timeout_ms / 2);
   isolated_epochs_.clear();
   for (const auto& [id, broker] : image()->brokers)
@@ -76,10 +76,10 @@ MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t n
   records.insert(records.end(), bootstrap.begin(), bootstrap.end());
   // The ELR depends on min.insync.replicas, so all brokers must use the same value: store it in the metadata (KIP-966).
   const bool is_configured = options_.config.static_config->contains("min.insync.replicas");
-  const bool is_durable = options_.is_broker && voters >= durable_min_voters && !is_configured;
+  const bool use_durable_default = options_.is_broker && voters >= durable_min_voters && !is_configured;
   if (has_elr)
-    records.push_back(
-        cluster_min_insync_record(is_durable ? durable_min_insync_replicas : options_.default_min_insync_replicas));
+    records.push_back(cluster_min_insync_record(use_durable_default ? durable_min_insync_replicas
+                                                                    : options_.default_min_insync_replicas));
   if (in_transaction) records.push_back({protocol::EndTransactionRecord{}, 0});
   return records;
 }
@@ -87,14 +87,14 @@ MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t n
 metadata::AlterConfigsResult<protocol::AlterConfigsResponse> Controller::handle(
     const protocol::AlterConfigsRequest& request, const RequestContext&) {
   auto outcome = metadata::alter_configs(request, options_.config, *image());
-  add_elr_clearing(*image(), outcome.records);
+  add_clear_elr_records(*image(), outcome.records);
   return outcome;
 }
 
 metadata::AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> Controller::handle(
     const protocol::IncrementalAlterConfigsRequest& request, const RequestContext&) {
   auto outcome = metadata::incremental_alter_configs(request, options_.config, *image());
-  add_elr_clearing(*image(), outcome.records);
+  add_clear_elr_records(*image(), outcome.records);
   return outcome;
 }
 

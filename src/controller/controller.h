@@ -109,7 +109,7 @@ struct ControllerOptions {
   // How often the caller should run elect_preferred_leaders() and elect_unclean_leaders(), respectively; 0: never.
   int64_t leader_balance_interval_ms = 300'000;
   int64_t unclean_election_interval_ms = 300'000;
-  quotas::Window mutation_quota_window;                           // controller.quota.window.*
+  quotas::QuotaWindow mutation_quota_window;                      // controller.quota.window.*
   metadata::ConfigContext config;                                 // `static_config` must outlive the controller
   std::function<Uuid()> random_uuid;                              // must never return a reserved id
   std::function<uint64_t()> random = [] { return uint64_t{0}; };  // picks the starting points for replica placement
@@ -121,7 +121,7 @@ inline constexpr size_t max_records_per_request = 10'000;
 class Controller {
  public:
   // `initial_image` is the image of the newest metadata snapshot, or an empty image if there is no snapshot.
-  Controller(ControllerOptions options, metadata::MetadataImagePtr start);
+  Controller(ControllerOptions options, metadata::MetadataImagePtr initial_image);
 
   // Applies a batch of metadata records. Call it for every record of the metadata log exactly once, in order, including
   // records that this controller wrote. See MetadataLoader.
@@ -203,11 +203,11 @@ class Controller {
   [[nodiscard]] metadata::MetadataRecords elect_unclean_leaders() const;
 
  private:
-  void add_fencing(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
-  void add_unfencing(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
-  void add_controlled_shutdown(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
-  void add_offline_directories(const metadata::Broker& broker, const std::vector<Uuid>& offline,
-                               metadata::MetadataRecords& records) const;
+  void add_fencing_records(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
+  void add_unfencing_records(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
+  void add_controlled_shutdown_records(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
+  void add_offline_directory_records(const metadata::Broker& broker, const std::vector<Uuid>& offline,
+                                     metadata::MetadataRecords& records) const;
   [[nodiscard]] bool can_shut_down(const metadata::Broker& broker, const RequestContext& context);
   [[nodiscard]] bool can_fence_safely(int32_t broker, const std::vector<int32_t>& peers) const;
   // For a broker that was fenced because it is isolated, returns the peers that it still cannot reach. Empty once the
@@ -216,19 +216,19 @@ class Controller {
   // Returns the controller mutation quota (KIP-599) for a request. `strict_since` is the first API version that
   // supports THROTTLING_QUOTA_EXCEEDED.
   [[nodiscard]] MutationQuota mutation_quota(const RequestContext& context, int16_t strict_since) {
-    return mutation_quotas_.of(context.requester, image()->client_quotas, context.now_ms,
-                               context.version >= strict_since);
+    return mutation_quotas_.quota_for(context.requester, image()->client_quotas, context.now_ms,
+                                      context.version >= strict_since);
   }
 
   ControllerOptions options_;
   metadata::MetadataLoader loader_;
   BrokerTopics broker_topics_;
-  Sessions sessions_;
+  BrokerSessions sessions_;
   BrokenLinks broken_links_{options_.broker_session_timeout_ms / 2};
   std::map<int32_t, int64_t> isolated_epochs_;  // epochs of brokers that stay fenced while they have broken links
   MutationQuotas mutation_quotas_;
   // Offset of each broker's latest fencing record, if this controller replayed it.
-  std::map<int32_t, Offset> fenced_at_;
+  std::map<int32_t, Offset> fencing_offsets_;
 };
 
 }  // namespace moldau::controller

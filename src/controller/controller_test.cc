@@ -15,7 +15,7 @@ using protocol::ErrorCode;
 
 TEST(Bootstrap, an_empty_log_starts_with_kafkas_records) {
   World world(0);
-  ASSERT_EQ(world.names_from(0),
+  ASSERT_EQ(world.record_names_from(0),
             (std::vector<std::string_view>{"BeginTransactionRecord", "FeatureLevelRecord", "FeatureLevelRecord",
                                            "FeatureLevelRecord", "FeatureLevelRecord", "FeatureLevelRecord",
                                            "FeatureLevelRecord", "ConfigRecord", "EndTransactionRecord"}));
@@ -31,20 +31,20 @@ TEST(Bootstrap, an_empty_log_starts_with_kafkas_records) {
 }
 
 TEST(Bootstrap, three_combined_nodes_default_to_min_isr_2) {
-  const auto first_min_insync = [](size_t voters, bool is_broker, const metadata::ConfigMap& fixed) {
+  const auto initial_min_isr = [](size_t voters, bool is_broker, const metadata::ConfigMap& static_config) {
     ControllerOptions options;
     options.is_broker = is_broker;
-    options.config.static_config = &fixed;
+    options.config.static_config = &static_config;
     options.random_uuid = [] { return id_of(1); };
     Controller controller(options, std::make_shared<const MetadataImage>());
     for (const auto& record : controller.activate(bootstrap_records(), 0, voters))
       if (const auto* config = std::get_if<protocol::ConfigRecord>(&record.message)) return config->value.value_or("");
     return std::string();
   };
-  EXPECT_EQ(first_min_insync(3, true, {}), "2");
-  EXPECT_EQ(first_min_insync(1, true, {}), "1");
-  EXPECT_EQ(first_min_insync(3, false, {}), "1") << "dedicated controllers do not know the broker count";
-  EXPECT_EQ(first_min_insync(3, true, {{"min.insync.replicas", "1"}}), "1");
+  EXPECT_EQ(initial_min_isr(3, true, {}), "2");
+  EXPECT_EQ(initial_min_isr(1, true, {}), "1");
+  EXPECT_EQ(initial_min_isr(3, false, {}), "1") << "dedicated controllers do not know the broker count";
+  EXPECT_EQ(initial_min_isr(3, true, {{"min.insync.replicas", "1"}}), "1");
 }
 
 TEST(Bootstrap, an_unfinished_transaction_is_aborted) {

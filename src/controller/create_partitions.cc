@@ -21,18 +21,18 @@ using protocol::ErrorCode;
 namespace {
 
 using PartitionsTopic = CreatePartitionsRequest::CreatePartitionsTopic;
-using GrownTopics = std::map<std::string_view, int32_t>;  // partition counts accepted so far in this request
+using NewPartitionCounts = std::map<std::string_view, int32_t>;  // partition counts accepted so far in this request
 
-const metadata::Topic* find_target(const MetadataImage& image, std::string_view topic) {
+const metadata::Topic* find_schedule_target(const MetadataImage& image, std::string_view topic) {
   return image.find_topic(metadata::schedule_target(image.find_configs(metadata::ResourceType::topic, topic)));
 }
 
 std::optional<ApiError> check_target_partition_count(const MetadataImage& image, const PartitionsTopic& request,
-                                                     const GrownTopics& grown) {
-  const metadata::Topic* target = find_target(image, request.name);
+                                                     const NewPartitionCounts& new_counts) {
+  const metadata::Topic* target = find_schedule_target(image, request.name);
   if (target == nullptr) return std::nullopt;
-  const auto found = grown.find(target->name);
-  const int32_t available = found != grown.end() ? found->second : static_cast<int32_t>(target->partitions.size());
+  const auto found = new_counts.find(target->name);
+  const int32_t available = found != new_counts.end() ? found->second : static_cast<int32_t>(target->partitions.size());
   if (request.count <= available) return std::nullopt;
   return ApiError{
       ErrorCode::invalid_partitions,
@@ -60,10 +60,11 @@ result<std::vector<metadata::Partition>, ApiError> assigned_partitions(const Met
 
 result<std::vector<metadata::Partition>, ApiError> new_partitions(const MetadataImage& image,
                                                                   const PartitionsTopic& request, size_t max_additional,
-                                                                  const GrownTopics& grown, MutationQuota& quota,
+                                                                  const NewPartitionCounts& new_counts,
+                                                                  MutationQuota& quota,
                                                                   const std::function<uint64_t()>& random) {
   const metadata::Topic* topic = image.find_topic(request.name);
-  if (topic == nullptr) return fail(metadata::plain_error(ErrorCode::unknown_topic_or_partition));
+  if (topic == nullptr) return fail(metadata::default_error(ErrorCode::unknown_topic_or_partition));
   const auto current_count = static_cast<int32_t>(topic->partitions.size());
   if (request.count == current_count)
     return fail(
@@ -77,7 +78,7 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
                          fmt::format("The partition count of {} cannot change: groups and transactions would move to "
                                      "coordinators that do not have their state.",
                                      request.name)});
-  if (auto error = check_target_partition_count(image, request, grown)) return fail(std::move(*error));
+  if (auto error = check_target_partition_count(image, request, new_counts)) return fail(std::move(*error));
   const int32_t additional = request.count - current_count;
   if (request.assignments && request.assignments->size() != static_cast<size_t>(additional))
     return fail(ApiError{ErrorCode::invalid_replica_assignment,
@@ -118,13 +119,14 @@ ControllerResult<CreatePartitionsResponse> Controller::handle(const CreatePartit
   for (const auto& [name, times] : occurrences)
     if (times > 1) respond(std::string(name), {ErrorCode::invalid_request, "Duplicate topic name."});
 
-  GrownTopics grown;
+  NewPartitionCounts new_counts;
   // Process schedule topics last, because the same request may add partitions to their target topics.
   for (const bool with_target : {false, true})
     for (const PartitionsTopic& topic : request.topics) {
-      if (occurrences[topic.name] > 1 || (find_target(current, topic.name) != nullptr) != with_target) continue;
-      auto partitions = new_partitions(current, topic, max_records_per_request - outcome.records.size(), grown, quota,
-                                       options_.random);
+      if (occurrences[topic.name] > 1 || (find_schedule_target(current, topic.name) != nullptr) != with_target)
+        continue;
+      auto partitions = new_partitions(current, topic, max_records_per_request - outcome.records.size(), new_counts,
+                                       quota, options_.random);
       if (!partitions) {
         respond(topic.name, partitions.error());
         continue;
@@ -132,7 +134,7 @@ ControllerResult<CreatePartitionsResponse> Controller::handle(const CreatePartit
       const Uuid& id = current.find_topic(topic.name)->id;
       for (const metadata::Partition& partition : *partitions)
         outcome.records.push_back(metadata::partition_record(id, partition, current.metadata_version()));
-      grown[topic.name] = topic.count;
+      new_counts[topic.name] = topic.count;
       respond(topic.name, {});
     }
   outcome.response.throttle_time_ms = quota.throttle_time_ms();

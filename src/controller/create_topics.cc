@@ -41,7 +41,7 @@ TopicResult topic_error(const std::string& name, const ApiError& error) {
 std::optional<ApiError> check_name(const MetadataImage& image, const std::string& name) {
   if (image.topics_by_name.contains(name))
     return ApiError{ErrorCode::topic_already_exists, fmt::format("Topic '{}' already exists.", name)};
-  if (auto invalid = protocol::invalid_topic_name(name))
+  if (auto invalid = protocol::topic_name_error(name))
     return ApiError{ErrorCode::invalid_topic_exception, std::move(*invalid)};
   if (const auto other = metadata::colliding_topic(image, name))
     return ApiError{ErrorCode::invalid_topic_exception,
@@ -51,16 +51,17 @@ std::optional<ApiError> check_name(const MetadataImage& image, const std::string
 
 result<metadata::ConfigMap, ApiError> requested_configs(const CreatableTopic& topic) {
   metadata::ConfigMap configs;
-  std::string nulls;
+  std::string null_config_names;
   for (const auto& config : topic.configs) {
     if (config.value) {
       configs.insert_or_assign(config.name, *config.value);
     } else {
-      nulls += (nulls.empty() ? "" : ",") + config.name;
+      null_config_names += (null_config_names.empty() ? "" : ",") + config.name;
     }
   }
-  if (!nulls.empty())
-    return fail(ApiError{ErrorCode::invalid_config, "Null value not supported for topic configs: " + nulls});
+  if (!null_config_names.empty())
+    return fail(
+        ApiError{ErrorCode::invalid_config, "Null value not supported for topic configs: " + null_config_names});
   return configs;
 }
 
@@ -153,7 +154,7 @@ MetadataRecords records_of(const MetadataImage& image, const std::string& name, 
     record.value = value;
     records.push_back({std::move(record), 0});
   }
-  add_elr_clearing(image, records);
+  add_clear_elr_records(image, records);
   for (const metadata::Partition& partition : partitions)
     records.push_back(metadata::partition_record(id, partition, image.metadata_version()));
   return records;

@@ -50,7 +50,7 @@ ControllerResult<DeleteTopicsResponse> Controller::handle(const DeleteTopicsRequ
 
   if (!options_.delete_topic_enable) {
     const ApiError disabled = context.version < 3 ? ApiError{ErrorCode::invalid_request, "Topic deletion is disabled."}
-                                                  : metadata::plain_error(ErrorCode::topic_deletion_disabled);
+                                                  : metadata::default_error(ErrorCode::topic_deletion_disabled);
     for (const std::string& name : request.topic_names) respond(name, {}, disabled);
     for (const auto& topic : request.topics) respond(topic.name, topic.topic_id, disabled);
     return outcome;
@@ -84,13 +84,13 @@ ControllerResult<DeleteTopicsResponse> Controller::handle(const DeleteTopicsRequ
     if (const metadata::Topic* topic = current.find_topic(id)) {
       to_delete[id] = topic->name;
     } else {
-      respond(std::nullopt, id, metadata::plain_error(ErrorCode::unknown_topic_id));
+      respond(std::nullopt, id, metadata::default_error(ErrorCode::unknown_topic_id));
     }
   }
   for (const std::string& name : names) {
     const metadata::Topic* topic = current.find_topic(name);
     if (topic == nullptr) {
-      respond(name, {}, metadata::plain_error(ErrorCode::unknown_topic_or_partition));
+      respond(name, {}, metadata::default_error(ErrorCode::unknown_topic_or_partition));
     } else if (duplicate_ids.contains(topic->id) || to_delete.contains(topic->id)) {
       to_delete.erase(topic->id);
       respond(name, topic->id,

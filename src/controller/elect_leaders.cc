@@ -28,7 +28,7 @@ bool is_election_unneeded(const metadata::Partition& partition, ElectionType typ
 class Elections {
  public:
   Elections(const metadata::MetadataImage& image, const ControllerOptions& options, ElectionType type)
-      : sweep_(image, options), type_(type) {}
+      : updater_(image, options), type_(type) {}
 
   PartitionResult elect(const metadata::Topic& topic, const metadata::Partition& partition) {
     PartitionResult result{.partition_id = partition.index, .error_message = std::nullopt};
@@ -37,7 +37,7 @@ class Elections {
       return result;
     }
     const bool preferred = type_ == ElectionType::preferred;
-    if (auto record = sweep_.election(topic, partition, preferred, !preferred)) {
+    if (auto record = updater_.elect_leader(topic, partition, preferred, !preferred)) {
       records_.push_back(std::move(*record));
       return result;
     }
@@ -49,7 +49,7 @@ class Elections {
   [[nodiscard]] metadata::MetadataRecords take_records() { return std::move(records_); }
 
  private:
-  PartitionSweep sweep_;
+  PartitionUpdater updater_;
   ElectionType type_;
   metadata::MetadataRecords records_;
 };

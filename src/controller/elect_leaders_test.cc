@@ -49,11 +49,11 @@ TEST(ElectLeaders, elects_the_preferred_replica) {
 
   world.register_broker(first, world.image().find_broker(first)->epoch);
   world.unfence(first);
-  protocol::PartitionChangeRecord in_sync_again;
-  in_sync_again.topic_id = world.image().find_topic("t")->id;
-  in_sync_again.partition_id = 0;
-  in_sync_again.isr = ids({1, 2});
-  world.append({{in_sync_again, 2}});
+  protocol::PartitionChangeRecord isr_expansion;
+  isr_expansion.topic_id = world.image().find_topic("t")->id;
+  isr_expansion.partition_id = 0;
+  isr_expansion.isr = ids({1, 2});
+  world.append({{isr_expansion, 2}});
   EXPECT_EQ(result_of(world, preferred, "t"), ErrorCode::none);
   EXPECT_EQ(world.partition("t").leader, first);
   EXPECT_EQ(world.partition("t").isr, ids({1, 2}));
@@ -65,11 +65,11 @@ TEST(ElectLeaders, elects_out_of_sync_replica_only_in_unclean_election) {
   world.create("t", 1, 2);
   const int32_t leader = world.partition("t").leader;
   const int32_t lagging = 3 - leader;
-  protocol::PartitionChangeRecord fell_behind;
-  fell_behind.topic_id = world.image().find_topic("t")->id;
-  fell_behind.partition_id = 0;
-  fell_behind.isr = ids({leader});
-  world.append({{fell_behind, 2}});
+  protocol::PartitionChangeRecord isr_shrink;
+  isr_shrink.topic_id = world.image().find_topic("t")->id;
+  isr_shrink.partition_id = 0;
+  isr_shrink.isr = ids({leader});
+  world.append({{isr_shrink, 2}});
   world.shut_down(leader);
   ASSERT_EQ(world.partition("t").leader, metadata::no_leader);
   EXPECT_EQ(result_of(world, preferred, "t"), ErrorCode::preferred_leader_not_available);

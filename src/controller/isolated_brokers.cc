@@ -59,7 +59,7 @@ bool Controller::can_fence_safely(int32_t broker, const Brokers& peers) const {
 ControllerResult<std::optional<IsolatedBroker>> Controller::fence_one_isolated_broker(int64_t now_ms) {
   std::vector<IsolatedBroker> candidates;
   for (const int32_t id : broken_links_.worst_connected(*image(), now_ms)) {
-    Brokers peers = broken_links_.peers_of(*image(), id, now_ms);
+    Brokers peers = broken_links_.unreachable_peers(*image(), id, now_ms);
     const bool is_fenced = can_fence_safely(id, peers);
     candidates.push_back({.id = id, .peers = std::move(peers), .is_fenced = is_fenced});
   }
@@ -72,7 +72,7 @@ ControllerResult<std::optional<IsolatedBroker>> Controller::fence_one_isolated_b
   ControllerResult<std::optional<IsolatedBroker>> outcome{.response = chosen};
   if (!chosen.is_fenced) return outcome;
   const metadata::Broker& broker = *image()->find_broker(chosen.id);
-  add_fencing(broker, outcome.records);
+  add_fencing_records(broker, outcome.records);
   isolated_epochs_[broker.id] = broker.epoch;
   return outcome;
 }
@@ -92,7 +92,7 @@ Brokers Controller::peers_blocking_unfence(const metadata::Broker& broker, int64
   if (isolated == isolated_epochs_.end() || isolated->second != broker.epoch ||
       MOLDAU_MUTANT("cut-off-broker-unfenced"))
     return {};
-  Brokers peers = broken_links_.peers_of(*image(), broker.id, now_ms);
+  Brokers peers = broken_links_.unreachable_peers(*image(), broker.id, now_ms);
   if (!peers.empty() && can_fence_safely(broker.id, peers)) return peers;
   isolated_epochs_.erase(isolated);
   return {};

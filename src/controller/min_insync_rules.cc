@@ -18,10 +18,10 @@ constexpr std::string_view min_insync_key = "min.insync.replicas";
 constexpr std::string_view unclean_key = "unclean.leader.election.enable";
 
 const std::string* effective_value(const metadata::MetadataImage& image, std::string_view topic, std::string_view key) {
-  const auto& own = image.find_configs(ResourceType::topic, topic);
-  if (const auto found = own.find(key); found != own.end()) return &found->second;
-  const auto& cluster = image.find_configs(ResourceType::broker, "");
-  if (const auto found = cluster.find(key); found != cluster.end()) return &found->second;
+  const auto& topic_configs = image.find_configs(ResourceType::topic, topic);
+  if (const auto found = topic_configs.find(key); found != topic_configs.end()) return &found->second;
+  const auto& cluster_configs = image.find_configs(ResourceType::broker, "");
+  if (const auto found = cluster_configs.find(key); found != cluster_configs.end()) return &found->second;
   return nullptr;
 }
 
@@ -36,9 +36,9 @@ int32_t effective_min_insync_replicas(const metadata::MetadataImage& image, std:
 }
 
 int16_t default_replication_factor(const metadata::MetadataImage& image, int32_t min_insync_fallback) {
-  const int32_t needed = effective_min_insync_replicas(image, "", min_insync_fallback);
+  const int32_t min_isr = effective_min_insync_replicas(image, "", min_insync_fallback);
   const auto brokers = static_cast<int32_t>(std::min<size_t>(image.brokers.size(), INT16_MAX));
-  return static_cast<int16_t>(needed < 2 ? 1 : std::clamp(needed + 1, 1, std::max(brokers, 1)));
+  return static_cast<int16_t>(min_isr < 2 ? 1 : std::clamp(min_isr + 1, 1, std::max(brokers, 1)));
 }
 
 bool effective_unclean_leader_election(const metadata::MetadataImage& image, std::string_view topic, bool fallback) {
@@ -54,17 +54,17 @@ metadata::MetadataRecord cluster_min_insync_record(int32_t value) {
   return {std::move(record), 0};
 }
 
-void add_elr_clearing(const metadata::MetadataImage& image, metadata::MetadataRecords& records) {
+void add_clear_elr_records(const metadata::MetadataImage& image, metadata::MetadataRecords& records) {
   if (image.feature_level(metadata::eligible_leader_replicas_feature) == 0) return;
   std::set<std::string> topics;
-  bool all = false;
+  bool clears_all_topics = false;
   for (const metadata::MetadataRecord& record : records) {
     const auto* config = std::get_if<protocol::ConfigRecord>(&record.message);
     if (config == nullptr || config->name != min_insync_key) continue;
     if (config->resource_type == static_cast<int8_t>(ResourceType::topic)) topics.insert(config->resource_name);
-    if (config->resource_type == static_cast<int8_t>(ResourceType::broker)) all = true;
+    if (config->resource_type == static_cast<int8_t>(ResourceType::broker)) clears_all_topics = true;
   }
-  if (all) topics = {""};
+  if (clears_all_topics) topics = {""};
   for (const std::string& topic : topics) {
     protocol::ClearElrRecord record;
     record.topic_name = topic;

@@ -26,6 +26,6 @@ namespace moldau::controller {
 // An ELR is valid only for the min.insync.replicas under which it was recorded. If the ELR feature is enabled, appends
 // a ClearElrRecord for each topic whose min.insync.replicas is changed by `records`, or a single record for all topics
 // if the broker-level value is changed.
-void add_elr_clearing(const metadata::MetadataImage& image, metadata::MetadataRecords& records);
+void add_clear_elr_records(const metadata::MetadataImage& image, metadata::MetadataRecords& records);
 
 }  // namespace moldau::controller

@@ -22,7 +22,8 @@ struct Requester {
 class MutationQuota {
  public:
   MutationQuota() = default;  // no limit
-  MutationQuota(std::shared_ptr<quotas::Bucket> bucket, quotas::BucketOptions options, int64_t now_us, bool is_strict)
+  MutationQuota(std::shared_ptr<quotas::TokenBucket> bucket, quotas::BucketOptions options, int64_t now_us,
+                bool is_strict)
       : bucket_(std::move(bucket)), options_(options), now_us_(now_us), is_strict_(is_strict) {}
 
   // Charges for created or deleted partitions. In strict mode, returns THROTTLING_QUOTA_EXCEEDED once the quota is
@@ -33,7 +34,7 @@ class MutationQuota {
   [[nodiscard]] int32_t throttle_time_ms() const { return throttle_time_ms_; }
 
  private:
-  std::shared_ptr<quotas::Bucket> bucket_;
+  std::shared_ptr<quotas::TokenBucket> bucket_;
   quotas::BucketOptions options_;
   int64_t now_us_ = 0;
   bool is_strict_ = false;
@@ -42,11 +43,11 @@ class MutationQuota {
 
 class MutationQuotas {
  public:
-  explicit MutationQuotas(quotas::Window window) : burst_s_(window.mutation_burst_s()) {}
+  explicit MutationQuotas(quotas::QuotaWindow window) : burst_s_(window.mutation_burst_s()) {}
 
   // Returns the quota for one request. `requester` is null for requests from other nodes, which have no quota.
-  [[nodiscard]] MutationQuota of(const Requester* requester, const quotas::ClientQuotas& quotas, int64_t now_ms,
-                                 bool is_strict);
+  [[nodiscard]] MutationQuota quota_for(const Requester* requester, const quotas::ClientQuotas& quotas, int64_t now_ms,
+                                        bool is_strict);
 
  private:
   int64_t burst_s_;

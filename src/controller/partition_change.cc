@@ -15,7 +15,7 @@ using metadata::Partition;
 
 namespace {
 
-struct Target {
+struct TargetState {
   Assignment assignment;
   std::vector<Uuid> directories;  // one per replica
   Brokers isr;
@@ -27,13 +27,13 @@ struct Target {
 // A reassignment completes once the adding replicas are in the ISR, so a retained replica that is offline does not
 // block completion (KAFKA-19975). A reassignment that lowers the replication factor waits for all target replicas,
 // because completing earlier could shrink the ISR.
-void complete_reassignment(Target& target) {
+void complete_reassignment(TargetState& target) {
   const Assignment& current = target.assignment;
   if (current.adding.empty() && current.removing.empty()) return;
   Brokers replicas = without(current.replicas, current.removing);
   Brokers isr = without(target.isr, current.removing);
-  const bool lowers_factor = current.adding.size() < current.removing.size();
-  if (isr.empty() || !contains_all(isr, lowers_factor ? replicas : current.adding)) return;
+  const bool lowers_replication_factor = current.adding.size() < current.removing.size();
+  if (isr.empty() || !contains_all(isr, lowers_replication_factor ? replicas : current.adding)) return;
   target.assignment = {.replicas = std::move(replicas), .adding = {}, .removing = {}};
   target.isr = std::move(isr);
 }
@@ -41,7 +41,7 @@ void complete_reassignment(Target& target) {
 // KIP-966: while the ISR is below min.insync.replicas the high watermark cannot advance, so replicas that leave the ISR
 // still have every committed record and join the ELR. A broker that shut down uncleanly is excluded, because it may
 // have lost unflushed records.
-Brokers next_elr(const Partition& partition, const Target& target, const PartitionEvent& event,
+Brokers next_elr(const Partition& partition, const TargetState& target, const PartitionEvent& event,
                  const PartitionRules& rules) {
   const Brokers& replicas = target.assignment.replicas;
   const int32_t required = std::min(rules.min_insync_replicas, static_cast<int32_t>(replicas.size()));
@@ -58,15 +58,15 @@ Brokers next_elr(const Partition& partition, const Target& target, const Partiti
   return elr;
 }
 
-Target target_of(const Partition& partition, const PartitionEvent& event, const PartitionRules& rules) {
-  Target target;
+TargetState target_state(const Partition& partition, const PartitionEvent& event, const PartitionRules& rules) {
+  TargetState target;
   target.assignment =
       event.assignment.value_or(Assignment{partition.replicas, partition.adding_replicas, partition.removing_replicas});
   for (const int32_t broker : event.isr ? *event.isr : partition.isr)
     if (broker != event.broker_to_remove && broker != event.broker_shut_down_uncleanly) target.isr.push_back(broker);
   complete_reassignment(target);
   for (const int32_t broker : target.assignment.replicas) {
-    if (broker == event.broker_of_directory)
+    if (broker == event.directory_broker)
       target.directories.push_back(event.directory);
     else
       target.directories.push_back(partition.has_replica(broker) ? partition.directory_of(broker)
@@ -76,7 +76,7 @@ Target target_of(const Partition& partition, const PartitionEvent& event, const 
   return target;
 }
 
-void elect(const Partition& partition, const PartitionEvent& event, const PartitionRules& rules, Target& target) {
+void elect(const Partition& partition, const PartitionEvent& event, const PartitionRules& rules, TargetState& target) {
   const Brokers& replicas = target.assignment.replicas;
   const auto is_log_online = [&](int32_t broker) {
     const auto index = static_cast<size_t>(std::ranges::find(replicas, broker) - replicas.begin());
@@ -124,7 +124,7 @@ void elect(const Partition& partition, const PartitionEvent& event, const Partit
 
 // Writes the election result to `record`. A leader elected from the ELR is also moved from the target ELR to the target
 // ISR.
-void write_leader(const Partition& partition, Target& target, protocol::PartitionChangeRecord& record) {
+void write_leader(const Partition& partition, TargetState& target, protocol::PartitionChangeRecord& record) {
   if (target.leader == partition.leader) {
     // Setting the leader bumps the leader epoch, which fences fetches from the removed replicas.
     if (!contains_all(target.assignment.replicas, partition.replicas)) record.leader = partition.leader;
@@ -142,7 +142,7 @@ void write_leader(const Partition& partition, Target& target, protocol::Partitio
     record.leader_recovery_state = static_cast<int8_t>(LeaderRecoveryState::recovering);
 }
 
-void write_assignment(const Partition& partition, const Target& target, const PartitionRules& rules,
+void write_assignment(const Partition& partition, const TargetState& target, const PartitionRules& rules,
                       protocol::PartitionChangeRecord& record) {
   if (rules.version->has_directory_assignment() && target.directories != partition.directories)
     record.directories = target.directories;
@@ -165,7 +165,7 @@ void write_last_known_leader(const Partition& partition, protocol::PartitionChan
 
 std::optional<metadata::MetadataRecord> partition_change(const Uuid& topic_id, const Partition& partition,
                                                          const PartitionEvent& event, const PartitionRules& rules) {
-  Target target = target_of(partition, event, rules);
+  TargetState target = target_state(partition, event, rules);
   elect(partition, event, rules, target);
 
   protocol::PartitionChangeRecord record;
@@ -186,7 +186,7 @@ std::optional<metadata::MetadataRecord> partition_change(const Uuid& topic_id, c
   if (event.recovery_state && *event.recovery_state != partition.leader_recovery_state)
     record.leader_recovery_state = static_cast<int8_t>(*event.recovery_state);
   if (record == no_change) return std::nullopt;
-  return metadata::MetadataRecord{std::move(record), rules.version->partition_record};
+  return metadata::MetadataRecord{std::move(record), rules.version->partition_record_version};
 }
 
 }  // namespace moldau::controller

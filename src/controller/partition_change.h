@@ -23,7 +23,7 @@ struct PartitionEvent {
   int32_t broker_to_remove = metadata::no_leader;            // leaves the ISR and cannot lead: fenced or stopping
   int32_t broker_to_add = metadata::no_leader;               // may lead although the image still shows it as fenced
   int32_t broker_shut_down_uncleanly = metadata::no_leader;  // leaves ISR and ELR, because it may have lost records
-  int32_t broker_of_directory = metadata::no_leader;         // reported that its replica is now in `directory`
+  int32_t directory_broker = metadata::no_leader;            // reported that its replica is now in `directory`
   Uuid directory = metadata::unassigned_directory;
   bool elects_preferred = false;            // elect the preferred replica if it is in sync
   bool accepts_lost_log = false;            // as a last resort, elect a broker whose log is corrupt or lost

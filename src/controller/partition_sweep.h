@@ -18,9 +18,9 @@ namespace moldau::controller {
   return [broker](const metadata::Partition& partition) { return contains(partition.isr, broker); };
 }
 
-class PartitionSweep {
+class PartitionUpdater {
  public:
-  PartitionSweep(const metadata::MetadataImage& image, const ControllerOptions& options)
+  PartitionUpdater(const metadata::MetadataImage& image, const ControllerOptions& options)
       : image_(image), options_(options) {
     rules_.is_active = [&image](int32_t broker) { return image.is_active(broker); };
     rules_.has_online_directory = [&image](int32_t broker, const Uuid& directory) {
@@ -53,9 +53,9 @@ class PartitionSweep {
   }
   // Runs a preferred or an unclean election. With `accepts_lost_log`, which only operators request, a replica whose log
   // is lost also qualifies. Null if no new leader would be elected.
-  [[nodiscard]] std::optional<metadata::MetadataRecord> election(const metadata::Topic& topic,
-                                                                 const metadata::Partition& partition, bool preferred,
-                                                                 bool accepts_lost_log = false) {
+  [[nodiscard]] std::optional<metadata::MetadataRecord> elect_leader(const metadata::Topic& topic,
+                                                                     const metadata::Partition& partition,
+                                                                     bool preferred, bool accepts_lost_log = false) {
     load_topic_rules(topic);
     if (!preferred) rules_.unclean_leader_election = true;
     auto record = partition_change(topic.id, partition,

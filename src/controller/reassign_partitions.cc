@@ -23,10 +23,10 @@ using protocol::ErrorCode;
 
 namespace {
 
-result<PartitionEvent, ApiError> cancellation(const std::string& topic, const Partition& partition,
-                                              bool may_elect_uncleanly) {
+result<PartitionEvent, ApiError> cancellation_event(const std::string& topic, const Partition& partition,
+                                                    bool may_elect_uncleanly) {
   if (partition.adding_replicas.empty() && partition.removing_replicas.empty())
-    return fail(metadata::plain_error(ErrorCode::no_reassignment_in_progress));
+    return fail(metadata::default_error(ErrorCode::no_reassignment_in_progress));
   PartitionEvent event{.isr = without(partition.isr, partition.adding_replicas),
                        .assignment = Assignment{without(partition.replicas, partition.adding_replicas), {}, {}}};
   if (!event.isr->empty()) return event;
@@ -40,12 +40,13 @@ result<PartitionEvent, ApiError> cancellation(const std::string& topic, const Pa
   return event;
 }
 
-result<PartitionEvent, ApiError> move_to(const MetadataImage& image, const Partition& partition, const Brokers& target,
-                                         bool may_change_factor, bool is_schedule) {
+result<PartitionEvent, ApiError> reassignment_event(const MetadataImage& image, const Partition& partition,
+                                                    const Brokers& target, bool allow_replication_factor_change,
+                                                    bool is_schedule) {
   if (auto error = check_manual_assignment(image, target, std::nullopt, is_schedule, partition.replicas))
     return fail(std::move(*error));
   const size_t factor = without(partition.replicas, partition.removing_replicas).size();
-  if (!may_change_factor && target.size() != factor)
+  if (!allow_replication_factor_change && target.size() != factor)
     return fail(ApiError{ErrorCode::invalid_replication_factor,
                          fmt::format("The replication factor is changed from {} to {}", factor, target.size())});
   Assignment assignment{.replicas = target,
@@ -66,7 +67,7 @@ ControllerResult<AlterPartitionReassignmentsResponse> Controller::handle(
   outcome.response.error_message = std::nullopt;
   outcome.response.allow_replication_factor_change = request.allow_replication_factor_change;
   const MetadataImage& current = *image();
-  PartitionSweep sweep(current, options_);
+  PartitionUpdater updater(current, options_);
 
   const auto reassign = [&](const std::string& name, int32_t index,
                             const std::optional<Brokers>& target) -> result<void, ApiError> {
@@ -83,10 +84,11 @@ ControllerResult<AlterPartitionReassignmentsResponse> Controller::handle(
     const bool may_elect_uncleanly =
         effective_unclean_leader_election(current, name, options_.default_unclean_leader_election_enable);
     const bool is_schedule = metadata::is_schedule_topic(current.find_configs(metadata::ResourceType::topic, name));
-    MOLDAU_TRY(const PartitionEvent event,
-               target ? move_to(current, *partition, *target, request.allow_replication_factor_change, is_schedule)
-                      : cancellation(name, *partition, may_elect_uncleanly));
-    if (auto record = sweep.change(*topic, *partition, event)) outcome.records.push_back(std::move(*record));
+    MOLDAU_TRY(
+        const PartitionEvent event,
+        target ? reassignment_event(current, *partition, *target, request.allow_replication_factor_change, is_schedule)
+               : cancellation_event(name, *partition, may_elect_uncleanly));
+    if (auto record = updater.change(*topic, *partition, event)) outcome.records.push_back(std::move(*record));
     return {};
   };
 

@@ -8,15 +8,15 @@ namespace {
 
 using protocol::ErrorCode;
 
-class MoveWorld : public World {
+class ReassignmentWorld : public World {
  public:
   // Topic "t" on brokers 1 and 2; brokers 3 and 4 have no replicas.
-  MoveWorld() : World(4) {
+  ReassignmentWorld() : World(4) {
     protocol::CreateTopicsRequest request;
     request.topics.push_back({"t", -1, -1, {{0, {1, 2}, {}}}, {}, {}});
     EXPECT_EQ(send(request).response.topics.at(0).error_code, ErrorCode::none);
   }
-  ErrorCode move(std::optional<std::vector<int32_t>> to, bool may_change_factor = true) {
+  ErrorCode reassign(std::optional<std::vector<int32_t>> to, bool may_change_factor = true) {
     protocol::AlterPartitionReassignmentsRequest request;
     request.allow_replication_factor_change = may_change_factor;
     auto& topic = request.topics.emplace_back();
@@ -40,8 +40,8 @@ class MoveWorld : public World {
 };
 
 TEST(Reassignment, completes_when_adding_replicas_are_in_sync) {
-  MoveWorld world;
-  EXPECT_EQ(world.move(ids({3, 4})), ErrorCode::none);
+  ReassignmentWorld world;
+  EXPECT_EQ(world.reassign(ids({3, 4})), ErrorCode::none);
   EXPECT_EQ(world.partition("t").replicas, ids({3, 4, 1, 2}));
   EXPECT_EQ(world.partition("t").adding_replicas, ids({3, 4}));
   EXPECT_EQ(world.partition("t").removing_replicas, ids({1, 2}));
@@ -60,9 +60,9 @@ TEST(Reassignment, completes_when_adding_replicas_are_in_sync) {
 }
 
 TEST(Reassignment, completes_although_a_retained_replica_is_offline) {
-  MoveWorld world;
+  ReassignmentWorld world;
   world.shut_down(2);
-  EXPECT_EQ(world.move(ids({3, 2})), ErrorCode::none);
+  EXPECT_EQ(world.reassign(ids({3, 2})), ErrorCode::none);
   EXPECT_EQ(world.partition("t").replicas, ids({3, 2, 1}));
   EXPECT_EQ(world.propose({1, 3}), ErrorCode::new_leader_elected);
   EXPECT_EQ(world.partition("t").replicas, ids({3, 2}));
@@ -70,30 +70,30 @@ TEST(Reassignment, completes_although_a_retained_replica_is_offline) {
 }
 
 TEST(Reassignment, lowering_replication_factor_waits_for_all_target_replicas) {
-  MoveWorld world;
-  EXPECT_EQ(world.move(ids({1, 2, 3})), ErrorCode::none);
+  ReassignmentWorld world;
+  EXPECT_EQ(world.reassign(ids({1, 2, 3})), ErrorCode::none);
   EXPECT_EQ(world.propose({1, 2, 3}), ErrorCode::none);
   world.shut_down(2);
-  EXPECT_EQ(world.move(ids({1, 2})), ErrorCode::none);
+  EXPECT_EQ(world.reassign(ids({1, 2})), ErrorCode::none);
   EXPECT_EQ(world.partition("t").removing_replicas, ids({3})) << "completing now would shrink the ISR to one replica";
 }
 
 TEST(Reassignment, bumps_leader_epoch_when_a_follower_is_removed) {
-  MoveWorld world;
+  ReassignmentWorld world;
   const int32_t epoch = world.partition("t").leader_epoch;
-  EXPECT_EQ(world.move(ids({1})), ErrorCode::none);
+  EXPECT_EQ(world.reassign(ids({1})), ErrorCode::none);
   EXPECT_EQ(world.partition("t").replicas, ids({1})) << "there is nothing to replicate";
   EXPECT_EQ(world.partition("t").leader, 1);
   EXPECT_EQ(world.partition("t").leader_epoch, epoch + 1);
 }
 
 TEST(Reassignment, can_be_cancelled_and_replaced) {
-  MoveWorld world;
-  EXPECT_EQ(world.move(std::nullopt), ErrorCode::no_reassignment_in_progress);
-  EXPECT_EQ(world.move(ids({1, 3})), ErrorCode::none);
-  EXPECT_EQ(world.move(ids({1, 4})), ErrorCode::none);
+  ReassignmentWorld world;
+  EXPECT_EQ(world.reassign(std::nullopt), ErrorCode::no_reassignment_in_progress);
+  EXPECT_EQ(world.reassign(ids({1, 3})), ErrorCode::none);
+  EXPECT_EQ(world.reassign(ids({1, 4})), ErrorCode::none);
   EXPECT_EQ(world.partition("t").adding_replicas, ids({4}));
-  EXPECT_EQ(world.move(std::nullopt), ErrorCode::none);
+  EXPECT_EQ(world.reassign(std::nullopt), ErrorCode::none);
   EXPECT_EQ(world.partition("t").isr, ids({1, 2}));
   EXPECT_EQ(world.partition("t").adding_replicas, ids({}));
   EXPECT_EQ(world.partition("t").removing_replicas, ids({}));
@@ -101,7 +101,7 @@ TEST(Reassignment, can_be_cancelled_and_replaced) {
 }
 
 TEST(Reassignment, cordoned_broker_can_be_kept_but_not_added) {
-  MoveWorld world;
+  ReassignmentWorld world;
   for (const int32_t id : {2, 3}) {
     protocol::BrokerHeartbeatRequest request;
     request.broker_id = id;
@@ -109,17 +109,17 @@ TEST(Reassignment, cordoned_broker_can_be_kept_but_not_added) {
     request.cordoned_log_dirs = std::vector{id_of(-id)};
     world.send(request);
   }
-  EXPECT_EQ(world.move(ids({3, 2})), ErrorCode::invalid_replica_assignment);
-  EXPECT_EQ(world.move(ids({4, 2})), ErrorCode::none);
+  EXPECT_EQ(world.reassign(ids({3, 2})), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(world.reassign(ids({4, 2})), ErrorCode::none);
 }
 
 TEST(Reassignment, rejects_invalid_assignments_and_replication_factor_change) {
-  MoveWorld world;
-  EXPECT_EQ(world.move(ids({1, 9})), ErrorCode::invalid_replica_assignment);
-  EXPECT_EQ(world.move(ids({1, 1})), ErrorCode::invalid_replica_assignment);
-  EXPECT_EQ(world.move(ids({})), ErrorCode::invalid_replica_assignment);
-  EXPECT_EQ(world.move(ids({1, 2, 3}), false), ErrorCode::invalid_replication_factor);
-  EXPECT_EQ(world.move(ids({1, 2})), ErrorCode::none);
+  ReassignmentWorld world;
+  EXPECT_EQ(world.reassign(ids({1, 9})), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(world.reassign(ids({1, 1})), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(world.reassign(ids({})), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(world.reassign(ids({1, 2, 3}), false), ErrorCode::invalid_replication_factor);
+  EXPECT_EQ(world.reassign(ids({1, 2})), ErrorCode::none);
   EXPECT_EQ(world.partition("t").partition_epoch, 0);
 }
 

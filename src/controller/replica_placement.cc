@@ -17,7 +17,7 @@ void shuffle(auto& values, const Random& random) {
 }
 
 // Returns brokers round-robin, each at most once per round. Each round starts one broker later.
-class Ring {
+class BrokerRing {
  public:
   void add(int32_t broker) { brokers_.push_back(broker); }
   void randomize_start(const Random& random) {
@@ -44,8 +44,8 @@ class Ring {
 };
 
 struct Rack {
-  Ring unfenced;
-  Ring fenced;
+  BrokerRing unfenced;
+  BrokerRing fenced;
   std::optional<int32_t> next(size_t round) {
     if (const auto broker = unfenced.next(round)) return broker;
     return fenced.next(round);

@@ -27,15 +27,15 @@ class ScheduleTopics : public ::testing::Test {
     EXPECT_THAT(error.message, ::testing::HasSubstr(substring));
   }
 
-  static protocol::CreateTopicsRequest creation(const std::string& name, const Settings& settings,
-                                                int32_t partitions = 1, int16_t factor = 1) {
+  static protocol::CreateTopicsRequest create_request(const std::string& name, const Settings& settings,
+                                                      int32_t partitions = 1, int16_t factor = 1) {
     protocol::CreateTopicsRequest request;
     request.topics.push_back({name, partitions, factor, {}, {}, {}});
     for (const auto& [key, value] : settings) request.topics[0].configs.push_back({key, value, {}});
     return request;
   }
   ApiError create(const std::string& name, const Settings& settings, int32_t partitions = 1, int16_t factor = 1) {
-    return error_of(world.send(creation(name, settings, partitions, factor)).response.topics.at(0));
+    return error_of(world.send(create_request(name, settings, partitions, factor)).response.topics.at(0));
   }
   // Alters the configs of all given topics in one request, and returns the last topic's result.
   template <class Request = protocol::IncrementalAlterConfigsRequest>
@@ -58,7 +58,8 @@ class ScheduleTopics : public ::testing::Test {
   ApiError replace(const std::string& name, const Settings& settings) {
     return alter_all<protocol::AlterConfigsRequest>({{name, settings}});
   }
-  ApiError grow(const std::vector<std::string>& names, int32_t count, const std::vector<int32_t>& replicas = {}) {
+  ApiError add_partitions(const std::vector<std::string>& names, int32_t count,
+                          const std::vector<int32_t>& replicas = {}) {
     protocol::CreatePartitionsRequest request;
     for (const std::string& name : names) request.topics.push_back({name, count, std::nullopt, {}});
     if (!replicas.empty()) request.topics[0].assignments.emplace().emplace_back().broker_ids = replicas;
@@ -135,12 +136,12 @@ TEST_F(ScheduleTopics, form_chains_but_no_cycles) {
 }
 
 TEST_F(ScheduleTopics, are_created_and_grow_together_with_their_targets) {
-  auto request = creation("s", {{target, "new"}});
-  request.topics.push_back(creation("new", {}).topics[0]);
+  auto request = create_request("s", {{target, "new"}});
+  request.topics.push_back(create_request("new", {}).topics[0]);
   world.send(request);
   EXPECT_EQ(stored("s"), with_implied({{target, "new"}}));
-  expect_rejected(grow({"s"}, 2), "Add partitions", ErrorCode::invalid_partitions);
-  expect_ok(grow({"s", "new"}, 2));
+  expect_rejected(add_partitions({"s"}, 2), "Add partitions", ErrorCode::invalid_partitions);
+  expect_ok(add_partitions({"s", "new"}, 2));
   EXPECT_EQ(world.image().find_topic("s")->partitions.size(), 2U);
 }
 
@@ -187,13 +188,13 @@ TEST_F(ScheduleTopics, are_not_placed_on_kafka_brokers) {
   expect_ok(create("wide", {}, 9, 3));
   expect_rejected(create("s", {{target, "wide"}}, 4, 3), "Only 2 broker(s)", ErrorCode::invalid_replication_factor);
   expect_ok(create("s", {{target, "wide"}}, 4, 2));
-  expect_ok(grow({"s"}, 8));
+  expect_ok(add_partitions({"s"}, 8));
   for (size_t i = 0; i < 8; ++i) EXPECT_FALSE(world.partition("s", i).has_replica(3));
 
-  auto manual = creation("manual", {{target, "t"}}, -1, -1);
+  auto manual = create_request("manual", {{target, "t"}}, -1, -1);
   manual.topics[0].assignments.emplace_back().broker_ids = {1, 3};
   for (const ApiError& error :
-       {error_of(world.send(manual).response.topics.at(0)), grow({"s"}, 9, {1, 3}), reassign("s", {1, 3})})
+       {error_of(world.send(manual).response.topics.at(0)), add_partitions({"s"}, 9, {1, 3}), reassign("s", {1, 3})})
     expect_rejected(error, "broker 3", ErrorCode::invalid_replica_assignment);
   expect_ok(create("everywhere", {}, 1, 3));
   expect_rejected(alter("everywhere", {{target, "t"}}), "broker 3");
@@ -210,7 +211,7 @@ TEST_F(ScheduleTopics, can_be_managed_after_kafka_has_taken_over_a_replica) {
 
 TEST_F(ScheduleTopics, moldau_configs_are_described_as_read_only) {
   const auto created =
-      world.send(creation("s", {{target, "t"}, {"moldau.durable.acks", "false"}})).response.topics.at(0);
+      world.send(create_request("s", {{target, "t"}, {"moldau.durable.acks", "false"}})).response.topics.at(0);
   for (const auto& config : created.configs.value())
     EXPECT_EQ(config.read_only, config.name.starts_with("moldau.")) << config.name;
   EXPECT_EQ(described_read_only("s"), (metadata::ConfigMap{{target, "t"}, {"moldau.durable.acks", "false"}}));

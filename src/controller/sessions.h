@@ -12,16 +12,16 @@
 
 namespace moldau::controller {
 
-class Sessions {
+class BrokerSessions {
  public:
   // `local_broker` is the broker in this process. Once it has registered, its session never expires.
-  Sessions(int32_t local_broker, int64_t timeout_ms) : local_broker_(local_broker), timeout_ms_(timeout_ms) {}
+  BrokerSessions(int32_t local_broker, int64_t timeout_ms) : local_broker_(local_broker), timeout_ms_(timeout_ms) {}
 
   // Starts a session with a full timeout for a broker that a previous controller unfenced.
   void begin(int32_t broker, int64_t now_ms);
   // Starts a session for a broker that has just registered, replacing the session of any previous incarnation.
-  void registered(int32_t broker, int64_t now_ms);
-  void heartbeat(int32_t broker, int64_t now_ms, Offset applied);
+  void on_registered(int32_t broker, int64_t now_ms);
+  void heartbeat(int32_t broker, int64_t now_ms, Offset applied_offset);
 
   // Records that the broker closed its connection. Until the broker's next heartbeat, another incarnation may register
   // with the same id.
@@ -38,7 +38,7 @@ class Sessions {
   void detect_stall(int64_t now_ms);
 
   // The metadata offset that the broker has applied; no_offset before its first heartbeat.
-  [[nodiscard]] Offset applied(int32_t broker) const;
+  [[nodiscard]] Offset applied_offset(int32_t broker) const;
   // For a broker in controlled shutdown, stores the offset of the last record that moved a leadership away from the
   // broker.
   void set_shutdown_offset(int32_t broker, Offset last_offset) { sessions_[broker].shutdown_offset = last_offset; }
@@ -47,7 +47,7 @@ class Sessions {
  private:
   struct Session {
     int64_t last_contact_ms = 0;
-    Offset applied = no_offset;
+    Offset applied_offset = no_offset;
     std::optional<Offset> shutdown_offset;
     bool never_expires = false;
     bool is_disconnected = false;

@@ -40,13 +40,13 @@ TEST(Sessions, are_reset_after_a_controller_stall) {
 }
 
 TEST(Sessions, a_live_session_blocks_duplicate_registration) {
-  Sessions sessions(1, 9000);
+  BrokerSessions sessions(1, 9000);
   sessions.begin(1, 0);
   sessions.begin(2, 0);
   EXPECT_FALSE(sessions.is_id_in_use(1, 0)) << "the local broker's previous incarnation is gone";
   EXPECT_TRUE(sessions.is_id_in_use(2, 8999));
   EXPECT_FALSE(sessions.is_id_in_use(2, 9000));
-  sessions.registered(1, 0);
+  sessions.on_registered(1, 0);
   EXPECT_TRUE(sessions.is_id_in_use(1, 1'000'000));
 }
 

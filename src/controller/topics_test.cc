@@ -27,7 +27,7 @@ TEST(CreateTopics, writes_configs_before_partitions_and_assigns_the_brokers_dire
   ASSERT_TRUE(topic.configs);
   EXPECT_GT(topic.configs->size(), 20U);
   EXPECT_TRUE(std::ranges::is_sorted(*topic.configs, {}, [](const auto& entry) { return entry.name; }));
-  EXPECT_EQ(world.names_from(before),
+  EXPECT_EQ(world.record_names_from(before),
             (std::vector<std::string_view>{"TopicRecord", "ConfigRecord", "ConfigRecord", "ClearElrRecord",
                                            "PartitionRecord", "PartitionRecord"}));
   EXPECT_EQ(world.partition("t", 1).directories, std::vector<Uuid>{id_of(-1)});
@@ -189,9 +189,9 @@ TEST(Placement, a_broker_in_controlled_shutdown_still_gets_replicas) {
   ASSERT_FALSE(world.heartbeat(3, false, true).should_shut_down);
   for (const std::string name : {"stopping", "stopped"}) {
     ASSERT_EQ(world.create(name, 1, 3).error_code, ErrorCode::none) << name;
-    protocol::CreatePartitionsRequest more;
-    more.topics.push_back({.name = name, .count = 6, .assignments = std::nullopt});
-    ASSERT_EQ(world.send(more).response.results.at(0).error_code, ErrorCode::none) << name;
+    protocol::CreatePartitionsRequest add_partitions;
+    add_partitions.topics.push_back({.name = name, .count = 6, .assignments = std::nullopt});
+    ASSERT_EQ(world.send(add_partitions).response.results.at(0).error_code, ErrorCode::none) << name;
     for (const metadata::Partition& partition : world.image().find_topic(name)->partitions) {
       EXPECT_EQ(partition.replicas.back(), 3) << name;
       EXPECT_EQ(partition.isr.size(), 2U) << name;

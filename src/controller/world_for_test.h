@@ -40,8 +40,8 @@ class World {
     ControllerOptions options;
     options.node_id = controller_id_;
     options.cluster_id = "c";
-    options.config.static_config = &fixed_;
-    options.random_uuid = [this] { return id_of(++uuids_); };
+    options.config.static_config = &static_config_;
+    options.random_uuid = [this] { return id_of(++uuid_counter_); };
     options.random = [this] { return random_(); };
     return options;
   }
@@ -71,7 +71,7 @@ class World {
     LocalNode node;
     node.node_id = id;
     node.cluster_id = "c";
-    node.incarnation_id = id_of(++uuids_);
+    node.incarnation_id = id_of(++uuid_counter_);
     node.endpoints = {{"PLAINTEXT", "h", 9092, 0}};
     node.log_dirs = log_dirs.empty() ? std::vector{id_of(-id)} : std::move(log_dirs);
     const auto outcome = send(broker_registration(node, previous_epoch));
@@ -131,7 +131,7 @@ class World {
   const MetadataImage& image() { return *controller_->image(); }
   Controller& controller() { return *controller_; }
   Offset end() { return Offset(static_cast<int64_t>(log.size())); }
-  std::vector<std::string_view> names_from(size_t first) {
+  std::vector<std::string_view> record_names_from(size_t first) {
     std::vector<std::string_view> names;
     for (size_t i = first; i < log.size(); ++i) names.push_back(metadata::record_name(log[i]));
     return names;
@@ -143,8 +143,8 @@ class World {
  private:
   int32_t controller_id_;
   std::optional<Controller> controller_;
-  metadata::ConfigMap fixed_;
-  int64_t uuids_ = 0;
+  metadata::ConfigMap static_config_;
+  int64_t uuid_counter_ = 0;
   std::mt19937_64 random_{5};
 };
 

@@ -23,34 +23,35 @@
 namespace moldau::coordinators {
 
 template <class StateMachine>
-class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarget {
+class CoordinatorHost final : private CoordinatorAppender::Listener, private ReplayTarget {
  public:
   using Call = typename StateMachine::Call;
   using Request = typename StateMachine::Request;
   using Response = typename StateMachine::Response;
   using Output = typename StateMachine::Output;
   // Encodes an append as a record batch.
-  using Encode = EpochAppends::Batch (*)(const typename StateMachine::Append& append, int64_t now_ms);
+  using BatchEncoder = CoordinatorAppender::Batch (*)(const typename StateMachine::Append& append, int64_t now_ms);
   // An event that is not a request, such as a deleted topic.
   using Event = std::function<Output(StateMachine&, int64_t now_ms)>;
   // Performs the side effects that the state machine requests other than appends and responses, such as writing
   // transaction markers. The results are reported back to the state machine as events.
-  using Perform = std::function<void(Output& output)>;
+  using SideEffectHandler = std::function<void(Output& output)>;
 
   // `factory` creates a fresh state machine for each load attempt.
   CoordinatorHost(runtime::Environment& environment, replicas::Partition& partition, int64_t commit_timeout_ms,
-                  Encode encode, std::function<StateMachine()> factory, Perform perform = nullptr)
+                  BatchEncoder encode, std::function<StateMachine()> factory,
+                  SideEffectHandler on_side_effects = nullptr)
       : environment_(environment),
         partition_(partition),
         encode_(encode),
         factory_(std::move(factory)),
-        perform_(std::move(perform)),
-        machine_(factory_()),
-        appends_(partition, *this, commit_timeout_ms),
+        on_side_effects_(std::move(on_side_effects)),
+        state_machine_(factory_()),
+        appender_(partition, *this, commit_timeout_ms),
         started_ms_(partition.log().expiry_now_ms()),
         started_us_(runtime::Shard::current().now_us()) {}
   ~CoordinatorHost() {
-    MOLDAU_ASSERT(pending_.empty());
+    MOLDAU_ASSERT(pending_requests_.empty());
     if (timer_ != runtime::no_timer) runtime::Shard::current().cancel(timer_);
   }
 
@@ -65,7 +66,7 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
   // Passes an event to the state machine, deferring it until loading completes.
   void handle(Event event);
 
-  [[nodiscard]] const StateMachine& machine() const { return machine_; }
+  [[nodiscard]] const StateMachine& machine() const { return state_machine_; }
   [[nodiscard]] replicas::Partition& partition() { return partition_; }
 
  private:
@@ -74,20 +75,22 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
     runtime::Signal completed;
   };
 
-  void on_committed(EpochAppends::Id id) override { process_output(machine_.on_committed(id, now_ms())); }
-  void on_failed(EpochAppends::Id id, protocol::ErrorCode error) override {
-    process_output(machine_.on_append_failed(id, error, now_ms()));
+  void on_committed(CoordinatorAppender::Id id) override { process_output(state_machine_.on_committed(id, now_ms())); }
+  void on_failed(CoordinatorAppender::Id id, protocol::ErrorCode error) override {
+    process_output(state_machine_.on_append_failed(id, error, now_ms()));
   }
-  void on_timed_out(EpochAppends::Id id) override { process_output(machine_.on_commit_timed_out(id, now_ms())); }
-  void on_deposed() override { unload(); }
+  void on_timed_out(CoordinatorAppender::Id id) override {
+    process_output(state_machine_.on_commit_timed_out(id, now_ms()));
+  }
+  void on_leadership_lost() override { unload(); }
 
   void replay(ByteView key, std::optional<ByteView> value, int64_t producer_id) override {
-    machine_.replay(key, value, producer_id);
+    state_machine_.replay(key, value, producer_id);
   }
   void replay_marker(int64_t producer_id, bool is_commit) override {
-    machine_.replay_transaction_marker(producer_id, is_commit);
+    state_machine_.replay_transaction_marker(producer_id, is_commit);
   }
-  void begin_uncommitted() override { loaded_uncommitted_ = machine_.begin_uncommitted(); }
+  void begin_uncommitted() override { uncommitted_load_id_ = state_machine_.begin_uncommitted(); }
 
   // The coordinator's current time: the log's expiration clock when the host was created, plus the monotonic time
   // elapsed since. A wall clock jump therefore expires neither sessions nor offsets.
@@ -95,7 +98,7 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
     return started_ms_ + (runtime::Shard::current().now_us() - started_us_) / 1000;
   }
   [[nodiscard]] runtime::task<void> load();
-  void finish_loading(const ReplayedLog& replayed);
+  void finish_loading(const LogReplayResult& replayed);
   void unload();
   void process_output(Output output);
   void arm_timer();
@@ -103,23 +106,23 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
 
   runtime::Environment& environment_;
   replicas::Partition& partition_;
-  const Encode encode_;
+  const BatchEncoder encode_;
   const std::function<StateMachine()> factory_;
-  const Perform perform_;
-  StateMachine machine_;
-  EpochAppends appends_;
+  const SideEffectHandler on_side_effects_;
+  StateMachine state_machine_;
+  CoordinatorAppender appender_;
   int64_t started_ms_;
   int64_t started_us_;
   uint64_t next_token_ = 1;
-  std::unordered_map<uint64_t, Waiter*> pending_;
-  std::optional<EpochAppends::Id> loaded_uncommitted_;
+  std::unordered_map<uint64_t, Waiter*> pending_requests_;
+  std::optional<CoordinatorAppender::Id> uncommitted_load_id_;
   std::vector<Event> deferred_events_;
   bool is_loaded_ = false;
   bool is_unloaded_ = false;
   runtime::Signal unloaded_;
   runtime::TimerId timer_ = runtime::no_timer;
   int64_t timer_deadline_ms_ = 0;
-  bool was_late_ = false;
+  bool was_timer_late_ = false;
   runtime::Scope background_;
 };
 
@@ -139,27 +142,28 @@ runtime::task<void> CoordinatorHost<StateMachine>::load() {
     }
     log_error("cannot load {}-{}: {}. Retrying in {} ms", partition_.topic(), partition_.index(),
               replayed.error().message, backoff_ms);
-    machine_ = factory_();
-    loaded_uncommitted_.reset();
+    state_machine_ = factory_();
+    uncommitted_load_id_.reset();
     (void)co_await unloaded_.wait_until(shard.now_us() + backoff_ms * 1000);
   }
 }
 
 template <class StateMachine>
-void CoordinatorHost<StateMachine>::finish_loading(const ReplayedLog& replayed) {
+void CoordinatorHost<StateMachine>::finish_loading(const LogReplayResult& replayed) {
   is_loaded_ = true;
-  if (loaded_uncommitted_) appends_.expect_commit(*loaded_uncommitted_, replayed.end);
-  process_output(machine_.finish_loading(now_ms()));
-  for (const Event& event : std::exchange(deferred_events_, {})) process_output(event(machine_, now_ms()));
+  if (uncommitted_load_id_) appender_.track_commit(*uncommitted_load_id_, replayed.end);
+  process_output(state_machine_.finish_loading(now_ms()));
+  for (const Event& event : std::exchange(deferred_events_, {})) process_output(event(state_machine_, now_ms()));
 }
 
 template <class StateMachine>
 runtime::task<typename StateMachine::Response> CoordinatorHost<StateMachine>::submit(Call call, Request request) {
-  (void)appends_.is_current();  // If leadership was lost, this unloads the coordinator, which then rejects the request.
+  (void)appender_
+      .check_leadership();  // If leadership was lost, this unloads the coordinator, which then rejects the request.
   call.token = next_token_++;
   Waiter waiter;
-  pending_.emplace(call.token, &waiter);
-  process_output(machine_.step(call, request, now_ms()));
+  pending_requests_.emplace(call.token, &waiter);
+  process_output(state_machine_.step(call, request, now_ms()));
   while (!waiter.response) co_await waiter.completed.wait();
   co_return std::move(*waiter.response);
 }
@@ -167,7 +171,7 @@ runtime::task<typename StateMachine::Response> CoordinatorHost<StateMachine>::su
 template <class StateMachine>
 void CoordinatorHost<StateMachine>::handle(Event event) {
   if (is_loaded_)
-    process_output(event(machine_, now_ms()));
+    process_output(event(state_machine_, now_ms()));
   else
     deferred_events_.push_back(std::move(event));
 }
@@ -176,38 +180,38 @@ template <class StateMachine>
 void CoordinatorHost<StateMachine>::unload() {
   is_unloaded_ = true;
   unloaded_.notify_all();
-  process_output(machine_.unload());
+  process_output(state_machine_.unload());
 }
 
 template <class StateMachine>
 runtime::task<void> CoordinatorHost<StateMachine>::stop() {
   unload();
-  co_await appends_.stop();
+  co_await appender_.stop();
   co_await background_.join();
 }
 
 template <class StateMachine>
 void CoordinatorHost<StateMachine>::process_output(Output output) {
   for (auto& reply : output.replies) {
-    const auto waiter = pending_.find(reply.token);
-    MOLDAU_ASSERT_MSG(waiter != pending_.end(), "the coordinator responded to a request twice");
+    const auto waiter = pending_requests_.find(reply.token);
+    MOLDAU_ASSERT_MSG(waiter != pending_requests_.end(), "the coordinator responded to a request twice");
     waiter->second->response = std::move(reply.response);
     waiter->second->completed.notify_all();
-    pending_.erase(waiter);
+    pending_requests_.erase(waiter);
   }
   // Timestamp the records with the wall clock, not now_ms(). The log validates timestamps against the wall clock
   // (message.timestamp.after.max.ms), which may have been set back since the host was created.
-  std::vector<EpochAppends::Batch> batches;
+  std::vector<CoordinatorAppender::Batch> batches;
   for (const auto& append : output.appends) batches.push_back(encode_(append, environment_.wall_clock_ms()));
-  appends_.write(std::move(batches));
-  if (perform_) perform_(output);
+  appender_.write(std::move(batches));
+  if (on_side_effects_) on_side_effects_(output);
   arm_timer();
 }
 
 template <class StateMachine>
 void CoordinatorHost<StateMachine>::arm_timer() {
   runtime::Shard& shard = runtime::Shard::current();
-  const std::optional<int64_t> deadline_ms = is_unloaded_ ? std::nullopt : machine_.next_deadline();
+  const std::optional<int64_t> deadline_ms = is_unloaded_ ? std::nullopt : state_machine_.next_deadline();
   // Keep a timer that fires no later than the new deadline; on_timer() then re-arms it.
   if (timer_ != runtime::no_timer && deadline_ms && *deadline_ms >= timer_deadline_ms_) return;
   if (timer_ != runtime::no_timer) shard.cancel(std::exchange(timer_, runtime::no_timer));
@@ -224,13 +228,13 @@ void CoordinatorHost<StateMachine>::on_timer() {
   // If the process stalled, heartbeats may still be unread in the sockets. Allow time to process them before expiring
   // sessions.
   const bool is_late = now_ms() - timer_deadline_ms_ > stall_threshold_ms;
-  if (is_late && !std::exchange(was_late_, true)) {
+  if (is_late && !std::exchange(was_timer_late_, true)) {
     runtime::Shard& shard = runtime::Shard::current();
     timer_ = shard.call_at(shard.now_us() + stall_threshold_ms * 1000, [this] { on_timer(); });
     return;
   }
-  was_late_ = false;
-  process_output(machine_.tick(now_ms()));
+  was_timer_late_ = false;
+  process_output(state_machine_.tick(now_ms()));
 }
 
 }  // namespace moldau::coordinators

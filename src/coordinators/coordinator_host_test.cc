@@ -22,13 +22,13 @@ using server::TestBroker;
 using ::testing::ElementsAre;
 
 struct EchoStats {
-  int machines = 0;                  // state machines created, one per load attempt
+  int load_attempts = 0;             // state machines created, one per load attempt
   std::vector<std::string> records;  // replayed keys; uncommitted keys end in "?"
   int committed = 0;                 // number of committed appends
 };
 
 // Appends each key of a request as a separate batch, and responds once the last is committed.
-class Echo {
+class EchoCoordinator {
  public:
   struct Call {
     uint64_t token = 0;
@@ -48,16 +48,16 @@ class Echo {
     std::vector<Reply> replies;
   };
 
-  explicit Echo(EchoStats& stats) : stats_(&stats) {
-    ++stats.machines;
+  explicit EchoCoordinator(EchoStats& stats) : stats_(&stats) {
+    ++stats.load_attempts;
     stats.records.clear();
   }
 
   void replay(ByteView key, std::optional<ByteView>, int64_t) {
-    stats_->records.push_back(std::string(as_text(key)) + (last_ > 0 ? "?" : ""));
+    stats_->records.push_back(std::string(as_text(key)) + (last_append_id_ > 0 ? "?" : ""));
   }
   void replay_transaction_marker(int64_t, bool) {}
-  uint64_t begin_uncommitted() { return ++last_; }
+  uint64_t begin_uncommitted() { return ++last_append_id_; }
   Output finish_loading(int64_t) {
     rejection_.clear();
     return {};
@@ -69,8 +69,8 @@ class Echo {
   Output step(const Call& call, const Request& request, int64_t) {
     if (!rejection_.empty()) return {.replies = {{call.token, rejection_}}};
     Output output;
-    for (const std::string& key : request) output.appends.push_back({++last_, key});
-    pending_[last_] = call.token;
+    for (const std::string& key : request) output.appends.push_back({++last_append_id_, key});
+    pending_[last_append_id_] = call.token;
     return output;
   }
   Output on_committed(uint64_t id, int64_t) {
@@ -91,25 +91,25 @@ class Echo {
  private:
   Output respond_from(uint64_t first, const std::string& response) {
     Output output;
-    for (auto at = pending_.lower_bound(first); at != pending_.end(); at = pending_.erase(at))
-      output.replies.push_back({at->second, response});
+    for (auto it = pending_.lower_bound(first); it != pending_.end(); it = pending_.erase(it))
+      output.replies.push_back({it->second, response});
     return output;
   }
 
   EchoStats* stats_;
   std::string rejection_ = "loading";
-  uint64_t last_ = 0;
+  uint64_t last_append_id_ = 0;
   std::map<uint64_t, uint64_t> pending_;  // append id to request token
 };
 
-using EchoHost = CoordinatorHost<Echo>;
+using EchoHost = CoordinatorHost<EchoCoordinator>;
 
 Bytes batch_of(const std::string& key) {
   protocol::BatchBuilder builder(protocol::BatchOptions{});
   builder.append(1'750'000'000'000, as_bytes(key), std::nullopt);
   return builder.finish();
 }
-EpochAppends::Batch encode(const Echo::Append& append, int64_t) {
+CoordinatorAppender::Batch encode(const EchoCoordinator::Append& append, int64_t) {
   return {append.id, append.key == "unencodable" ? Bytes() : batch_of(append.key), {}};
 }
 
@@ -123,7 +123,7 @@ struct HostWorld {
   runtime::Scope clients{};
 
   void start() {
-    host = std::make_unique<EchoHost>(environment, partition, 1000, encode, [this] { return Echo(stats); });
+    host = std::make_unique<EchoHost>(environment, partition, 1000, encode, [this] { return EchoCoordinator(stats); });
     host->start();
   }
   void send(std::vector<std::string> keys) { clients.spawn(send_to_host(*this, std::move(keys))); }
@@ -151,7 +151,7 @@ struct HostWorld {
     partition.set_min_insync_replicas(1);
     partition.check_isr();
   }
-  [[nodiscard]] int64_t end() const { return partition.log().log_end_offset().value(); }
+  [[nodiscard]] int64_t log_end_offset() const { return partition.log().log_end_offset().value(); }
 };
 
 using HostScenario = task<void> (*)(HostWorld&);
@@ -180,7 +180,7 @@ TEST(CoordinatorHost, pipelines_uncommitted_appends) {
     world.stall_commits();
     world.send({"a"});
     world.send({"b", "c"});
-    while (world.end() < 3) co_await runtime::sleep_ms(1);
+    while (world.log_end_offset() < 3) co_await runtime::sleep_ms(1);
     EXPECT_EQ(world.stats.committed, 0);
     EXPECT_TRUE(world.responses.empty());
     world.resume_commits();
@@ -211,7 +211,7 @@ TEST(CoordinatorHost, failed_append_fails_all_later_appends) {
     world.send({"c"});
     co_await world.clients.join();
     EXPECT_EQ(world.responses.back(), "committed");
-    EXPECT_EQ(world.end(), 2) << "\"b\" depends on a record that is not in the log";
+    EXPECT_EQ(world.log_end_offset(), 2) << "\"b\" depends on a record that is not in the log";
   });
 }
 
@@ -223,7 +223,7 @@ TEST(CoordinatorHost, an_append_that_cannot_be_encoded_fails) {
     world.send({"a"});
     co_await world.clients.join();
     EXPECT_THAT(world.responses, ElementsAre("failed", "committed"));
-    EXPECT_EQ(world.end(), 1);
+    EXPECT_EQ(world.log_end_offset(), 1);
   });
 }
 
@@ -232,12 +232,12 @@ TEST(CoordinatorHost, unloads_when_its_leader_epoch_ends) {
     world.start();
     world.stall_commits();
     world.send({"a"});
-    while (world.end() < 1) co_await runtime::sleep_ms(1);
+    while (world.log_end_offset() < 1) co_await runtime::sleep_ms(1);
     world.begin_leader_epoch();
     world.send({"b"});
     co_await world.clients.join();
     EXPECT_THAT(world.responses, ElementsAre("not coordinator", "not coordinator"));
-    EXPECT_EQ(world.end(), 1);
+    EXPECT_EQ(world.log_end_offset(), 1);
   });
 }
 
@@ -274,7 +274,7 @@ TEST(CoordinatorHost, retries_a_failed_load) {
     world.send({"early"});
     co_await world.clients.join();
     EXPECT_THAT(world.responses, ElementsAre("loading"));
-    while (world.stats.machines < 2 || world.stats.records.empty()) co_await runtime::sleep_ms(1);
+    while (world.stats.load_attempts < 2 || world.stats.records.empty()) co_await runtime::sleep_ms(1);
     EXPECT_THAT(world.stats.records, ElementsAre("last"));
     world.send({"late"});
     co_await world.clients.join();

@@ -25,12 +25,12 @@ class CoordinatorHosts {
   using Request = typename StateMachine::Request;
   using Response = typename StateMachine::Response;
   using Result = result<Response, protocol::ErrorCode>;
-  using ByPartition = std::unordered_map<int32_t, std::unique_ptr<Host>>;
+  using HostsByPartition = std::unordered_map<int32_t, std::unique_ptr<Host>>;
 
   CoordinatorHosts(replicas::Replicas& replicas, std::string_view topic)
-      : replicas_(replicas),
-        topic_(topic),
-        hosts_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<ByPartition>(); }) {}
+      : replicas_(replicas), topic_(topic), hosts_(replicas.environment.shards(), [](const runtime::Shard&) {
+          return std::make_unique<HostsByPartition>();
+        }) {}
 
   // --- on the partition's owning shard ---
   void start(std::unique_ptr<Host> host) {
@@ -93,7 +93,7 @@ class CoordinatorHosts {
     for (const metadata::Partition& partition : topic->partitions) {
       if (partition.leader != replicas_.config.node_id.value()) continue;
       for (NextPage next = first; *next;) {
-        if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
+        if (runtime::Shard::current().should_yield()) co_await runtime::yield();
         Result page = co_await on_owning_shard(*image, partition.index,
                                                [&] { return submit_local(partition.index, {}, **next); });
         if (!page) break;
@@ -106,18 +106,18 @@ class CoordinatorHosts {
   // Completes all pending requests and stops every coordinator.
   [[nodiscard]] runtime::task<void> stop_all() { return hosts_.on_all(stop_each); }
 
-  [[nodiscard]] const ByPartition& of(const runtime::Shard& shard) const { return hosts_.of(shard); }
+  [[nodiscard]] const HostsByPartition& of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
-  [[nodiscard]] ByPartition& local_hosts() const { return hosts_.of(runtime::Shard::current()); }
-  static runtime::task<void> stop_each(ByPartition& hosts) {
+  [[nodiscard]] HostsByPartition& local_hosts() const { return hosts_.of(runtime::Shard::current()); }
+  static runtime::task<void> stop_each(HostsByPartition& hosts) {
     const auto stopping = std::exchange(hosts, {});
     for (const auto& [partition, host] : stopping) co_await host->stop();
   }
 
   replicas::Replicas& replicas_;
   const std::string_view topic_;
-  runtime::PerShard<ByPartition> hosts_;
+  runtime::PerShard<HostsByPartition> hosts_;
 };
 
 }  // namespace moldau::coordinators

@@ -15,25 +15,25 @@ static constexpr int64_t check_interval_us = 500'000;
 
 static int64_t now_us() { return runtime::Shard::current().now_us(); }
 
-EpochAppends::EpochAppends(replicas::Partition& partition, Listener& listener, int64_t commit_timeout_ms)
+CoordinatorAppender::CoordinatorAppender(replicas::Partition& partition, Listener& listener, int64_t commit_timeout_ms)
     : partition_(partition),
       listener_(listener),
       epoch_(partition.leader_epoch()),
       commit_timeout_ms_(commit_timeout_ms) {}
 
-void EpochAppends::write(std::vector<Batch> batches) {
+void CoordinatorAppender::write(std::vector<Batch> batches) {
   if (is_closed_) return;
   std::ranges::move(batches, std::back_inserter(unwritten_));
   if (!unwritten_.empty() && !is_writing_) background_.spawn(write_all());
 }
 
-void EpochAppends::expect_commit(Id id, Offset end) {
+void CoordinatorAppender::track_commit(Id id, Offset end) {
   if (is_closed_) return;
   uncommitted_.push_back({id, end, now_us() + commit_timeout_ms_ * 1000});
-  if (!is_waiting_) background_.spawn(wait_for_commits());
+  if (!is_waiting_for_commits_) background_.spawn(wait_for_commits());
 }
 
-task<void> EpochAppends::write_all() {
+task<void> CoordinatorAppender::write_all() {
   is_writing_ = true;
   while (!unwritten_.empty()) {
     Batch next = std::move(unwritten_.front());
@@ -42,9 +42,9 @@ task<void> EpochAppends::write_all() {
     if (!next.bytes.empty()) end = co_await partition_.append_internal(next.bytes, epoch_, next.options);
     if (is_closed_) break;
     if (end) {
-      expect_commit(next.id, *end);
+      track_commit(next.id, *end);
     } else if (end.error() == ErrorCode::not_leader_or_follower) {
-      depose();
+      handle_leadership_loss();
     } else {
       if (!MOLDAU_MUTANT("appends-continue-after-a-failure")) unwritten_.clear();
       listener_.on_failed(next.id, end.error());
@@ -53,25 +53,25 @@ task<void> EpochAppends::write_all() {
   is_writing_ = false;
 }
 
-task<void> EpochAppends::wait_for_commits() {
-  is_waiting_ = true;
+task<void> CoordinatorAppender::wait_for_commits() {
+  is_waiting_for_commits_ = true;
   while (!uncommitted_.empty()) {
-    const Uncommitted first = uncommitted_.front();
+    const UncommittedAppend first = uncommitted_.front();
     const ErrorCode error = co_await partition_.wait_committed(first.end, epoch_, now_us() + check_interval_us);
     if (is_closed_) break;
     if (error == ErrorCode::none) {
       uncommitted_.pop_front();
       listener_.on_committed(first.id);
     } else if (error == ErrorCode::not_leader_or_follower || partition_.log().is_offline()) {
-      depose();
+      handle_leadership_loss();
     } else {  // a transient flush failure, or slow followers
       report_timeouts();
     }
   }
-  is_waiting_ = false;
+  is_waiting_for_commits_ = false;
 }
 
-void EpochAppends::report_timeouts() {
+void CoordinatorAppender::report_timeouts() {
   // Iterate by index, because the listener may append more batches.
   for (size_t i = 0; i < uncommitted_.size(); ++i) {
     if (uncommitted_[i].deadline_us > now_us()) continue;
@@ -80,23 +80,23 @@ void EpochAppends::report_timeouts() {
   }
 }
 
-bool EpochAppends::is_current() {
-  if (!is_closed_ && !partition_.is_leader_in(epoch_)) depose();
+bool CoordinatorAppender::check_leadership() {
+  if (!is_closed_ && !partition_.is_leader_in(epoch_)) handle_leadership_loss();
   return !is_closed_;
 }
 
-void EpochAppends::depose() {
+void CoordinatorAppender::handle_leadership_loss() {
   end();
-  listener_.on_deposed();
+  listener_.on_leadership_lost();
 }
 
-void EpochAppends::end() {
+void CoordinatorAppender::end() {
   is_closed_ = true;
   unwritten_.clear();
   uncommitted_.clear();
 }
 
-task<void> EpochAppends::stop() {
+task<void> CoordinatorAppender::stop() {
   end();
   co_await background_.join();
 }

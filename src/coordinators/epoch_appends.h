@@ -1,4 +1,5 @@
-// EpochAppends: appends a coordinator's batches to its partition during one leader epoch, and reports each outcome.
+// CoordinatorAppender: appends a coordinator's batches to its partition during one leader epoch, and reports each
+// outcome.
 //
 // Each batch depends on its predecessors, so batches are appended in order, and a failed append also fails all queued
 // batches. Replication is pipelined: a batch is appended as soon as the previous batch is in the local log.
@@ -14,7 +15,7 @@
 
 namespace moldau::coordinators {
 
-class EpochAppends {
+class CoordinatorAppender {
  public:
   using Id = uint64_t;  // assigned by the coordinator in increasing order
   struct Batch {
@@ -32,26 +33,26 @@ class EpochAppends {
     // The batch is in the log but was not committed within the timeout. It may still be committed later.
     virtual void on_timed_out(Id id) = 0;
     // This node no longer leads the partition in this epoch. No further writes or callbacks follow.
-    virtual void on_deposed() = 0;
+    virtual void on_leadership_lost() = 0;
 
    protected:
     ~Listener() = default;
   };
 
   // Binds to the partition's current leader epoch.
-  EpochAppends(replicas::Partition& partition, Listener& listener, int64_t commit_timeout_ms);
+  CoordinatorAppender(replicas::Partition& partition, Listener& listener, int64_t commit_timeout_ms);
 
   // Queues the batches for appending. The listener may be called before this returns.
   void write(std::vector<Batch> batches);
   // Notifies the listener once the log is committed up to `end`. Used for records from earlier epochs.
-  void expect_commit(Id id, Offset end);
+  void track_commit(Id id, Offset end);
   // Whether this node still leads the partition in this epoch. If not, the listener is notified before this returns.
-  [[nodiscard]] bool is_current();
+  [[nodiscard]] bool check_leadership();
   // Stops appending, and returns within a second even if followers are stalled. The listener is not called again.
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  struct Uncommitted {
+  struct UncommittedAppend {
     Id id = 0;
     Offset end;
     int64_t deadline_us = 0;  // INT64_MAX once the timeout has been reported
@@ -60,7 +61,7 @@ class EpochAppends {
   runtime::task<void> write_all();
   runtime::task<void> wait_for_commits();
   void report_timeouts();
-  void depose();
+  void handle_leadership_loss();
   void end();
 
   replicas::Partition& partition_;
@@ -68,9 +69,9 @@ class EpochAppends {
   const LeaderEpoch epoch_;
   const int64_t commit_timeout_ms_;
   std::deque<Batch> unwritten_;
-  std::deque<Uncommitted> uncommitted_;
+  std::deque<UncommittedAppend> uncommitted_;
   bool is_writing_ = false;
-  bool is_waiting_ = false;
+  bool is_waiting_for_commits_ = false;
   bool is_closed_ = false;
   runtime::Scope background_;
 };

@@ -26,14 +26,14 @@ static groups::GroupConfig group_config(const metadata::GroupsConfig& from, cons
   to.offset_metadata_max_length = from.offset_metadata_max_bytes;
   to.offsets_retention_ms = from.offsets_retention_ms;
   to.offsets_retention_check_interval_ms = from.offsets_retention_check_interval_ms;
-  to.max_classic_group_bytes = plan.descriptions_bytes;
+  to.max_classic_group_bytes = plan.describe_responses_bytes;
   to.consumer = from.consumer;
   to.share = from.share;
   to.streams = from.streams;
   return to;
 }
 
-static EpochAppends::Batch encode(const groups::Append& append, int64_t now_ms) {
+static CoordinatorAppender::Batch encode(const groups::Append& append, int64_t now_ms) {
   if (append.marker)
     return {append.id,
             protocol::marker_batch(*append.marker, now_ms),
@@ -51,10 +51,10 @@ static EpochAppends::Batch encode(const groups::Append& append, int64_t now_ms) 
 }
 
 GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier,
-                                     ShareCoordinators& shares)
+                                     ShareCoordinators& share_coordinators)
     : replicas_(replicas),
       verifier_(verifier),
-      shares_(shares),
+      share_coordinators_(share_coordinators),
       hosts_(replicas, protocol::offsets_topic),
       operations_(replicas.environment.shards(),
                   [](const runtime::Shard&) { return std::make_unique<ShareStateOperations>(); }) {}
@@ -69,15 +69,17 @@ task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition)
         [this] { return replicas_.environment.random(); },
         [this] { return replicas_.shards.of(runtime::Shard::current()).image; });
   };
-  const auto perform = [this, index = partition.index(),
-                        epoch = LeaderEpoch(partition.leader_epoch())](groups::Output& output) {
+  const auto on_side_effects = [this, index = partition.index(),
+                                epoch = LeaderEpoch(partition.leader_epoch())](groups::Output& output) {
     runtime::Scope& operations = operations_.of(runtime::Shard::current()).tasks;
-    for (groups::InitializeShareState& command : output.initialize)
-      operations.spawn(initialize(index, epoch, std::move(command)));
-    for (groups::DeleteShareState& command : output.erase) operations.spawn(erase(std::move(command)));
+    for (groups::InitializeShareState& command : output.share_states_to_initialize)
+      operations.spawn(initialize_share_state(index, epoch, std::move(command)));
+    for (groups::DeleteShareState& command : output.share_states_to_delete)
+      operations.spawn(delete_share_state(std::move(command)));
   };
-  hosts_.start(std::make_unique<Hosts::Host>(
-      replicas_.environment, partition, replicas_.config.groups.offsets_commit_timeout_ms, encode, factory, perform));
+  hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
+                                             replicas_.config.groups.offsets_commit_timeout_ms, encode, factory,
+                                             on_side_effects));
   return runtime::ready();
 }
 
@@ -103,31 +105,32 @@ task<void> GroupCoordinators::stop() {
 // --- share groups ---
 
 task<void> GroupCoordinators::for_each_share_partition(const std::string& group, const groups::Partitions& partitions,
-                                                       std::function<task<void>(share::StateKey)> work) {
+                                                       std::function<task<void>(share::SharePartitionKey)> work) {
   constexpr size_t max_requests = 512;
   const auto track_in_flight = [](ShareStateOperations& shard_operations, task<void> request) -> task<void> {
-    ++shard_operations.requests;
+    ++shard_operations.in_flight_requests;
     co_await std::move(request);
-    --shard_operations.requests;
+    --shard_operations.in_flight_requests;
     shard_operations.completed.notify_one();
   };
   ShareStateOperations& operations = operations_.of(runtime::Shard::current());
   runtime::Scope scope;
   {
-    const runtime::Mutex::Guard lock = co_await operations.queue.lock();
+    const runtime::Mutex::Guard lock = co_await operations.fifo_mutex.lock();
     for (const auto& [topic_id, indexes] : partitions)
       for (const int32_t index : indexes) {
-        while (operations.requests == max_requests) co_await operations.completed.wait();
-        if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
+        while (operations.in_flight_requests == max_requests) co_await operations.completed.wait();
+        if (runtime::Shard::current().should_yield()) co_await runtime::yield();
         scope.spawn(track_in_flight(operations, work({group, topic_id, index})));
       }
   }
   co_await scope.join();
 }
 
-task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState command) {
+task<void> GroupCoordinators::initialize_share_state(int32_t partition, LeaderEpoch epoch,
+                                                     groups::InitializeShareState command) {
   ShareStateOperations& operations = operations_.of(runtime::Shard::current());
-  const auto [entry, is_first] = operations.initializing.emplace(command.group, epoch);
+  const auto [entry, is_first] = operations.initializing_groups.emplace(command.group, epoch);
   if (!is_first) co_return;  // an initialization is already in progress; the group coordinator retries later
   const auto find_host = [&] {
     Hosts::Host* const host = hosts_.find(partition);
@@ -135,14 +138,14 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
   };
   groups::Partitions initialized;
   // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
-  const auto initialize_one = [&](share::StateKey key) -> task<void> {
+  const auto initialize_one = [&](share::SharePartitionKey key) -> task<void> {
     if (find_host() == nullptr) co_return;
     const share::InitializeState request{key, 0,
                                          command.known_topics.contains(key.topic_id) ? 0 : share::no_start_offset};
-    share::StateResult response = co_await shares_.send(request);
+    share::StateResult response = co_await share_coordinators_.send(request);
     if (response.error == ErrorCode::fenced_state_epoch) {  // stale state from a deleted group with the same name
-      (void)co_await shares_.send(share::DeleteState{key});
-      response = co_await shares_.send(request);
+      (void)co_await share_coordinators_.send(share::DeleteState{key});
+      response = co_await share_coordinators_.send(request);
     }
     if (response.error == ErrorCode::none)
       initialized[key.topic_id].push_back(key.partition);
@@ -151,7 +154,7 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
                   protocol::error_name(response.error), response.message);
   };
   co_await for_each_share_partition(command.group, command.partitions, initialize_one);
-  operations.initializing.erase(entry);
+  operations.initializing_groups.erase(entry);
   Hosts::Host* const host = find_host();
   if (host == nullptr) co_return;
   for (auto& [topic_id, indexes] : initialized) std::ranges::sort(indexes);
@@ -160,15 +163,16 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
   });
 }
 
-task<void> GroupCoordinators::erase(groups::DeleteShareState command) {
+task<void> GroupCoordinators::delete_share_state(groups::DeleteShareState command) {
   ShareStateOperations& operations = operations_.of(runtime::Shard::current());
-  const auto entry = operations.erasing.insert(command.group);
+  const auto entry = operations.deleting_groups.insert(command.group);
   // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
-  co_await for_each_share_partition(command.group, command.partitions, [this](share::StateKey key) -> task<void> {
-    (void)co_await shares_.send(share::DeleteState{std::move(key)});
-  });
-  operations.erasing.erase(entry);
-  operations.erased.notify_all();
+  co_await for_each_share_partition(command.group, command.partitions,
+                                    [this](share::SharePartitionKey key) -> task<void> {
+                                      (void)co_await share_coordinators_.send(share::DeleteState{std::move(key)});
+                                    });
+  operations.deleting_groups.erase(entry);
+  operations.deletion_completed.notify_all();
 }
 
 task<GroupResult> GroupCoordinators::add_share_topics(groups::Call call, groups::ShareGroupTopicsRequest request) {
@@ -177,7 +181,7 @@ task<GroupResult> GroupCoordinators::add_share_topics(groups::Call call, groups:
   // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   co_return co_await hosts_.on_owning_shard(*image, partition, [&]() -> task<GroupResult> {
     ShareStateOperations& operations = operations_.of(runtime::Shard::current());
-    while (operations.erasing.contains(request.group)) co_await operations.erased.wait();
+    while (operations.deleting_groups.contains(request.group)) co_await operations.deletion_completed.wait();
     co_return co_await hosts_.submit_local(partition, std::move(call), std::move(request));
   });
 }
@@ -186,8 +190,9 @@ task<GroupResult> GroupCoordinators::add_share_topics(groups::Call call, groups:
 
 task<GroupResult> GroupCoordinators::submit(security::Authorized access, groups::Call call, groups::Request request) {
   MOLDAU_ASSERT(access.resource() == security::ResourceType::group);
-  if (auto* shared = std::get_if<groups::ShareGroupTopicsRequest>(&request); shared != nullptr && !shared->add.empty())
-    return add_share_topics(std::move(call), std::move(*shared));
+  if (auto* share_request = std::get_if<groups::ShareGroupTopicsRequest>(&request);
+      share_request != nullptr && !share_request->add.empty())
+    return add_share_topics(std::move(call), std::move(*share_request));
   return hosts_.submit(access.name(), std::move(call), std::move(request));
 }
 
@@ -204,7 +209,7 @@ task<GroupResult> GroupCoordinators::verify_and_submit(int32_t partition, groups
                                                  {.transactional_id = commit.request.transactional_id,
                                                   .producer_id = ProducerId(commit.request.producer_id),
                                                   .producer_epoch = ProducerEpoch(commit.request.producer_epoch),
-                                                  .client = support_of_offset_commit(call.version)},
+                                                  .client_support = offset_commit_transaction_support(call.version)},
                                                  storage::no_sequence);
   // Old clients do not expect NETWORK_EXCEPTION here; COORDINATOR_LOAD_IN_PROGRESS makes them retry.
   if (!guard)
@@ -220,7 +225,7 @@ task<GroupResult> GroupCoordinators::commit_in_transaction(security::Authorized 
   const replicas::ReplicaShard& shard = replicas_.shards.of(runtime::Shard::current());
   const metadata::MetadataImagePtr image = shard.image;
   groups::TransactionalCommit commit{std::move(request)};
-  if (!must_verify(shard, support_of_offset_commit(call.version)))
+  if (!must_verify(shard, offset_commit_transaction_support(call.version)))
     co_return co_await submit(access, std::move(call), std::move(commit));
   const int32_t partition = coordinator_partition_of(*image, protocol::offsets_topic, access.name());
   co_return co_await hosts_.on_owning_shard(
@@ -229,12 +234,12 @@ task<GroupResult> GroupCoordinators::commit_in_transaction(security::Authorized 
 
 task<ErrorCode> GroupCoordinators::end_transaction(int32_t partition, protocol::TransactionMarker marker) {
   const GroupResult response = co_await hosts_.submit_local(partition, {}, marker);
-  co_return response ? std::get<groups::MarkerWritten>(*response).error_code : response.error();
+  co_return response ? std::get<groups::WriteMarkerResult>(*response).error_code : response.error();
 }
 
 task<std::vector<GroupCoordinators::PartialResult>> GroupCoordinators::submit_for_groups(
     [[maybe_unused]] security::Authorized access, groups::Call call, const std::vector<std::string>& groups,
-    MakeRequest make_request) {
+    RequestFactory make_request) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   std::map<int32_t, PartialResult> parts;
   std::set<std::string_view> seen;  // deduplicate, so that repeated group ids cannot inflate the response
@@ -259,7 +264,7 @@ task<std::vector<GroupCoordinators::PartialResult>> GroupCoordinators::submit_fo
 }
 
 task<ErrorCode> GroupCoordinators::list(Hosts::PageHandler on_page) {
-  return hosts_.list(groups::GroupPage{}, std::move(on_page));
+  return hosts_.list(groups::ListGroupsPageRequest{}, std::move(on_page));
 }
 
 }  // namespace moldau::coordinators

@@ -21,7 +21,7 @@ namespace moldau::coordinators {
 class GroupCoordinators final : public replicas::Subscriber {
  public:
   // All arguments must outlive this object.
-  GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier, ShareCoordinators& shares);
+  GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier, ShareCoordinators& share_coordinators);
 
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
@@ -50,18 +50,18 @@ class GroupCoordinators final : public replicas::Subscriber {
     std::vector<std::string> groups;
     result<groups::Response, protocol::ErrorCode> response;
   };
-  using MakeRequest = std::function<groups::Request(const std::vector<std::string>& groups)>;
+  using RequestFactory = std::function<groups::Request(const std::vector<std::string>& groups)>;
   [[nodiscard]] runtime::task<std::vector<PartialResult>> submit_for_groups(security::Authorized access,
                                                                             groups::Call call,
                                                                             const std::vector<std::string>& groups,
-                                                                            MakeRequest make_request);
+                                                                            RequestFactory make_request);
 
   using Hosts = CoordinatorHosts<groups::CoordinatorShard>;
   // See CoordinatorHosts::list. The caller must filter out unauthorized groups.
   [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::PageHandler on_page);
 
   // The coordinators on one shard, by partition of __consumer_offsets.
-  [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
+  [[nodiscard]] const Hosts::HostsByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
   [[nodiscard]] runtime::task<Hosts::Result> verify_and_submit(int32_t partition, groups::Call call,
@@ -73,25 +73,26 @@ class GroupCoordinators final : public replicas::Subscriber {
                                                               groups::ShareGroupTopicsRequest request);
 
   // Initializes a group's state on the share coordinators, then notifies the group coordinator of `partition`.
-  runtime::task<void> initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState command);
-  runtime::task<void> erase(groups::DeleteShareState command);
+  runtime::task<void> initialize_share_state(int32_t partition, LeaderEpoch epoch,
+                                             groups::InitializeShareState command);
+  runtime::task<void> delete_share_state(groups::DeleteShareState command);
   // Calls `work` for each partition, in FIFO order, with at most a few hundred calls in flight per shard.
   runtime::task<void> for_each_share_partition(const std::string& group, const groups::Partitions& partitions,
-                                               std::function<runtime::task<void>(share::StateKey)> work);
+                                               std::function<runtime::task<void>(share::SharePartitionKey)> work);
 
   replicas::Replicas& replicas_;
   TransactionVerifier& verifier_;
-  ShareCoordinators& shares_;
+  ShareCoordinators& share_coordinators_;
   Hosts hosts_;
   // A shard's in-flight operations on share group state.
   struct ShareStateOperations {
     runtime::Scope tasks;
-    runtime::Mutex queue;
-    size_t requests = 0;
+    runtime::Mutex fifo_mutex;
+    size_t in_flight_requests = 0;
     runtime::Signal completed;
-    std::set<std::pair<std::string, LeaderEpoch>> initializing;  // group id and coordinator epoch
-    std::multiset<std::string> erasing;
-    runtime::Signal erased;
+    std::set<std::pair<std::string, LeaderEpoch>> initializing_groups;  // group id and coordinator epoch
+    std::multiset<std::string> deleting_groups;
+    runtime::Signal deletion_completed;
   };
   runtime::PerShard<ShareStateOperations> operations_;
   std::atomic<bool> is_stopped_{false};

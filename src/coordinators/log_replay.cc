@@ -39,10 +39,10 @@ static uint64_t replay_batch(ByteView batch, ReplayTarget& target) {
   return count;
 }
 
-task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& partition, ReplayTarget& target,
-                                                  const bool& is_canceled) {
+task<storage::log_result<LogReplayResult>> replay_log(const replicas::Partition& partition, ReplayTarget& target,
+                                                      const bool& is_canceled) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
-  ReplayedLog replayed{.end = log->log_end_offset()};
+  LogReplayResult replayed{.end = log->log_end_offset()};
   Offset next = log->log_start_offset();
   bool is_committed = true;
   Bytes buffer;
@@ -53,7 +53,7 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
     const Offset before = next;
     protocol::BatchCursor batches(buffer);
     while (true) {
-      if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();  // decompressing batches can be slow
+      if (runtime::Shard::current().should_yield()) co_await runtime::yield();  // decompressing batches can be slow
       if (is_canceled) co_return replayed;
       const auto batch = batches.next();
       if (!batch) co_return fail(storage::Error(ErrorCode::corrupt_message, batch.error().message));

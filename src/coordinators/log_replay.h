@@ -20,13 +20,13 @@ class ReplayTarget {
   ~ReplayTarget() = default;
 };
 
-struct ReplayedLog {
+struct LogReplayResult {
   uint64_t records = 0;
   Offset end{0};
 };
 
 // Replays up to the current log end offset. Once `is_canceled` is true, returns without calling `target` again.
-runtime::task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& partition, ReplayTarget& target,
-                                                           const bool& is_canceled);
+runtime::task<storage::log_result<LogReplayResult>> replay_log(const replicas::Partition& partition,
+                                                               ReplayTarget& target, const bool& is_canceled);
 
 }  // namespace moldau::coordinators

@@ -8,7 +8,7 @@
 
 namespace moldau::coordinators {
 
-// Returns an empty buffer if any record could not be encoded; EpochAppends then fails the append.
+// Returns an empty buffer if any record could not be encoded; CoordinatorAppender then fails the append.
 template <class Record>
 [[nodiscard]] Bytes batch_of_records(const std::vector<Record>& records, int64_t now_ms,
                                      const protocol::BatchOptions& options = {}) {

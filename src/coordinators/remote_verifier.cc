@@ -22,42 +22,42 @@ namespace {
 
 // Adds a verification to the request. Returns false if the verification must wait for the next request, because each
 // transactional id may appear only once per request, with one producer id and epoch.
-bool add_to(AddPartitionsToTxnRequest& request, const Participation& participation) {
-  const bool verify_only = participation.client != TransactionSupport::adds_partition;
-  auto transaction = std::ranges::find(request.transactions, participation.transactional_id,
+bool try_add_to_request(AddPartitionsToTxnRequest& request, const TransactionPartition& txn_partition) {
+  const bool verify_only = txn_partition.client_support != TransactionSupport::implicit_add_partition;
+  auto transaction = std::ranges::find(request.transactions, txn_partition.transactional_id,
                                        &AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction::transactional_id);
   if (transaction == request.transactions.end()) {
     transaction = request.transactions.emplace(transaction);
-    transaction->transactional_id = participation.transactional_id;
-    transaction->producer_id = participation.producer_id.value();
-    transaction->producer_epoch = participation.producer_epoch.value();
+    transaction->transactional_id = txn_partition.transactional_id;
+    transaction->producer_id = txn_partition.producer_id.value();
+    transaction->producer_epoch = txn_partition.producer_epoch.value();
     transaction->verify_only = verify_only;
-  } else if (transaction->producer_id != participation.producer_id.value() ||
-             transaction->producer_epoch != participation.producer_epoch.value() ||
+  } else if (transaction->producer_id != txn_partition.producer_id.value() ||
+             transaction->producer_epoch != txn_partition.producer_epoch.value() ||
              transaction->verify_only != verify_only) {
     return false;
   }
-  auto topic = std::ranges::find(transaction->topics, participation.topic,
+  auto topic = std::ranges::find(transaction->topics, txn_partition.topic,
                                  &AddPartitionsToTxnRequest::AddPartitionsToTxnTopic::name);
   if (topic == transaction->topics.end()) {
     topic = transaction->topics.emplace(topic);
-    topic->name = participation.topic;
+    topic->name = txn_partition.topic;
   }
-  if (std::ranges::find(topic->partitions, participation.partition) == topic->partitions.end())
-    topic->partitions.push_back(participation.partition);
+  if (std::ranges::find(topic->partitions, txn_partition.partition) == topic->partitions.end())
+    topic->partitions.push_back(txn_partition.partition);
   return true;
 }
 
-ErrorCode error_of(const AddPartitionsToTxnResponse& response, const Participation& participation) {
+ErrorCode error_of(const AddPartitionsToTxnResponse& response, const TransactionPartition& txn_partition) {
   // CLUSTER_AUTHORIZATION_FAILED concerns this broker's permissions, so it must not be passed on to the client.
   if (response.error_code == ErrorCode::cluster_authorization_failed) return ErrorCode::invalid_txn_state;
   if (response.error_code != ErrorCode::none) return response.error_code;
   for (const auto& transaction : response.results_by_transaction) {
-    if (transaction.transactional_id != participation.transactional_id) continue;
+    if (transaction.transactional_id != txn_partition.transactional_id) continue;
     for (const auto& topic : transaction.topic_results) {
-      if (topic.name != participation.topic) continue;
+      if (topic.name != txn_partition.topic) continue;
       for (const auto& partition : topic.results_by_partition)
-        if (partition.partition_index == participation.partition) return partition.partition_error_code;
+        if (partition.partition_index == txn_partition.partition) return partition.partition_error_code;
     }
   }
   return ErrorCode::network_exception;
@@ -71,13 +71,13 @@ class RemoteVerifier::Peer {
   Peer(runtime::Environment& environment, runtime::Address address, const client::ConnectionOptions& options)
       : environment_(environment), address_(std::move(address)), options_(options) {}
 
-  [[nodiscard]] task<ErrorCode> verify(Participation participation) {
+  [[nodiscard]] task<ErrorCode> verify(TransactionPartition txn_partition) {
     Verification verification;
-    verification.participation = std::move(participation);
+    verification.txn_partition = std::move(txn_partition);
     pending_.push_back(&verification);
     if (!is_sending_) background_.spawn(send_all());
     while (!verification.error) co_await verification.completed.wait();
-    co_return error_for_client(*verification.error, verification.participation.client);
+    co_return error_for_client(*verification.error, verification.txn_partition.client_support);
   }
   [[nodiscard]] task<void> stop() {
     is_stopped_ = true;
@@ -87,7 +87,7 @@ class RemoteVerifier::Peer {
 
  private:
   struct Verification {
-    Participation participation;
+    TransactionPartition txn_partition;
     std::optional<ErrorCode> error;
     runtime::Signal completed;
   };
@@ -95,14 +95,14 @@ class RemoteVerifier::Peer {
   using Response = client::DecodedResponse<AddPartitionsToTxnResponse>;
 
   task<void> send_all();
-  task<client::client_result<Response>> exchange(AddPartitionsToTxnRequest request);
+  task<client::client_result<Response>> send_request(AddPartitionsToTxnRequest request);
   void update_reachability(const client::client_result<Response>& response);
 
   runtime::Environment& environment_;
   const runtime::Address address_;
   const client::ConnectionOptions& options_;
   std::shared_ptr<client::BrokerConnection> connection_;
-  client::WrongPeerDetector wrong_peer_;
+  client::WrongPeerDetector wrong_peer_detector_;
   Verifications pending_;
   bool is_sending_ = false;
   bool is_stopped_ = false;
@@ -117,16 +117,16 @@ task<void> RemoteVerifier::Peer::send_all() {
     AddPartitionsToTxnRequest request;
     Verifications in_flight, deferred;
     for (Verification* verification : std::exchange(pending_, {}))
-      (add_to(request, verification->participation) ? in_flight : deferred).push_back(verification);
-    const auto response = co_await exchange(std::move(request));
+      (try_add_to_request(request, verification->txn_partition) ? in_flight : deferred).push_back(verification);
+    const auto response = co_await send_request(std::move(request));
     update_reachability(response);
     for (Verification* verification : in_flight) {
       if (response)
-        verification->error = error_of(response->message, verification->participation);
+        verification->error = error_of(response->message, verification->txn_partition);
       else  // skip verification if the coordinator does not support it
         verification->error =
             response.error().kind == client::Error::Kind::unsupported ? ErrorCode::none : ErrorCode::network_exception;
-      wrong_peer_.record(*verification->error, runtime::Shard::current().now_ms());
+      wrong_peer_detector_.record(*verification->error, runtime::Shard::current().now_ms());
       verification->completed.notify_all();
     }
     pending_.insert(pending_.begin(), deferred.begin(), deferred.end());
@@ -134,16 +134,16 @@ task<void> RemoteVerifier::Peer::send_all() {
   is_sending_ = false;
 }
 
-task<client::client_result<RemoteVerifier::Peer::Response>> RemoteVerifier::Peer::exchange(
+task<client::client_result<RemoteVerifier::Peer::Response>> RemoteVerifier::Peer::send_request(
     AddPartitionsToTxnRequest request) {
   if (is_stopped_) co_return fail(client::Error{.kind = client::Error::Kind::disconnected, .message = "stopped"});
-  if (wrong_peer_.should_reconnect()) {
+  if (wrong_peer_detector_.should_reconnect()) {
     log_warning("reconnecting to {}: the node there keeps responding that it is not the transaction coordinator",
                 address_.to_string());
     connection_->close();
   }
   if (!connection_ || !connection_->is_open()) {
-    wrong_peer_ = {};
+    wrong_peer_detector_ = {};
     MOLDAU_CO_TRY(connection_, co_await client::BrokerConnection::open(environment_, background_, address_, options_));
     if (is_stopped_) connection_->close();
   }
@@ -161,22 +161,23 @@ void RemoteVerifier::Peer::update_reachability(const client::client_result<Respo
     log_warning("cannot verify transactions: {}", response.error().message);
 }
 
-RemoteVerifier::RemoteVerifier(runtime::Environment& environment, Locate locate, client::ConnectionOptions options)
+RemoteVerifier::RemoteVerifier(runtime::Environment& environment, CoordinatorLocator locate_coordinator,
+                               client::ConnectionOptions options)
     : environment_(environment),
-      locate_(std::move(locate)),
+      locate_coordinator_(std::move(locate_coordinator)),
       options_(std::move(options)),
       peers_(environment.shards(), [](const runtime::Shard&) { return std::make_unique<Peers>(); }) {}
 
 RemoteVerifier::~RemoteVerifier() = default;
 
-task<ErrorCode> RemoteVerifier::verify(Participation participation) {
-  const std::optional<runtime::Address> address = locate_(participation.transactional_id);
+task<ErrorCode> RemoteVerifier::verify(TransactionPartition txn_partition) {
+  const std::optional<runtime::Address> address = locate_coordinator_(txn_partition.transactional_id);
   if (!address) return runtime::ready(ErrorCode::coordinator_not_available);
   Peers& peers = peers_.of(runtime::Shard::current());
   if (peers.is_stopped) return runtime::ready(ErrorCode::network_exception);
   std::unique_ptr<Peer>& peer = peers.by_address[address->to_string()];
   if (!peer) peer = std::make_unique<Peer>(environment_, *address, options_);
-  return peer->verify(std::move(participation));
+  return peer->verify(std::move(txn_partition));
 }
 
 task<void> RemoteVerifier::stop_peers(Peers& peers) {

@@ -22,12 +22,13 @@ namespace moldau::coordinators {
 class RemoteVerifier final : public TransactionVerifier {
  public:
   // Returns the address of a transactional id's coordinator; null if there is none. Called on any shard.
-  using Locate = std::function<std::optional<runtime::Address>(std::string_view transactional_id)>;
+  using CoordinatorLocator = std::function<std::optional<runtime::Address>(std::string_view transactional_id)>;
 
-  RemoteVerifier(runtime::Environment& environment, Locate locate, client::ConnectionOptions options = {});
+  RemoteVerifier(runtime::Environment& environment, CoordinatorLocator locate_coordinator,
+                 client::ConnectionOptions options = {});
   ~RemoteVerifier() override;
 
-  [[nodiscard]] runtime::task<protocol::ErrorCode> verify(Participation participation) override;
+  [[nodiscard]] runtime::task<protocol::ErrorCode> verify(TransactionPartition txn_partition) override;
   // Closes the connections. In-flight and later verifications fail.
   [[nodiscard]] runtime::task<void> stop();
 
@@ -40,7 +41,7 @@ class RemoteVerifier final : public TransactionVerifier {
   static runtime::task<void> stop_peers(Peers& peers);
 
   runtime::Environment& environment_;
-  Locate locate_;
+  CoordinatorLocator locate_coordinator_;
   client::ConnectionOptions options_;
   runtime::PerShard<Peers> peers_;
 };

@@ -28,12 +28,13 @@ using share::StateResult;
 
 static constexpr int64_t state_retry_backoff_ms = 50;
 
-static EpochAppends::Batch encode_share_state(const share::StateCoordinator::Append& append, int64_t now_ms) {
+static CoordinatorAppender::Batch encode_share_state(const share::StateCoordinator::Append& append, int64_t now_ms) {
   return {append.id, batch_of_records(append.records, now_ms), {}};
 }
 
-static const share::StateKey& key_of(const StateRequest& request) {
-  return std::visit([](const auto& typed) -> const share::StateKey& { return typed.key; }, request);
+static const share::SharePartitionKey& key_of(const StateRequest& request) {
+  return std::visit([](const auto& typed_request) -> const share::SharePartitionKey& { return typed_request.key; },
+                    request);
 }
 
 static StateResult state_error(ErrorCode error, std::string message = "") {
@@ -73,13 +74,13 @@ task<void> ShareCoordinators::became_leader(ReplicaShard&, Partition& partition)
     return share::StateCoordinator(config.updates_per_snapshot,
                                    [&partition] { return partition.log().log_end_offset().value(); });
   };
-  const auto perform = [this, &partition](share::StateCoordinator::Output& output) {
+  const auto on_side_effects = [this, &partition](share::StateCoordinator::Output& output) {
     runtime::Scope& background = background_.of(runtime::Shard::current());
     if (output.delete_before) background.spawn(prune_state_log(partition.shared_from_this(), *output.delete_before));
-    for (share::StateKey& key : output.with_dead_letters) background.spawn(wake_leader(std::move(key)));
+    for (share::SharePartitionKey& key : output.pending_dead_letter_keys) background.spawn(wake_leader(std::move(key)));
   };
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition, config.write_timeout_ms,
-                                             encode_share_state, factory, perform));
+                                             encode_share_state, factory, on_side_effects));
   return runtime::ready();
 }
 
@@ -120,7 +121,7 @@ struct RemoteStateSender {
   int32_t broker;
 
   template <class Response, class Request, class Fill>
-  task<StateResult> send(const share::StateKey& key, Fill fill) const {
+  task<StateResult> send(const share::SharePartitionKey& key, Fill fill) const {
     const auto response = co_await peers.send<Response>(broker, make_state_message<Request>(key, fill));
     if (!response) co_return state_error(ErrorCode::network_exception, response.error());
     StateResult outcome = state_result_of(*response);
@@ -128,34 +129,34 @@ struct RemoteStateSender {
     co_return outcome;
   }
 
-  task<StateResult> operator()(const share::InitializeState& typed) const {
+  task<StateResult> operator()(const share::InitializeState& typed_request) const {
     return send<protocol::InitializeShareGroupStateResponse, protocol::InitializeShareGroupStateRequest>(
-        typed.key, [&typed](auto& partition) {
-          partition.state_epoch = typed.state_epoch;
-          partition.start_offset = typed.start_offset;
+        typed_request.key, [&typed_request](auto& partition) {
+          partition.state_epoch = typed_request.state_epoch;
+          partition.start_offset = typed_request.start_offset;
         });
   }
-  task<StateResult> operator()(const share::ReadState& typed) const {
+  task<StateResult> operator()(const share::ReadState& typed_request) const {
     return send<protocol::ReadShareGroupStateResponse, protocol::ReadShareGroupStateRequest>(
-        typed.key, [&typed](auto& partition) { partition.leader_epoch = typed.leader_epoch; });
+        typed_request.key, [&typed_request](auto& partition) { partition.leader_epoch = typed_request.leader_epoch; });
   }
-  task<StateResult> operator()(const share::WriteState& typed) const {
+  task<StateResult> operator()(const share::WriteState& typed_request) const {
     return send<protocol::WriteShareGroupStateResponse, protocol::WriteShareGroupStateRequest>(
-        typed.key, [&typed](auto& partition) {
-          partition.state_epoch = typed.state_epoch;
-          partition.leader_epoch = typed.update.leader_epoch;
-          partition.start_offset = typed.update.start_offset;
-          partition.delivery_complete_count = typed.update.delivery_complete_count;
-          share::put_batches(partition, typed.update.batches);
+        typed_request.key, [&typed_request](auto& partition) {
+          partition.state_epoch = typed_request.state_epoch;
+          partition.leader_epoch = typed_request.update.leader_epoch;
+          partition.start_offset = typed_request.update.start_offset;
+          partition.delivery_complete_count = typed_request.update.delivery_complete_count;
+          share::write_state_batches(partition, typed_request.update.batches);
         });
   }
-  task<StateResult> operator()(const share::DeleteState& typed) const {
-    return send<protocol::DeleteShareGroupStateResponse, protocol::DeleteShareGroupStateRequest>(typed.key,
+  task<StateResult> operator()(const share::DeleteState& typed_request) const {
+    return send<protocol::DeleteShareGroupStateResponse, protocol::DeleteShareGroupStateRequest>(typed_request.key,
                                                                                                  [](auto&) {});
   }
-  task<StateResult> operator()(const share::SummarizeState& typed) const {
+  task<StateResult> operator()(const share::ReadStateSummary& typed_request) const {
     return send<protocol::ReadShareGroupStateSummaryResponse, protocol::ReadShareGroupStateSummaryRequest>(
-        typed.key, [](auto&) {});
+        typed_request.key, [](auto&) {});
   }
 };
 
@@ -205,7 +206,7 @@ task<std::optional<int64_t>> ShareCoordinators::end_offset(std::string name, int
 // Makes a remote partition leader load the share-partition state and write its pending dead letters. No API does this
 // directly, but any ShareAcknowledge triggers the load. The acknowledgement sent here is a no-op, because its member
 // has acquired no records.
-static task<void> wake_remotely(PeerConnections& peers, int32_t leader, share::StateKey key) {
+static task<void> wake_remote_leader(PeerConnections& peers, int32_t leader, share::SharePartitionKey key) {
   protocol::ShareFetchRequest open;
   open.group_id = key.group;
   open.member_id = "dead-letters";
@@ -225,7 +226,7 @@ static task<void> wake_remotely(PeerConnections& peers, int32_t leader, share::S
   (void)co_await peers.send<protocol::ShareAcknowledgeResponse>(leader, std::move(close));
 }
 
-task<void> ShareCoordinators::wake_leader(share::StateKey key) {
+task<void> ShareCoordinators::wake_leader(share::SharePartitionKey key) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   const metadata::Topic* topic = image->find_topic(key.topic_id);
   const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(key.partition);
@@ -233,7 +234,7 @@ task<void> ShareCoordinators::wake_leader(share::StateKey key) {
   if (partition->leader == replicas_.config.node_id.value())
     co_await wake_reader(std::move(key));
   else
-    co_await wake_remotely(peers_, partition->leader, std::move(key));
+    co_await wake_remote_leader(peers_, partition->leader, std::move(key));
 }
 
 task<StateResult> ShareCoordinators::send_once(StateRequest request) {

@@ -42,11 +42,11 @@ class ShareCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<std::optional<int64_t>> end_offset(std::string topic, int32_t partition);
 
   // Triggers a local share-partition leader to write its pending dead letters. Set by ShareReaders.
-  std::function<runtime::task<void>(share::StateKey)> wake_reader;
+  std::function<runtime::task<void>(share::SharePartitionKey)> wake_reader;
 
  private:
   [[nodiscard]] runtime::task<share::StateResult> send_once(share::StateRequest request);
-  [[nodiscard]] runtime::task<void> wake_leader(share::StateKey key);
+  [[nodiscard]] runtime::task<void> wake_leader(share::SharePartitionKey key);
 
   replicas::Replicas& replicas_;
   CreateTopic create_topic_;

@@ -13,35 +13,35 @@ namespace moldau::coordinators {
 
 // --- per-partition requests ---
 
-inline share::StateRequest state_request(share::StateKey key,
+inline share::StateRequest state_request(share::SharePartitionKey key,
                                          const protocol::InitializeShareGroupStateRequest::PartitionData& data) {
   return share::InitializeState{std::move(key), data.state_epoch, data.start_offset};
 }
-inline share::StateRequest state_request(share::StateKey key,
+inline share::StateRequest state_request(share::SharePartitionKey key,
                                          const protocol::ReadShareGroupStateRequest::PartitionData& data) {
   return share::ReadState{std::move(key), data.leader_epoch};
 }
-inline share::StateRequest state_request(share::StateKey key,
+inline share::StateRequest state_request(share::SharePartitionKey key,
                                          const protocol::DeleteShareGroupStateRequest::PartitionData&) {
   return share::DeleteState{std::move(key)};
 }
-inline share::StateRequest state_request(share::StateKey key,
+inline share::StateRequest state_request(share::SharePartitionKey key,
                                          const protocol::ReadShareGroupStateSummaryRequest::PartitionData&) {
-  return share::SummarizeState{std::move(key)};
+  return share::ReadStateSummary{std::move(key)};
 }
-inline share::StateRequest state_request(share::StateKey key,
+inline share::StateRequest state_request(share::SharePartitionKey key,
                                          const protocol::WriteShareGroupStateRequest::PartitionData& data) {
   share::WriteState write{.key = std::move(key), .state_epoch = data.state_epoch, .update = {}};
   write.update.leader_epoch = data.leader_epoch;
   write.update.start_offset = data.start_offset;
   write.update.delivery_complete_count = data.delivery_complete_count;
-  write.update.batches = share::batches_in(data);
+  write.update.batches = share::read_state_batches(data);
   return write;
 }
 
 // Builds a request for one share-partition. `fill` sets the partition's fields.
 template <class Request, class Fill>
-Request make_state_message(const share::StateKey& key, Fill fill) {
+Request make_state_message(const share::SharePartitionKey& key, Fill fill) {
   Request request;
   request.group_id = key.group;
   auto& topic = request.topics.emplace_back();
@@ -62,7 +62,7 @@ void fill_partition_result(Result& result, const share::StateResult& outcome) {
         outcome.message.empty() ? std::string(protocol::error_message(outcome.error)) : outcome.message;
     return;
   }
-  const share::GroupState& state = outcome.state;
+  const share::SharePartitionState& state = outcome.state;
   if constexpr (requires { result.start_offset; }) {
     result.state_epoch = state.state_epoch;
     result.start_offset = state.start_offset;
@@ -71,7 +71,7 @@ void fill_partition_result(Result& result, const share::StateResult& outcome) {
     result.leader_epoch = state.leader_epoch;
     result.delivery_complete_count = state.delivery_complete_count;
   }
-  if constexpr (requires { result.state_batches; }) share::put_batches(result, state.batches);
+  if constexpr (requires { result.state_batches; }) share::write_state_batches(result, state.batches);
 }
 
 template <class Response>
@@ -90,7 +90,7 @@ share::StateResult state_result_of(const Response& response) {
     outcome.state.leader_epoch = result.leader_epoch;
     outcome.state.delivery_complete_count = result.delivery_complete_count;
   }
-  if constexpr (requires { result.state_batches; }) outcome.state.batches = share::batches_in(result);
+  if constexpr (requires { result.state_batches; }) outcome.state.batches = share::read_state_batches(result);
   return outcome;
 }
 

@@ -22,11 +22,11 @@ using TransactionResponse = TransactionCoordinators::Hosts::Result;
 static constexpr int64_t marker_retry_backoff_ms = 50;
 static constexpr int64_t marker_warning_delay_ms = 10'000;
 
-static EpochAppends::Batch encode_transactions(const transactions::Append& append, int64_t now_ms) {
+static CoordinatorAppender::Batch encode_transactions(const transactions::Append& append, int64_t now_ms) {
   return {append.id, batch_of_records(append.records, now_ms), {}};
 }
 
-static transactions::TransactionsConfig machine_config(const metadata::TransactionsConfig& from) {
+static transactions::TransactionsConfig to_coordinator_config(const metadata::TransactionsConfig& from) {
   return {.abort_interval_ms = from.transaction_abort_timed_out_cleanup_interval_ms,
           .expiration_ms = from.transactional_id_expiration_ms,
           .expiration_interval_ms = from.transaction_remove_expired_cleanup_interval_ms,
@@ -40,26 +40,26 @@ TransactionCoordinators::TransactionCoordinators(replicas::Replicas& replicas, T
       services_(std::move(services)),
       hosts_(replicas, protocol::transaction_state_topic),
       peers_(replicas, std::move(options)),
-      sending_(replicas.environment.shards(),
-               [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
+      marker_writes_(replicas.environment.shards(),
+                     [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
 TransactionCoordinators::~TransactionCoordinators() = default;
 
 // --- leadership changes ---
 
 task<void> TransactionCoordinators::became_leader(ReplicaShard& shard, Partition& partition) {
   if (partition.topic() != protocol::transaction_state_topic || is_stopped_) return runtime::ready();
-  const auto level = [&shard] { return shard.image->feature_level("transaction.version"); };
-  const auto factory = [this, level] {
-    return transactions::Coordinator(machine_config(replicas_.config.transactions), level);
+  const auto transaction_version = [&shard] { return shard.image->feature_level("transaction.version"); };
+  const auto factory = [this, transaction_version] {
+    return transactions::Coordinator(to_coordinator_config(replicas_.config.transactions), transaction_version);
   };
-  const auto perform = [this, index = partition.index(),
-                        epoch = LeaderEpoch(partition.leader_epoch())](transactions::Output& output) {
+  const auto on_side_effects = [this, index = partition.index(),
+                                epoch = LeaderEpoch(partition.leader_epoch())](transactions::Output& output) {
     for (Markers& markers : output.markers)
-      sending_.of(runtime::Shard::current()).spawn(write_all_markers(index, epoch, std::move(markers)));
+      marker_writes_.of(runtime::Shard::current()).spawn(write_all_markers(index, epoch, std::move(markers)));
   };
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
                                              replicas_.config.network.request_timeout_ms, encode_transactions, factory,
-                                             perform));
+                                             on_side_effects));
   return runtime::ready();
 }
 
@@ -71,7 +71,7 @@ task<void> TransactionCoordinators::stop() {
   is_stopped_ = true;  // Set first, so that a concurrent metadata update cannot start another coordinator.
   co_await hosts_.stop_all();
   co_await peers_.stop();
-  co_await sending_.on_all([](runtime::Scope& sending) { return sending.join(); });
+  co_await marker_writes_.on_all([](runtime::Scope& marker_writes) { return marker_writes.join(); });
 }
 
 // --- requests ---
@@ -124,31 +124,32 @@ task<TransactionResponse> TransactionCoordinators::submit([[maybe_unused]] secur
 }
 
 task<ErrorCode> TransactionCoordinators::list(Hosts::PageHandler on_page) {
-  return hosts_.list(transactions::List{}, std::move(on_page));
+  return hosts_.list(transactions::ListTransactions{}, std::move(on_page));
 }
 
-task<ErrorCode> TransactionCoordinators::verify(Participation participation) {
+task<ErrorCode> TransactionCoordinators::verify(TransactionPartition txn_partition) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   const metadata::Broker* coordinator =
-      coordinator_of(*image, protocol::transaction_state_topic, participation.transactional_id);
+      coordinator_of(*image, protocol::transaction_state_topic, txn_partition.transactional_id);
   if (coordinator == nullptr || coordinator->id != replicas_.config.node_id.value())
-    co_return co_await remote_verifier_.verify(std::move(participation));
-  const transactions::Producer producer{participation.producer_id, participation.producer_epoch};
-  const Partitions partitions{{participation.topic, participation.partition}};
-  transactions::Request request = transactions::VerifyPartitions{participation.transactional_id, producer, partitions};
-  if (participation.client == TransactionSupport::adds_partition)
-    request = transactions::AddPartitions{participation.transactional_id, producer, partitions,
+    co_return co_await remote_verifier_.verify(std::move(txn_partition));
+  const transactions::ProducerIdAndEpoch producer{txn_partition.producer_id, txn_partition.producer_epoch};
+  const Partitions partitions{{txn_partition.topic, txn_partition.partition}};
+  transactions::Request request = transactions::VerifyPartitions{txn_partition.transactional_id, producer, partitions};
+  if (txn_partition.client_support == TransactionSupport::implicit_add_partition)
+    request = transactions::AddPartitions{txn_partition.transactional_id, producer, partitions,
                                           transactions::version_with_epoch_bump};
-  const TransactionResponse response = co_await route(participation.transactional_id, std::move(request));
+  const TransactionResponse response = co_await route(txn_partition.transactional_id, std::move(request));
   if (!response) co_return response.error();
   const auto& outcome = std::get<transactions::TransactionResult>(*response);
-  co_return error_for_client(outcome.missing.empty() ? outcome.error : ErrorCode::transaction_abortable,
-                             participation.client);
+  co_return error_for_client(outcome.unverified_partitions.empty() ? outcome.error : ErrorCode::transaction_abortable,
+                             txn_partition.client_support);
 }
 
 // --- markers ---
 
-static WriteTxnMarkersRequest request_for(const Markers& markers, const Partitions& partitions, LeaderEpoch epoch) {
+static WriteTxnMarkersRequest make_markers_request(const Markers& markers, const Partitions& partitions,
+                                                   LeaderEpoch epoch) {
   WriteTxnMarkersRequest request;
   auto& marker = request.markers.emplace_back();
   marker.producer_id = markers.producer.id.value();
@@ -197,7 +198,7 @@ task<void> TransactionCoordinators::write_all_markers(int32_t partition, LeaderE
     }
     runtime::Scope leaders;
     for (const auto& [leader, partitions] : by_leader)
-      leaders.spawn(write_markers_to(leader, request_for(markers, partitions, epoch), written));
+      leaders.spawn(write_markers_to(leader, make_markers_request(markers, partitions, epoch), written));
     co_await leaders.join();
 
     Hosts::Host* const host = hosts_.find(partition);

@@ -46,10 +46,10 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   // See CoordinatorHosts::list. The caller must filter out unauthorized transactional ids.
   [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::PageHandler on_page);
 
-  [[nodiscard]] runtime::task<protocol::ErrorCode> verify(Participation participation) override;
+  [[nodiscard]] runtime::task<protocol::ErrorCode> verify(TransactionPartition txn_partition) override;
 
   // The coordinators on one shard, by partition of __transaction_state.
-  [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
+  [[nodiscard]] const Hosts::HostsByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
   using CompletedPartitions = transactions::Partitions;
@@ -68,7 +68,7 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   Services services_;
   Hosts hosts_;
   PeerConnections peers_;
-  runtime::PerShard<runtime::Scope> sending_;  // each shard's marker writes in progress
+  runtime::PerShard<runtime::Scope> marker_writes_;  // each shard's marker writes in progress
   std::atomic<bool> is_stopped_{false};
 };
 

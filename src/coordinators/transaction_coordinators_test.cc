@@ -38,7 +38,7 @@ using server::TestBroker;
 const std::vector<std::string> settings = {"transaction.state.log.num.partitions=2"};
 
 // A minimal transactional producer. With `is_v2`, partition leaders add partitions implicitly (transaction.version 2).
-struct Client {
+struct TransactionalClient {
   TestBroker& broker;
   std::string id;
   bool is_v2 = true;
@@ -115,7 +115,7 @@ struct Client {
   }
 };
 
-task<void> make_topic(TestBroker& broker) {
+task<void> create_test_topic(TestBroker& broker) {
   CreateTopicsRequest request;
   auto& topic = request.topics.emplace_back();
   topic.name = "t";
@@ -142,8 +142,8 @@ task<std::string> state_of(TestBroker& broker, std::string id) {
 }
 
 task<void> run_full_transactions(TestBroker& broker, bool is_v2) {
-  co_await make_topic(broker);
-  Client client{broker, "tx", is_v2};
+  co_await create_test_topic(broker);
+  TransactionalClient client{broker, "tx", is_v2};
   EXPECT_EQ(co_await client.find_coordinator(), ErrorCode::none);
   EXPECT_EQ(co_await client.init(), ErrorCode::none);
   for (const bool is_commit : {true, false}) {
@@ -182,8 +182,8 @@ TEST(TransactionCoordinators, run_transactions_for_new_and_old_clients) {
 // The first batch of a transaction may arrive while the previous transaction's markers are still being written.
 TEST(TransactionCoordinators, next_transaction_can_start_immediately) {
   const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
-    co_await make_topic(broker);
-    Client client{broker, "tx"};
+    co_await create_test_topic(broker);
+    TransactionalClient client{broker, "tx"};
     EXPECT_EQ(co_await client.find_coordinator(), ErrorCode::none);
     EXPECT_EQ(co_await client.init(), ErrorCode::none);
     for (int i = 0; i < 100; ++i) {
@@ -200,12 +200,12 @@ TEST(TransactionCoordinators, next_transaction_can_start_immediately) {
 
 TEST(TransactionCoordinators, new_producer_fences_a_stalled_producer) {
   const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
-    co_await make_topic(broker);
-    Client old{broker, "tx"};
+    co_await create_test_topic(broker);
+    TransactionalClient old{broker, "tx"};
     EXPECT_EQ(co_await old.find_coordinator(), ErrorCode::none);
     EXPECT_EQ(co_await old.init(), ErrorCode::none);
     EXPECT_EQ(co_await old.produce(0), ErrorCode::none);
-    Client successor{broker, "tx"};
+    TransactionalClient successor{broker, "tx"};
     EXPECT_EQ(co_await successor.init(), ErrorCode::none);
     EXPECT_EQ(co_await await_last_stable_offset(broker, 0, 2), 2) << "the old transaction is still open";
     EXPECT_EQ(co_await old.produce(0), ErrorCode::invalid_producer_epoch);
@@ -216,7 +216,7 @@ TEST(TransactionCoordinators, new_producer_fences_a_stalled_producer) {
   server::with_broker(scenario, 2, settings);
 }
 
-task<ErrorCode> commit_offset(Client& client, int64_t offset) {
+task<ErrorCode> commit_offset(TransactionalClient& client, int64_t offset) {
   TxnOffsetCommitRequest request;
   request.transactional_id = client.id;
   request.group_id = "g";
@@ -252,11 +252,11 @@ task<int64_t> committed_offset(TestBroker& broker) {
 
 TEST(TransactionCoordinators, group_offsets_take_effect_on_transaction_commit) {
   const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
-    co_await make_topic(broker);
+    co_await create_test_topic(broker);
     FindCoordinatorRequest find_request;
     find_request.coordinator_keys = {"g"};
     (void)co_await broker.send<FindCoordinatorResponse>(find_request);
-    Client client{broker, "tx"};
+    TransactionalClient client{broker, "tx"};
     EXPECT_EQ(co_await client.find_coordinator(), ErrorCode::none);
     EXPECT_EQ(co_await client.init(), ErrorCode::none);
     EXPECT_EQ(co_await commit_offset(client, 7), ErrorCode::none);
@@ -280,12 +280,12 @@ TEST(TransactionCoordinators, power_loss_leaves_no_hanging_transaction) {
     Machine machine;
     bool should_crash = false;
     const server::Scenario before = [&should_crash, delay_us](TestBroker& broker) -> task<void> {
-      co_await make_topic(broker);
-      Client ending{broker, "ending"};
+      co_await create_test_topic(broker);
+      TransactionalClient ending{broker, "ending"};
       EXPECT_EQ(co_await ending.find_coordinator(), ErrorCode::none);
       EXPECT_EQ(co_await ending.init(), ErrorCode::none);
       EXPECT_EQ(co_await ending.produce(0), ErrorCode::none);
-      Client open{broker, "open"};
+      TransactionalClient open{broker, "open"};
       EXPECT_EQ(co_await open.init(1000), ErrorCode::none);
       EXPECT_EQ(co_await open.produce(1), ErrorCode::none);
       EXPECT_EQ(co_await ending.end(true), ErrorCode::none);

@@ -26,7 +26,7 @@
 namespace moldau::doctor {
 
 // A producer that uses acks=0 or acks=1, or sends large batches.
-using NotableWriter = protocol::DescribeProducersResponse::NotableWriter;
+using FlaggedProducer = protocol::DescribeProducersResponse::NotableWriter;
 
 struct SampledRecord {
   int64_t offset = -1;
@@ -39,11 +39,13 @@ struct SampledRecord {
 struct PartitionSnapshot {
   int64_t start = -1;                 // the log start offset
   int64_t end = -1;                   // the high watermark
-  int64_t recent_start = -1;          // first offset in the lookback window; `end` if the window has no records
+  int64_t window_start_offset = -1;   // first offset in the lookback window; `end` if the window has no records
   int64_t bytes = -1;                 // log size on the leader's disk
   std::vector<SampledRecord> sample;  // the newest records in the lookback window
 
-  [[nodiscard]] int64_t recent_records() const { return recent_start < 0 || end < 0 ? 0 : end - recent_start; }
+  [[nodiscard]] int64_t recent_records() const {
+    return window_start_offset < 0 || end < 0 ? 0 : end - window_start_offset;
+  }
   [[nodiscard]] int64_t bytes_per_record(int64_t fallback) const {
     return bytes > 0 && start >= 0 && end > start ? bytes / (end - start) + 1 : fallback;
   }
@@ -51,10 +53,10 @@ struct PartitionSnapshot {
 
 struct TopicSnapshot {
   client::TopicMetadata metadata;
-  client::ConfigEntries settings;              // empty if the configs could not be described
-  std::vector<PartitionSnapshot> partitions;   // indexed by partition number
-  std::vector<NotableWriter> notable_writers;  // seen since the leader brokers started; may contain duplicates
-  bool are_writers_known = false;              // every leader reported its flagged producers; Apache Kafka does not
+  client::ConfigEntries settings;                  // empty if the configs could not be described
+  std::vector<PartitionSnapshot> partitions;       // indexed by partition number
+  std::vector<FlaggedProducer> flagged_producers;  // seen since the leader brokers started; may contain duplicates
+  bool are_producers_known = false;                // every leader reported its flagged producers; Apache Kafka does not
 
   std::map<int32_t, client::ScheduleStatus> schedules;  // by partition, for schedule topics whose leader responded
   // Number of sampled records with each header; see delivery_headers_of().
@@ -75,11 +77,11 @@ struct UnreadRecord {
   Bytes value_prefix;
 };
 
-struct ReadPosition {
-  int64_t committed = -1;         // for a share group, the share-partition start offset
-  int64_t committed_before = -1;  // the committed offset in the first collection pass
-  std::vector<Commit> commits;    // within the lookback window, oldest first
-  std::optional<UnreadRecord> next;
+struct ConsumerPosition {
+  int64_t committed = -1;             // for a share group, the share-partition start offset
+  int64_t first_pass_committed = -1;  // the committed offset in the first collection pass
+  std::vector<Commit> commits;        // within the lookback window, oldest first
+  std::optional<UnreadRecord> next_record;
   std::optional<int64_t> share_lag;  // share groups only: records not yet completed; -1 if unknown
 };
 
@@ -99,7 +101,7 @@ struct Generation {
 
 struct GroupSnapshot {
   client::GroupDescription description;
-  std::map<client::TopicPartition, ReadPosition> positions;
+  std::map<client::TopicPartition, ConsumerPosition> positions;
   std::vector<Generation> generations;  // within the lookback window, oldest first
   client::ConfigEntries settings;       // share groups only
 
@@ -110,15 +112,15 @@ struct GroupSnapshot {
 struct LaggingReplica {
   client::TopicPartition partition;
   int32_t broker = -1;
-  int64_t bytes_behind = -1;         // the leader's log size minus this replica's log size
-  int64_t bytes_behind_before = -1;  // the lag in the first collection pass
+  int64_t lag_bytes = -1;             // the leader's log size minus this replica's log size
+  int64_t first_pass_lag_bytes = -1;  // the lag in the first collection pass
 };
 
 struct ClusterSnapshot {
-  int64_t now_ms = -1;       // wall-clock time of the second collection pass
-  int64_t window_ms = 0;     // lookback window
-  int64_t observed_ms = 0;   // time between the two reads of committed offsets
-  bool has_history = false;  // whether __consumer_offsets could be read
+  int64_t now_ms = -1;             // wall-clock time of the second collection pass
+  int64_t window_ms = 0;           // lookback window
+  int64_t pass_interval_ms = 0;    // time between the two reads of committed offsets
+  bool has_group_history = false;  // whether __consumer_offsets could be read
   std::vector<client::BrokerDescription> brokers;
   std::set<int32_t> unresponsive_brokers;       // unfenced, but not responding
   std::map<int32_t, AlarmLevel> memory_alarms;  // by broker
@@ -129,9 +131,9 @@ struct ClusterSnapshot {
   std::map<std::string, GroupSnapshot> groups;
   // Dead letters in the lookback window that have not been resent. Headers are dropped and values are truncated.
   std::vector<client::DeadLetter> dead_letters;
-  bool has_more_dead_letters = false;       // `dead_letters` is incomplete
-  bool creates_dead_letter_topics = false;  // brokers auto-create dead-letter topics
-  std::string dead_letter_prefix;           // required dead-letter topic name prefix; empty if unknown
+  bool has_more_dead_letters = false;            // `dead_letters` is incomplete
+  bool auto_creates_dead_letter_topics = false;  // brokers auto-create dead-letter topics
+  std::string dead_letter_prefix;                // required dead-letter topic name prefix; empty if unknown
 
   int64_t sampled_records = 0;
   int64_t sampled_bytes = 0;

@@ -17,8 +17,8 @@ struct SnapshotForTest : ClusterSnapshot {
   SnapshotForTest() {
     now_ms = test_now_ms;
     window_ms = 10 * minute_ms;
-    observed_ms = 3'000;
-    has_history = true;
+    pass_interval_ms = 3'000;
+    has_group_history = true;
     brokers = {{.id = 1}, {.id = 2}};
   }
 
@@ -27,7 +27,7 @@ struct SnapshotForTest : ClusterSnapshot {
     TopicSnapshot& topic = topics[name];
     topic.metadata.name = name;
     topic.metadata.partitions.resize(partitions, {.leader_id = 1, .replicas = {1, 2, 3}, .isr = {1, 2, 3}});
-    topic.partitions.resize(partitions, {.start = 0, .end = 1'000, .recent_start = 0, .bytes = 100'000});
+    topic.partitions.resize(partitions, {.start = 0, .end = 1'000, .window_start_offset = 0, .bytes = 100'000});
     for (const auto& [setting, value] : {std::pair{"min.insync.replicas", "2"},
                                          {"unclean.leader.election.enable", "false"},
                                          {"cleanup.policy", "delete"},
@@ -41,13 +41,13 @@ struct SnapshotForTest : ClusterSnapshot {
     GroupSnapshot& group = groups[id];
     group.description = {.id = id, .state = "Stable", .type = "classic"};
     group.description.members = {{.id = "m1", .client_id = "worker", .host = "/10.0.0.1", .assignment = {partition}}};
-    group.positions[partition] = {.committed = committed, .committed_before = committed};
+    group.positions[partition] = {.committed = committed, .first_pass_committed = committed};
     return group;
   }
 };
 
 // Returns an unconsumed record of the given age.
-[[nodiscard]] inline UnreadRecord unread(int64_t offset, int64_t age_ms) {
+[[nodiscard]] inline UnreadRecord make_unread_record(int64_t offset, int64_t age_ms) {
   return {.offset = offset,
           .timestamp_ms = test_now_ms - age_ms,
           .size_bytes = 20,

@@ -19,25 +19,25 @@ static Deviation config_deviation(const std::string& topic, const std::string& s
   return {topic, setting, std::move(value), std::move(recommended), std::move(remedy)};
 }
 
-std::vector<Deviation> deviations(const std::vector<client::TopicMetadata>& topics,
-                                  const std::map<std::string, client::ConfigEntries>& configs) {
+std::vector<Deviation> topic_deviations(const std::vector<client::TopicMetadata>& topics,
+                                        const std::map<std::string, client::ConfigEntries>& configs) {
   std::vector<Deviation> found;
   for (const client::TopicMetadata& topic : topics) {
     const auto settings = configs.find(topic.name);
     if (settings == configs.end() || topic.partitions.empty()) continue;
-    const size_t factor = std::ranges::min(topic.partitions, {}, [](const auto& partition) {
-                            return partition.replicas.size();
-                          }).replicas.size();
-    if (factor < durable_replication_factor)
+    const size_t replication_factor = std::ranges::min(topic.partitions, {}, [](const auto& partition) {
+                                        return partition.replicas.size();
+                                      }).replicas.size();
+    if (replication_factor < durable_replication_factor)
       found.push_back({.topic = topic.name,
                        .setting = "replication.factor",
-                       .value = std::to_string(factor),
+                       .value = std::to_string(replication_factor),
                        .recommended = std::to_string(durable_replication_factor),
                        .remedy = fmt::format("moldau cluster reassign --topic {} --replication-factor {}", topic.name,
                                              durable_replication_factor)});
     if (const auto min_isr = client::config_as_number(settings->second, min_insync_replicas)) {
       // If min.insync.replicas equals the replication factor, a single broker failure blocks producers.
-      const auto max_min_isr = static_cast<int64_t>(std::max(factor, durable_replication_factor)) - 1;
+      const auto max_min_isr = static_cast<int64_t>(std::max(replication_factor, durable_replication_factor)) - 1;
       const int64_t recommended = std::clamp(*min_isr, durable_min_insync_replicas, max_min_isr);
       if (recommended != *min_isr)
         found.push_back(

@@ -27,8 +27,8 @@ struct Deviation {
 
 // Checks existing topics against the baseline. `configs` is keyed by topic name; a topic without an entry was just
 // deleted, and is skipped.
-[[nodiscard]] std::vector<Deviation> deviations(const std::vector<client::TopicMetadata>& topics,
-                                                const std::map<std::string, client::ConfigEntries>& configs);
+[[nodiscard]] std::vector<Deviation> topic_deviations(const std::vector<client::TopicMetadata>& topics,
+                                                      const std::map<std::string, client::ConfigEntries>& configs);
 
 // Checks the defaults that the controller applies to topics created without overrides.
 [[nodiscard]] std::vector<Deviation> new_topic_deviations(const client::CreatedTopic& defaults);

@@ -17,7 +17,7 @@ std::vector<std::string> deviations_for(std::vector<int32_t> replicas, std::stri
       {"min.insync.replicas", {.name = "min.insync.replicas", .value = std::move(min_isr)}},
       {"unclean.leader.election.enable", {.name = "unclean.leader.election.enable", .value = std::move(unclean)}}};
   std::vector<std::string> found;
-  for (const Deviation& deviation : deviations({topic}, {{"t", configs}}))
+  for (const Deviation& deviation : topic_deviations({topic}, {{"t", configs}}))
     found.push_back(deviation.setting + " " + deviation.value + " -> " + deviation.recommended);
   return found;
 }
@@ -38,13 +38,13 @@ TEST(DurabilityBaseline, reports_min_isr_equal_to_replication_factor) {
 
 TEST(DurabilityBaseline, uses_partition_with_fewest_replicas) {
   const client::TopicMetadata topic{.name = "t", .partitions = {{.replicas = {1, 2, 3}}, {.replicas = {1, 2}}}};
-  const auto found = deviations({topic}, {{"t", {}}});
+  const auto found = topic_deviations({topic}, {{"t", {}}});
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(found[0].remedy, "moldau cluster reassign --topic t --replication-factor 3");
 }
 
 TEST(DurabilityBaseline, skips_just_deleted_topic) {
-  EXPECT_THAT(deviations({{.name = "t", .partitions = {{.replicas = {1}}}}}, {}), IsEmpty());
+  EXPECT_THAT(topic_deviations({{.name = "t", .partitions = {{.replicas = {1}}}}}, {}), IsEmpty());
 }
 
 TEST(DurabilityBaseline, reports_unsafe_defaults_for_new_topics) {

@@ -7,7 +7,7 @@
 
 namespace moldau::doctor {
 
-void Examination::record_failure(int32_t broker_id, const client::Error& error) {
+void CollectorContext::record_failure(int32_t broker_id, const client::Error& error) {
   using Kind = client::Error::Kind;
   if (error.kind != Kind::cannot_connect && error.kind != Kind::timed_out && error.kind != Kind::disconnected) {
     record_skipped(error.message, "broker " + std::to_string(broker_id));
@@ -20,19 +20,19 @@ void Examination::record_failure(int32_t broker_id, const client::Error& error) 
 
 // Brokers forward DescribeQuorum to the active controller, and wait if there is none. A waiting request blocks later
 // requests on the same connection, so this step runs last.
-static task<void> collect_quorum(Examination& examination) {
-  const auto quorum = co_await client::describe_quorum(examination.cluster);
+static task<void> collect_quorum(CollectorContext& context) {
+  const auto quorum = co_await client::describe_quorum(context.cluster);
   if (quorum)
-    examination.snapshot.has_controller = quorum->leader_id >= 0;
+    context.snapshot.has_controller = quorum->leader_id >= 0;
   else
-    examination.snapshot.has_controller =
+    context.snapshot.has_controller =
         quorum.error().kind != client::Error::Kind::timed_out && !client::should_retry(quorum.error());
-  if (quorum) examination.snapshot.quorum = *quorum;
+  if (quorum) context.snapshot.quorum = *quorum;
 }
 
-task<client::client_result<ClusterSnapshot>> examine(client::Cluster& cluster, ExaminationOptions options) {
-  Examination examination{.cluster = cluster, .options = options};
-  ClusterSnapshot& snapshot = examination.snapshot;
+task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& cluster, CollectorOptions options) {
+  CollectorContext context{.cluster = cluster, .options = options};
+  ClusterSnapshot& snapshot = context.snapshot;
   snapshot.window_ms = options.window_ms;
   MOLDAU_CO_TRY(auto description, co_await client::describe_cluster(cluster));
   snapshot.brokers = std::move(description.brokers);
@@ -43,29 +43,29 @@ task<client::client_result<ClusterSnapshot>> examine(client::Cluster& cluster, E
     entry.metadata = topic;
     entry.partitions.resize(topic.partitions.size());
   }
-  co_await collect_groups(examination);
-  co_await collect_lagging_replicas(examination);
+  co_await collect_groups(context);
+  co_await collect_lagging_replicas(context);
   const int64_t first_pass_us = runtime::Shard::current().now_us();
-  co_await collect_offsets(examination, OffsetKind::end);
-  co_await collect_offsets(examination, OffsetKind::start);
-  co_await collect_offsets(examination, OffsetKind::first_in_window);
-  co_await collect_configs(examination);
-  co_await collect_sizes(examination);
-  co_await collect_group_history(examination);
-  co_await collect_dead_letters(examination);
+  co_await collect_offsets(context, OffsetKind::end);
+  co_await collect_offsets(context, OffsetKind::start);
+  co_await collect_offsets(context, OffsetKind::first_in_window);
+  co_await collect_configs(context);
+  co_await collect_sizes(context);
+  co_await collect_group_history(context);
+  co_await collect_dead_letters(context);
   const int64_t elapsed_ms = (runtime::Shard::current().now_us() - first_pass_us) / 1000;
   if (elapsed_ms < options.observation_ms) co_await runtime::sleep_ms(options.observation_ms - elapsed_ms);
 
-  co_await collect_groups(examination);
-  snapshot.observed_ms = (runtime::Shard::current().now_us() - first_pass_us) / 1000;
-  co_await collect_offsets(examination, OffsetKind::end);
+  co_await collect_groups(context);
+  snapshot.pass_interval_ms = (runtime::Shard::current().now_us() - first_pass_us) / 1000;
+  co_await collect_offsets(context, OffsetKind::end);
   snapshot.now_ms = cluster.environment().wall_clock_ms();
-  co_await recheck_lagging_replicas(examination);
-  co_await collect_writers(examination);
-  co_await collect_schedules(examination);
-  co_await collect_unread_records(examination);
-  co_await sample_records(examination);
-  co_await collect_quorum(examination);
+  co_await recheck_lagging_replicas(context);
+  co_await collect_producers(context);
+  co_await collect_schedules(context);
+  co_await collect_unread_records(context);
+  co_await sample_records(context);
+  co_await collect_quorum(context);
   co_return std::move(snapshot);
 }
 

@@ -10,7 +10,7 @@
 
 namespace moldau::doctor {
 
-struct ExaminationOptions {
+struct CollectorOptions {
   int64_t window_ms = 600'000;  // lookback window
   int64_t observation_ms = 3'000;
   int64_t sample_max_bytes = 16 << 20;  // limits both the bytes fetched and the memory for samples
@@ -18,6 +18,7 @@ struct ExaminationOptions {
 };
 
 // Fails only if no broker responds.
-client::task<client::client_result<ClusterSnapshot>> examine(client::Cluster& cluster, ExaminationOptions options);
+client::task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& cluster,
+                                                                      CollectorOptions options);
 
 }  // namespace moldau::doctor

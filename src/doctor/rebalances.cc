@@ -10,8 +10,8 @@ namespace moldau::doctor {
 namespace {
 
 // Returns the `members` that are not in `others`.
-std::vector<GenerationMember> without(const std::vector<GenerationMember>& members,
-                                      const std::vector<GenerationMember>& others) {
+std::vector<GenerationMember> members_not_in(const std::vector<GenerationMember>& members,
+                                             const std::vector<GenerationMember>& others) {
   std::vector<GenerationMember> rest;
   for (const GenerationMember& member : members)
     if (std::ranges::find(others, member.id, &GenerationMember::id) == others.end()) rest.push_back(member);
@@ -33,24 +33,24 @@ std::string stable_client_id(std::string client_id) {
   return client_id;
 }
 
-std::map<Identity, Turnover> turnover_since(const GroupSnapshot& group, int64_t since_ms) {
-  std::map<Identity, Turnover> turnover;
+std::map<MemberIdentity, MemberChurn> member_churn_since(const GroupSnapshot& group, int64_t since_ms) {
+  std::map<MemberIdentity, MemberChurn> churn;
   for (const Generation& generation : group.generations) {
     if (generation.time_ms < since_ms) continue;
-    std::map<Identity, size_t> current;
+    std::map<MemberIdentity, size_t> current;
     for (const GenerationMember& member : generation.members) {
-      Turnover& client_turnover = turnover[identity_of(member)];
-      client_turnover.members.insert(member.id);
-      client_turnover.max_concurrent = std::max(client_turnover.max_concurrent, ++current[identity_of(member)]);
+      MemberChurn& client_churn = churn[identity_of(member)];
+      client_churn.members.insert(member.id);
+      client_churn.max_concurrent = std::max(client_churn.max_concurrent, ++current[identity_of(member)]);
     }
   }
-  return turnover;
+  return churn;
 }
 
 std::vector<Rebalance> rebalances_of(const GroupSnapshot& group) {
   std::vector<Rebalance> rebalances;
-  std::map<std::string, int64_t> joined_ms;  // by member id
-  std::map<Identity, size_t> departures;     // for each client that left and may rejoin: the index of that rebalance
+  std::map<std::string, int64_t> joined_ms;     // by member id
+  std::map<MemberIdentity, size_t> departures;  // for each client that left and may rejoin: the index of that rebalance
   for (size_t i = 0; i < group.generations.size(); ++i) {
     const Generation& current = group.generations[i];
     for (const GenerationMember& member : current.members) joined_ms.emplace(member.id, current.time_ms);
@@ -63,12 +63,12 @@ std::vector<Rebalance> rebalances_of(const GroupSnapshot& group) {
         rebalance.member = member;
       }
     };
-    for (const GenerationMember& member : without(previous.members, current.members)) {
+    for (const GenerationMember& member : members_not_in(previous.members, current.members)) {
       const bool is_timeout = is_poll_timeout(member, current.time_ms - joined_ms[member.id]);
       departures[identity_of(member)] = rebalances.size() - 1;
       set_cause(is_timeout ? RebalanceCause::poll_timeout : RebalanceCause::left, member);
     }
-    for (const GenerationMember& member : without(current.members, previous.members)) {
+    for (const GenerationMember& member : members_not_in(current.members, previous.members)) {
       const auto departure = departures.find(identity_of(member));
       if (departure == departures.end()) {
         set_cause(RebalanceCause::joined, member);

@@ -27,18 +27,20 @@ struct Rebalance {
 };
 
 // Client id and host, which stay the same when a member restarts.
-using Identity = std::pair<std::string, std::string>;
-[[nodiscard]] inline Identity identity_of(const GenerationMember& member) { return {member.client_id, member.host}; }
+using MemberIdentity = std::pair<std::string, std::string>;
+[[nodiscard]] inline MemberIdentity identity_of(const GenerationMember& member) {
+  return {member.client_id, member.host};
+}
 
 // Replaces UUIDs in a client id with "*", because Kafka Streams generates a new one on each start.
 [[nodiscard]] std::string stable_client_id(std::string client_id);
 
 // The member IDs that one client (client ID and host) has used in a group.
-struct Turnover {
+struct MemberChurn {
   std::set<std::string> members;
   size_t max_concurrent = 0;  // peak number of members
 };
-[[nodiscard]] std::map<Identity, Turnover> turnover_since(const GroupSnapshot& group, int64_t since_ms);
+[[nodiscard]] std::map<MemberIdentity, MemberChurn> member_churn_since(const GroupSnapshot& group, int64_t since_ms);
 
 // Returns the rebalances after the first known generation, oldest first.
 [[nodiscard]] std::vector<Rebalance> rebalances_of(const GroupSnapshot& group);

@@ -11,27 +11,29 @@ namespace moldau::doctor {
 static constexpr const char* priorities_config = "moldau.schedule.priorities";
 static constexpr const char* schedule_group_config = "moldau.schedule.group";
 static constexpr const char* timestamp_type_config = "message.timestamp.type";
-static constexpr const char* schedule_mark_config = "max.compaction.lag.ms";
+static constexpr const char* schedule_marker_config = "max.compaction.lag.ms";
 
 std::vector<std::string> schedule_config_names() {
   return {schedule_target_config, priorities_config, schedule_group_config, timestamp_type_config,
-          schedule_mark_config};
+          schedule_marker_config};
 }
 
 ScheduleSettings schedule_settings(const client::ConfigEntries& entries) {
-  const auto text = [&](const char* name) { return entries.contains(name) ? entries.at(name).value.value_or("") : ""; };
+  const auto value_of = [&](const char* name) {
+    return entries.contains(name) ? entries.at(name).value.value_or("") : "";
+  };
   const auto differs = [&](const char* name, const char* from) {
     return entries.contains(name) && entries.at(name).value != from;
   };
   const bool has_target = differs(schedule_target_config, "");
-  const bool has_mark = client::config_as_number(entries, schedule_mark_config) == metadata::schedule_topic_mark;
-  const bool is_schedule = has_target || (has_mark && text(timestamp_type_config) == "LogAppendTime");
+  const bool has_marker = client::config_as_number(entries, schedule_marker_config) == metadata::schedule_topic_marker;
+  const bool is_schedule = has_target || (has_marker && value_of(timestamp_type_config) == "LogAppendTime");
   return {.is_schedule = is_schedule,
-          .is_mirror = has_mark && !is_schedule,
+          .is_mirror = has_marker && !is_schedule,
           .has_target = has_target,
           .has_priorities = differs(priorities_config, "1"),
-          .target = text(schedule_target_config),
-          .group = text(schedule_group_config)};
+          .target = value_of(schedule_target_config),
+          .group = value_of(schedule_group_config)};
 }
 
 bool is_delivery_header(std::string_view name) {
@@ -43,15 +45,15 @@ bool is_delivery_header(std::string_view name) {
 std::set<std::string> delivery_headers_of(const client::FetchedRecord& record) {
   if (record.omitted_headers > 0) return {};
   std::set<std::string> names;
-  bool is_delivered = false;
+  bool was_delivered = false;
   for (const auto& [name, value] : record.headers) {
     if (name.starts_with(client::dead_letter_header_prefix)) return {};
-    if (name == delivery::delayed_offset_header) is_delivered = true;
+    if (name == delivery::delayed_offset_header) was_delivered = true;
     if (is_delivery_header(name)) names.insert(name);
   }
-  if (is_delivered)
-    for (const std::string_view kept : {delivery::expire_at_header, delivery::priority_header})
-      names.erase(std::string(kept));
+  if (was_delivered)
+    for (const std::string_view preserved_header : {delivery::expire_at_header, delivery::priority_header})
+      names.erase(std::string(preserved_header));
   return names;
 }
 

@@ -18,57 +18,58 @@
 namespace moldau::groups {
 namespace {
 
-void run_continuation(Turn& turn, Continuation then, ErrorCode error) {
-  if (auto* replaced = std::get_if<StaticMemberReplacement>(&then)) {
-    finish_static_replacement(turn, *replaced, error);
-  } else if (auto* stored = std::get_if<PendingAssignment>(&then)) {
-    ClassicGroup* group = find_classic(turn.shard, stored->group);
+void run_continuation(EventContext& context, Continuation continuation, ErrorCode error) {
+  if (auto* replacement = std::get_if<StaticMemberReplacement>(&continuation)) {
+    finish_static_replacement(context, *replacement, error);
+  } else if (auto* assignment = std::get_if<PendingAssignment>(&continuation)) {
+    ClassicGroup* group = find_classic(context.shard, assignment->group);
     if (group == nullptr || group->state != ClassicState::completing_rebalance) return;
-    if (group->generation != stored->generation) return;
-    const ClassicRef ref{stored->group, *group};
+    if (group->generation != assignment->generation) return;
+    const ClassicRef ref{assignment->group, *group};
     if (error == ErrorCode::none) {
-      propagate_assignment(turn, ref, stored->assignments);
+      propagate_assignment(context, ref, assignment->assignments);
     } else {
-      log_warning("group {}: failed to persist the group assignment (error code {})", stored->group,
+      log_warning("group {}: failed to persist the group assignment (error code {})", assignment->group,
                   static_cast<int>(error));
-      fail_assignment(turn, ref, error);
-      rebalance_or_complete(turn, ref);
+      fail_assignment(context, ref, error);
+      rebalance_or_complete(context, ref);
     }
   }
 }
 
-void fail_responses(Turn& turn, std::vector<DeferredReply> replies, ErrorCode error) {
-  for (DeferredReply& waiting : replies) {
-    reply(turn, waiting.reply.token, make_error_response(std::move(waiting.reply.response), waiting.version, error));
+void fail_responses(EventContext& context, std::vector<DeferredReply> replies, ErrorCode error) {
+  for (DeferredReply& deferred : replies) {
+    reply(context, deferred.reply.token,
+          make_error_response(std::move(deferred.reply.response), deferred.version, error));
   }
 }
 
 // Removes a group whose creation could not be persisted, and fails its pending JoinGroup and SyncGroup requests.
-void drop_group(Turn& turn, const std::string& id, AppendId created_by, ErrorCode error) {
-  Group* found = find_group(turn.shard, id);
-  if (found == nullptr || found->created_by != created_by) return;
+void drop_group(EventContext& context, const std::string& id, AppendId creating_append_id, ErrorCode error) {
+  Group* found = find_group(context.shard, id);
+  if (found == nullptr || found->creating_append_id != creating_append_id) return;
   if (ClassicGroup* group = as_classic(found)) {
     for (auto& [member_id, member] : group->members) {
-      complete_parked_join(turn, {id, *group}, member, join_error("", error));
-      complete_parked_sync(turn, member, {.error_code = error});
+      complete_parked_join(context, {id, *group}, member, join_error("", error));
+      complete_parked_sync(context, member, {.error_code = error});
     }
   }
-  turn.shard.deadlines.cancel_group(id);
-  turn.shard.groups.erase(id);
+  context.shard.deadlines.cancel_group(id);
+  context.shard.groups.erase(id);
 }
 
 // Rolls back the changes of one append. All later appends must already have been rolled back.
-void undo(Turn& turn, InFlightAppend& failed, ErrorCode error) {
-  ShardState& shard = turn.shard;
+void undo(EventContext& context, InFlightAppend& failed, ErrorCode error) {
+  ShardState& shard = context.shard;
   for (const OffsetKey& key : failed.offsets)
     if (!MOLDAU_MUTANT("failed-commit-stays")) shard.offsets.revert(key, failed.id);
-  for (PendingOffsetUndo& before : std::views::reverse(failed.pending))
-    if (!MOLDAU_MUTANT("failed-marker-ends-transaction")) shard.offsets.restore(std::move(before));
-  for (const std::string& group_id : failed.created_groups) drop_group(turn, group_id, failed.id, error);
-  for (auto& removed : failed.removed_groups) {
-    auto& slot = shard.groups[removed->id];
-    slot = std::move(removed);
-    restart_sessions(turn, *slot);
+  for (PendingOffsetUndo& undo_entry : std::views::reverse(failed.pending_offset_undos))
+    if (!MOLDAU_MUTANT("failed-marker-ends-transaction")) shard.offsets.restore(std::move(undo_entry));
+  for (const std::string& group_id : failed.created_groups) drop_group(context, group_id, failed.id, error);
+  for (auto& previous : failed.previous_groups) {
+    auto& slot = shard.groups[previous->id];
+    slot = std::move(previous);
+    restart_sessions(context, *slot);
   }
 }
 
@@ -78,29 +79,29 @@ std::deque<InFlightAppend>::iterator find_append(ShardState& shard, AppendId id)
 
 }  // namespace
 
-void commit_append(Turn& turn, AppendId id) {
-  ShardState& shard = turn.shard;
+void commit_append(EventContext& context, AppendId id) {
+  ShardState& shard = context.shard;
   const auto it = find_append(shard, id);
   if (it == shard.in_flight.end()) return;
   if (id == shard.uncommitted_tail) shard.uncommitted_tail = 0;
-  InFlightAppend done = std::move(*it);
+  InFlightAppend committed_append = std::move(*it);
   shard.in_flight.erase(it);
-  for (const OffsetKey& key : done.offsets) shard.offsets.confirm(key, id);
-  for (const std::string& group_id : done.created_groups) {
+  for (const OffsetKey& key : committed_append.offsets) shard.offsets.confirm(key, id);
+  for (const std::string& group_id : committed_append.created_groups) {
     Group* group = find_group(shard, group_id);
-    if (group != nullptr && group->created_by == id) group->created_by = 0;
+    if (group != nullptr && group->creating_append_id == id) group->creating_append_id = 0;
     for (InFlightAppend& later : shard.in_flight)
-      for (const auto& removed : later.removed_groups)
-        if (removed->id == group_id && removed->created_by == id) removed->created_by = 0;
+      for (const auto& previous : later.previous_groups)
+        if (previous->id == group_id && previous->creating_append_id == id) previous->creating_append_id = 0;
   }
-  run_continuation(turn, std::move(done.then), ErrorCode::none);
-  for (DeferredReply& waiting : done.replies) turn.output.replies.push_back(std::move(waiting.reply));
-  continue_cleanup(turn);
+  run_continuation(context, std::move(committed_append.continuation), ErrorCode::none);
+  for (DeferredReply& deferred : committed_append.replies) context.output.replies.push_back(std::move(deferred.reply));
+  continue_cleanup(context);
 }
 
-void revert_appends(Turn& turn, AppendId first, ErrorCode error) {
-  std::deque<InFlightAppend>& in_flight = turn.shard.in_flight;
-  const auto it = find_append(turn.shard, first);
+void revert_appends(EventContext& context, AppendId first, ErrorCode error) {
+  std::deque<InFlightAppend>& in_flight = context.shard.in_flight;
+  const auto it = find_append(context.shard, first);
   if (it == in_flight.end()) return;
   std::vector<InFlightAppend> failed(std::make_move_iterator(it), std::make_move_iterator(in_flight.end()));
   in_flight.erase(it, in_flight.end());
@@ -108,26 +109,26 @@ void revert_appends(Turn& turn, AppendId first, ErrorCode error) {
   const auto client_error = [&](const InFlightAppend& entry) {
     return entry.id == first ? to_coordinator_error(error) : ErrorCode::coordinator_not_available;
   };
-  for (InFlightAppend& entry : std::views::reverse(failed)) undo(turn, entry, client_error(entry));
+  for (InFlightAppend& entry : std::views::reverse(failed)) undo(context, entry, client_error(entry));
   for (InFlightAppend& entry : std::views::reverse(failed)) {
-    run_continuation(turn, std::move(entry.then), client_error(entry));
-    fail_responses(turn, std::move(entry.replies), client_error(entry));
+    run_continuation(context, std::move(entry.continuation), client_error(entry));
+    fail_responses(context, std::move(entry.replies), client_error(entry));
   }
-  interrupt_cleanup(turn, ErrorCode::coordinator_not_available);
+  interrupt_cleanup(context, ErrorCode::coordinator_not_available);
 }
 
-void time_out_append(Turn& turn, AppendId id) {
-  const auto it = find_append(turn.shard, id);
-  if (it == turn.shard.in_flight.end()) return;
-  if (id == turn.shard.uncommitted_tail) turn.shard.is_tail_timed_out = true;
+void time_out_append(EventContext& context, AppendId id) {
+  const auto it = find_append(context.shard, id);
+  if (it == context.shard.in_flight.end()) return;
+  if (id == context.shard.uncommitted_tail) context.shard.is_tail_timed_out = true;
   it->is_timed_out = true;
   // The records are in the log and may still be committed, so they are not rolled back. Only the pending requests fail.
-  auto then = std::exchange(it->then, {});
+  auto continuation = std::exchange(it->continuation, {});
   auto replies = std::exchange(it->replies, {});
   const ErrorCode client_error = to_coordinator_error(ErrorCode::request_timed_out);
-  run_continuation(turn, std::move(then), client_error);
-  fail_responses(turn, std::move(replies), client_error);
-  interrupt_cleanup(turn, client_error);
+  run_continuation(context, std::move(continuation), client_error);
+  fail_responses(context, std::move(replies), client_error);
+  interrupt_cleanup(context, client_error);
 }
 
 }  // namespace moldau::groups

@@ -12,25 +12,26 @@ namespace moldau::groups {
 namespace {
 
 // Whether the append has already saved the group's previous state, which is restored if the append fails.
-bool is_saved(const InFlightAppend& append, const std::string& id) {
-  return std::ranges::any_of(append.removed_groups, [&](const auto& entry) { return entry->id == id; });
+bool is_saved_for_rollback(const InFlightAppend& append, const std::string& id) {
+  return std::ranges::any_of(append.previous_groups, [&](const auto& entry) { return entry->id == id; });
 }
 
-void save(InFlightAppend* append, std::unique_ptr<Group> group) {
-  if (append != nullptr && !is_saved(*append, group->id)) append->removed_groups.push_back(std::move(group));
+void save_for_rollback(InFlightAppend* append, std::unique_ptr<Group> group) {
+  if (append != nullptr && !is_saved_for_rollback(*append, group->id))
+    append->previous_groups.push_back(std::move(group));
 }
 
-void save_pending(InFlightAppend* append, std::vector<PendingOffsetUndo> pending) {
-  if (append != nullptr) std::ranges::move(pending, std::back_inserter(append->pending));
+void save_pending_offset_undos(InFlightAppend* append, std::vector<PendingOffsetUndo> pending) {
+  if (append != nullptr) std::ranges::move(pending, std::back_inserter(append->pending_offset_undos));
 }
 
 Group& put_group(ShardState& shard, const std::string& id, InFlightAppend* append) {
   auto& slot = shard.groups[id];
-  if (slot) save(append, std::move(slot));
+  if (slot) save_for_rollback(append, std::move(slot));
   slot = std::make_unique<Group>();
   slot->id = id;
   if (append != nullptr) {
-    slot->created_by = append->id;
+    slot->creating_append_id = append->id;
     append->created_groups.push_back(id);
   }
   return *slot;
@@ -40,29 +41,29 @@ void remove_group(ShardState& shard, const std::string& id, InFlightAppend* appe
   const auto it = shard.groups.find(id);
   if (it == shard.groups.end()) return;
   shard.deadlines.cancel_group(id);
-  save(append, std::move(it->second));
+  save_for_rollback(append, std::move(it->second));
   shard.groups.erase(it);
 }
 
 void apply_offset(ShardState& shard, OffsetRecord record, int64_t producer_id, InFlightAppend* append) {
   const AppendId id = append == nullptr ? 0 : append->id;
   if (append != nullptr) append->offsets.push_back(record.key);
-  if (!record.offset) return save_pending(append, shard.offsets.remove(record.key, id));
+  if (!record.offset) return save_pending_offset_undos(append, shard.offsets.remove(record.key, id));
   // Committing an offset for an unknown group creates a "simple" group, which has no members. Consumers that assign
   // partitions manually store their offsets this way.
   if (find_group(shard, record.key.group) == nullptr) {
     put_group(shard, record.key.group, append).kind.emplace<ClassicGroup>();
   }
-  record.offset->sequence = shard.replayed;
+  record.offset->sequence = shard.applied_records;
   if (producer_id >= 0) {
     if (append == nullptr && MOLDAU_MUTANT("pending-offsets-forgotten")) return;
-    save_pending(append, {shard.offsets.put_pending(record.key, std::move(*record.offset), producer_id)});
+    save_pending_offset_undos(append, {shard.offsets.put_pending(record.key, std::move(*record.offset), producer_id)});
   } else {
     shard.offsets.put(record.key, std::move(*record.offset), id);
   }
 }
 
-ClassicGroup restored_group(protocol::GroupMetadataValue value) {
+ClassicGroup restore_classic_group(protocol::GroupMetadataValue value) {
   ClassicGroup group;
   group.generation = value.generation;
   if (!value.protocol_type.empty()) group.protocol_type = value.protocol_type;
@@ -96,7 +97,7 @@ void apply_classic(ShardState& shard, ClassicGroupRecord record, InFlightAppend*
     if (find_classic(shard, record.group) != nullptr) remove_group(shard, record.group, append);
     return;
   }
-  put_group(shard, record.group, append).kind = restored_group(std::move(*record.value));
+  put_group(shard, record.group, append).kind = restore_classic_group(std::move(*record.value));
 }
 
 void apply_consumer(ShardState& shard, const ParsedConsumerGroupRecord& record, InFlightAppend* append) {
@@ -106,34 +107,34 @@ void apply_consumer(ShardState& shard, const ParsedConsumerGroupRecord& record, 
     if (!record.record.value) return;
     consumer = &put_group(shard, record.group, append).kind.emplace<ConsumerGroup>();
   } else if (append != nullptr) {
-    save(append, std::make_unique<Group>(*group));
+    save_for_rollback(append, std::make_unique<Group>(*group));
   }
   apply(*consumer, record.record);
-  if (!record.record.value && record.record.type == consumer_group_epoch_record)
+  if (!record.record.value && record.record.type == consumer_group_metadata_record_type)
     remove_group(shard, record.group, append);
 }
 
 // Applies a share group or streams group record. A tombstone of type `metadata_record_type` deletes the group.
 template <class Kind, class Record>
-void apply_group_record(ShardState& shard, const Record& record, int16_t last_record, InFlightAppend* append) {
+void apply_group_record(ShardState& shard, const Record& record, int16_t metadata_record_type, InFlightAppend* append) {
   Group* group = find_group(shard, record.group);
-  Kind* kind = group == nullptr ? nullptr : std::get_if<Kind>(&group->kind);
-  if (kind == nullptr) {
+  Kind* typed_group = group == nullptr ? nullptr : std::get_if<Kind>(&group->kind);
+  if (typed_group == nullptr) {
     if (!record.record.value) return;
-    kind = &put_group(shard, record.group, append).kind.template emplace<Kind>();
+    typed_group = &put_group(shard, record.group, append).kind.template emplace<Kind>();
   } else if (append != nullptr) {
-    save(append, std::make_unique<Group>(*group));
+    save_for_rollback(append, std::make_unique<Group>(*group));
   }
-  apply(*kind, record.record);
-  if (!record.record.value && record.record.type == last_record) remove_group(shard, record.group, append);
+  apply(*typed_group, record.record);
+  if (!record.record.value && record.record.type == metadata_record_type) remove_group(shard, record.group, append);
 }
 
 }  // namespace
 
 void apply_marker(ShardState& shard, int64_t producer_id, bool committed, InFlightAppend* append) {
-  std::vector<PendingOffsetUndo> ended = shard.offsets.end_transaction(producer_id);
+  std::vector<PendingOffsetUndo> txn_offsets = shard.offsets.end_transaction(producer_id);
   if (committed) {
-    for (const PendingOffsetUndo& entry : ended) {
+    for (const PendingOffsetUndo& entry : txn_offsets) {
       // The later record in the log wins, as it does in compaction: if another offset for this partition was written
       // after the transaction's offset, keep the newer offset.
       const OffsetEntry* existing = shard.offsets.find(entry.key.group, entry.key.topic, entry.key.partition);
@@ -142,12 +143,12 @@ void apply_marker(ShardState& shard, int64_t producer_id, bool committed, InFlig
       if (append != nullptr) append->offsets.push_back(entry.key);
     }
   }
-  save_pending(append, std::move(ended));
+  save_pending_offset_undos(append, std::move(txn_offsets));
 }
 
 bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value, int64_t producer_id,
                   InFlightAppend* append) {
-  ++shard.replayed;
+  ++shard.applied_records;
   auto parsed = parse_record(key, value);
   if (!parsed) {
     log_error("group coordinator: skipped an unreadable __consumer_offsets record: {}", parsed.error());
@@ -163,9 +164,9 @@ bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value
   } else if (const auto* consumer = std::get_if<ParsedConsumerGroupRecord>(&*parsed)) {
     apply_consumer(shard, *consumer, group_append);
   } else if (const auto* share = std::get_if<ParsedShareGroupRecord>(&*parsed)) {
-    apply_group_record<ShareGroup>(shard, *share, share_group_epoch_record, group_append);
+    apply_group_record<ShareGroup>(shard, *share, share_group_metadata_record_type, group_append);
   } else if (const auto* streams = std::get_if<ParsedStreamsGroupRecord>(&*parsed)) {
-    apply_group_record<StreamsGroup>(shard, *streams, streams_group_epoch_record, group_append);
+    apply_group_record<StreamsGroup>(shard, *streams, streams_group_metadata_record_type, group_append);
   } else {
     ++shard.unknown_records;
   }

@@ -8,13 +8,13 @@
 
 namespace moldau::groups {
 
-void join_consumer_group(Turn& turn, const Call& call, const protocol::JoinGroupRequest& request,
+void join_consumer_group(EventContext& context, const Call& call, const protocol::JoinGroupRequest& request,
                          const ConsumerGroup& group);
-void sync_in_consumer_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& request,
+void sync_in_consumer_group(EventContext& context, const Call& call, const protocol::SyncGroupRequest& request,
                             const ConsumerGroup& group);
-[[nodiscard]] ErrorCode heartbeat_in_consumer_group(Turn& turn, const protocol::HeartbeatRequest& request,
+[[nodiscard]] ErrorCode heartbeat_in_consumer_group(EventContext& context, const protocol::HeartbeatRequest& request,
                                                     const ConsumerGroup& group);
-void leave_consumer_group(Turn& turn, const Call& call, const protocol::LeaveGroupRequest& request,
+void leave_consumer_group(EventContext& context, const Call& call, const protocol::LeaveGroupRequest& request,
                           const ConsumerGroup& group);
 
 }  // namespace moldau::groups

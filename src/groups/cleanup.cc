@@ -11,8 +11,8 @@ namespace moldau::groups {
 
 static size_t tombstone_bytes(const CoordinatorRecord& record) { return sizeof record + record.key.size(); }
 
-Tombstones::Tombstones(Turn& turn) : turn_(turn) {
-  for (const InFlightAppend& entry : turn.shard.in_flight) in_flight_bytes_ += entry.cleanup_bytes;
+Tombstones::Tombstones(EventContext& context) : context_(context) {
+  for (const InFlightAppend& entry : context.shard.in_flight) in_flight_bytes_ += entry.cleanup_bytes;
 }
 
 bool Tombstones::add(const OffsetKey& key) {
@@ -29,26 +29,26 @@ void Tombstones::add(const Group& group) {
 
 void Tombstones::flush() {
   if (records_.empty()) return;
-  append(turn_, std::exchange(records_, {})).cleanup_bytes = bytes_;
+  append(context_, std::exchange(records_, {})).cleanup_bytes = bytes_;
   in_flight_bytes_ += std::exchange(bytes_, 0);
   keys_.clear();
 }
 
-void continue_cleanup(Turn& turn) {
-  const Cleanup& cleanup = turn.shard.cleanup;
+void continue_cleanup(EventContext& context) {
+  const Cleanup& cleanup = context.shard.cleanup;
   if (cleanup.deletions.empty() && cleanup.deleted_topics.empty() && !cleanup.expiry_cursor) return;
-  Tombstones tombstones(turn);
-  continue_deleting_topics(turn, tombstones);
-  continue_deleting_groups(turn, tombstones);
-  continue_expiry(turn, tombstones);
-  if (!cleanup.deletions.empty() && turn.shard.in_flight.back().is_timed_out)
-    interrupt_cleanup(turn, ErrorCode::coordinator_not_available);
+  Tombstones tombstones(context);
+  continue_deleting_topics(context, tombstones);
+  continue_deleting_groups(context, tombstones);
+  continue_expiry(context, tombstones);
+  if (!cleanup.deletions.empty() && context.shard.in_flight.back().is_timed_out)
+    interrupt_cleanup(context, ErrorCode::coordinator_not_available);
 }
 
-void interrupt_cleanup(Turn& turn, ErrorCode error) {
-  Cleanup& cleanup = turn.shard.cleanup;
+void interrupt_cleanup(EventContext& context, ErrorCode error) {
+  Cleanup& cleanup = context.shard.cleanup;
   for (Cleanup::Deletion& deletion : std::exchange(cleanup.deletions, {}))
-    reply(turn, deletion.call.token,
+    reply(context, deletion.call.token,
           make_error_response(Response(std::move(deletion.response)), deletion.call.version, error));
   cleanup.partially_deleted_group.reset();
   cleanup.deleted_topics_cursor.clear();
@@ -56,7 +56,7 @@ void interrupt_cleanup(Turn& turn, ErrorCode error) {
 
 bool conflicts_with_cleanup(const ShardState& shard, const Request& request) {
   const Cleanup& cleanup = shard.cleanup;
-  const std::string* const group = cleanup.partially_deleted_group ? growing_group(request) : nullptr;
+  const std::string* const group = cleanup.partially_deleted_group ? group_that_may_grow(request) : nullptr;
   if (group != nullptr && *group == cleanup.partially_deleted_group) return true;
   const auto is_deleted = [&cleanup](const auto& topic) { return cleanup.deleted_topics.contains(topic.name); };
   if (const auto* commit = std::get_if<protocol::OffsetCommitRequest>(&request))

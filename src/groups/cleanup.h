@@ -14,7 +14,7 @@ namespace moldau::groups {
 // Collects tombstones up to a limit on in-flight bytes.
 class Tombstones {
  public:
-  explicit Tombstones(Turn& turn);
+  explicit Tombstones(EventContext& context);
 
   [[nodiscard]] bool is_full() const { return in_flight_bytes_ + bytes_ >= max_in_flight_bytes; }
   // Whether no tombstones are buffered or in flight.
@@ -31,7 +31,7 @@ class Tombstones {
  private:
   static constexpr size_t max_in_flight_bytes = 128 << 10;
 
-  Turn& turn_;
+  EventContext& context_;
   std::set<OffsetKey> keys_;
   std::vector<CoordinatorRecord> records_;
   size_t bytes_ = 0;
@@ -39,9 +39,9 @@ class Tombstones {
 };
 
 // Appends tombstones for the queued cleanup work, up to the limit on in-flight bytes.
-void continue_cleanup(Turn& turn);
+void continue_cleanup(EventContext& context);
 // Fails the pending DeleteGroups requests after an append has failed or timed out. Other cleanup work resumes later.
-void interrupt_cleanup(Turn& turn, ErrorCode error);
+void interrupt_cleanup(EventContext& context, ErrorCode error);
 
 // Whether the offset belongs to a deleted topic whose offset tombstones are still being written.
 [[nodiscard]] bool belongs_to_deleted_topic(const ShardState& shard, const std::string& topic,
@@ -69,8 +69,8 @@ class TopicOffsetFilter {
 [[nodiscard]] bool conflicts_with_cleanup(const ShardState& shard, const Request& request);
 
 // The steps of continue_cleanup().
-void continue_deleting_groups(Turn& turn, Tombstones& tombstones);
-void continue_deleting_topics(Turn& turn, Tombstones& tombstones);
-void continue_expiry(Turn& turn, Tombstones& tombstones);
+void continue_deleting_groups(EventContext& context, Tombstones& tombstones);
+void continue_deleting_topics(EventContext& context, Tombstones& tombstones);
+void continue_expiry(EventContext& context, Tombstones& tombstones);
 
 }  // namespace moldau::groups

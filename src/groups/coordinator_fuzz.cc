@@ -80,41 +80,41 @@ bool send_transactional(FuzzState& state, protocol::Reader& reader, uint8_t prod
   return true;
 }
 
-bool run_action(FuzzState& state, protocol::Reader& reader, uint8_t action, uint8_t detail) {
-  const bool is_transactional = detail >= 0x80;
-  const auto producer = static_cast<uint8_t>(detail % 4);
+bool run_action(FuzzState& state, protocol::Reader& reader, uint8_t action, uint8_t argument) {
+  const bool is_transactional = argument >= 0x80;
+  const auto producer = static_cast<uint8_t>(argument % 4);
   switch (action % 12) {
     case 0:
-      return send<protocol::JoinGroupRequest>(state, reader, detail);
+      return send<protocol::JoinGroupRequest>(state, reader, argument);
     case 1:
-      return send<protocol::SyncGroupRequest>(state, reader, detail);
+      return send<protocol::SyncGroupRequest>(state, reader, argument);
     case 2:
-      return send<protocol::HeartbeatRequest>(state, reader, detail);
+      return send<protocol::HeartbeatRequest>(state, reader, argument);
     case 3:
-      return send<protocol::LeaveGroupRequest>(state, reader, detail);
+      return send<protocol::LeaveGroupRequest>(state, reader, argument);
     case 4:
-      return send<protocol::DescribeGroupsRequest>(state, reader, detail);
+      return send<protocol::DescribeGroupsRequest>(state, reader, argument);
     case 5:
-      state.send_request(GroupPage{}, 0);
+      state.send_request(ListGroupsPageRequest{}, 0);
       return true;
     case 6:
-      return send<protocol::DeleteGroupsRequest>(state, reader, detail);
+      return send<protocol::DeleteGroupsRequest>(state, reader, argument);
     case 7:
       if (is_transactional) return send_transactional(state, reader, producer);
-      return send<protocol::OffsetCommitRequest>(state, reader, detail);
+      return send<protocol::OffsetCommitRequest>(state, reader, argument);
     case 8:
-      return send_fetch(state, reader, detail % 2 == 0);
+      return send_fetch(state, reader, argument % 2 == 0);
     case 9:
-      return send<protocol::OffsetDeleteRequest>(state, reader, detail);
+      return send<protocol::OffsetDeleteRequest>(state, reader, argument);
     case 10:
       if (is_transactional)
         state.send_request(
-            protocol::TransactionMarker{.producer_id = ProducerId(producer), .is_commit = detail % 8 < 4}, 1);
+            protocol::TransactionMarker{.producer_id = ProducerId(producer), .is_commit = argument % 8 < 4}, 1);
       else
-        state.complete_append(detail);
+        state.complete_append(argument);
       return true;
     default:
-      state.now_ms += int64_t{detail} * detail * 100;
+      state.now_ms += int64_t{argument} * argument * 100;
       state.handle_output(state.shard.tick(state.now_ms));
       return true;
   }
@@ -174,8 +174,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   protocol::Reader reader(bytes);
   for (int steps = 0; steps < 200 && reader.remaining() > 2; ++steps) {
     const auto action = static_cast<uint8_t>(reader.int8());
-    const auto detail = static_cast<uint8_t>(reader.int8());
-    if (!run_action(state, reader, action, detail)) break;
+    const auto argument = static_cast<uint8_t>(reader.int8());
+    if (!run_action(state, reader, action, argument)) break;
   }
   while (!state.pending_appends.empty()) state.complete_append(2);
   CoordinatorShard fresh = shard_for_test();

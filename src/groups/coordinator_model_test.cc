@@ -173,7 +173,7 @@ class CoordinatorScenario {
     const auto txn_marker = marker(pick(3), pick(3) != 0);
     const ReplyToken token = world_.send(txn_marker, 1);
     sent_.push_back({token, [=, this] {
-                       if (world_.take_response<MarkerWritten>(token).error_code != ErrorCode::none) return;
+                       if (world_.take_response<WriteMarkerResult>(token).error_code != ErrorCode::none) return;
                        const auto txn_offsets = std::exchange(pending_[txn_marker.producer_id.value()], {});
                        // This test commits strictly increasing offsets, so the largest offset is the most recent
                        // commit.
@@ -222,7 +222,7 @@ class CoordinatorScenario {
   }
   // Simulates a crash: held appends are never written.
   void restart() {
-    world_.release_hold_without_writing();
+    world_.discard_held_appends();
     sent_.clear();
     joining_.clear();
     world_.restart();
@@ -245,20 +245,20 @@ class CoordinatorScenario {
     // A rebalancing group has persisted only its previous generation; all other groups must match exactly. After a
     // failed group metadata write, the in-memory state is ahead of the log, as in Kafka, so only offsets can be
     // compared.
-    const auto lines = [&](const std::string& text) {
+    const auto lines_by_group = [&](const std::string& text) {
       std::map<std::string, std::string> by_group;
       std::istringstream in(text);
       for (std::string line; std::getline(in, line);) {
-        std::istringstream words(line);
+        std::istringstream fields(line);
         std::string kind, group;
-        words >> kind >> group;
+        fields >> kind >> group;
         if (kind == "group" && has_failed_append_) continue;
-        if (kind == "offset") words >> group >> group;
+        if (kind == "offset") fields >> group >> group;
         by_group[group] += line + "\n";
       }
       return by_group;
     };
-    auto live = lines(world_.shard().durable_state()), restarted = lines(fresh.durable_state());
+    auto live = lines_by_group(world_.shard().durable_state()), restarted = lines_by_group(fresh.durable_state());
     for (const auto& [group, text] : live) {
       if (text.find(" rebalancing") != std::string::npos) continue;
       EXPECT_EQ(text, restarted[group]);

@@ -96,7 +96,7 @@ struct Call {
 };
 
 // Requests the next page of groups, ordered by group id. An empty page marks the end.
-struct GroupPage {
+struct ListGroupsPageRequest {
   std::optional<std::string> after{};
 };
 
@@ -128,7 +128,7 @@ struct ConsumerHeartbeat {
   protocol::ConsumerGroupHeartbeatRequest request;
   std::optional<MatchedTopics> matched{};
 };
-struct RegexToMatch {
+struct UnresolvedRegex {
   std::string regex;
 };
 
@@ -159,12 +159,13 @@ struct ShareGroupTopicsResponse {
 // __consumer_offsets partition.
 using Request =
     std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest,
-                 protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, GroupPage, protocol::DeleteGroupsRequest,
-                 protocol::OffsetCommitRequest, OffsetFetchGroup, protocol::OffsetDeleteRequest, TransactionalCommit,
-                 protocol::TransactionMarker, ConsumerHeartbeat, protocol::ConsumerGroupDescribeRequest,
-                 protocol::ShareGroupHeartbeatRequest, protocol::ShareGroupDescribeRequest, ShareGroupTopicsRequest,
-                 protocol::StreamsGroupHeartbeatRequest, protocol::StreamsGroupDescribeRequest>;
-struct MarkerWritten {
+                 protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, ListGroupsPageRequest,
+                 protocol::DeleteGroupsRequest, protocol::OffsetCommitRequest, OffsetFetchGroup,
+                 protocol::OffsetDeleteRequest, TransactionalCommit, protocol::TransactionMarker, ConsumerHeartbeat,
+                 protocol::ConsumerGroupDescribeRequest, protocol::ShareGroupHeartbeatRequest,
+                 protocol::ShareGroupDescribeRequest, ShareGroupTopicsRequest, protocol::StreamsGroupHeartbeatRequest,
+                 protocol::StreamsGroupDescribeRequest>;
+struct WriteMarkerResult {
   ErrorCode error_code = ErrorCode::none;
 };
 // A heartbeat response and the streams application's missing internal topics, which the broker creates.
@@ -178,10 +179,10 @@ using Response =
                  protocol::LeaveGroupResponse, protocol::DescribeGroupsResponse, protocol::ListGroupsResponse,
                  protocol::DeleteGroupsResponse, protocol::OffsetCommitResponse,
                  protocol::OffsetFetchResponse::OffsetFetchResponseGroup, protocol::OffsetDeleteResponse,
-                 protocol::TxnOffsetCommitResponse, MarkerWritten, protocol::ConsumerGroupHeartbeatResponse,
+                 protocol::TxnOffsetCommitResponse, WriteMarkerResult, protocol::ConsumerGroupHeartbeatResponse,
                  protocol::ConsumerGroupDescribeResponse, protocol::ShareGroupHeartbeatResponse,
                  protocol::ShareGroupDescribeResponse, ShareGroupTopicsResponse, StreamsHeartbeatResult,
-                 protocol::StreamsGroupDescribeResponse, RegexToMatch>;
+                 protocol::StreamsGroupDescribeResponse, UnresolvedRegex>;
 
 struct Reply {
   ReplyToken token = 0;
@@ -230,8 +231,8 @@ struct DeleteShareState {
 struct Output {
   std::vector<Append> appends;
   std::vector<Reply> replies;
-  std::vector<InitializeShareState> initialize;
-  std::vector<DeleteShareState> erase;
+  std::vector<InitializeShareState> share_states_to_initialize;
+  std::vector<DeleteShareState> share_states_to_delete;
 };
 
 struct DeletedTopic {

@@ -18,7 +18,7 @@ ErrorCode validate_deletion(const Group* group) {
 
 // Adds tombstones for the group's committed and pending transactional offsets. Returns false if the limit on in-flight
 // tombstones was reached before all were added.
-bool add_offsets(const OffsetStore& offsets, const std::string& group_id, Tombstones& tombstones) {
+bool add_offset_tombstones(const OffsetStore& offsets, const std::string& group_id, Tombstones& tombstones) {
   if (const TopicOffsets* topics = offsets.group_offsets(group_id))
     for (const auto& [topic, partitions] : *topics)
       for (const auto& [partition, entry] : partitions)
@@ -27,14 +27,14 @@ bool add_offsets(const OffsetStore& offsets, const std::string& group_id, Tombst
 }
 
 // Returns false if the deletion is incomplete and must resume later.
-bool delete_one_group(Turn& turn, const Group& group, Tombstones& tombstones) {
+bool delete_one_group(EventContext& context, const Group& group, Tombstones& tombstones) {
   if (tombstones.is_full()) return false;
-  if (!add_offsets(turn.shard.offsets, group.id, tombstones)) {
-    turn.shard.cleanup.partially_deleted_group = group.id;
+  if (!add_offset_tombstones(context.shard.offsets, group.id, tombstones)) {
+    context.shard.cleanup.partially_deleted_group = group.id;
     return false;
   }
   if (const auto* share = std::get_if<ShareGroup>(&group.kind); share != nullptr && !share->initialized.empty()) {
-    DeleteShareState& deletion = turn.output.erase.emplace_back(group.id, Partitions{});
+    DeleteShareState& deletion = context.output.share_states_to_delete.emplace_back(group.id, Partitions{});
     for (const auto& [topic_id, topic] : share->initialized) deletion.partitions.emplace(topic_id, topic.partitions);
   }
   tombstones.add(group);
@@ -44,29 +44,29 @@ bool delete_one_group(Turn& turn, const Group& group, Tombstones& tombstones) {
 
 }  // namespace
 
-void continue_deleting_groups(Turn& turn, Tombstones& tombstones) {
-  for (Cleanup& cleanup = turn.shard.cleanup; !cleanup.deletions.empty(); cleanup.deletions.pop_front()) {
-    auto& [call, response, done] = cleanup.deletions.front();
-    for (; done < response.results.size(); ++done) {
-      auto& result = response.results[done];
-      const Group* const group = find_group(turn.shard, result.group_id);
+void continue_deleting_groups(EventContext& context, Tombstones& tombstones) {
+  for (Cleanup& cleanup = context.shard.cleanup; !cleanup.deletions.empty(); cleanup.deletions.pop_front()) {
+    auto& [call, response, processed_groups] = cleanup.deletions.front();
+    for (; processed_groups < response.results.size(); ++processed_groups) {
+      auto& result = response.results[processed_groups];
+      const Group* const group = find_group(context.shard, result.group_id);
       result.error_code = validate_deletion(group);
-      if (result.error_code == ErrorCode::none && !delete_one_group(turn, *group, tombstones))
+      if (result.error_code == ErrorCode::none && !delete_one_group(context, *group, tombstones))
         return tombstones.flush();
       cleanup.partially_deleted_group.reset();
     }
     tombstones.flush();
-    reply_after_commit(turn, call, std::move(response));
+    reply_after_commit(context, call, std::move(response));
   }
 }
 
-void delete_groups(Turn& turn, const Call& call, const protocol::DeleteGroupsRequest& request) {
+void delete_groups(EventContext& context, const Call& call, const protocol::DeleteGroupsRequest& request) {
   protocol::DeleteGroupsResponse response;
   std::set<std::string_view> seen;
   for (const std::string& id : request.groups_names)
     if (seen.insert(id).second) response.results.emplace_back().group_id = id;
-  turn.shard.cleanup.deletions.push_back({call, std::move(response)});
-  continue_cleanup(turn);
+  context.shard.cleanup.deletions.push_back({call, std::move(response)});
+  continue_cleanup(context);
 }
 
 }  // namespace moldau::groups

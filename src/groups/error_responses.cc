@@ -7,9 +7,9 @@ namespace {
 
 using namespace protocol;
 
-template <class Described>
+template <class DescribeResponse>
 Response error_for_each_group(const std::vector<std::string>& ids, ErrorCode code) {
-  Described response;
+  DescribeResponse response;
   for (const std::string& id : ids) {
     auto& group = response.groups.emplace_back();
     group.group_id = id;
@@ -43,7 +43,7 @@ Response error_response_for(const LeaveGroupRequest&, int16_t, ErrorCode code) {
 Response error_response_for(const DescribeGroupsRequest& request, int16_t, ErrorCode code) {
   return error_for_each_group<DescribeGroupsResponse>(request.groups, code);
 }
-Response error_response_for(const GroupPage&, int16_t, ErrorCode code) {
+Response error_response_for(const ListGroupsPageRequest&, int16_t, ErrorCode code) {
   ListGroupsResponse response;
   response.error_code = code;
   return response;
@@ -121,7 +121,7 @@ Response error_response_for(const ShareGroupTopicsRequest&, int16_t, ErrorCode c
   return ShareGroupTopicsResponse{.error_code = code, .topics = {}};
 }
 Response error_response_for(const TransactionMarker&, int16_t, ErrorCode code) {
-  return MarkerWritten{.error_code = code};
+  return WriteMarkerResult{.error_code = code};
 }
 
 }  // namespace
@@ -160,9 +160,9 @@ Response make_error_response(Response response, int16_t version, ErrorCode error
   } else {
     std::visit(
         [&](auto& message) {
-          using Kind = std::remove_reference_t<decltype(message)>;
+          using Message = std::remove_reference_t<decltype(message)>;
           if constexpr (requires { message.error_code; }) {
-            message = Kind{};
+            message = Message{};
             message.error_code = error;
           }
         },

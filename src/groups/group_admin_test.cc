@@ -26,7 +26,7 @@ std::vector<std::string> list(TestWorld& world, std::vector<std::string> states,
   request.states_filter = std::move(states);
   request.types_filter = std::move(types);
   std::vector<std::string> ids;
-  for (const auto& group : world.round_trip<ListGroupsResponse>(GroupPage{}, 5).groups)
+  for (const auto& group : world.round_trip<ListGroupsResponse>(ListGroupsPageRequest{}, 5).groups)
     if (GroupFilter(request).matches(group)) ids.push_back(group.group_id);
   return ids;
 }
@@ -92,7 +92,7 @@ TEST(ListGroups, filters_by_state_and_type_case_insensitively) {
   EXPECT_EQ(list(world, {"Empty", "Dead"}, {"Classic"}), (std::vector<std::string>{"simple"}));
   EXPECT_TRUE(list(world, {}, {"consumer"}).empty());
   EXPECT_TRUE(list(world, {}, {"nonsense"}).empty());
-  const auto all = world.round_trip<ListGroupsResponse>(GroupPage{}, 5).groups;
+  const auto all = world.round_trip<ListGroupsResponse>(ListGroupsPageRequest{}, 5).groups;
   EXPECT_EQ(all[0].protocol_type, "");
   EXPECT_EQ(all[0].group_state, "Empty");
   EXPECT_EQ(all[0].group_type, "classic");
@@ -157,12 +157,12 @@ TEST(CoordinatorShard, rejects_all_requests_except_heartbeats_while_loading) {
   EXPECT_EQ(std::get<JoinGroupResponse>(response_to(JoinGroupRequest{}, 9)).error_code, loading);
   EXPECT_EQ(std::get<SyncGroupResponse>(response_to(SyncGroupRequest{}, 5)).error_code, loading);
   EXPECT_EQ(std::get<LeaveGroupResponse>(response_to(LeaveGroupRequest{}, 5)).error_code, loading);
-  EXPECT_EQ(std::get<ListGroupsResponse>(response_to(GroupPage{}, 5)).error_code, loading);
+  EXPECT_EQ(std::get<ListGroupsResponse>(response_to(ListGroupsPageRequest{}, 5)).error_code, loading);
   EXPECT_EQ(std::get<OffsetDeleteResponse>(response_to(OffsetDeleteRequest{}, 0)).error_code, loading);
   EXPECT_EQ(std::get<FetchedGroup>(response_to(fetch_request("g", "t", {0}), 8)).error_code, loading);
-  const auto old = std::get<FetchedGroup>(response_to(fetch_request("g", "t", {0}), 1));
-  EXPECT_EQ(old.error_code, ErrorCode::none);  // version 1 has no group-level error code
-  EXPECT_EQ(old.topics[0].partitions[0].error_code, loading);
+  const auto v1_response = std::get<FetchedGroup>(response_to(fetch_request("g", "t", {0}), 1));
+  EXPECT_EQ(v1_response.error_code, ErrorCode::none);  // version 1 has no group-level error code
+  EXPECT_EQ(v1_response.topics[0].partitions[0].error_code, loading);
   DescribeGroupsRequest describe_request;
   describe_request.groups = {"g"};
   EXPECT_EQ(std::get<DescribeGroupsResponse>(response_to(describe_request, 6)).groups[0].error_code, loading);

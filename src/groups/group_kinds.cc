@@ -71,7 +71,7 @@ static void add_tombstones(const Group& group, const Kind& kind, std::vector<Coo
 void add_group_tombstones(const Group& group, std::vector<CoordinatorRecord>& records) {
   std::visit(
       Overloaded{[&](const ClassicGroup&) { records.push_back(group_tombstone(group.id)); },
-                 [&](const ConsumerGroup& consumer) { add_tombstones<GroupChange>(group, consumer, records); },
+                 [&](const ConsumerGroup& consumer) { add_tombstones<ConsumerGroupChange>(group, consumer, records); },
                  [&](const ShareGroup& share) { add_tombstones<ShareGroupChange>(group, share, records); },
                  [&](const StreamsGroup& streams) { add_tombstones<StreamsGroupChange>(group, streams, records); }},
       group.kind);

@@ -61,14 +61,15 @@ ClassicMember convert_member(const ConsumerMember& from) {
 
 }  // namespace
 
-result<GroupChange, GroupError> upgrade(Turn& turn, const std::string& group_id, const ClassicGroup& group) {
-  const metadata::ConsumerGroupsConfig& config = turn.shard.config.consumer;
+result<ConsumerGroupChange, GroupError> upgrade(EventContext& context, const std::string& group_id,
+                                                const ClassicGroup& group) {
+  const metadata::ConsumerGroupsConfig& config = context.shard.config.consumer;
   if (!config.may_upgrade) return reject_upgrade(group_id, "group.consumer.migration.policy forbids it");
   if (!uses_consumer_protocol(group)) return reject_upgrade(group_id, "it does not use the consumer embedded protocol");
   if (std::cmp_greater(group.members.size(), config.max_size))
     return reject_upgrade(group_id, "it has more members than group.consumer.max.size allows");
-  refresh_view(turn, group_id);
-  TopicView& topics = turn.shard.topics;
+  refresh_metadata(context, group_id);
+  TopicView& topics = context.shard.topics;
   std::vector<ConsumerMember> members;
   for (const auto& [id, member] : group.members) {
     auto consumer_member = convert_member(member, group, topics.image());
@@ -77,7 +78,7 @@ result<GroupChange, GroupError> upgrade(Turn& turn, const std::string& group_id,
     members.push_back(std::move(*consumer_member));
   }
 
-  GroupChange change(group_id, {});
+  ConsumerGroupChange change(group_id, {});
   for (const ConsumerMember& member : members) change.write_member(member);
   change.write_epoch(group.generation, topics.hash_of(change.group().subscribed_topics()));
   for (const ConsumerMember& member : members) change.write_target(member.id, without_epochs(member.assigned));
@@ -87,14 +88,14 @@ result<GroupChange, GroupError> upgrade(Turn& turn, const std::string& group_id,
   return change;
 }
 
-void release_classic_members(Turn& turn, const std::string& group_id) {
-  ClassicGroup* group = find_classic(turn.shard, group_id);
+void prepare_members_for_upgrade(EventContext& context, const std::string& group_id) {
+  ClassicGroup* group = find_classic(context.shard, group_id);
   if (group == nullptr) return;
-  turn.shard.deadlines.cancel_group(group_id);
+  context.shard.deadlines.cancel_group(group_id);
   for (auto& [id, member] : group->members) {
-    complete_parked_join(turn, {group_id, *group}, member, join_error(id, ErrorCode::rebalance_in_progress));
-    complete_parked_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});
-    restart_consumer_session(turn, group_id, id, member.session_timeout_ms);
+    complete_parked_join(context, {group_id, *group}, member, join_error(id, ErrorCode::rebalance_in_progress));
+    complete_parked_sync(context, member, {.error_code = ErrorCode::rebalance_in_progress});
+    restart_consumer_session(context, group_id, id, member.session_timeout_ms);
   }
   if (!group->members.empty())
     log_info("group {}: upgraded from a classic group to a consumer group with {} members", group_id,
@@ -103,23 +104,24 @@ void release_classic_members(Turn& turn, const std::string& group_id) {
 
 // Whether some protocol is supported by all members. JoinGroup enforces this, but replayed records may violate it.
 static bool has_common_protocol(const ConsumerGroup& group) {
-  return std::ranges::any_of(group.members().begin()->second->classic->supported_protocols,
-                             [&](const auto& offered) { return group.classic_members_support(offered.name); });
+  return std::ranges::any_of(
+      group.members().begin()->second->classic->supported_protocols,
+      [&](const auto& member_protocol) { return group.classic_members_support(member_protocol.name); });
 }
 
 bool may_downgrade(const GroupConfig& config, const ConsumerGroup& group) {
   const size_t members = group.members().size();
-  return members > 0 && group.classic_members() == members && config.consumer.may_downgrade &&
+  return members > 0 && group.classic_member_count() == members && config.consumer.may_downgrade &&
          std::cmp_less_equal(members, config.max_group_size) && has_common_protocol(group);
 }
 
-InFlightAppend& downgrade(Turn& turn, GroupChange change) {
+InFlightAppend& downgrade(EventContext& context, ConsumerGroupChange change) {
   const std::string id = change.id();
   const ConsumerGroup from = change.group();
-  const metadata::MetadataImage& image = turn.shard.topics.image();
+  const metadata::MetadataImage& image = context.shard.topics.image();
   ClassicGroup group;
   group.state = group.previous_state = ClassicState::stable;
-  group.state_timestamp_ms = turn.now_ms;
+  group.state_timestamp_ms = context.now_ms;
   group.generation = from.epoch;
   for (const auto& [member_id, member] : from.members()) add_member(group, convert_member(*member), "consumer");
   group.protocol_name = select_protocol(group);
@@ -134,17 +136,17 @@ InFlightAppend& downgrade(Turn& turn, GroupChange change) {
   change.delete_group();
   std::vector<CoordinatorRecord> records = change.take_records();
   records.push_back(group_record(id, group, assignments));
-  InFlightAppend& in_flight = append_group(turn, id, std::move(records), std::move(group));
+  InFlightAppend& in_flight = append_group(context, id, std::move(records), std::move(group));
   const AppendId append = in_flight.id;
-  turn.shard.deadlines.cancel_group(id);
-  Group& new_group = *find_group(turn.shard, id);
+  context.shard.deadlines.cancel_group(id);
+  Group& new_group = *find_group(context.shard, id);
   const ClassicRef ref{new_group.id, std::get<ClassicGroup>(new_group.kind)};
-  for (const auto& [member_id, member] : ref.group.members) restart_session(turn, ref, member);
+  for (const auto& [member_id, member] : ref.group.members) restart_session(context, ref, member);
   log_info("group {}: downgraded from a consumer group to a classic group with {} members", id,
            ref.group.members.size());
-  prepare_rebalance(turn, ref);
+  prepare_rebalance(context, ref);
   // Find the append again by id, because prepare_rebalance() may have queued more appends.
-  return *std::ranges::find(turn.shard.in_flight, append, &InFlightAppend::id);
+  return *std::ranges::find(context.shard.in_flight, append, &InFlightAppend::id);
 }
 
 }  // namespace moldau::groups

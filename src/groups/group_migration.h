@@ -15,17 +15,17 @@ namespace moldau::groups {
 
 // Returns the change that converts a non-empty classic group to a consumer group, or GROUP_ID_NOT_FOUND if the
 // configuration or the members do not allow it.
-[[nodiscard]] result<GroupChange, GroupError> upgrade(Turn& turn, const std::string& group_id,
-                                                      const ClassicGroup& group);
+[[nodiscard]] result<ConsumerGroupChange, GroupError> upgrade(EventContext& context, const std::string& group_id,
+                                                              const ClassicGroup& group);
 // Fails the classic group's pending JoinGroup and SyncGroup requests with REBALANCE_IN_PROGRESS and restarts its
 // members' sessions. Call this before appending the upgrade.
-void release_classic_members(Turn& turn, const std::string& group_id);
+void prepare_members_for_upgrade(EventContext& context, const std::string& group_id);
 
 // Whether the group is non-empty, all members use the classic protocol and share an assignor, and
 // group.consumer.migration.policy and group.max.size allow a downgrade.
 [[nodiscard]] bool may_downgrade(const GroupConfig& config, const ConsumerGroup& group);
 // Converts the consumer group to a classic group: appends the records of `change` together with the conversion records,
 // then starts a rebalance.
-InFlightAppend& downgrade(Turn& turn, GroupChange change);
+InFlightAppend& downgrade(EventContext& context, ConsumerGroupChange change);
 
 }  // namespace moldau::groups

@@ -14,8 +14,8 @@ namespace {
 struct GroupMigrationTest : ::testing::Test {
   GroupMigrationTest() { t = world.put_topic("t", 4); }
 
-  std::string type() {
-    const auto listings = world.round_trip<protocol::ListGroupsResponse>(GroupPage(), 5).groups;
+  std::string type_and_state() {
+    const auto listings = world.round_trip<protocol::ListGroupsResponse>(ListGroupsPageRequest(), 5).groups;
     return listings.empty() ? "none" : listings[0].group_type + " " + listings[0].group_state;
   }
   // The number of partitions in a classic member's SyncGroup response.
@@ -56,17 +56,17 @@ TEST_F(GroupMigrationTest, classic_group_is_upgraded_when_a_consumer_member_join
     return image;
   }());
   world.round_trip<SyncGroupResponse>(classic.sync_request({{classic.id, std::string(as_text(all))}}), 5);
-  EXPECT_EQ(type(), "classic Stable");
+  EXPECT_EQ(type_and_state(), "classic Stable");
 
   consumer.heartbeat();
-  EXPECT_EQ(type(), "consumer Reconciling");
+  EXPECT_EQ(type_and_state(), "consumer Reconciling");
   EXPECT_EQ(consumer.owned.size(), 0u);
   EXPECT_EQ(classic_heartbeat(classic), ErrorCode::rebalance_in_progress);
   EXPECT_EQ(assigned_count(join_and_sync(classic)), 2u);
   consumer.heartbeat();
   EXPECT_EQ(consumer.owned.size(), 2u);
   EXPECT_EQ(classic_heartbeat(classic), ErrorCode::none);
-  EXPECT_EQ(type(), "consumer Stable");
+  EXPECT_EQ(type_and_state(), "consumer Stable");
   const std::string before = world.shard().durable_state();
   world.restart();
   EXPECT_EQ(world.shard().durable_state(), before);
@@ -84,13 +84,13 @@ TEST_F(GroupMigrationTest, consumer_group_is_downgraded_when_only_classic_member
   EXPECT_EQ(assigned_count(join_and_sync(classic)), 2u);
 
   consumer.leave();
-  EXPECT_EQ(type(), "classic PreparingRebalance");
+  EXPECT_EQ(type_and_state(), "classic PreparingRebalance");
   EXPECT_EQ(classic_heartbeat(classic), ErrorCode::rebalance_in_progress);
   classic.join();
   EXPECT_EQ(classic.take_join_response().error_code, ErrorCode::none);
   EXPECT_TRUE(classic.is_leader());
   world.restart();
-  EXPECT_EQ(type(), "classic Stable") << "the group is stored with its last assignment";
+  EXPECT_EQ(type_and_state(), "classic Stable") << "the group is stored with its last assignment";
 }
 
 // If the offsets were hidden while the group is being recreated, its members would fall back to auto.offset.reset.
@@ -100,7 +100,7 @@ TEST_F(GroupMigrationTest, offsets_stay_visible_while_an_empty_group_is_recreate
   classic.commit("t", 0, 7);
   world.hold();
   classic.join();
-  EXPECT_EQ(type(), "none") << "the classic group is not stored yet";
+  EXPECT_EQ(type_and_state(), "none") << "the classic group is not stored yet";
   EXPECT_EQ(committed(world, "g", "t", 0), 7);
   world.release();
 }
@@ -111,7 +111,7 @@ TEST_F(GroupMigrationTest, duplicate_protocols_are_ignored) {
   classic.protocols.push_back(classic.protocols[0]);
   join_and_sync(classic);
   consumer.leave();
-  EXPECT_EQ(type(), "classic PreparingRebalance");
+  EXPECT_EQ(type_and_state(), "classic PreparingRebalance");
   classic.join();
   EXPECT_EQ(classic.take_join_response().protocol_name, "range");
 }
@@ -121,18 +121,18 @@ TEST_F(GroupMigrationTest, migration_policy_can_disable_migration) {
   config.consumer.may_upgrade = config.consumer.may_downgrade = false;
   TestWorld strict(config);
   strict.put_topic("t", 1);
-  Member old{strict};
-  old.join();
+  Member classic_member{strict};
+  classic_member.join();
   strict.advance(3'000);
-  old.take_join_response();
+  classic_member.take_join_response();
   ConsumerClient joining{strict, "new"};
   EXPECT_EQ(joining.heartbeat().error_code, ErrorCode::group_id_not_found);
   joining.group = "h";
   EXPECT_EQ(joining.heartbeat().error_code, ErrorCode::none);
-  old.group = "h";
-  old.id.clear();
-  old.join();
-  EXPECT_EQ(old.take_join_response().error_code, ErrorCode::inconsistent_group_protocol);
+  classic_member.group = "h";
+  classic_member.id.clear();
+  classic_member.join();
+  EXPECT_EQ(classic_member.take_join_response().error_code, ErrorCode::inconsistent_group_protocol);
 }
 
 TEST_F(GroupMigrationTest, member_id_required_is_returned_before_the_subscription_is_parsed) {
@@ -155,7 +155,7 @@ TEST_F(GroupMigrationTest, failed_upgrade_restores_the_classic_group) {
   world.fail(ErrorCode::not_enough_replicas);
   EXPECT_EQ(world.take_response<ConsumerClient::Response>(joining).error_code, ErrorCode::coordinator_not_available);
   world.release();
-  EXPECT_EQ(type(), "classic Stable");
+  EXPECT_EQ(type_and_state(), "classic Stable");
   EXPECT_EQ(classic_heartbeat(classic), ErrorCode::none);
   world.advance(classic.session_timeout_ms + 1);
   EXPECT_EQ(classic_heartbeat(classic), ErrorCode::unknown_member_id)

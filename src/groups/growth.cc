@@ -29,10 +29,11 @@ bool adds_offsets(const OffsetStore& offsets, const auto& commit) {
 }
 
 // After any error, such as a disconnect, clients send a full heartbeat, so a non-null field may be unchanged.
-bool is_field_unchanged(const auto& sent, const auto& stored) { return !sent || sent == stored; }
+bool is_field_unchanged(const auto& requested, const auto& stored) { return !requested || requested == stored; }
 
-bool are_topics_unchanged(const std::optional<std::vector<std::string>>& sent, const std::vector<std::string>& stored) {
-  return !sent || make_subscription(*sent)->topics == stored;
+bool are_topics_unchanged(const std::optional<std::vector<std::string>>& requested,
+                          const std::vector<std::string>& stored) {
+  return !requested || make_subscription(*requested)->topics == stored;
 }
 
 bool is_member_unchanged(const protocol::ConsumerGroupHeartbeatRequest& request, const ConsumerMember& member) {
@@ -60,8 +61,8 @@ bool is_member_unchanged(const protocol::StreamsGroupHeartbeatRequest& request, 
 
 template <class Kind>
 Growth heartbeat_growth(const Group& group, const Call& call, const auto& request) {
-  const Kind* const kind = std::get_if<Kind>(&group.kind);
-  const auto member = kind == nullptr ? nullptr : kind->find(request.member_id);
+  const Kind* const typed_group = std::get_if<Kind>(&group.kind);
+  const auto member = typed_group == nullptr ? nullptr : typed_group->find(request.member_id);
   // An unknown member with a nonzero epoch is let through so that it gets UNKNOWN_MEMBER_ID.
   if (member == nullptr) return request.member_epoch == 0 ? Growth::new_entries : Growth::nothing;
   const bool is_same = call.client_id == member->client_id && is_field_unchanged(request.rack_id, member->rack_id) &&
@@ -88,7 +89,7 @@ Growth growth_of(const ShardState& shard, const Group& group, const Call& call, 
 
 }  // namespace
 
-const std::string* growing_group(const Request& request) {
+const std::string* group_that_may_grow(const Request& request) {
   const auto unless_leaving = [](const auto& heartbeat) {
     return heartbeat.member_epoch < 0 ? nullptr : &heartbeat.group_id;
   };
@@ -100,12 +101,12 @@ const std::string* growing_group(const Request& request) {
   if (const auto* share = std::get_if<protocol::ShareGroupHeartbeatRequest>(&request)) return unless_leaving(*share);
   if (const auto* streams = std::get_if<protocol::StreamsGroupHeartbeatRequest>(&request))
     return unless_leaving(*streams);
-  const auto* shared = std::get_if<ShareGroupTopicsRequest>(&request);
-  return shared == nullptr || shared->add.empty() ? nullptr : &shared->group;
+  const auto* topics_request = std::get_if<ShareGroupTopicsRequest>(&request);
+  return topics_request == nullptr || topics_request->add.empty() ? nullptr : &topics_request->group;
 }
 
 bool is_blocked_by_alarm(ShardState& shard, const Call& call, const Request& request) {
-  const std::string* const id = call.memory_alarm == AlarmLevel::none ? nullptr : growing_group(request);
+  const std::string* const id = call.memory_alarm == AlarmLevel::none ? nullptr : group_that_may_grow(request);
   if (id == nullptr) return false;
   const Group* const group = find_group(shard, *id);
   return group == nullptr ||

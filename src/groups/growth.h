@@ -8,7 +8,7 @@ namespace moldau::groups {
 
 // Returns the id of the group that the request may create or enlarge, or null if the request only reads or removes
 // state.
-[[nodiscard]] const std::string* growing_group(const Request& request);
+[[nodiscard]] const std::string* group_that_may_grow(const Request& request);
 
 // Whether the request must be rejected at the memory alarm level in `call`.
 [[nodiscard]] bool is_blocked_by_alarm(ShardState& shard, const Call& call, const Request& request);

@@ -44,7 +44,7 @@ ResponseType round_trip(CoordinatorShard& shard, const Request& request, int16_t
 }
 
 void add_group_lines(CoordinatorShard& shard, std::vector<std::string>& lines) {
-  for (const auto& group : round_trip<ListGroupsResponse>(shard, GroupPage{}, 5).groups) {
+  for (const auto& group : round_trip<ListGroupsResponse>(shard, ListGroupsPageRequest{}, 5).groups) {
     DescribeGroupsRequest request;
     request.groups = {group.group_id};
     const auto description = round_trip<DescribeGroupsResponse>(shard, request, 6).groups[0];

@@ -46,14 +46,14 @@ bool GroupFilter::matches(const ListGroupsResponse::ListedGroup& group) const {
   return passes_filter(states_, group.group_state) && passes_filter(types_, group.group_type);
 }
 
-void list_groups(Turn& turn, const Call& call, const GroupPage& request) {
-  const auto& groups = turn.shard.groups;
+void list_groups(EventContext& context, const Call& call, const ListGroupsPageRequest& request) {
+  const auto& groups = context.shard.groups;
   ListGroupsResponse response;
   auto next = request.after ? groups.upper_bound(*request.after) : groups.begin();
   for (size_t bytes = 0; next != groups.end() && bytes < protocol::list_page_bytes; ++next)
     if (is_visible(*next->second))
       bytes += protocol::memory_bytes(response.groups.emplace_back(to_listed_group(*next->second)));
-  reply(turn, call.token, std::move(response));
+  reply(context, call.token, std::move(response));
 }
 
 }  // namespace moldau::groups

@@ -8,46 +8,48 @@
 
 namespace moldau::groups {
 
-void join_group(Turn& turn, const Call& call, const protocol::JoinGroupRequest& request);
-void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& request);
-void heartbeat(Turn& turn, const Call& call, const protocol::HeartbeatRequest& request);
-void leave_group(Turn& turn, const Call& call, const protocol::LeaveGroupRequest& request);
-void describe_groups(Turn& turn, const Call& call, const protocol::DescribeGroupsRequest& request);
-void list_groups(Turn& turn, const Call& call, const GroupPage& request);
-void delete_groups(Turn& turn, const Call& call, const protocol::DeleteGroupsRequest& request);
-void offset_commit(Turn& turn, const Call& call, const protocol::OffsetCommitRequest& request);
-void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request);
-void offset_delete(Turn& turn, const Call& call, const protocol::OffsetDeleteRequest& request);
-void txn_offset_commit(Turn& turn, const Call& call, const TransactionalCommit& commit);
-void consumer_heartbeat(Turn& turn, const Call& call, const ConsumerHeartbeat& heartbeat);
-void describe_consumer_groups(Turn& turn, const Call& call, const protocol::ConsumerGroupDescribeRequest& request);
-void share_heartbeat(Turn& turn, const Call& call, const protocol::ShareGroupHeartbeatRequest& request);
-void describe_share_groups(Turn& turn, const Call& call, const protocol::ShareGroupDescribeRequest& request);
-void streams_heartbeat(Turn& turn, const Call& call, const protocol::StreamsGroupHeartbeatRequest& request);
-void describe_streams_groups(Turn& turn, const Call& call, const protocol::StreamsGroupDescribeRequest& request);
-void share_group_topics(Turn& turn, const Call& call, const ShareGroupTopicsRequest& request);
-void end_transaction(Turn& turn, const Call& call, const protocol::TransactionMarker& marker);
+void join_group(EventContext& context, const Call& call, const protocol::JoinGroupRequest& request);
+void sync_group(EventContext& context, const Call& call, const protocol::SyncGroupRequest& request);
+void heartbeat(EventContext& context, const Call& call, const protocol::HeartbeatRequest& request);
+void leave_group(EventContext& context, const Call& call, const protocol::LeaveGroupRequest& request);
+void describe_groups(EventContext& context, const Call& call, const protocol::DescribeGroupsRequest& request);
+void list_groups(EventContext& context, const Call& call, const ListGroupsPageRequest& request);
+void delete_groups(EventContext& context, const Call& call, const protocol::DeleteGroupsRequest& request);
+void offset_commit(EventContext& context, const Call& call, const protocol::OffsetCommitRequest& request);
+void offset_fetch(EventContext& context, const Call& call, const OffsetFetchGroup& request);
+void offset_delete(EventContext& context, const Call& call, const protocol::OffsetDeleteRequest& request);
+void txn_offset_commit(EventContext& context, const Call& call, const TransactionalCommit& commit);
+void consumer_heartbeat(EventContext& context, const Call& call, const ConsumerHeartbeat& heartbeat);
+void describe_consumer_groups(EventContext& context, const Call& call,
+                              const protocol::ConsumerGroupDescribeRequest& request);
+void share_heartbeat(EventContext& context, const Call& call, const protocol::ShareGroupHeartbeatRequest& request);
+void describe_share_groups(EventContext& context, const Call& call, const protocol::ShareGroupDescribeRequest& request);
+void streams_heartbeat(EventContext& context, const Call& call, const protocol::StreamsGroupHeartbeatRequest& request);
+void describe_streams_groups(EventContext& context, const Call& call,
+                             const protocol::StreamsGroupDescribeRequest& request);
+void share_group_topics(EventContext& context, const Call& call, const ShareGroupTopicsRequest& request);
+void end_transaction(EventContext& context, const Call& call, const protocol::TransactionMarker& marker);
 
-void restart_share_sessions(Turn& turn, const std::string& group_id, const ShareGroup& group);
-void share_session_expired(Turn& turn, const std::string& group_id, const std::string& member_id);
-void restart_streams_sessions(Turn& turn, const std::string& group_id, const StreamsGroup& group);
+void restart_share_sessions(EventContext& context, const std::string& group_id, const ShareGroup& group);
+void on_share_session_timeout(EventContext& context, const std::string& group_id, const std::string& member_id);
+void restart_streams_sessions(EventContext& context, const std::string& group_id, const StreamsGroup& group);
 // Removes a member whose session expired or that did not revoke its tasks within the rebalance timeout.
-void on_streams_timeout(Turn& turn, const DeadlineKey& key);
-void on_share_state_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions);
+void on_streams_timeout(EventContext& context, const DeadlineKey& key);
+void on_share_state_initialized(EventContext& context, const std::string& group_id, const Partitions& partitions);
 
 // Deletes expired offsets, and empty groups that have no offsets left (KIP-211).
-void expire_offsets(Turn& turn);
-void schedule_expiry(Turn& turn);
-void delete_topics(Turn& turn, std::span<const DeletedTopic> topics);
+void expire_offsets(EventContext& context);
+void schedule_expiry(EventContext& context);
+void delete_topics(EventContext& context, std::span<const DeletedTopic> topics);
 
 // Handlers for the three possible outcomes of an append.
-void commit_append(Turn& turn, AppendId id);
-void revert_appends(Turn& turn, AppendId first, ErrorCode error);  // `first` and all later appends
-void time_out_append(Turn& turn, AppendId id);
+void commit_append(EventContext& context, AppendId id);
+void revert_appends(EventContext& context, AppendId first, ErrorCode error);  // `first` and all later appends
+void time_out_append(EventContext& context, AppendId id);
 // Called when the append that persists a static member's new id commits or fails.
-void finish_static_replacement(Turn& turn, StaticMemberReplacement& replaced, ErrorCode error);
+void finish_static_replacement(EventContext& context, StaticMemberReplacement& replacement, ErrorCode error);
 
 // Whether the group's creation is committed, so that readers may see it.
-[[nodiscard]] inline bool is_visible(const Group& group) { return group.created_by == 0; }
+[[nodiscard]] inline bool is_visible(const Group& group) { return group.creating_append_id == 0; }
 
 }  // namespace moldau::groups

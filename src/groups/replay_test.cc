@@ -232,7 +232,7 @@ TEST(Replay, reads_wait_until_offsets_above_the_high_watermark_are_committed) {
   const auto first = world.send(fetch_request("g", "t", {0}), 8);
   const auto second = world.send(fetch_request("new", "t", {0}), 8);
   EXPECT_FALSE(world.has_response(first));
-  world.commit_loaded();
+  world.commit_tail();
   EXPECT_EQ(world.take_response<FetchedGroup>(first).topics[0].partitions[0].committed_offset, 2);
   EXPECT_EQ(world.take_response<FetchedGroup>(second).topics[0].partitions[0].committed_offset, 3);
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
@@ -246,10 +246,10 @@ TEST(Replay, reads_return_the_latest_offset_after_a_replication_timeout) {
   simple.commit("t", 0, 2);
   world.restart(1);
   const auto token = world.send(fetch_request("g", "t", {0}), 8);
-  world.time_out_loaded();
+  world.time_out_tail();
   EXPECT_EQ(world.take_response<FetchedGroup>(token).error_code, ErrorCode::coordinator_not_available);
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
-  world.commit_loaded();
+  world.commit_tail();
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
@@ -259,7 +259,7 @@ TEST(Replay, group_above_the_high_watermark_is_served_immediately) {
   stabilize(world, {&a});
   world.restart(0);
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
-  EXPECT_EQ(world.round_trip<protocol::ListGroupsResponse>(GroupPage{}, 5).groups.size(), 1u);
+  EXPECT_EQ(world.round_trip<protocol::ListGroupsResponse>(ListGroupsPageRequest{}, 5).groups.size(), 1u);
 }
 
 TEST(Replay, sync_group_waits_until_an_assignment_above_the_high_watermark_is_committed) {
@@ -269,10 +269,10 @@ TEST(Replay, sync_group_waits_until_an_assignment_above_the_high_watermark_is_co
   world.restart(0);
   const auto token = world.send(a.sync_request(), 5);
   EXPECT_FALSE(world.has_response(token));
-  world.commit_loaded();
+  world.commit_tail();
   EXPECT_EQ(world.take_response<SyncGroupResponse>(token).error_code, ErrorCode::none);
   world.restart(0);
-  world.time_out_loaded();
+  world.time_out_tail();
   EXPECT_EQ(world.round_trip<SyncGroupResponse>(a.sync_request(), 5).error_code, ErrorCode::coordinator_not_available);
 }
 
@@ -319,14 +319,14 @@ TEST(LoadedStreamsGroup, is_listed_and_rejects_commits_from_non_members) {
   TestWorld world;
   load_streams_group(world, true);
   world.restart();
-  const auto listings = world.round_trip<protocol::ListGroupsResponse>(GroupPage{}, 5).groups;
+  const auto listings = world.round_trip<protocol::ListGroupsResponse>(ListGroupsPageRequest{}, 5).groups;
   ASSERT_EQ(listings.size(), 1u);
   EXPECT_EQ(listings[0].group_type, "streams");
   EXPECT_EQ(listings[0].group_state, "Reconciling");
   EXPECT_EQ(listings[0].protocol_type, "streams");
-  protocol::DescribeGroupsRequest describe;
-  describe.groups = {"g"};
-  const auto description = world.round_trip<protocol::DescribeGroupsResponse>(describe, 6).groups[0];
+  protocol::DescribeGroupsRequest describe_request;
+  describe_request.groups = {"g"};
+  const auto description = world.round_trip<protocol::DescribeGroupsResponse>(describe_request, 6).groups[0];
   EXPECT_EQ(description.error_code, ErrorCode::group_id_not_found);
   EXPECT_EQ(description.error_message, "Group g is not a classic group.");
 
@@ -346,9 +346,9 @@ TEST(LoadedStreamsGroup, is_listed_and_rejects_commits_from_non_members) {
   fetch.group.member_id = "a";
   fetch.group.member_epoch = 2;
   EXPECT_EQ(world.round_trip<FetchedGroup>(fetch, 9).error_code, ErrorCode::stale_member_epoch);
-  protocol::DeleteGroupsRequest remove;
-  remove.groups_names = {"g"};
-  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code,
+  protocol::DeleteGroupsRequest delete_request;
+  delete_request.groups_names = {"g"};
+  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(delete_request, 2).results[0].error_code,
             ErrorCode::non_empty_group);
   EXPECT_EQ(world.log.size(), 7u);  // the group's records and one offset commit; no tombstones
 }
@@ -370,14 +370,14 @@ TEST(LoadedStreamsGroup, empty_group_can_be_deleted_and_is_restored_on_failure) 
   load_streams_group(world, false);
   world.restart();
   const std::string before = world.shard().durable_state();
-  protocol::DeleteGroupsRequest remove;
-  remove.groups_names = {"g"};
+  protocol::DeleteGroupsRequest delete_request;
+  delete_request.groups_names = {"g"};
   world.hold();
-  world.send(remove, 2);
+  world.send(delete_request, 2);
   world.fail(ErrorCode::kafka_storage_error);
   EXPECT_EQ(world.shard().durable_state(), before);
   world.release();
-  world.send(remove, 2);
+  world.send(delete_request, 2);
   EXPECT_EQ(world.shard().durable_state(), "");
   world.restart();
   EXPECT_EQ(world.shard().durable_state(), "");

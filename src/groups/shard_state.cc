@@ -39,28 +39,28 @@ Group& create_classic(ShardState& shard, const std::string& id, std::optional<in
   return *it->second;
 }
 
-void reply(Turn& turn, ReplyToken token, Response response) {
-  turn.output.replies.push_back({token, std::move(response)});
+void reply(EventContext& context, ReplyToken token, Response response) {
+  context.output.replies.push_back({token, std::move(response)});
 }
 
-void reply_after_commit(Turn& turn, const Call& call, Response response) {
-  if (turn.shard.in_flight.empty()) return reply(turn, call.token, std::move(response));
-  if (turn.shard.in_flight.back().is_timed_out)
-    return reply(turn, call.token,
+void reply_after_commit(EventContext& context, const Call& call, Response response) {
+  if (context.shard.in_flight.empty()) return reply(context, call.token, std::move(response));
+  if (context.shard.in_flight.back().is_timed_out)
+    return reply(context, call.token,
                  make_error_response(std::move(response), call.version, ErrorCode::coordinator_not_available));
-  turn.shard.in_flight.back().replies.push_back({{call.token, std::move(response)}, call.version});
+  context.shard.in_flight.back().replies.push_back({{call.token, std::move(response)}, call.version});
 }
 
 InFlightAppend& begin_append(ShardState& shard) {
   InFlightAppend& in_flight = shard.in_flight.emplace_back();
-  in_flight.id = ++shard.last_append;
+  in_flight.id = ++shard.last_append_id;
   return in_flight;
 }
 
-InFlightAppend& append(Turn& turn, std::vector<CoordinatorRecord> records,
+InFlightAppend& append(EventContext& context, std::vector<CoordinatorRecord> records,
                        std::optional<TransactionalProducer> producer) {
   MOLDAU_ASSERT(!records.empty());
-  ShardState& shard = turn.shard;
+  ShardState& shard = context.shard;
   InFlightAppend& in_flight = begin_append(shard);
   const int64_t producer_id = producer ? producer->id.value() : -1;
   // If any record could not be encoded, apply none of them. The caller fails such an append, along with all later
@@ -73,33 +73,33 @@ InFlightAppend& append(Turn& turn, std::vector<CoordinatorRecord> records,
     const bool is_valid = apply_record(shard, record.key, value, producer_id, &in_flight);
     MOLDAU_ASSERT_MSG(is_valid, "the coordinator must be able to read its own records");
   }
-  turn.output.appends.push_back({.id = in_flight.id, .records = std::move(records), .producer = producer});
+  context.output.appends.push_back({.id = in_flight.id, .records = std::move(records), .producer = producer});
   return in_flight;
 }
 
-InFlightAppend& append_group(Turn& turn, const std::string& id, std::vector<CoordinatorRecord> records,
+InFlightAppend& append_group(EventContext& context, const std::string& id, std::vector<CoordinatorRecord> records,
                              Group::Kind next) {
   MOLDAU_ASSERT(!records.empty());
-  ShardState& shard = turn.shard;
+  ShardState& shard = context.shard;
   InFlightAppend& in_flight = begin_append(shard);
   auto group = std::make_unique<Group>(id, std::move(next));
   auto& slot = shard.groups[id];
   if (slot != nullptr) {
-    group->created_by = slot->created_by;
-    in_flight.removed_groups.push_back(std::move(slot));
+    group->creating_append_id = slot->creating_append_id;
+    in_flight.previous_groups.push_back(std::move(slot));
   } else {
-    group->created_by = in_flight.id;
+    group->creating_append_id = in_flight.id;
     in_flight.created_groups.push_back(id);
   }
   slot = std::move(group);
-  turn.output.appends.push_back({.id = in_flight.id, .records = std::move(records)});
+  context.output.appends.push_back({.id = in_flight.id, .records = std::move(records)});
   return in_flight;
 }
 
-InFlightAppend& append_marker(Turn& turn, const protocol::TransactionMarker& marker) {
-  InFlightAppend& in_flight = begin_append(turn.shard);
-  apply_marker(turn.shard, marker.producer_id.value(), marker.is_commit, &in_flight);
-  turn.output.appends.push_back({.id = in_flight.id, .marker = marker});
+InFlightAppend& append_marker(EventContext& context, const protocol::TransactionMarker& marker) {
+  InFlightAppend& in_flight = begin_append(context.shard);
+  apply_marker(context.shard, marker.producer_id.value(), marker.is_commit, &in_flight);
+  context.output.appends.push_back({.id = in_flight.id, .marker = marker});
   return in_flight;
 }
 

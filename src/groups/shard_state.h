@@ -28,7 +28,7 @@ struct Group {
   std::string id;
   using Kind = std::variant<ClassicGroup, ConsumerGroup, ShareGroup, StreamsGroup>;
   Kind kind;
-  AppendId created_by = 0;  // the group is hidden from readers until this append is committed; 0: committed
+  AppendId creating_append_id = 0;  // the group is hidden from readers until this append is committed; 0: committed
 };
 
 // Continuations: work to do when an append commits or fails, in addition to sending its responses.
@@ -57,12 +57,12 @@ struct DeferredReply {
 // An append that has been submitted to the broker and has not yet committed or failed.
 struct InFlightAppend {
   AppendId id = 0;
-  std::vector<OffsetKey> offsets;          // keys changed by this append
-  std::vector<PendingOffsetUndo> pending;  // undo entries for pending offsets, in order
+  std::vector<OffsetKey> offsets;                       // keys changed by this append
+  std::vector<PendingOffsetUndo> pending_offset_undos;  // undo entries for pending offsets, in order
   std::vector<std::string> created_groups;
-  std::vector<std::unique_ptr<Group>> removed_groups;  // previous state of each removed or changed group
+  std::vector<std::unique_ptr<Group>> previous_groups;  // previous state of each removed or changed group
   std::vector<DeferredReply> replies;
-  Continuation then;
+  Continuation continuation;
   size_t cleanup_bytes = 0;   // size of the cleanup tombstones in this append; see cleanup.h
   bool is_timed_out = false;  // the append was not committed in time
 };
@@ -72,7 +72,7 @@ struct Cleanup {
   struct Deletion {  // a DeleteGroups request
     Call call;
     protocol::DeleteGroupsResponse response;
-    size_t done = 0;  // number of groups already processed
+    size_t processed_groups = 0;  // number of groups already processed
   };
   std::deque<Deletion> deletions;
   std::optional<std::string> partially_deleted_group;
@@ -94,13 +94,13 @@ struct ShardState {
   Deadlines deadlines;
   Cleanup cleanup;
   std::deque<InFlightAppend> in_flight;
-  AppendId last_append = 0;
+  AppendId last_append_id = 0;
   // The append id that represents the records loaded above the high watermark, or 0 once they are committed. The
   // previous leader may already have acknowledged those records to clients.
   AppendId uncommitted_tail = 0;
   bool is_tail_timed_out = false;
-  uint64_t replayed = 0;    // number of records applied so far; see CommittedOffset::sequence
-  uint64_t rebalances = 0;  // see GroupStats
+  uint64_t applied_records = 0;  // number of records applied so far; see CommittedOffset::sequence
+  uint64_t rebalances = 0;       // see GroupStats
   uint64_t committed_offsets = 0;
   uint64_t expired_offsets = 0;
   uint64_t unknown_records = 0;
@@ -108,7 +108,7 @@ struct ShardState {
 
 // The context for handling one event: a request, a timer tick or the result of an append. Handlers add their appends
 // and responses to `output`.
-struct Turn {
+struct EventContext {
   ShardState& shard;
   int64_t now_ms = 0;
   AlarmLevel memory_alarm = AlarmLevel::none;  // set only for requests
@@ -128,22 +128,22 @@ struct Turn {
 // Creates an empty classic group. The id must be unused.
 Group& create_classic(ShardState& shard, const std::string& id, std::optional<int64_t> now_ms);
 
-void reply(Turn& turn, ReplyToken token, Response response);
+void reply(EventContext& context, ReplyToken token, Response response);
 // Responds once all appends requested so far are committed, or immediately if none is in flight. Responds with
 // COORDINATOR_NOT_AVAILABLE if the last append has timed out. Waiting keeps clients from observing state that a leader
 // change could roll back.
-void reply_after_commit(Turn& turn, const Call& call, Response response);
+void reply_after_commit(EventContext& context, const Call& call, Response response);
 
 // Requests an append of `records`, which must not be empty, and applies them as replay would. Classic group metadata
 // values are skipped, because the in-memory group is newer than its record.
-InFlightAppend& append(Turn& turn, std::vector<CoordinatorRecord> records,
+InFlightAppend& append(EventContext& context, std::vector<CoordinatorRecord> records,
                        std::optional<TransactionalProducer> producer = std::nullopt);
 // Requests an append of `records` and replaces the group with `next`, which may be of any type and must already reflect
 // the records.
-InFlightAppend& append_group(Turn& turn, const std::string& id, std::vector<CoordinatorRecord> records,
+InFlightAppend& append_group(EventContext& context, const std::string& id, std::vector<CoordinatorRecord> records,
                              Group::Kind next);
 // Requests an append of a transaction marker to this partition, and applies the marker.
-InFlightAppend& append_marker(Turn& turn, const protocol::TransactionMarker& marker);
+InFlightAppend& append_marker(EventContext& context, const protocol::TransactionMarker& marker);
 // Registers a new in-flight append.
 InFlightAppend& begin_append(ShardState& shard);
 

@@ -175,7 +175,7 @@ inline protocol::TransactionMarker marker(int64_t producer_id, bool is_commit) {
   return {.producer_id = ProducerId(producer_id), .producer_epoch = ProducerEpoch(0), .is_commit = is_commit};
 }
 inline ErrorCode end_transaction(TestWorld& world, int64_t producer_id, bool is_commit) {
-  return world.round_trip<MarkerWritten>(marker(producer_id, is_commit), 1).error_code;
+  return world.round_trip<WriteMarkerResult>(marker(producer_id, is_commit), 1).error_code;
 }
 
 inline OffsetFetchGroup fetch_request(const std::string& group, const std::string& topic,

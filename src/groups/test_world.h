@@ -47,14 +47,14 @@ class TestWorld {
     responses_.clear();
     held_.clear();
     for (std::size_t i = 0; i < log.size(); ++i) {
-      if (i == committed) loaded_ = shard_->begin_uncommitted();
+      if (i == committed) uncommitted_tail_ = shard_->begin_uncommitted();
       replay_into(*shard_, log[i]);
     }
     handle_output(shard_->finish_loading(now_ms));
   }
   // Commits or times out the records that restart() loaded above the high watermark.
-  void commit_loaded() { handle_output(shard_->on_committed(loaded_, now_ms)); }
-  void time_out_loaded() { handle_output(shard_->on_commit_timed_out(loaded_, now_ms)); }
+  void commit_tail() { handle_output(shard_->on_committed(uncommitted_tail_, now_ms)); }
+  void time_out_tail() { handle_output(shard_->on_commit_timed_out(uncommitted_tail_, now_ms)); }
   static void replay_into(CoordinatorShard& shard, const LoggedRecord& entry) {
     if (entry.is_commit) return shard.replay_transaction_marker(entry.producer_id, *entry.is_commit);
     const auto value = entry.record.value ? std::optional<ByteView>(*entry.record.value) : std::nullopt;
@@ -65,9 +65,9 @@ class TestWorld {
   ReplyToken send(const Request& request, int16_t version, const std::string& client = "client") {
     const Call call{++last_token_, version, client, "/127.0.0.1", memory_alarm};
     handle_output(shard_->step(call, request, now_ms));
-    if (!has_response(call.token) || !std::holds_alternative<RegexToMatch>(responses_.at(call.token)))
+    if (!has_response(call.token) || !std::holds_alternative<UnresolvedRegex>(responses_.at(call.token)))
       return call.token;
-    MatchedTopics matched{take_response<RegexToMatch>(call.token).regex, {}, image_->offset.value()};
+    MatchedTopics matched{take_response<UnresolvedRegex>(call.token).regex, {}, image_->offset.value()};
     const re2::RE2 expression(matched.regex, re2::RE2::Quiet);
     for (const auto& [name, topic] : image_->topics_by_name)
       if (re2::RE2::FullMatch(name, expression)) matched.topics.push_back(name);
@@ -108,7 +108,7 @@ class TestWorld {
     is_holding_ = false;
     while (!held_.empty()) commit();
   }
-  void release_hold_without_writing() {
+  void discard_held_appends() {
     is_holding_ = false;
     held_.clear();
   }
@@ -188,7 +188,7 @@ class TestWorld {
   std::unique_ptr<CoordinatorShard> shard_;
   std::map<ReplyToken, Response> responses_;
   std::deque<Append> held_;
-  AppendId loaded_ = 0;
+  AppendId uncommitted_tail_ = 0;
   bool is_holding_ = false;
   ReplyToken last_token_ = 0;
   uint64_t random_ = 1;

@@ -50,9 +50,9 @@ template <class Record>
 template <class Record>
 [[nodiscard]] result<Record, std::string> parse_typed_record(int16_t type, protocol::Reader& key,
                                                              std::optional<ByteView> value) {
-  Record record{.type = type, .part = {}, .value = {}};
-  if (std::ranges::find(Record::types_with_part, type) != Record::types_with_part.end())
-    record.part = key.string(false);
+  Record record{.type = type, .subkey = {}, .value = {}};
+  if (std::ranges::find(Record::types_with_subkey, type) != Record::types_with_subkey.end())
+    record.subkey = key.string(false);
   if (key.failed()) return fail(fmt::format("key of record type {}: {}", type, key.error().to_string()));
   std::optional<std::string> error;
   with_value_of_type<typename Record::Value>(type, [&]<class Value> {
@@ -71,8 +71,8 @@ template <class Record>
   protocol::Writer key;
   key.int16(record.type);
   key.string(group_id, false);
-  if (std::ranges::find(Record::types_with_part, record.type) != Record::types_with_part.end())
-    key.string(record.part, false);
+  if (std::ranges::find(Record::types_with_subkey, record.type) != Record::types_with_subkey.end())
+    key.string(record.subkey, false);
   CoordinatorRecord encoded{key.take(), std::nullopt};
   if (record.value)
     encoded.value = std::visit([](const auto& value) { return protocol::with_prefix(0, value, 0); }, *record.value);

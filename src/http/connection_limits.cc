@@ -7,11 +7,11 @@
 namespace moldau::http {
 
 static bool has_too_many_bytes(std::span<const ConnectionLoad> connections) {
-  std::set<const void*> counted;
+  std::set<const void*> counted_bodies;
   size_t total = 0;
   size_t largest = 0;
   for (const ConnectionLoad& connection : connections) {
-    if (connection.shared_body == nullptr || counted.insert(connection.shared_body).second)
+    if (connection.shared_body == nullptr || counted_bodies.insert(connection.shared_body).second)
       total += connection.body_bytes;
     largest = std::max(largest, connection.body_bytes);
   }
@@ -19,10 +19,10 @@ static bool has_too_many_bytes(std::span<const ConnectionLoad> connections) {
 }
 
 std::optional<size_t> choose_eviction(std::span<const ConnectionLoad> connections) {
-  const bool are_too_many = connections.size() > max_http_connections;
-  if (!are_too_many && !has_too_many_bytes(connections)) return std::nullopt;
-  const auto load_of = [are_too_many](const ConnectionLoad& connection) {
-    return are_too_many ? 1 : connection.body_bytes;
+  const bool has_too_many_connections = connections.size() > max_http_connections;
+  if (!has_too_many_connections && !has_too_many_bytes(connections)) return std::nullopt;
+  const auto load_of = [has_too_many_connections](const ConnectionLoad& connection) {
+    return has_too_many_connections ? 1 : connection.body_bytes;
   };
   std::map<IpAddress, size_t> loads;
   for (const ConnectionLoad& connection : connections) loads[connection.peer] += load_of(connection);

@@ -11,11 +11,11 @@ HttpResponse error_response(const HttpRequest& request, int status, std::string_
           .body = fmt::format(R"({{"error":"{}","advice":"{}"}})", message, advice)};
 }
 
-std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, const HostNames& names) {
+std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, const HostNames& allowed_hosts) {
   // In a DNS rebinding attack, the attacker's host name resolves to this node, so the browser treats the attacker's
   // page as same-origin. Only the Host header reveals the attack. The header is checked for every API request, so that
   // the API's safety does not depend on browser detection.
-  const bool is_known_host = names.contains(request.host) || parse_ip_address(request.host);
+  const bool is_known_host = allowed_hosts.contains(request.host) || parse_ip_address(request.host);
   if (!is_known_host && (request.is_from_browser || request.is_for_api()))
     return error_response(request, 421, "unknown host name in the Host header",
                           "Use the node's IP address, or add the name to moldau.http.allowed.hosts");
@@ -26,9 +26,9 @@ std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, cons
   if (is_cross_origin && (request.fetch_destination != "document" || request.is_for_api()))
     return error_response(request, 403, "cross-origin requests are not allowed", "Open the URL directly in a new tab");
 
-  const bool is_typed_url = request.fetch_site == "none";
-  const bool needs_header = !request.is_read_only() || (request.is_from_browser && !is_typed_url);
-  if (request.is_for_api() && needs_header && !request.has_csrf_header)
+  const bool is_user_initiated = request.fetch_site == "none";
+  const bool needs_csrf_header = !request.is_read_only() || (request.is_from_browser && !is_user_initiated);
+  if (request.is_for_api() && needs_csrf_header && !request.has_csrf_header)
     return error_response(request, 403, "the X-Moldau header is missing", "Send X-Moldau: 1 with each request");
   return std::nullopt;
 }

@@ -17,7 +17,8 @@ namespace moldau::http {
 using HostNames = std::set<std::string, std::less<>>;
 
 // Returns an error response if the request may come from another origin: 421 for an unknown Host header, otherwise 403.
-[[nodiscard]] std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, const HostNames& names);
+[[nodiscard]] std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request,
+                                                              const HostNames& allowed_hosts);
 
 // Builds an error response: JSON under /api/, otherwise plain text. `message` and `advice` must not need JSON escaping.
 [[nodiscard]] HttpResponse error_response(const HttpRequest& request, int status, std::string_view message,

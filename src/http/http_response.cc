@@ -11,11 +11,11 @@ bool is_monitoring_path(std::string_view target) {
   return path == "/health" || path == "/ready" || path == "/metrics";
 }
 
-std::optional<Detail> scrape_detail(std::string_view method, std::string_view target) {
+std::optional<MetricsGranularity> scrape_granularity(std::string_view method, std::string_view target) {
   if ((method != "GET" && method != "HEAD") || target.substr(0, target.find('?')) != "/metrics") return std::nullopt;
-  if (target.ends_with("?by=partition")) return Detail::partitions;
-  if (target.ends_with("?by=topic")) return Detail::topics;
-  return Detail::automatic;
+  if (target.ends_with("?by=partition")) return MetricsGranularity::partitions;
+  if (target.ends_with("?by=topic")) return MetricsGranularity::topics;
+  return MetricsGranularity::automatic;
 }
 
 HttpResponse handle_http_request(std::string_view method, std::string_view target, MetricsSource& source,
@@ -34,8 +34,8 @@ HttpResponse handle_http_request(std::string_view method, std::string_view targe
     if (readiness.is_ready) return {.body = "ready\n"};
     return {.status = 503, .body = "not ready: " + readiness.reason + "\n"};
   }
-  if (const auto detail = scrape_detail(method, target)) {
-    std::vector<MetricFamily> families = source.collect(*detail);
+  if (const auto granularity = scrape_granularity(method, target)) {
+    std::vector<MetricFamily> families = source.collect(*granularity);
     merge_metrics(families, process_metrics(version));
     add_metric_aliases(families);
     return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(families)};

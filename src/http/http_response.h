@@ -21,7 +21,7 @@ struct HttpResponse {
 // Whether the target is /health, /ready or /metrics.
 [[nodiscard]] bool is_monitoring_path(std::string_view target);
 // Returns the granularity that a /metrics request selects; null for any other request.
-[[nodiscard]] std::optional<Detail> scrape_detail(std::string_view method, std::string_view target);
+[[nodiscard]] std::optional<MetricsGranularity> scrape_granularity(std::string_view method, std::string_view target);
 
 // /health returns 200, or 503 with a line for each failure; then a line for each problem that an operator should fix.
 // /ready returns 200 while the node serves clients, otherwise 503 and the reason. /metrics returns all metrics, which

@@ -30,7 +30,7 @@ using tcp = asio::ip::tcp;
 
 constexpr uint32_t request_max_bytes = 8 * 1024;
 constexpr uint64_t body_max_bytes = 1024 * 1024;  // applies only if a PageHandler is set
-constexpr std::chrono::seconds step_timeout{10};
+constexpr std::chrono::seconds io_timeout{10};
 
 IpAddress address_of(const tcp::endpoint& endpoint) {
   return parse_ip_address(endpoint.address().to_string()).value_or(IpAddress{}).unmapped();
@@ -76,7 +76,7 @@ struct ServerState {
   MetricsSource& source;
   std::string version;
   PageHandler* pages = nullptr;
-  HostNames names;
+  HostNames allowed_hosts;
   std::function<void()> on_scrape;
   std::vector<Session*> sessions;  // open sessions, oldest first
 
@@ -88,16 +88,16 @@ struct ServerState {
 // One connection. Owned by its pending I/O operation or by the handler that is preparing its response.
 class Session : public std::enable_shared_from_this<Session> {
  public:
-  Session(tcp::socket socket, ServerState& shared) : stream_(std::move(socket)), shared_(shared) {
+  Session(tcp::socket socket, ServerState& server_state) : stream_(std::move(socket)), server_state_(server_state) {
     beast::error_code ignored;
     load.peer = address_of(stream_.socket().remote_endpoint(ignored));
-    shared_.sessions.push_back(this);
+    server_state_.sessions.push_back(this);
   }
-  ~Session() { std::erase(shared_.sessions, this); }
+  ~Session() { std::erase(server_state_.sessions, this); }
 
   ConnectionLoad load;  // exempt from eviction while the PageHandler is processing the request
   struct Scrape {
-    Detail detail;
+    MetricsGranularity granularity;
     std::string target;
     std::shared_ptr<Session> self;
     bool is_collecting = false;  // the metrics collection in progress will serve this request
@@ -105,10 +105,10 @@ class Session : public std::enable_shared_from_this<Session> {
   std::optional<Scrape> scrape;  // set while waiting for metrics
 
   void start() {
-    shared_.enforce_limits(*this);
+    server_state_.enforce_limits(*this);
     parser_.header_limit(request_max_bytes);
-    parser_.body_limit(shared_.pages == nullptr ? request_max_bytes : body_max_bytes);
-    stream_.expires_after(step_timeout);
+    parser_.body_limit(server_state_.pages == nullptr ? request_max_bytes : body_max_bytes);
+    stream_.expires_after(io_timeout);
     beast::http::async_read_header(
         stream_, buffer_, parser_,
         [self = shared_from_this()](beast::error_code error, size_t) { self->read_body(error); });
@@ -116,7 +116,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
   void close() {
     const auto self = shared_from_this();
-    std::erase(shared_.sessions, this);
+    std::erase(server_state_.sessions, this);
     scrape.reset();
     stream_.close();
   }
@@ -126,7 +126,7 @@ class Session : public std::enable_shared_from_this<Session> {
     if (!is_open()) return;
     payload_ = std::move(response);
     load = {.peer = load.peer, .body_bytes = payload_->body.size(), .shared_body = payload_.get()};
-    shared_.enforce_limits(*this);
+    server_state_.enforce_limits(*this);
     response_.result(static_cast<beast::http::status>(payload_->status));
     response_.version(11);
     response_.set(beast::http::field::content_type, payload_->content_type);
@@ -140,7 +140,7 @@ class Session : public std::enable_shared_from_this<Session> {
     response_.keep_alive(false);
     response_.content_length(payload_->body.size());
     if (!is_head_) response_.body() = {payload_->body.data(), payload_->body.size()};
-    stream_.expires_after(step_timeout);
+    stream_.expires_after(io_timeout);
     beast::http::async_write(stream_, response_, [self = shared_from_this()](beast::error_code, size_t) {
       beast::error_code ignored;
       self->stream_.socket().shutdown(tcp::socket::shutdown_send, ignored);
@@ -156,9 +156,10 @@ class Session : public std::enable_shared_from_this<Session> {
   void read_body(beast::error_code error) {
     if (error || !is_open() || parser_.is_done()) return respond(error);
     load.body_bytes = parser_.content_length().value_or(body_max_bytes);
-    shared_.enforce_limits(*this);
-    beast::http::async_read(stream_, buffer_, parser_,
-                            [self = shared_from_this()](beast::error_code failed, size_t) { self->respond(failed); });
+    server_state_.enforce_limits(*this);
+    beast::http::async_read(
+        stream_, buffer_, parser_,
+        [self = shared_from_this()](beast::error_code read_error, size_t) { self->respond(read_error); });
   }
 
   void respond(beast::error_code error) {
@@ -168,14 +169,14 @@ class Session : public std::enable_shared_from_this<Session> {
     beast::error_code ignored;
     HttpRequest request =
         to_http_request(parser_.get(), load.peer, address_of(stream_.socket().local_endpoint(ignored)));
-    if (auto rejection = reject_cross_origin(request, shared_.names)) return write(std::move(*rejection));
-    if (const auto detail = scrape_detail(request.method, request.target)) {
-      scrape = Scrape{.detail = *detail, .target = request.target, .self = shared_from_this()};
-      return shared_.on_scrape();
+    if (auto rejection = reject_cross_origin(request, server_state_.allowed_hosts)) return write(std::move(*rejection));
+    if (const auto granularity = scrape_granularity(request.method, request.target)) {
+      scrape = Scrape{.granularity = *granularity, .target = request.target, .self = shared_from_this()};
+      return server_state_.on_scrape();
     }
-    if (shared_.pages == nullptr || is_monitoring_path(request.target))
-      return write(handle_http_request(request.method, request.target, shared_.source, shared_.version));
-    if (!shared_.has_room_for_page_request(request.body.size()))
+    if (server_state_.pages == nullptr || is_monitoring_path(request.target))
+      return write(handle_http_request(request.method, request.target, server_state_.source, server_state_.version));
+    if (!server_state_.has_room_for_page_request(request.body.size()))
       return write(error_response(request, 503, "the console has too many requests", "Try again in a moment"));
     dispatch_to_pages(std::move(request));
   }
@@ -192,12 +193,12 @@ class Session : public std::enable_shared_from_this<Session> {
   void dispatch_to_pages(HttpRequest request) {
     load = {.peer = load.peer, .body_bytes = request.body.size(), .is_protected = true};
     request.canceled = cancellation_.get_token();
-    stream_.socket().async_read_some(asio::buffer(&unexpected_, 1),
+    stream_.socket().async_read_some(asio::buffer(&disconnect_probe_, 1),
                                      [self = shared_from_this()](beast::error_code error, size_t) {
                                        if (error) self->cancellation_.request_stop();
                                      });
-    shared_.pages->handle(std::move(request), [self = shared_from_this(),
-                                               executor = stream_.get_executor()](HttpResponse response) mutable {
+    server_state_.pages->handle(std::move(request), [self = shared_from_this(),
+                                                     executor = stream_.get_executor()](HttpResponse response) mutable {
       // Move the session into the handler, so that it is released on the server's thread.
       asio::post(executor, [self = std::move(self), response = std::move(response)]() mutable {
         self->write(std::move(response));
@@ -206,12 +207,12 @@ class Session : public std::enable_shared_from_this<Session> {
   }
 
   beast::tcp_stream stream_;
-  ServerState& shared_;
+  ServerState& server_state_;
   bool is_head_ = false;
   beast::flat_buffer buffer_{2 * request_max_bytes};
   beast::http::request_parser<beast::http::string_body> parser_;
   std::stop_source cancellation_;
-  char unexpected_ = 0;  // read buffer for detecting a disconnect; clients send nothing after the request
+  char disconnect_probe_ = 0;  // read buffer for detecting a disconnect; clients send nothing after the request
   std::shared_ptr<const HttpResponse> payload_;
   beast::http::response<beast::http::span_body<const char>> response_;
 };
@@ -238,17 +239,17 @@ bool ServerState::has_room_for_page_request(size_t body_bytes) const {
 
 class BeastServer final : public HttpServer {
  public:
-  BeastServer(MetricsSource& source, std::string version, PageHandler* pages, HostNames names)
-      : shared_{.source = source,
-                .version = std::move(version),
-                .pages = pages,
-                .names = std::move(names),
-                .on_scrape = [this] { collect(); }},
+  BeastServer(MetricsSource& source, std::string version, PageHandler* pages, HostNames allowed_hosts)
+      : server_state_{.source = source,
+                      .version = std::move(version),
+                      .pages = pages,
+                      .allowed_hosts = std::move(allowed_hosts),
+                      .on_scrape = [this] { collect(); }},
         acceptor_(context_) {}
 
   ~BeastServer() override {
     BeastServer::stop();
-    while (!shared_.sessions.empty()) shared_.sessions.back()->close();
+    while (!server_state_.sessions.empty()) server_state_.sessions.back()->close();
   }
 
   void stop() override {
@@ -286,47 +287,47 @@ class BeastServer final : public HttpServer {
       if (error == asio::error::operation_aborted) return;
       if (error) {
         // Usually the process is out of file descriptors. Retrying immediately would spin.
-        retry_.expires_after(std::chrono::milliseconds(100));
-        retry_.async_wait([this](beast::error_code canceled) {
+        accept_retry_timer_.expires_after(std::chrono::milliseconds(100));
+        accept_retry_timer_.async_wait([this](beast::error_code canceled) {
           if (!canceled) accept();
         });
         return;
       }
-      std::make_shared<Session>(std::move(socket), shared_)->start();
+      std::make_shared<Session>(std::move(socket), server_state_)->start();
       accept();
     });
   }
 
   // Collects metrics once for the oldest pending scrape and all other scrapes that request the same granularity.
   void collect() {
-    const auto oldest =
-        std::ranges::find_if(shared_.sessions, [](const Session* session) { return session->scrape.has_value(); });
-    if (is_collecting_ || oldest == shared_.sessions.end()) return;
+    const auto oldest = std::ranges::find_if(server_state_.sessions,
+                                             [](const Session* session) { return session->scrape.has_value(); });
+    if (is_collecting_ || oldest == server_state_.sessions.end()) return;
     is_collecting_ = true;
     const Session::Scrape& first = *(*oldest)->scrape;
-    for (Session* session : shared_.sessions)
-      if (session->scrape) session->scrape->is_collecting = session->scrape->detail == first.detail;
+    for (Session* session : server_state_.sessions)
+      if (session->scrape) session->scrape->is_collecting = session->scrape->granularity == first.granularity;
     asio::post(collector_, [this, target = first.target] {
-      auto response =
-          std::make_shared<const HttpResponse>(handle_http_request("GET", target, shared_.source, shared_.version));
+      auto response = std::make_shared<const HttpResponse>(
+          handle_http_request("GET", target, server_state_.source, server_state_.version));
       asio::post(context_, [this, response = std::move(response)] { send_metrics(response); });
     });
   }
 
   void send_metrics(const std::shared_ptr<const HttpResponse>& response) {
-    std::vector<std::shared_ptr<Session>> served;
-    for (Session* session : shared_.sessions)
+    std::vector<std::shared_ptr<Session>> recipients;
+    for (Session* session : server_state_.sessions)
       if (session->scrape && session->scrape->is_collecting)
-        served.push_back(std::exchange(session->scrape, std::nullopt)->self);
-    for (const auto& session : served) session->write(response);
+        recipients.push_back(std::exchange(session->scrape, std::nullopt)->self);
+    for (const auto& session : recipients) session->write(response);
     is_collecting_ = false;
     collect();
   }
 
-  ServerState shared_;  // must outlive context_, whose pending handlers own sessions that refer to this state
+  ServerState server_state_;  // must outlive context_, whose pending handlers own sessions that refer to this state
   asio::io_context context_{1};
   tcp::acceptor acceptor_;
-  asio::steady_timer retry_{context_};
+  asio::steady_timer accept_retry_timer_{context_};
   uint16_t port_ = 0;
   std::thread thread_;
   asio::thread_pool collector_{1};
@@ -337,8 +338,8 @@ class BeastServer final : public HttpServer {
 
 result<std::unique_ptr<HttpServer>, std::string> HttpServer::start(const std::string& host, uint16_t port,
                                                                    MetricsSource& source, std::string version,
-                                                                   PageHandler* pages, HostNames names) {
-  auto server = std::make_unique<BeastServer>(source, std::move(version), pages, std::move(names));
+                                                                   PageHandler* pages, HostNames allowed_hosts) {
+  auto server = std::make_unique<BeastServer>(source, std::move(version), pages, std::move(allowed_hosts));
   if (auto error = server->listen(host, port)) return fail(std::move(*error));
   log_info("serving {}/health, /ready and /metrics on http://{}:{}", pages == nullptr ? "" : "the console, ", host,
            server->port());

@@ -27,7 +27,7 @@ class HttpServer {
                                                                               MetricsSource& source,
                                                                               std::string version,
                                                                               PageHandler* pages = nullptr,
-                                                                              HostNames names = {});
+                                                                              HostNames allowed_hosts = {});
   virtual ~HttpServer() = default;  // stops the server and closes all connections
 
   // Stops serving requests.

@@ -22,7 +22,7 @@ using ::testing::Not;
 using ::testing::StartsWith;
 
 struct FakeMetrics : MetricsSource {
-  std::vector<MetricFamily> collect(Detail) override {
+  std::vector<MetricFamily> collect(MetricsGranularity) override {
     return {{"moldau_x_total", "X.", MetricKind::counter, {MetricSample{.value = 4}}}};
   }
   Readiness readiness() override { return {.is_ready = true}; }
@@ -111,10 +111,10 @@ TEST(HttpServer, slow_scrapes_do_not_block_probes_and_are_coalesced) {
     std::promise<void> release;
     std::shared_future<void> released = release.get_future();
     std::atomic<size_t> collections = 0;
-    std::vector<MetricFamily> collect(Detail detail) override {
+    std::vector<MetricFamily> collect(MetricsGranularity granularity) override {
       ++collections;
       released.wait();
-      return FakeMetrics::collect(detail);
+      return FakeMetrics::collect(granularity);
     }
   } node;
   const auto server = *HttpServer::start("127.0.0.1", 0, node, "1");

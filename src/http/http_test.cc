@@ -14,14 +14,14 @@ using ::testing::Not;
 struct FakeNode : MetricsSource {
   MetricRegistry registry;
   Readiness state{.is_ready = true};
-  Detail requested_detail{};
-  std::vector<MetricFamily> collect(Detail detail) override {
-    requested_detail = detail;
+  MetricsGranularity requested_granularity{};
+  std::vector<MetricFamily> collect(MetricsGranularity granularity) override {
+    requested_granularity = granularity;
     return registry.collect();
   }
   Readiness readiness() override { return state; }
-  std::vector<std::string> failed;
-  std::vector<std::string> failures() override { return failed; }
+  std::vector<std::string> failure_messages;
+  std::vector<std::string> failures() override { return failure_messages; }
 };
 
 TEST(MetricsText, counters_and_gauges_carry_help_type_and_escaped_labels) {
@@ -75,18 +75,18 @@ TEST(HttpResponses, health_readiness_and_metrics_have_their_own_paths) {
   EXPECT_THAT(handle_http_request("GET", "/metrics", node, "1").body, HasSubstr("moldau_x_total 1\n"));
   EXPECT_EQ(handle_http_request("GET", "/metricsx", node, "1").status, 404);
   EXPECT_EQ(handle_http_request("POST", "/metrics", node, "1").status, 405);
-  node.failed = {"shard 2 hangs"};
+  node.failure_messages = {"shard 2 hangs"};
   EXPECT_EQ(handle_http_request("GET", "/health", node, "1").status, 503);
   EXPECT_EQ(handle_http_request("GET", "/health", node, "1").body, "failed: shard 2 hangs\n");
 }
 
 TEST(HttpResponses, scrape_can_select_topic_or_partition_granularity) {
   FakeNode node;
-  for (const auto& [target, detail] : {std::pair{"/metrics", Detail::automatic},
-                                       {"/metrics?by=topic", Detail::topics},
-                                       {"/metrics?by=partition", Detail::partitions}}) {
+  for (const auto& [target, granularity] : {std::pair{"/metrics", MetricsGranularity::automatic},
+                                            {"/metrics?by=topic", MetricsGranularity::topics},
+                                            {"/metrics?by=partition", MetricsGranularity::partitions}}) {
     EXPECT_EQ(handle_http_request("GET", target, node, "1").status, 200);
-    EXPECT_EQ(node.requested_detail, detail) << target;
+    EXPECT_EQ(node.requested_granularity, granularity) << target;
   }
 }
 

@@ -14,7 +14,7 @@ struct MetricAlias {
   std::string_view alias;
   std::string_view source_label = {};  // renamed to `alias_label`; empty if no label is renamed
   std::string_view alias_label = {};
-  bool is_by_topic = false;  // aggregate by topic, and add a series with the total of all topics
+  bool aggregate_by_topic = false;  // aggregate by topic, and add a series with the total of all topics
 };
 
 constexpr MetricAlias metric_aliases[] = {
@@ -47,24 +47,24 @@ constexpr MetricAlias metric_aliases[] = {
 }  // namespace
 
 void add_metric_aliases(std::vector<MetricFamily>& families) {
-  std::vector<MetricFamily> added;
-  for (const MetricAlias& name : metric_aliases) {
-    const auto found = std::ranges::find(families, name.source, &MetricFamily::name);
+  std::vector<MetricFamily> alias_families;
+  for (const MetricAlias& mapping : metric_aliases) {
+    const auto found = std::ranges::find(families, mapping.source, &MetricFamily::name);
     if (found == families.end()) continue;
-    MetricFamily& copy = added.emplace_back(*found);
-    copy.name = name.alias;
+    MetricFamily& copy = alias_families.emplace_back(*found);
+    copy.name = mapping.alias;
     if (!copy.name.ends_with("_total")) copy.kind = MetricKind::gauge;  // matches the JMX exporter's metric type
     for (MetricSample& sample : copy.samples)
       for (auto& [label, value] : sample.labels)
-        if (label == name.source_label) label = name.alias_label;
-    if (name.is_by_topic) {
+        if (label == mapping.source_label) label = mapping.alias_label;
+    if (mapping.aggregate_by_topic) {
       sum_partitions(copy);
       double sum = 0;
       for (const MetricSample& sample : copy.samples) sum += sample.value;
       copy.samples.push_back({.value = sum});
     }
   }
-  std::ranges::move(added, std::back_inserter(families));
+  std::ranges::move(alias_families, std::back_inserter(families));
 }
 
 }  // namespace moldau::http

@@ -12,14 +12,14 @@
 namespace moldau::http {
 
 // Whether series are per partition or per topic. `automatic` lets the source decide.
-enum class Detail : uint8_t { automatic, partitions, topics };
+enum class MetricsGranularity : uint8_t { automatic, partitions, topics };
 
 class MetricsSource {
  public:
   virtual ~MetricsSource() = default;
 
   // Returns all metrics of the node. Each family appears once.
-  [[nodiscard]] virtual std::vector<MetricFamily> collect(Detail detail) = 0;
+  [[nodiscard]] virtual std::vector<MetricFamily> collect(MetricsGranularity granularity) = 0;
 
   // Whether the node serves clients, and if not, why ("loading partition 12 of 40").
   struct Readiness {

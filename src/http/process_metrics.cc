@@ -56,7 +56,7 @@ void add_disk_bytes(std::vector<MetricFamily>& families) {
   }
 }
 
-int open_files() {
+int count_open_fds() {
   DIR* directory = ::opendir("/proc/self/fd");
   if (directory == nullptr) return -1;
   int count = -3;  // excludes ".", ".." and the descriptor that opendir() uses
@@ -75,19 +75,19 @@ std::vector<MetricFamily> process_metrics(std::string_view version) {
   const std::vector<std::string> stat = process_stat();
   const auto field = [&stat](size_t number) { return std::stod(stat[number - 3]); };  // numbered as in proc(5)
   if (stat.size() >= 22) {
-    const auto ticks = static_cast<double>(::sysconf(_SC_CLK_TCK));
+    const auto ticks_per_second = static_cast<double>(::sysconf(_SC_CLK_TCK));
     families.push_back(single_sample_family("process_cpu_seconds_total", "CPU time used, user and system.",
-                                            MetricKind::counter, (field(14) + field(15)) / ticks));
+                                            MetricKind::counter, (field(14) + field(15)) / ticks_per_second));
     gauge("process_threads", "Number of threads in the process.", field(20));
     gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.", field(23));
     gauge("process_resident_memory_bytes", "Resident memory size in bytes.",
           field(24) * static_cast<double>(::sysconf(_SC_PAGESIZE)));
     if (const auto boot = boot_time_seconds())
       gauge("process_start_time_seconds", "Process start time, in seconds since the Unix epoch.",
-            *boot + field(22) / ticks);
+            *boot + field(22) / ticks_per_second);
   }
   add_disk_bytes(families);
-  if (const int count = open_files(); count >= 0) gauge("process_open_fds", "Open file descriptors.", count);
+  if (const int count = count_open_fds(); count >= 0) gauge("process_open_fds", "Open file descriptors.", count);
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0)
     gauge("process_max_fds", "The limit on open file descriptors.", static_cast<double>(limit.rlim_cur));

@@ -13,10 +13,10 @@
 
 namespace moldau::http {
 
-class ShardWatch {
+class ShardWatchdog {
  public:
   static constexpr std::chrono::seconds tick_interval{1};
-  static constexpr int hung_ticks = 15;
+  static constexpr int hang_threshold_ticks = 15;
 
   // `post` runs a job on the shard, and is called by tick(). Add all shards before the first tick.
   void add(std::string name, std::function<void(std::function<void()>)> post);
@@ -31,8 +31,8 @@ class ShardWatch {
     std::function<void(std::function<void()>)> post;
     // The number of ticks for which the no-op job has been pending; 0 once it has run. Shared with the job, which may
     // outlive the watchdog.
-    std::shared_ptr<std::atomic<int>> waited_ticks = std::make_shared<std::atomic<int>>(0);
-    bool is_reported = false;
+    std::shared_ptr<std::atomic<int>> pending_ticks = std::make_shared<std::atomic<int>>(0);
+    bool was_reported = false;
   };
 
   std::vector<WatchedShard> shards_;

@@ -9,22 +9,22 @@ namespace moldau::http {
 namespace {
 
 TEST(ShardWatchdog, reports_hung_shard_but_not_slow_shard) {
-  ShardWatch watch;
+  ShardWatchdog watchdog;
   std::vector<std::function<void()>> queues[2];
   for (int i = 0; i < 2; ++i)
-    watch.add("shard " + std::to_string(i), [&queues, i](auto job) { queues[i].push_back(std::move(job)); });
-  const auto turn = [&queues](int i) {
+    watchdog.add("shard " + std::to_string(i), [&queues, i](auto job) { queues[i].push_back(std::move(job)); });
+  const auto run_queued_jobs = [&queues](int i) {
     for (const auto& job : std::exchange(queues[i], {})) job();
   };
   for (int round = 0; round < 3; ++round) {
-    for (int tick = 0; tick < ShardWatch::hung_ticks; ++tick) watch.tick();
-    EXPECT_EQ(watch.hung_shards().size(), round == 0 ? 0U : 1U);
-    turn(0);
+    for (int tick = 0; tick < ShardWatchdog::hang_threshold_ticks; ++tick) watchdog.tick();
+    EXPECT_EQ(watchdog.hung_shards().size(), round == 0 ? 0U : 1U);
+    run_queued_jobs(0);
   }
-  EXPECT_THAT(watch.hung_shards(), testing::ElementsAre(testing::StartsWith("shard 1 has not responded for 44 s")));
+  EXPECT_THAT(watchdog.hung_shards(), testing::ElementsAre(testing::StartsWith("shard 1 has not responded for 44 s")));
   EXPECT_EQ(queues[1].size(), 1U) << "jobs must not pile up on a hung shard";
-  turn(1);
-  EXPECT_THAT(watch.hung_shards(), testing::IsEmpty());
+  run_queued_jobs(1);
+  EXPECT_THAT(watchdog.hung_shards(), testing::IsEmpty());
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 namespace moldau::http {
 namespace {
 
-MetricFamily lags(std::string name) {
+MetricFamily make_lag_family(std::string name) {
   return {.name = std::move(name),
           .help = "",
           .kind = MetricKind::gauge,
@@ -15,7 +15,8 @@ MetricFamily lags(std::string name) {
 }
 
 TEST(SumPartitions, sums_lag_in_records_and_takes_maximum_of_lag_in_seconds) {
-  std::vector<MetricFamily> families{lags("moldau_group_lag_records"), lags("moldau_group_lag_seconds")};
+  std::vector<MetricFamily> families{make_lag_family("moldau_group_lag_records"),
+                                     make_lag_family("moldau_group_lag_seconds")};
   sum_partitions(families);
   ASSERT_EQ(families[0].samples.size(), 2u);
   EXPECT_EQ(families[0].samples[0].labels, (MetricLabels{{"group", "billing"}, {"topic", "orders"}}));

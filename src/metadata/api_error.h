@@ -16,7 +16,7 @@ struct ApiError {
 };
 
 // An error with Kafka's default message for the code.
-[[nodiscard]] inline ApiError plain_error(protocol::ErrorCode code) {
+[[nodiscard]] inline ApiError default_error(protocol::ErrorCode code) {
   return {code, std::string(protocol::error_message(code))};
 }
 

@@ -28,7 +28,7 @@ std::map<std::string, protocol::VersionRange> features_of(const RecordFeatures& 
 
 }  // namespace
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::RegisterBrokerRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::RegisterBrokerRecord& record) {
   auto broker = std::make_shared<Broker>();
   broker->id = record.broker_id;
   broker->epoch = record.broker_epoch;
@@ -46,8 +46,8 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::RegisterBrokerRecor
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::change_broker(int32_t id, int64_t epoch,
-                                                    const std::function<void(Broker&)>& change) {
+MetadataDelta::ReplayResult MetadataDelta::change_broker(int32_t id, int64_t epoch,
+                                                         const std::function<void(Broker&)>& change) {
   const Broker* broker = image_.find_broker(id);
   if (broker == nullptr)
     return fail(fmt::format("cannot change the registration of broker {}: it is not registered", id));
@@ -61,7 +61,7 @@ MetadataDelta::Outcome MetadataDelta::change_broker(int32_t id, int64_t epoch,
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::UnregisterBrokerRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::UnregisterBrokerRecord& record) {
   const Broker* broker = image_.find_broker(record.broker_id);
   if (broker == nullptr)
     return fail(fmt::format("cannot unregister broker {}: it is not registered", record.broker_id));
@@ -73,15 +73,15 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::UnregisterBrokerRec
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::FenceBrokerRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::FenceBrokerRecord& record) {
   return change_broker(record.id, record.epoch, [](Broker& broker) { broker.fenced = true; });
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::UnfenceBrokerRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::UnfenceBrokerRecord& record) {
   return change_broker(record.id, record.epoch, [](Broker& broker) { broker.fenced = false; });
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::BrokerRegistrationChangeRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::BrokerRegistrationChangeRecord& record) {
   return change_broker(record.broker_id, record.broker_epoch, [&](Broker& broker) {
     if (record.fenced != 0) broker.fenced = record.fenced > 0;
     if (record.in_controlled_shutdown != 0) broker.in_controlled_shutdown = record.in_controlled_shutdown > 0;
@@ -90,7 +90,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::BrokerRegistrationC
   });
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::RegisterControllerRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::RegisterControllerRecord& record) {
   auto controller = std::make_shared<RegisteredController>();
   controller->id = record.controller_id;
   controller->incarnation_id = record.incarnation_id;
@@ -102,7 +102,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::RegisterControllerR
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::UnregisterControllerRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::UnregisterControllerRecord& record) {
   if (!image_.controllers.erase(record.controller_id))
     return fail(fmt::format("cannot unregister controller {}: it is not registered", record.controller_id));
   changes_.controllers = true;

@@ -7,7 +7,7 @@
 
 namespace moldau::metadata {
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::ConfigRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::ConfigRecord& record) {
   ConfigResource resource{static_cast<ResourceType>(record.resource_type), record.resource_name};
   ConfigMap configs = image_.find_configs(resource);
   if (record.value) {
@@ -24,7 +24,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::ConfigRecord& recor
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::FeatureLevelRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::FeatureLevelRecord& record) {
   // Kafka 3.9 and 4.0 could write this record, but it has no effect: kraft.version is finalized by a control record
   // (KAFKA-18979).
   if (record.name == kraft_version_feature) return {};
@@ -37,7 +37,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::FeatureLevelRecord&
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::ClientQuotaRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::ClientQuotaRecord& record) {
   QuotaEntity entity;
   for (const auto& part : record.entity) entity[part.entity_type] = part.entity_name;
   std::map<std::string, double> quotas;
@@ -56,25 +56,25 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::ClientQuotaRecord& 
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::ProducerIdsRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::ProducerIdsRecord& record) {
   image_.next_producer_id = record.next_producer_id;
   changes_.producer_ids = true;
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::NoOpRecord&) { return {}; }
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::NoOpRecord&) { return {}; }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::ZkMigrationStateRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::ZkMigrationStateRecord& record) {
   image_.zk_migration_state = record.zk_migration_state;
   return {};
 }
 
 // MetadataLoader handles transactions, so their markers change nothing here.
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::BeginTransactionRecord&) { return {}; }
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::EndTransactionRecord&) { return {}; }
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::AbortTransactionRecord&) { return {}; }
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::BeginTransactionRecord&) { return {}; }
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::EndTransactionRecord&) { return {}; }
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::AbortTransactionRecord&) { return {}; }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::AccessControlEntryRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::AccessControlEntryRecord& record) {
   image_.acls.insert_or_assign(
       record.id, Acl{record.id, record.resource_type, record.resource_name, record.pattern_type, record.principal,
                      record.host, record.operation, record.permission_type});
@@ -82,13 +82,13 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::AccessControlEntryR
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveAccessControlEntryRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::RemoveAccessControlEntryRecord& record) {
   if (!image_.acls.erase(record.id)) return fail(fmt::format("cannot remove ACL {}: it does not exist", record.id));
   changes_.acls = true;
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::UserScramCredentialRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::UserScramCredentialRecord& record) {
   image_.scram_credentials.insert_or_assign(
       ScramKey{record.mechanism, record.name},
       ScramCredential{record.salt, record.stored_key, record.server_key, record.iterations});
@@ -96,13 +96,13 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::UserScramCredential
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveUserScramCredentialRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::RemoveUserScramCredentialRecord& record) {
   image_.scram_credentials.erase(ScramKey{record.mechanism, record.name});
   changes_.scram_credentials = true;
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::DelegationTokenRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::DelegationTokenRecord& record) {
   image_.delegation_tokens.insert_or_assign(
       record.token_id, DelegationToken{record.owner, record.requester, record.renewers, record.issue_timestamp,
                                        record.max_timestamp, record.expiration_timestamp, record.token_id});
@@ -110,7 +110,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::DelegationTokenReco
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveDelegationTokenRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::RemoveDelegationTokenRecord& record) {
   image_.delegation_tokens.erase(record.token_id);
   changes_.delegation_tokens = true;
   return {};

@@ -61,7 +61,7 @@ void MetadataDelta::flush_mutable_topics() {
   mutable_topics_.clear();
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::TopicRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::TopicRecord& record) {
   if (image_.topics_by_id.contains(record.topic_id))
     return fail(fmt::format("cannot create topic {} ({}): the topic id already exists", record.name, record.topic_id));
   if (image_.topics_by_name.contains(record.name))
@@ -75,7 +75,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::TopicRecord& record
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::PartitionRecord& record) {
   Topic* topic = mutable_topic(record.topic_id);
   if (topic == nullptr)
     return fail(
@@ -98,7 +98,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionRecord& re
 
   const size_t position = topic->position_of(record.partition_id);
   if (topic->find(record.partition_id) != nullptr) {
-    topic->partitions.edit(position) = std::move(partition);
+    topic->partitions.mutable_at(position) = std::move(partition);
   } else {
     topic->partitions.insert(position, std::move(partition));
     ++image_.partition_count;
@@ -107,18 +107,18 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionRecord& re
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionChangeRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::PartitionChangeRecord& record) {
   Topic* topic = mutable_topic(record.topic_id);
   const Partition* partition = topic == nullptr ? nullptr : topic->find(record.partition_id);
   if (partition == nullptr)
     return fail(
         fmt::format("cannot change partition {} of topic {}: it does not exist", record.partition_id, record.topic_id));
-  topic->partitions.edit(topic->position_of(record.partition_id)) = with_change(*partition, record);
+  topic->partitions.mutable_at(topic->position_of(record.partition_id)) = with_change(*partition, record);
   changes_.topics[record.topic_id].partitions.insert(record.partition_id);
   return {};
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveTopicRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::RemoveTopicRecord& record) {
   // Avoid mutable_topic(), which would copy the topic.
   const TopicPtr* stored = image_.topics_by_id.find(record.topic_id);
   if (stored == nullptr) return fail(fmt::format("cannot remove topic {}: it does not exist", record.topic_id));
@@ -146,7 +146,7 @@ void MetadataDelta::clear_elr(Topic& topic) {
     if (topic.partitions[position].eligible_leader_replicas.empty() &&
         topic.partitions[position].last_known_elr.empty())
       continue;
-    Partition& partition = topic.partitions.edit(position);
+    Partition& partition = topic.partitions.mutable_at(position);
     partition.eligible_leader_replicas.clear();
     partition.last_known_elr.clear();
     ++partition.partition_epoch;
@@ -154,7 +154,7 @@ void MetadataDelta::clear_elr(Topic& topic) {
   }
 }
 
-MetadataDelta::Outcome MetadataDelta::replay(const protocol::ClearElrRecord& record) {
+MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::ClearElrRecord& record) {
   const auto has_elr = [](const Topic& topic) {
     return std::ranges::any_of(topic.partitions, [](const Partition& partition) {
       return !partition.eligible_leader_replicas.empty() || !partition.last_known_elr.empty();

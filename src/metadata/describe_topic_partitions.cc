@@ -56,7 +56,7 @@ class PageBuilder {
     const Topic* topic = image_.find_topic(name);
     if (topic == nullptr) {
       if (report_if_missing)
-        response.topics.push_back(topic_with_error(name, protocol::invalid_topic_name(name)
+        response.topics.push_back(topic_with_error(name, protocol::topic_name_error(name)
                                                              ? ErrorCode::invalid_topic_exception
                                                              : ErrorCode::unknown_topic_or_partition));
       return true;

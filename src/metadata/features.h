@@ -40,8 +40,8 @@ struct MetadataVersion {
   int16_t level;
   std::string_view name;     // such as "4.3-IV0"
   bool did_metadata_change;  // whether the metadata format differs from the previous level
-  int16_t register_broker_record;
-  int16_t partition_record;  // version of PartitionRecord and PartitionChangeRecord
+  int16_t register_broker_record_version;
+  int16_t partition_record_version;  // version of PartitionRecord and PartitionChangeRecord
 
   [[nodiscard]] bool is_leader_epoch_bumped_on_isr_shrink() const { return level < 12; }
   [[nodiscard]] bool has_transactions() const { return level >= 13; }

@@ -13,11 +13,12 @@ FeatureLevels levels(std::initializer_list<std::pair<const char*, int16_t>> list
 
 TEST(Features, default_levels_of_every_release_are_supported_and_consistent) {
   for (int16_t version = minimum_metadata_version; version <= latest_metadata_version; ++version) {
-    FeatureLevels fresh;
+    FeatureLevels default_levels;
     for (const Feature& feature : supported_features())
-      fresh.insert_or_assign(std::string(feature.name), default_level(feature, version));
-    EXPECT_FALSE(unsupported_features(fresh)) << version;
-    for (const auto& [name, level] : fresh) EXPECT_FALSE(unmet_dependency(name, level, fresh)) << version << name;
+      default_levels.insert_or_assign(std::string(feature.name), default_level(feature, version));
+    EXPECT_FALSE(unsupported_features(default_levels)) << version;
+    for (const auto& [name, level] : default_levels)
+      EXPECT_FALSE(unmet_dependency(name, level, default_levels)) << version << name;
   }
 }
 

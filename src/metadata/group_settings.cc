@@ -6,7 +6,7 @@
 namespace moldau::metadata {
 
 int32_t group_setting(const MetadataImage& image, const std::string& group_id, const std::string& name,
-                      const LimitedSetting& broker) {
+                      const BoundedSetting& broker) {
   int32_t value = broker.value;
   for (const auto& [configs, key] :
        {std::pair(&image.find_configs(ResourceType::group, group_id), name),

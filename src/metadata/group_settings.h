@@ -11,7 +11,7 @@ namespace moldau::metadata {
 
 // `name` is the group config key; the broker key has a `group.` prefix. The value is clamped to the broker's limits.
 [[nodiscard]] int32_t group_setting(const MetadataImage& image, const std::string& group_id, const std::string& name,
-                                    const LimitedSetting& broker);
+                                    const BoundedSetting& broker);
 // Overload for a group config that has no broker-level counterpart. Returns the group's override, or else
 // `default_value`.
 [[nodiscard]] std::string group_setting(const MetadataImage& image, const std::string& group_id,

@@ -26,7 +26,7 @@ TEST(MetadataRecord, reports_unknown_record_type_or_version) {
 }
 
 TEST(MetadataRecord, rejects_truncated_records_and_trailing_bytes) {
-  const Bytes encoded = encode_record(register_record(1, 5));
+  const Bytes encoded = encode_record(broker_registration_record(1, 5));
   for (size_t size = 0; size < encoded.size(); ++size)
     EXPECT_FALSE(decode_record(ByteView(encoded).first(size))) << size;
   Bytes longer = encoded;
@@ -64,7 +64,7 @@ TEST(Replay, reports_creation_change_and_deletion_of_a_topic) {
   EXPECT_EQ(partition.partition_epoch, 1);
   EXPECT_EQ(before->find_topic("t")->partitions.at(1).leader, 1) << "images are immutable";
 
-  published = loader.load(MetadataRecords{remove_record(id)}, Offset(5), LeaderEpoch(1), 12);
+  published = loader.load(MetadataRecords{remove_topic_record(id)}, Offset(5), LeaderEpoch(1), 12);
   ASSERT_EQ((*published)->changes.deleted_topics.size(), 1U);
   EXPECT_EQ((*published)->changes.deleted_topics.front()->partitions.at(1).leader, 2);
   EXPECT_TRUE((*published)->changes.topics.empty());
@@ -108,8 +108,8 @@ TEST(Replay, a_topic_created_and_deleted_in_one_batch_causes_no_change) {
   MetadataLoader loader;
   const Uuid id = id_of(1);
   const auto published =
-      loader.load(MetadataRecords{topic_record("t", id), new_partition_record(id, 0), remove_record(id)}, Offset(0),
-                  LeaderEpoch(1), 10);
+      loader.load(MetadataRecords{topic_record("t", id), new_partition_record(id, 0), remove_topic_record(id)},
+                  Offset(0), LeaderEpoch(1), 10);
   EXPECT_TRUE((*published)->changes.topics.empty());
   EXPECT_TRUE((*published)->changes.deleted_topics.empty());
   EXPECT_TRUE((*published)->image->topics_by_name.empty());
@@ -127,10 +127,10 @@ TEST(Replay, a_record_that_contradicts_the_image_is_an_error) {
   EXPECT_NE(error_of({topic_record("t", id), {change, 2}}), "");
   EXPECT_NE(error_of({topic_record("t", id), topic_record("u", id)}), "");
   EXPECT_NE(error_of({topic_record("t", id), topic_record("t", id_of(2))}), "");
-  EXPECT_NE(error_of({remove_record(id)}), "");
+  EXPECT_NE(error_of({remove_topic_record(id)}), "");
   EXPECT_NE(error_of({{unfence, 0}}), "");
-  EXPECT_NE(error_of({register_record(1, 3), {unfence, 0}}), "") << "wrong epoch";
-  EXPECT_EQ(error_of({register_record(1, 4), {unfence, 0}}), "");
+  EXPECT_NE(error_of({broker_registration_record(1, 3), {unfence, 0}}), "") << "wrong epoch";
+  EXPECT_EQ(error_of({broker_registration_record(1, 4), {unfence, 0}}), "");
   EXPECT_NE(error_of({{protocol::UnregisterControllerRecord{}, 0}}), "");
 }
 
@@ -150,8 +150,8 @@ TEST(Replay, transactions_are_applied_atomically) {
   EXPECT_EQ((*published)->image->topics_by_name.size(), 3U);
   EXPECT_EQ((*published)->changes.topics.size(), 3U);
 
-  published = loader.load(MetadataRecords{begin, remove_record(id_of(2)), topic_record("lost", id_of(4))}, Offset(6),
-                          LeaderEpoch(1), 0);
+  published = loader.load(MetadataRecords{begin, remove_topic_record(id_of(2)), topic_record("lost", id_of(4))},
+                          Offset(6), LeaderEpoch(1), 0);
   EXPECT_FALSE(*published);
   published = loader.load(MetadataRecords{abort}, Offset(9), LeaderEpoch(2), 0);
   ASSERT_TRUE(published && *published);
@@ -204,12 +204,12 @@ TEST(Replay, unchanged_topics_are_shared_between_images) {
 
 TEST(TopicNames, follow_kafkas_rules) {
   for (const auto* good : {"a", "A", "0", "-", "_", "...", "a.b", "__consumer_offsets"})
-    EXPECT_FALSE(protocol::invalid_topic_name(good)) << good;
-  EXPECT_FALSE(protocol::invalid_topic_name(std::string(249, 'x')));
+    EXPECT_FALSE(protocol::topic_name_error(good)) << good;
+  EXPECT_FALSE(protocol::topic_name_error(std::string(249, 'x')));
   for (const auto* bad : {"", ".", "..", "a b", "a/b", "a\tb", "ž", "a:b"})
-    EXPECT_TRUE(protocol::invalid_topic_name(bad)) << bad;
-  EXPECT_TRUE(protocol::invalid_topic_name(std::string(250, 'x')));
-  EXPECT_TRUE(protocol::invalid_topic_name(std::string_view("a\0b", 3)));
+    EXPECT_TRUE(protocol::topic_name_error(bad)) << bad;
+  EXPECT_TRUE(protocol::topic_name_error(std::string(250, 'x')));
+  EXPECT_TRUE(protocol::topic_name_error(std::string_view("a\0b", 3)));
 }
 
 TEST(TopicNames, dot_and_underscore_collide) {

@@ -33,7 +33,8 @@ MetadataChanges merge_changes(MetadataChanges first, const MetadataChanges& seco
 
 MetadataLoader::MetadataLoader() : MetadataLoader(std::make_shared<const MetadataImage>()) {}
 
-MetadataLoader::MetadataLoader(MetadataImagePtr start) : image_(std::move(start)), stable_image_(image_) {}
+MetadataLoader::MetadataLoader(MetadataImagePtr initial_image)
+    : image_(std::move(initial_image)), stable_image_(image_) {}
 
 void MetadataLoader::flush_delta(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms) {
   if (!delta_) delta_.emplace(stable_image_);

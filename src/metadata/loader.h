@@ -25,7 +25,7 @@ class MetadataLoader {
  public:
   MetadataLoader();
   // Starts from the image of a snapshot.
-  explicit MetadataLoader(MetadataImagePtr start);
+  explicit MetadataLoader(MetadataImagePtr initial_image);
 
   // Applies a batch whose first record has `first_offset`. Returns null while a transaction is open. Do not use the
   // loader after an error.

@@ -60,7 +60,7 @@ Bytes encode_record(const MetadataRecord& record) {
 }
 
 // The error for a record whose frame is invalid.
-static std::string describe(const protocol::DecodeError& error) {
+static std::string frame_error_message(const protocol::DecodeError& error) {
   switch (error.reason) {
     case protocol::DecodeError::Reason::unsupported_version:
       return fmt::format("a metadata record has frame version {}, but this release reads {}", error.value,
@@ -75,7 +75,7 @@ static std::string describe(const protocol::DecodeError& error) {
 result<MetadataRecord, std::string> decode_record(ByteView value) {
   protocol::Reader reader(value);
   const auto frame = protocol::read_metadata_frame(reader);
-  if (!frame) return fail(describe(frame.error()));
+  if (!frame) return fail(frame_error_message(frame.error()));
   const auto type = static_cast<size_t>(frame->type);
   if (type > max_record_type || record_types[type].name.empty())
     return fail(fmt::format("unknown metadata record type {}: the log was written by a newer Kafka or Moldau", type));

@@ -144,7 +144,7 @@ std::vector<std::string> add_by_name(const MetadataRequest& request, const Metad
   }
   std::vector<std::string> creatable_names;
   for (const std::string& name : absent) {
-    const bool is_valid = !protocol::invalid_topic_name(name);
+    const bool is_valid = !protocol::topic_name_error(name);
     response.topics.push_back(
         error_topic(name, {}, is_valid ? ErrorCode::unknown_topic_or_partition : ErrorCode::invalid_topic_exception));
     if (is_valid && may_create) creatable_names.push_back(name);

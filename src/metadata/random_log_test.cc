@@ -51,7 +51,7 @@ class RandomLog {
           const size_t index = random_() % topics_.size();
           const Uuid id = topics_[index].id;
           topics_.erase(topics_.begin() + static_cast<std::ptrdiff_t>(index));
-          return remove_record(id);
+          return remove_topic_record(id);
         }
         break;
       case 7: {
@@ -63,7 +63,7 @@ class RandomLog {
                              is_set ? std::optional(fmt::format("{}", random_() % 100)) : std::nullopt);
       }
       case 8:
-        return register_record(pick(1, 3), static_cast<int64_t>(++epochs_));
+        return broker_registration_record(pick(1, 3), static_cast<int64_t>(++epochs_));
       case 9: {
         protocol::ClientQuotaRecord record;
         record.entity.push_back({"user", random_() % 2 == 0 ? std::optional<std::string>("u") : std::nullopt, {}});
@@ -157,7 +157,8 @@ TEST(RandomLog, snapshot_plus_log_suffix_equals_full_replay) {
   }
 }
 
-void expect_every_difference(const MetadataImage& before, const MetadataImage& after, const MetadataChanges& changes) {
+void expect_changes_are_complete(const MetadataImage& before, const MetadataImage& after,
+                                 const MetadataChanges& changes) {
   for (const auto& [id, topic] : after.topics_by_id) {
     const Topic* old = before.find_topic(id);
     const auto change = changes.topics.find(id);
@@ -188,11 +189,11 @@ TEST(RandomLog, change_set_includes_every_modified_topic) {
       ASSERT_TRUE(published && *published) << published.error();
       offset += static_cast<int64_t>(records.size());
       const auto& [image, changes] = **published;
-      expect_every_difference(*before, *image, changes);
+      expect_changes_are_complete(*before, *image, changes);
       // Repeat the check with an image rebuilt from a snapshot, which shares no memory with the previous image.
-      const MetadataImagePtr reread = image_with(snapshot_records(*image));
-      expect_every_difference(*before, *reread, changes_between(*before, *reread));
-      EXPECT_TRUE(changes_between(*image, *reread).empty());
+      const MetadataImagePtr from_snapshot = image_with(snapshot_records(*image));
+      expect_changes_are_complete(*before, *from_snapshot, changes_between(*before, *from_snapshot));
+      EXPECT_TRUE(changes_between(*image, *from_snapshot).empty());
     }
   }
 }

@@ -28,7 +28,7 @@ inline MetadataRecord new_partition_record(const Uuid& topic, int32_t index, int
   partition.partition_epoch = 0;
   return partition_record(topic, partition, *find_metadata_version(latest_metadata_version));
 }
-inline MetadataRecord remove_record(const Uuid& id) {
+inline MetadataRecord remove_topic_record(const Uuid& id) {
   protocol::RemoveTopicRecord record;
   record.topic_id = id;
   return {record, 0};
@@ -48,7 +48,7 @@ inline MetadataRecord feature_record(std::string name, int16_t level) {
   record.feature_level = level;
   return {record, 0};
 }
-inline MetadataRecord register_record(int32_t id, int64_t epoch) {
+inline MetadataRecord broker_registration_record(int32_t id, int64_t epoch) {
   Broker broker;
   broker.id = id;
   broker.epoch = epoch;

@@ -16,19 +16,19 @@ MetadataRecord partition_record(const Uuid& topic_id, const Partition& partition
   record.leader_recovery_state = static_cast<int8_t>(partition.leader_recovery_state);
   record.leader_epoch = partition.leader_epoch;
   record.partition_epoch = partition.partition_epoch;
-  if (version.partition_record >= 1) record.directories = partition.directories;
-  if (version.partition_record >= 2) {
+  if (version.partition_record_version >= 1) record.directories = partition.directories;
+  if (version.partition_record_version >= 2) {
     if (!partition.eligible_leader_replicas.empty())
       record.eligible_leader_replicas = partition.eligible_leader_replicas;
     if (!partition.last_known_elr.empty()) record.last_known_elr = partition.last_known_elr;
   }
-  return {std::move(record), version.partition_record};
+  return {std::move(record), version.partition_record_version};
 }
 
 MetadataRecord broker_record(const Broker& broker, const MetadataVersion& version) {
   protocol::RegisterBrokerRecord record;
   record.broker_id = broker.id;
-  if (version.register_broker_record >= 2) record.is_migrating_zk_broker = broker.is_migrating_zk_broker;
+  if (version.register_broker_record_version >= 2) record.is_migrating_zk_broker = broker.is_migrating_zk_broker;
   record.incarnation_id = broker.incarnation_id;
   record.broker_epoch = broker.epoch;
   for (const Endpoint& endpoint : broker.endpoints)
@@ -37,9 +37,9 @@ MetadataRecord broker_record(const Broker& broker, const MetadataVersion& versio
   record.rack = broker.rack;
   record.fenced = broker.fenced;
   record.in_controlled_shutdown = broker.in_controlled_shutdown;
-  if (version.register_broker_record >= 3) record.log_dirs = broker.log_dirs;
-  if (version.register_broker_record >= 4) record.cordoned_log_dirs = broker.cordoned_log_dirs;
-  return {std::move(record), version.register_broker_record};
+  if (version.register_broker_record_version >= 3) record.log_dirs = broker.log_dirs;
+  if (version.register_broker_record_version >= 4) record.cordoned_log_dirs = broker.cordoned_log_dirs;
+  return {std::move(record), version.register_broker_record_version};
 }
 
 MetadataRecord controller_record(const RegisteredController& controller) {

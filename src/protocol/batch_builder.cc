@@ -19,10 +19,11 @@ void BatchBuilder::append_at(Offset offset, int64_t timestamp_ms, std::optional<
                              std::optional<ByteView> value, std::span<const RecordHeader> headers) {
   HeadersBuilder encoded;
   for (const RecordHeader& header : headers) encoded.add(header);
-  copy({.offset = offset, .timestamp_ms = timestamp_ms, .key = key, .value = value, .headers = encoded.headers()});
+  append_record(
+      {.offset = offset, .timestamp_ms = timestamp_ms, .key = key, .value = value, .headers = encoded.headers()});
 }
 
-void BatchBuilder::copy(const Record& record) {
+void BatchBuilder::append_record(const Record& record) {
   const Offset offset = record.offset;
   const int64_t timestamp_ms = record.timestamp_ms;
   MOLDAU_ASSERT_MSG(offset > last_offset_, "offsets in a batch must increase");

@@ -41,7 +41,7 @@ class BatchBuilder {
                  std::span<const RecordHeader> headers = {});
 
   // Appends an existing record at its own offset, which must be at least next_offset().
-  void copy(const Record& record);
+  void append_record(const Record& record);
   [[nodiscard]] Offset next_offset() const { return last_offset_ + 1; }
 
   [[nodiscard]] int32_t count() const { return count_; }

@@ -16,10 +16,10 @@ namespace {
 
 // Size limits for validate_small_batch. At these sizes, validation usually takes 0.3 ms and at most 2 ms, as measured
 // with batch_validation_bench.cc.
-constexpr size_t small_plain_bytes = 1024 * 1024;
-constexpr size_t small_compressed_bytes = 64 * 1024;
-constexpr size_t small_decompressed_bytes = 256 * 1024;
-constexpr size_t small_rewritten_bytes = 16 * 1024;
+constexpr size_t max_small_uncompressed_bytes = 1024 * 1024;
+constexpr size_t max_small_compressed_bytes = 64 * 1024;
+constexpr size_t max_small_decompressed_bytes = 256 * 1024;
+constexpr size_t max_small_recompressed_bytes = 16 * 1024;
 
 BatchRejection rejection(ErrorCode code, std::string message) { return {code, std::move(message), {}}; }
 
@@ -61,7 +61,7 @@ result<void, BatchRejection> check_size(size_t size, const ValidationSettings& s
                                     settings.max_message_bytes)));
 }
 
-BatchRejection records_rejected(RecordCheckSummary summary) {
+BatchRejection make_record_errors_rejection(RecordCheckSummary summary) {
   BatchRejection rejected;
   rejected.code = summary.has_timestamp_error ? ErrorCode::invalid_timestamp : ErrorCode::invalid_record;
   rejected.message = summary.has_timestamp_error
@@ -72,21 +72,22 @@ BatchRejection records_rejected(RecordCheckSummary summary) {
   return rejected;
 }
 
-struct Append {
+struct AppendContext {
   AppendOrigin origin;
   Offset first_offset;
   LeaderEpoch epoch;
-  int64_t clock_ms;
+  int64_t now_ms;
 };
 
 // How to process a batch's records, as determined by the batch header and the topic's compression.type.
-struct Plan {
+struct ValidationPlan {
   Codec codec = Codec::none;
   Codec target_codec = Codec::none;
-  bool is_rewritten = false;
+  bool needs_recompression = false;
 };
 
-result<Plan, BatchRejection> check_header(ByteView batch, const Append& append, const ValidationSettings& settings) {
+result<ValidationPlan, BatchRejection> check_header(ByteView batch, const AppendContext& append,
+                                                    const ValidationSettings& settings) {
   const RecordBatchHeader header = read_batch_header(batch);
   MOLDAU_ASSERT(header.magic == 2 && header.size_bytes() == batch.size());
   const auto invalid = [](std::string message) {
@@ -107,31 +108,32 @@ result<Plan, BatchRejection> check_header(ByteView batch, const Append& append, 
   if (!codec) return invalid(fmt::format("the batch has unknown compression codec {}", header.attributes & codec_mask));
   if (append.origin == AppendOrigin::client) MOLDAU_CHECK(check_client_batch_header(header));
 
-  Plan plan{.codec = *codec, .target_codec = settings.codec.value_or(*codec)};
-  plan.is_rewritten = plan.target_codec != *codec && !(*codec == Codec::none && header.is_control());
+  ValidationPlan plan{.codec = *codec, .target_codec = settings.codec.value_or(*codec)};
+  plan.needs_recompression = plan.target_codec != *codec && !(*codec == Codec::none && header.is_control());
   return plan;
 }
 
 // Sets the offset, leader epoch and timestamps of the batch in place.
-ValidatedBatch patch_in_place(MutableByteView batch, const Append& append, const ValidationSettings& settings,
+ValidatedBatch patch_in_place(MutableByteView batch, const AppendContext& append, const ValidationSettings& settings,
                               int64_t max_timestamp_ms) {
   patch_base_offset(batch, append.first_offset);
   patch_leader_epoch(batch, append.epoch);
   if (settings.timestamp_type == TimestampType::log_append_time)
-    patch_timestamp(batch, TimestampType::log_append_time, append.clock_ms);
+    patch_timestamp(batch, TimestampType::log_append_time, append.now_ms);
   else
     patch_timestamp(batch, TimestampType::create_time, max_timestamp_ms);
   return {.header = read_batch_header(batch), .rewritten = std::nullopt};
 }
 
-BatchBuilder builder_for(ByteView batch, const Plan& plan, const Append& append, const ValidationSettings& settings) {
+BatchBuilder builder_for(ByteView batch, const ValidationPlan& plan, const AppendContext& append,
+                         const ValidationSettings& settings) {
   const RecordBatchHeader header = read_batch_header(batch);
   return BatchBuilder({.codec = plan.target_codec,
                        .level = settings.codec_level,
                        .base_offset = append.first_offset,
                        .leader_epoch = append.epoch,
                        .timestamp_type = settings.timestamp_type,
-                       .log_append_time_ms = append.clock_ms,
+                       .log_append_time_ms = append.now_ms,
                        .producer_id = header.producer_id,
                        .producer_epoch = header.producer_epoch,
                        .base_sequence = header.base_sequence,
@@ -141,32 +143,33 @@ BatchBuilder builder_for(ByteView batch, const Plan& plan, const Append& append,
 
 // Validates the records and, if the plan requires it, recompresses them. If the decompressed records exceed
 // `decompressed_limit_bytes`, fails with MESSAGE_TOO_LARGE and sets `*is_within_limit` (if not null) to false.
-result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, const Plan& plan, const Append& append,
-                                                        const ValidationSettings& settings,
-                                                        size_t decompressed_bound_bytes, bool* is_within_bound) {
+result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, const ValidationPlan& plan,
+                                                        const AppendContext& append, const ValidationSettings& settings,
+                                                        size_t decompressed_limit_bytes, bool* is_within_limit) {
   std::optional<BatchBuilder> builder;
   const RecordBatchHeader header = read_batch_header(batch);
   // Recompression and compaction hold all decompressed records in memory, and a small batch can expand enormously.
-  const bool is_buffered = (plan.is_rewritten || settings.is_compacted) && !MOLDAU_MUTANT("held-batch-unbounded");
+  const bool is_buffered =
+      (plan.needs_recompression || settings.is_compacted) && !MOLDAU_MUTANT("held-batch-unbounded");
   if (is_buffered)
-    decompressed_bound_bytes =
-        std::min(decompressed_bound_bytes, max_decompressed_bytes(header, settings.batch_memory_bytes));
+    decompressed_limit_bytes =
+        std::min(decompressed_limit_bytes, max_decompressed_bytes(header, settings.batch_memory_bytes));
   // An uncompressed batch larger than max.message.bytes will be rejected anyway, so stop copying records at that size.
   const size_t max_copied_bytes =
       plan.target_codec == Codec::none ? static_cast<size_t>(std::max(settings.max_message_bytes, 0)) : SIZE_MAX;
-  if (plan.is_rewritten) builder.emplace(builder_for(batch, plan, append, settings));
-  auto summary = builder ? check_and_copy_records(batch, settings, append.clock_ms, decompressed_bound_bytes,
+  if (plan.needs_recompression) builder.emplace(builder_for(batch, plan, append, settings));
+  auto summary = builder ? check_and_copy_records(batch, settings, append.now_ms, decompressed_limit_bytes,
                                                   max_copied_bytes, *builder)
-                         : check_records(batch, plan.codec, settings, append.clock_ms, decompressed_bound_bytes);
+                         : check_records(batch, plan.codec, settings, append.now_ms, decompressed_limit_bytes);
   if (!summary) {
     if (summary.error().reason != BatchError::Reason::too_large) return fail(rejection(summary.error()));
-    if (is_within_bound != nullptr) *is_within_bound = false;
+    if (is_within_limit != nullptr) *is_within_limit = false;
     return fail(rejection(ErrorCode::message_too_large,
                           fmt::format("{}: this broker has {} bytes of memory to decompress, recompress "
                                       "(compression.type) or compact one batch. Send smaller batches",
                                       summary.error().message, settings.batch_memory_bytes)));
   }
-  if (summary->error_count > 0) return fail(records_rejected(std::move(*summary)));
+  if (summary->error_count > 0) return fail(make_record_errors_rejection(std::move(*summary)));
 
   if (builder) {
     if (plan.target_codec == Codec::none) MOLDAU_CHECK(check_size(builder->uncompressed_size_bytes(), settings));
@@ -182,7 +185,7 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
 
 }  // namespace
 
-result<ByteView, BatchRejection> single_produced_batch(ByteView records, int16_t produce_version) {
+result<ByteView, BatchRejection> extract_single_batch(ByteView records, int16_t produce_version) {
   constexpr int16_t first_version_with_zstd = 7;
   const auto invalid = [](std::string_view message) {
     return fail(rejection(ErrorCode::invalid_record, std::string(message)));
@@ -206,31 +209,31 @@ result<ByteView, BatchRejection> single_produced_batch(ByteView records, int16_t
 std::optional<result<ValidatedBatch, BatchRejection>> validate_small_batch(MutableByteView batch, AppendOrigin origin,
                                                                            const ValidationSettings& settings,
                                                                            Offset first_offset, LeaderEpoch epoch,
-                                                                           int64_t clock_ms) {
-  const Append append{origin, first_offset, epoch, clock_ms};
+                                                                           int64_t now_ms) {
+  const AppendContext append{origin, first_offset, epoch, now_ms};
   const auto plan = check_header(batch, append, settings);
   if (!plan) return fail(BatchRejection(plan.error()));
-  const bool decompresses = plan->codec != Codec::none;
-  if (batch.size() > (plan->is_rewritten ? small_rewritten_bytes
-                      : decompresses     ? small_compressed_bytes
-                                         : small_plain_bytes))
+  const bool is_compressed = plan->codec != Codec::none;
+  if (batch.size() > (plan->needs_recompression ? max_small_recompressed_bytes
+                      : is_compressed           ? max_small_compressed_bytes
+                                                : max_small_uncompressed_bytes))
     return std::nullopt;
-  const size_t bound_bytes = plan->is_rewritten ? small_rewritten_bytes : small_decompressed_bytes;
+  const size_t limit_bytes = plan->needs_recompression ? max_small_recompressed_bytes : max_small_decompressed_bytes;
   // Check the frame's declared content size first. Discovering the excess size during decompression would decompress
   // most of the batch twice: here and again in validate_batch.
-  if (plan->codec == Codec::zstd && declared_zstd_bytes(batch.subspan(record_batch_header_bytes)) > bound_bytes)
+  if (plan->codec == Codec::zstd && declared_zstd_bytes(batch.subspan(record_batch_header_bytes)) > limit_bytes)
     return std::nullopt;
   bool is_small = true;
-  auto validated = validate_records(batch, *plan, append, settings, bound_bytes, &is_small);
+  auto validated = validate_records(batch, *plan, append, settings, limit_bytes, &is_small);
   if (!is_small) return std::nullopt;
   return validated;
 }
 
 result<ValidatedBatch, BatchRejection> validate_batch(MutableByteView batch, AppendOrigin origin,
                                                       const ValidationSettings& settings, Offset first_offset,
-                                                      LeaderEpoch epoch, int64_t clock_ms) {
-  const Append append{origin, first_offset, epoch, clock_ms};
-  MOLDAU_TRY(const Plan plan, check_header(batch, append, settings));
+                                                      LeaderEpoch epoch, int64_t now_ms) {
+  const AppendContext append{origin, first_offset, epoch, now_ms};
+  MOLDAU_TRY(const ValidationPlan plan, check_header(batch, append, settings));
   // Bound the decompression work too. A node with little memory has few compute threads, so one batch must not occupy a
   // thread for long.
   return validate_records(batch, plan, append, settings,

@@ -68,7 +68,7 @@ struct ValidatedBatch {
 
 // Checks that a partition's records in a Produce request are exactly one v2 batch, with a codec that the request
 // version allows, and returns that batch. As in Kafka, a truncated second batch is ignored.
-[[nodiscard]] result<ByteView, BatchRejection> single_produced_batch(ByteView records, int16_t produce_version);
+[[nodiscard]] result<ByteView, BatchRejection> extract_single_batch(ByteView records, int16_t produce_version);
 
 // Validates one complete v2 batch and prepares it for the log in place, by setting its base offset (to `first_offset`),
 // leader epoch and timestamps. `now_ms` is the wall clock time of the append. Fails with CORRUPT_MESSAGE,
@@ -76,13 +76,13 @@ struct ValidatedBatch {
 [[nodiscard]] result<ValidatedBatch, BatchRejection> validate_batch(MutableByteView batch, AppendOrigin origin,
                                                                     const ValidationSettings& settings,
                                                                     Offset first_offset, LeaderEpoch epoch,
-                                                                    int64_t clock_ms);
+                                                                    int64_t now_ms);
 
 // Like validate_batch, but only for batches that can be validated in a fraction of a millisecond. Returns null, leaving
 // the batch unchanged, if there is too much data to scan, compress or decompress. The caller must then run
 // validate_batch on a worker thread, so that the shard does not stall.
 [[nodiscard]] std::optional<result<ValidatedBatch, BatchRejection>> validate_small_batch(
     MutableByteView batch, AppendOrigin origin, const ValidationSettings& settings, Offset first_offset,
-    LeaderEpoch epoch, int64_t clock_ms);
+    LeaderEpoch epoch, int64_t now_ms);
 
 }  // namespace moldau::protocol

@@ -58,9 +58,9 @@ TEST(BatchValidation, limits_record_size_in_compressed_batch) {
       EXPECT_TRUE(check(batch, settings)) << codec_name(codec);
       settings.max_decompressed_message_bytes = record_bytes - 1;
       batch = original;
-      const auto limited = check(batch, settings);
-      EXPECT_EQ(limited.has_value(), codec == Codec::none) << codec_name(codec);
-      if (!limited) EXPECT_EQ(limited.error().code, ErrorCode::invalid_record);
+      const auto limited_outcome = check(batch, settings);
+      EXPECT_EQ(limited_outcome.has_value(), codec == Codec::none) << codec_name(codec);
+      if (!limited_outcome) EXPECT_EQ(limited_outcome.error().code, ErrorCode::invalid_record);
     }
   }
 }
@@ -100,11 +100,11 @@ TEST(BatchValidation, timestamps_must_be_within_the_topics_bounds) {
     BatchBuilder builder({});
     builder.append(timestamp_ms, std::nullopt, std::nullopt);
     Bytes batch = builder.finish();
-    const auto checked = check(batch, settings);
-    EXPECT_EQ(checked.has_value(), is_accepted) << timestamp_ms - clock_ms;
-    if (checked) continue;
-    EXPECT_EQ(checked.error().code, ErrorCode::invalid_timestamp);
-    EXPECT_THAT(checked.error().record_errors.at(0).message, HasSubstr("message.timestamp.before.max.ms = 1000"));
+    const auto outcome = check(batch, settings);
+    EXPECT_EQ(outcome.has_value(), is_accepted) << timestamp_ms - clock_ms;
+    if (outcome) continue;
+    EXPECT_EQ(outcome.error().code, ErrorCode::invalid_timestamp);
+    EXPECT_THAT(outcome.error().record_errors.at(0).message, HasSubstr("message.timestamp.before.max.ms = 1000"));
   }
 }
 
@@ -153,15 +153,15 @@ TEST(BatchValidation, a_decompression_bomb_is_not_recompressed) {
       for (int i = 0; i < count; ++i) builder.append(clock_ms, as_bytes("key"), as_bytes(zeros));
       Bytes batch = builder.finish();
       ASSERT_LT(batch.size(), static_cast<size_t>(settings.max_message_bytes));
-      ValidationSettings recompressed = settings;
-      recompressed.codec = codec == Codec::lz4 ? Codec::snappy : Codec::lz4;
-      Bytes untouched = batch;
-      EXPECT_TRUE(check(untouched, settings).has_value()) << codec_name(codec);
-      const auto checked = check(batch, recompressed);
-      EXPECT_EQ(checked.has_value(), count == 7) << codec_name(codec);
-      if (checked) continue;
-      EXPECT_EQ(checked.error().code, ErrorCode::message_too_large);
-      EXPECT_THAT(checked.error().message, HasSubstr("67108864 bytes of memory"));
+      ValidationSettings recompress_settings = settings;
+      recompress_settings.codec = codec == Codec::lz4 ? Codec::snappy : Codec::lz4;
+      Bytes batch_copy = batch;
+      EXPECT_TRUE(check(batch_copy, settings).has_value()) << codec_name(codec);
+      const auto outcome = check(batch, recompress_settings);
+      EXPECT_EQ(outcome.has_value(), count == 7) << codec_name(codec);
+      if (outcome) continue;
+      EXPECT_EQ(outcome.error().code, ErrorCode::message_too_large);
+      EXPECT_THAT(outcome.error().message, HasSubstr("67108864 bytes of memory"));
     }
   }
 }
@@ -177,16 +177,16 @@ TEST(BatchValidation, control_batches_are_coordinator_only_and_stay_uncompressed
 }
 
 TEST(BatchValidation, produce_accepts_exactly_one_v2_batch) {
-  Bytes two = batch_of(1);
-  const Bytes one = two;
-  two.insert(two.end(), one.begin(), one.end());
-  EXPECT_EQ(single_produced_batch({}, 9).error().code, ErrorCode::invalid_record);
-  EXPECT_EQ(single_produced_batch(two, 9).error().code, ErrorCode::invalid_record);
-  EXPECT_EQ(single_produced_batch(ByteView(two).first(two.size() - 1), 9)->size(), one.size())
+  Bytes two_batches = batch_of(1);
+  const Bytes one_batch = two_batches;
+  two_batches.insert(two_batches.end(), one_batch.begin(), one_batch.end());
+  EXPECT_EQ(extract_single_batch({}, 9).error().code, ErrorCode::invalid_record);
+  EXPECT_EQ(extract_single_batch(two_batches, 9).error().code, ErrorCode::invalid_record);
+  EXPECT_EQ(extract_single_batch(ByteView(two_batches).first(two_batches.size() - 1), 9)->size(), one_batch.size())
       << "a truncated second batch";
-  EXPECT_EQ(single_produced_batch(batch_of(1, {.codec = Codec::zstd}), 6).error().code,
+  EXPECT_EQ(extract_single_batch(batch_of(1, {.codec = Codec::zstd}), 6).error().code,
             ErrorCode::unsupported_compression_type);
-  EXPECT_TRUE(single_produced_batch(batch_of(1, {.codec = Codec::zstd}), 7).has_value());
+  EXPECT_TRUE(extract_single_batch(batch_of(1, {.codec = Codec::zstd}), 7).has_value());
 }
 
 TEST(BatchValidation, lists_a_limited_number_of_record_errors) {
@@ -202,11 +202,11 @@ TEST(BatchValidation, compacted_topic_rejects_batch_too_large_to_compact) {
   constexpr size_t memory_bytes = 1 << 20;
   for (const bool is_compacted : {false, true}) {
     const ValidationSettings settings{.batch_memory_bytes = memory_bytes, .is_compacted = is_compacted};
-    Bytes few = batch_of(5'000, {.codec = Codec::gzip});
-    EXPECT_TRUE(check(few, settings).has_value());
-    Bytes many = batch_of(20'000, {.codec = Codec::gzip});  // would fit without the per-record overhead
-    const auto checked = check(many, settings);
-    EXPECT_EQ(checked ? ErrorCode::none : checked.error().code,
+    Bytes small_batch = batch_of(5'000, {.codec = Codec::gzip});
+    EXPECT_TRUE(check(small_batch, settings).has_value());
+    Bytes large_batch = batch_of(20'000, {.codec = Codec::gzip});  // would fit without the per-record overhead
+    const auto outcome = check(large_batch, settings);
+    EXPECT_EQ(outcome ? ErrorCode::none : outcome.error().code,
               is_compacted ? ErrorCode::message_too_large : ErrorCode::none);
   }
 }

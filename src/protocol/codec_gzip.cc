@@ -14,7 +14,7 @@ namespace {
 
 constexpr int gzip_window_bits = 15 + 16;
 
-bool begins_member(ByteView bytes) {
+bool starts_with_gzip_header(ByteView bytes) {
   constexpr std::byte start[] = {std::byte{0x1f}, std::byte{0x8b}, std::byte{8}};
   return bytes.size() > std::size(start) && std::ranges::equal(bytes.first(std::size(start)), start);
 }
@@ -53,9 +53,9 @@ class Deflater {
   std::optional<int> level_;
 };
 
-class Gzip : public Decompressor {
+class GzipDecompressor : public Decompressor {
  public:
-  explicit Gzip(ByteView compressed) : rest_(compressed) { inflateReset(&stream_); }
+  explicit GzipDecompressor(ByteView compressed) : rest_(compressed) { inflateReset(&stream_); }
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     stream_.next_out = reinterpret_cast<Bytef*>(to.data());
@@ -76,7 +76,7 @@ class Gzip : public Decompressor {
     const int status = inflate(&stream_, Z_NO_FLUSH);
     rest_ = rest_.subspan(input_bytes - stream_.avail_in);
     if (status == Z_STREAM_END) {
-      is_finished_ = !begins_member(rest_);
+      is_finished_ = !starts_with_gzip_header(rest_);
       if (!is_finished_) inflateReset(&stream_);
     } else if (status != Z_OK) {
       error_ = status == Z_BUF_ERROR ? "the gzip stream is truncated" : "invalid gzip stream";
@@ -92,7 +92,7 @@ class Gzip : public Decompressor {
 
 }  // namespace
 
-std::unique_ptr<Decompressor> open_gzip(ByteView compressed) { return std::make_unique<Gzip>(compressed); }
+std::unique_ptr<Decompressor> open_gzip(ByteView compressed) { return std::make_unique<GzipDecompressor>(compressed); }
 
 Bytes compress_gzip(ByteView bytes, std::optional<int> level) {
   MOLDAU_ASSERT(bytes.size() <= std::numeric_limits<uInt>::max());

@@ -57,16 +57,16 @@ std::optional<size_t> declared_block_bytes(ByteView frame) {
   return size_t{64 * 1024} << (2 * ((descriptor >> 4) - LZ4F_max64KB));
 }
 
-class Lz4 : public Decompressor {
+class Lz4Decompressor : public Decompressor {
  public:
-  explicit Lz4(ByteView frame) : frame_(frame) { error_ = read_header(); }
+  explicit Lz4Decompressor(ByteView frame) : frame_(frame) { error_ = read_header(); }
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (block_.empty() && !is_finished_) {
       if (error_ != nullptr) return fail(CompressionError{error_});
       error_ = read_block(to);
     }
-    return move_front(block_, to);
+    return consume_into(block_, to);
   }
 
  private:
@@ -85,19 +85,19 @@ class Lz4 : public Decompressor {
 
   const char* read_block(MutableByteView to) {
     if (rest_.size() < sizeof(uint32_t)) return truncated;
-    const uint32_t word = load_little_endian(rest_);
-    const size_t size = word & ~stored_block_bit;
+    const uint32_t block_header = load_little_endian(rest_);
+    const size_t size = block_header & ~stored_block_bit;
     if (size > max_block_bytes_) return malformed;
     const bool has_checksum = has_flag(frame_, size == 0 ? content_checksum_flag : block_checksum_flag);
-    const size_t framed_size = size + sizeof word * (has_checksum ? 2 : 1);
+    const size_t framed_size = size + sizeof block_header * (has_checksum ? 2 : 1);
     if (rest_.size() < framed_size) return truncated;
     is_finished_ = size == 0;
     if (is_finished_) return nullptr;
-    const ByteView block = rest_.subspan(sizeof word, size);
-    if (has_checksum && load_little_endian(rest_.subspan(sizeof word + size)) != XXH32(block.data(), size, 0))
+    const ByteView block = rest_.subspan(sizeof block_header, size);
+    if (has_checksum && load_little_endian(rest_.subspan(sizeof block_header + size)) != XXH32(block.data(), size, 0))
       return malformed;
     rest_ = rest_.subspan(framed_size);
-    if ((word & stored_block_bit) == 0) return decompress_block(block, to);
+    if ((block_header & stored_block_bit) == 0) return decompress_block(block, to);
     block_ = block;
     return nullptr;
   }
@@ -106,8 +106,8 @@ class Lz4 : public Decompressor {
   // of 255. The actual ratio is usually far lower, so try a buffer small enough to be reused first.
   const char* decompress_block(ByteView block, MutableByteView to) {
     const size_t max_bytes = std::min(max_block_bytes_, 255 * block.size());
-    const bool may_fit_recycled = max_bytes > max_recycled_bytes && block.size() < max_recycled_bytes / 2;
-    if (may_fit_recycled && decompress_into(block, buffer_->resize(max_recycled_bytes))) return nullptr;
+    const bool may_fit_cached_buffer = max_bytes > max_recycled_bytes && block.size() < max_recycled_bytes / 2;
+    if (may_fit_cached_buffer && decompress_into(block, buffer_->resize(max_recycled_bytes))) return nullptr;
     return decompress_into(block, max_bytes <= to.size() ? to.first(max_bytes) : buffer_->resize(max_bytes))
                ? nullptr
                : malformed;
@@ -132,7 +132,7 @@ class Lz4 : public Decompressor {
 
 }  // namespace
 
-std::unique_ptr<Decompressor> open_lz4(ByteView compressed) { return std::make_unique<Lz4>(compressed); }
+std::unique_ptr<Decompressor> open_lz4(ByteView compressed) { return std::make_unique<Lz4Decompressor>(compressed); }
 
 Bytes fix_lz4_header_checksum(ByteView frame) {
   if (lz4_header_error(frame) != nullptr) return to_bytes(frame);

@@ -18,20 +18,21 @@ constexpr size_t block_bytes = 32 * 1024;  // uncompressed data per chunk that w
 // An upper bound on Snappy's compression ratio, used to reject an impossible declared size before allocating memory.
 constexpr size_t max_snappy_ratio = 22;
 
-bool begins_stream(ByteView bytes) {
+bool starts_with_xerial_header(ByteView bytes) {
   return bytes.size() >= stream_header_bytes && std::memcmp(bytes.data(), magic.data(), magic.size()) == 0;
 }
 
-class Snappy : public Decompressor {
+class SnappyDecompressor : public Decompressor {
  public:
-  Snappy(ByteView compressed, size_t max_block_bytes) : rest_(compressed), max_block_bytes_(max_block_bytes) {}
+  SnappyDecompressor(ByteView compressed, size_t max_block_bytes)
+      : rest_(compressed), max_block_bytes_(max_block_bytes) {}
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (block_.empty()) {
       MOLDAU_TRY(const bool has_block, next_block());
       if (!has_block) return 0;
     }
-    return move_front(block_, to);
+    return consume_into(block_, to);
   }
 
  private:
@@ -40,9 +41,9 @@ class Snappy : public Decompressor {
     if (!started_) {
       started_ = true;
       if (rest_.empty()) return set_error("the snappy data is empty");
-      if (!begins_stream(rest_)) return uncompress(rest_.size());
+      if (!starts_with_xerial_header(rest_)) return uncompress(rest_.size());
     }
-    while (begins_stream(rest_)) rest_ = rest_.subspan(stream_header_bytes);
+    while (starts_with_xerial_header(rest_)) rest_ = rest_.subspan(stream_header_bytes);
     if (rest_.size() < sizeof(int32_t)) return false;
     const auto length = load_be<int32_t>(rest_.data());
     rest_ = rest_.subspan(sizeof length);
@@ -81,7 +82,7 @@ class Snappy : public Decompressor {
 }  // namespace
 
 std::unique_ptr<Decompressor> open_snappy(ByteView compressed, size_t max_buffer_bytes) {
-  return std::make_unique<Snappy>(compressed, max_buffer_bytes);
+  return std::make_unique<SnappyDecompressor>(compressed, max_buffer_bytes);
 }
 
 Bytes compress_snappy(ByteView bytes) {

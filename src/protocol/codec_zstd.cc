@@ -23,19 +23,19 @@ constexpr int default_zstd_level = 3;
 // Whether the decompressed size matches the frame's declared content size. libzstd skips this check if a frame ends
 // with an empty block, except in single-pass decompression. Some consumers use that mode and could not read such a
 // frame.
-bool is_declared_size(size_t size, unsigned long long declared) {
+bool matches_declared_size(size_t size, unsigned long long declared) {
   return declared == ZSTD_CONTENTSIZE_UNKNOWN || declared == size;
 }
 
-class ZstdStream : public Decompressor {
+class ZstdStreamDecoder : public Decompressor {
  public:
-  ZstdStream(ByteView compressed, size_t max_window_bytes)
+  ZstdStreamDecoder(ByteView compressed, size_t max_window_bytes)
       : rest_(compressed), max_window_bytes_(max_window_bytes), stream_(ZSTD_createDStream()) {
     MOLDAU_ASSERT(stream_ != nullptr);
   }
-  ~ZstdStream() override { ZSTD_freeDStream(stream_); }
-  ZstdStream(const ZstdStream&) = delete;
-  ZstdStream& operator=(const ZstdStream&) = delete;
+  ~ZstdStreamDecoder() override { ZSTD_freeDStream(stream_); }
+  ZstdStreamDecoder(const ZstdStreamDecoder&) = delete;
+  ZstdStreamDecoder& operator=(const ZstdStreamDecoder&) = delete;
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (true) {
@@ -59,7 +59,7 @@ class ZstdStream : public Decompressor {
       rest_ = rest_.subspan(in.pos);
       is_between_frames_ = status == 0;
       output_bytes_ += out.pos;
-      if (is_between_frames_ && !is_declared_size(output_bytes_ - frame_start_, declared_bytes_)) {
+      if (is_between_frames_ && !matches_declared_size(output_bytes_ - frame_start_, declared_bytes_)) {
         error_ = "a zstd frame does not match its declared content size";
         continue;
       }
@@ -79,31 +79,32 @@ class ZstdStream : public Decompressor {
   const char* error_ = nullptr;
 };
 
-struct ZstdDecoder {
-  ZstdDecoder() { MOLDAU_ASSERT(context != nullptr); }
+struct ZstdDecompressionContext {
+  ZstdDecompressionContext() { MOLDAU_ASSERT(context != nullptr); }
   static bool should_retain() { return true; }  // never used for streaming, so the context does not grow
 
   std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context{ZSTD_createDCtx(), ZSTD_freeDCtx};
 };
 
-struct ZstdEncoder {
-  ZstdEncoder() { MOLDAU_ASSERT(context != nullptr); }
+struct ZstdCompressionContext {
+  ZstdCompressionContext() { MOLDAU_ASSERT(context != nullptr); }
   [[nodiscard]] bool should_retain() const { return ZSTD_sizeof_CCtx(context.get()) <= max_recycled_bytes; }
 
   std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context{ZSTD_createCCtx(), ZSTD_freeCCtx};
 };
 
 // Decodes a single valid frame, provided that the used part of its window fits in the recycled buffer.
-class ZstdFrame {
+class ZstdFrameDecoder {
  public:
-  ZstdFrame(ByteView compressed, size_t max_window_bytes) : rest_(compressed), max_window_bytes_(max_window_bytes) {}
+  ZstdFrameDecoder(ByteView compressed, size_t max_window_bytes)
+      : rest_(compressed), max_window_bytes_(max_window_bytes) {}
 
   // Like Decompressor::read, but returns null if the fast path cannot handle the data.
   std::optional<size_t> read(MutableByteView to) {
-    if (!std::exchange(has_begun_, true) && !begin(to)) return std::nullopt;
+    if (!std::exchange(started_, true) && !begin(to)) return std::nullopt;
     while (block_.empty() && !rest_.empty())
       if (!step()) return std::nullopt;
-    return move_front(block_, to);
+    return consume_into(block_, to);
   }
 
  private:
@@ -112,7 +113,7 @@ class ZstdFrame {
         header_.windowSize > (1U << ZSTD_WINDOWLOG_LIMIT_DEFAULT) ||
         ZSTD_findFrameCompressedSize(rest_.data(), rest_.size()) != rest_.size())
       return false;
-    if (header_.frameContentSize > to.size()) return divide_buffer() && !ZSTD_isError(ZSTD_decompressBegin(context()));
+    if (header_.frameContentSize > to.size()) return set_up_window() && !ZSTD_isError(ZSTD_decompressBegin(context()));
     // Single-pass decompression performs fewer checks. Use it only when the output fits in `to`, where libzstd's
     // streaming decoder would also use it, so that both accept the same frames.
     const size_t size = ZSTD_decompressDCtx(context(), to.data(), to.size(), rest_.data(), rest_.size());
@@ -125,19 +126,19 @@ class ZstdFrame {
   // Sets up the output window. libzstd's streaming decoder uses a ring buffer; this decoder alternates between two
   // buffer halves instead. That permits the same match offsets, but no match can reach the scratch bytes that libzstd
   // writes past its output, which could leak data from another batch.
-  bool divide_buffer() {
+  bool set_up_window() {
     constexpr size_t gap_bytes = 64;  // the library would treat adjacent halves as one buffer
     constexpr size_t max_typical_ratio = 8;
     const size_t ring_bytes = ZSTD_decodingBufferSize_min(header_.windowSize, header_.frameContentSize);
     if (ring_bytes < header_.frameContentSize && 2 * ring_bytes + gap_bytes <= max_recycled_bytes) {
-      const MutableByteView both = buffer_->resize(2 * ring_bytes + gap_bytes);
-      half_ = both.first(ring_bytes);
-      other_half_ = both.last(ring_bytes);
+      const MutableByteView both_halves = buffer_->resize(2 * ring_bytes + gap_bytes);
+      half_ = both_halves.first(ring_bytes);
+      other_half_ = both_halves.last(ring_bytes);
       return true;
     }
     const size_t size = std::min(ring_bytes, max_recycled_bytes);
-    const bool is_known = header_.frameContentSize != ZSTD_CONTENTSIZE_UNKNOWN;
-    if ((is_known ? header_.frameContentSize : max_typical_ratio * rest_.size()) > size) return false;
+    const bool has_content_size = header_.frameContentSize != ZSTD_CONTENTSIZE_UNKNOWN;
+    if ((has_content_size ? header_.frameContentSize : max_typical_ratio * rest_.size()) > size) return false;
     half_ = buffer_->resize(size);
     return true;
   }
@@ -158,14 +159,14 @@ class ZstdFrame {
     block_ = out.first(size);
     used_bytes_ += size;
     output_bytes_ += size;
-    return !rest_.empty() || is_declared_size(output_bytes_, header_.frameContentSize);
+    return !rest_.empty() || matches_declared_size(output_bytes_, header_.frameContentSize);
   }
 
   ZSTD_DCtx* context() { return decoder_->context.get(); }
 
   ByteView rest_;
   size_t max_window_bytes_;
-  Recycled<ZstdDecoder> decoder_;
+  Recycled<ZstdDecompressionContext> decoder_;
   BlockBuffer buffer_;
   ZSTD_frameHeader header_{};
   MutableByteView half_;
@@ -173,12 +174,12 @@ class ZstdFrame {
   size_t used_bytes_ = 0;       // bytes written to half_
   ByteView block_;              // decompressed bytes not yet returned
   size_t output_bytes_ = 0;
-  bool has_begun_ = false;
+  bool started_ = false;
 };
 
-class Zstd : public Decompressor {
+class ZstdDecompressor : public Decompressor {
  public:
-  Zstd(ByteView compressed, size_t max_window_bytes)
+  ZstdDecompressor(ByteView compressed, size_t max_window_bytes)
       : compressed_(compressed),
         max_window_bytes_(max_window_bytes),
         frame_(std::in_place, compressed, max_window_bytes) {}
@@ -204,15 +205,15 @@ class Zstd : public Decompressor {
  private:
   ByteView compressed_;
   size_t max_window_bytes_;
-  std::optional<ZstdFrame> frame_;
-  std::optional<ZstdStream> stream_;
+  std::optional<ZstdFrameDecoder> frame_;
+  std::optional<ZstdStreamDecoder> stream_;
   size_t skip_bytes_ = 0;  // bytes that the fast path already returned, which the fallback must skip
 };
 
 }  // namespace
 
 std::unique_ptr<Decompressor> open_zstd(ByteView compressed, size_t max_buffer_bytes) {
-  return std::make_unique<Zstd>(compressed, max_buffer_bytes);
+  return std::make_unique<ZstdDecompressor>(compressed, max_buffer_bytes);
 }
 
 size_t declared_zstd_bytes(ByteView compressed) {
@@ -222,7 +223,7 @@ size_t declared_zstd_bytes(ByteView compressed) {
 
 Bytes compress_zstd(ByteView bytes, std::optional<int> level) {
   Bytes out(ZSTD_compressBound(bytes.size()));
-  const Recycled<ZstdEncoder> encoder;
+  const Recycled<ZstdCompressionContext> encoder;
   const size_t size = ZSTD_compressCCtx(encoder->context.get(), out.data(), out.size(), bytes.data(), bytes.size(),
                                         level.value_or(default_zstd_level));
   MOLDAU_ASSERT(!ZSTD_isError(size));

@@ -17,7 +17,7 @@ using BlockBuffer = Recycled<ScratchBuffer<max_recycled_bytes>>;
 
 // Consumes as many bytes of `from` as fit in `to`, copying them unless they were decompressed in place. Returns the
 // byte count.
-inline size_t move_front(ByteView& from, MutableByteView to) {
+inline size_t consume_into(ByteView& from, MutableByteView to) {
   const size_t count = std::min(from.size(), to.size());
   if (from.data() != to.data()) std::copy_n(from.begin(), count, to.begin());
   from = from.subspan(count);

@@ -15,7 +15,7 @@ constexpr std::array<std::string_view, 5> names = {"none", "gzip", "snappy", "lz
 class Uncompressed : public Decompressor {
  public:
   explicit Uncompressed(ByteView bytes) : rest_(bytes) {}
-  result<size_t, CompressionError> read(MutableByteView to) override { return move_front(rest_, to); }
+  result<size_t, CompressionError> read(MutableByteView to) override { return consume_into(rest_, to); }
 
  private:
   ByteView rest_;

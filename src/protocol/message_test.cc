@@ -143,11 +143,11 @@ TEST(Message, deferred_records_leave_a_gap_in_the_response) {
   EXPECT_EQ(writer.total_size(), writer.size() + 4096);
   EXPECT_EQ(writer.total_size(), encoded_size(response, 12));
 
-  Bytes whole = to_bytes(writer.view().first(writer.splices()[0].position));
-  whole.resize(whole.size() + 4096);
+  Bytes full_frame = to_bytes(writer.view().first(writer.splices()[0].position));
+  full_frame.resize(full_frame.size() + 4096);
   const ByteView tail = writer.view().subspan(writer.splices()[0].position);
-  whole.insert(whole.end(), tail.begin(), tail.end());
-  EXPECT_EQ(decode<FetchResponse>(whole, 12)->responses[0].partitions[0].records.size(), 4096U);
+  full_frame.insert(full_frame.end(), tail.begin(), tail.end());
+  EXPECT_EQ(decode<FetchResponse>(full_frame, 12)->responses[0].partitions[0].records.size(), 4096U);
 }
 
 TEST(Message, null_becomes_empty_in_non_nullable_versions) {
@@ -212,10 +212,11 @@ TEST(Message, element_memory_estimate_includes_enclosing_topic_name) {
     EXPECT_EQ(reader.error().reason, DecodeError::Reason::weight_over_limit);
     return std::nullopt;
   };
-  const size_t heavy = *weight(1000, SIZE_MAX);
-  EXPECT_EQ(heavy - *weight(0, SIZE_MAX), 101U * 1000) << "the name counts once, plus once per partition of its topic";
-  EXPECT_EQ(weight(1000, heavy), heavy);
-  EXPECT_EQ(weight(1000, heavy - 1), std::nullopt);
+  const size_t long_name_weight = *weight(1000, SIZE_MAX);
+  EXPECT_EQ(long_name_weight - *weight(0, SIZE_MAX), 101U * 1000)
+      << "the name counts once, plus once per partition of its topic";
+  EXPECT_EQ(weight(1000, long_name_weight), long_name_weight);
+  EXPECT_EQ(weight(1000, long_name_weight - 1), std::nullopt);
 }
 
 }  // namespace

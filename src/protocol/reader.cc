@@ -59,7 +59,7 @@ Uuid Reader::uuid() {
   return {most_significant, least_significant};
 }
 
-uint32_t Reader::long_unsigned_varint() {
+uint32_t Reader::unsigned_varint_slow() {
   uint32_t value = 0;
   for (int shift = 0; shift < 35; shift += 7) {
     const uint32_t byte = number<uint8_t>();
@@ -70,7 +70,7 @@ uint32_t Reader::long_unsigned_varint() {
   return 0;
 }
 
-uint64_t Reader::long_unsigned_varlong() {
+uint64_t Reader::unsigned_varlong_slow() {
   uint64_t value = 0;
   for (int shift = 0; shift < 70; shift += 7) {
     const uint64_t byte = number<uint8_t>();
@@ -81,7 +81,7 @@ uint64_t Reader::long_unsigned_varlong() {
   return 0;
 }
 
-std::optional<ByteView> Reader::sized_bytes(int32_t length, bool nullable) {
+std::optional<ByteView> Reader::take_nullable(int32_t length, bool nullable) {
   if (length < 0) {
     if (!nullable) fail(DecodeError::Reason::null_not_allowed);
     return std::nullopt;
@@ -102,7 +102,7 @@ std::optional<ByteView> Reader::string_bytes(bool compact, bool nullable) {
     return std::nullopt;
   }
   enclosing_string_bytes_ += static_cast<size_t>(std::max(length, 0));
-  return charge_weight(sized_bytes(length, nullable));
+  return charge_weight(take_nullable(length, nullable));
 }
 
 std::string Reader::string(bool compact) {
@@ -117,18 +117,18 @@ std::optional<std::string> Reader::nullable_string(bool compact, bool nullable) 
 }
 
 Bytes Reader::bytes(bool compact) {
-  const auto view = charge_weight(sized_bytes(compact ? compact_length() : int32(), false));
+  const auto view = charge_weight(take_nullable(compact ? compact_length() : int32(), false));
   return view ? to_bytes(*view) : Bytes();
 }
 
 std::optional<Bytes> Reader::nullable_bytes(bool compact, bool nullable) {
-  const auto view = charge_weight(sized_bytes(compact ? compact_length() : int32(), nullable));
+  const auto view = charge_weight(take_nullable(compact ? compact_length() : int32(), nullable));
   if (!view) return std::nullopt;
   return to_bytes(*view);
 }
 
 Records Reader::records(bool compact, bool nullable) {
-  const auto view = sized_bytes(compact ? compact_length() : int32(), nullable);
+  const auto view = take_nullable(compact ? compact_length() : int32(), nullable);
   return view ? Records(*view) : Records();
 }
 

@@ -72,12 +72,12 @@ class Reader {
   uint32_t unsigned_varint() {
     if (cursor_ != end_ && *cursor_ < std::byte{0x80}) [[likely]]
       return std::to_integer<uint32_t>(*cursor_++);
-    return long_unsigned_varint();
+    return unsigned_varint_slow();
   }
   uint64_t unsigned_varlong() {
     if (cursor_ != end_ && *cursor_ < std::byte{0x80}) [[likely]]
       return std::to_integer<uint64_t>(*cursor_++);
-    return long_unsigned_varlong();
+    return unsigned_varlong_slow();
   }
   int32_t varint() {  // zigzag, as in records
     const uint32_t raw = unsigned_varint();
@@ -149,10 +149,10 @@ class Reader {
       fail(DecodeError::Reason::weight_over_limit, static_cast<int64_t>(max_weight_bytes_));
   }
   std::optional<ByteView> charge_weight(std::optional<ByteView> bytes);
-  uint32_t long_unsigned_varint();
-  uint64_t long_unsigned_varlong();
+  uint32_t unsigned_varint_slow();
+  uint64_t unsigned_varlong_slow();
   int32_t compact_length() { return static_cast<int32_t>(unsigned_varint() - 1); }
-  std::optional<ByteView> sized_bytes(int32_t length, bool nullable);
+  std::optional<ByteView> take_nullable(int32_t length, bool nullable);
   std::optional<ByteView> string_bytes(bool compact, bool nullable);
 
   const std::byte* begin_;

@@ -25,9 +25,9 @@ BatchError error(BatchError::Reason reason, std::string message) { return {reaso
 
 }  // namespace
 
-int32_t advance_sequence(int32_t sequence, int32_t steps) {
+int32_t advance_sequence(int32_t sequence, int32_t increment) {
   constexpr int64_t sequences = int64_t{1} << 31;
-  return static_cast<int32_t>((int64_t{sequence} + steps) % sequences);
+  return static_cast<int32_t>((int64_t{sequence} + increment) % sequences);
 }
 
 int32_t RecordBatchHeader::last_sequence() const {

@@ -70,7 +70,7 @@ struct RecordBatchHeader {
 };
 
 // Adds `increment` to a sequence number, which wraps from 2^31 - 1 to 0.
-[[nodiscard]] int32_t advance_sequence(int32_t sequence, int32_t steps);
+[[nodiscard]] int32_t advance_sequence(int32_t sequence, int32_t increment);
 
 // `batch` must hold at least record_batch_header_bytes.
 [[nodiscard]] RecordBatchHeader read_batch_header(ByteView batch);

@@ -15,15 +15,15 @@ namespace {
 
 constexpr size_t max_fuzz_decompressed_bytes = 1 << 20;
 
-struct Count {
+struct RecordCount {
   int32_t records = 0;
   bool is_complete = false;
 };
 
-Count count_records(ByteView batch) {
+RecordCount count_records(ByteView batch) {
   RecordIterator records(batch, max_fuzz_decompressed_bytes);
   std::vector<OffsetAndTimestamp> seen;
-  Count count;
+  RecordCount count;
   while (true) {
     const auto record = records.next();
     if (!record) return count;
@@ -45,12 +45,12 @@ Count count_records(ByteView batch) {
   return count;
 }
 
-void check_append(ByteView batch, uint8_t choice) {
+void check_append(ByteView batch, uint8_t config_bits) {
   Bytes bytes = to_bytes(batch);
   ValidationSettings settings;
-  settings.is_compacted = (choice & 1) != 0;
-  if ((choice & 2) != 0) settings.timestamp_type = TimestampType::log_append_time;
-  if ((choice & 4) != 0) settings.codec = static_cast<Codec>((choice >> 4) % 5);
+  settings.is_compacted = (config_bits & 1) != 0;
+  if ((config_bits & 2) != 0) settings.timestamp_type = TimestampType::log_append_time;
+  if ((config_bits & 4) != 0) settings.codec = static_cast<Codec>((config_bits >> 4) % 5);
   // Fix the CRC; otherwise almost every input would fail the CRC check.
   const uint32_t crc = batch_crc(bytes);
   store_be(bytes.data() + 17, crc);
@@ -63,7 +63,7 @@ void check_append(ByteView batch, uint8_t choice) {
   const ByteView written = validated->rewritten ? ByteView(*validated->rewritten) : ByteView(bytes);
   MOLDAU_ASSERT(is_batch_crc_valid(written));
   MOLDAU_ASSERT(validated->header.base_offset == Offset(70));
-  const Count count = count_records(written);
+  const RecordCount count = count_records(written);
   MOLDAU_ASSERT(!count.is_complete || count.records == validated->header.count);
 }
 
@@ -73,7 +73,7 @@ void check_append(ByteView batch, uint8_t choice) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const ByteView bytes(reinterpret_cast<const std::byte*>(data) + 1, size - 1);
-  (void)single_produced_batch(bytes, 13);
+  (void)extract_single_batch(bytes, 13);
   BatchCursor cursor(bytes);
   while (true) {
     const auto batch = cursor.next();

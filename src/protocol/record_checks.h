@@ -23,13 +23,13 @@ struct RecordCheckSummary {
 // Checks each record without storing it. Fails if a record is malformed, and with `too_large` if a compressed batch
 // decompresses to more than `decompressed_limit_bytes`.
 [[nodiscard]] result<RecordCheckSummary, BatchError> check_records(ByteView batch, Codec codec,
-                                                                   const ValidationSettings& settings, int64_t clock_ms,
-                                                                   size_t decompressed_bound_bytes);
+                                                                   const ValidationSettings& settings, int64_t now_ms,
+                                                                   size_t decompressed_limit_bytes);
 
 // Like check_records, but also copies the records to `builder`. Copying stops once a record is rejected or `builder`
 // exceeds `max_copied_bytes`.
 [[nodiscard]] result<RecordCheckSummary, BatchError> check_and_copy_records(
-    ByteView batch, const ValidationSettings& settings, int64_t clock_ms, size_t decompressed_bound_bytes,
+    ByteView batch, const ValidationSettings& settings, int64_t now_ms, size_t decompressed_limit_bytes,
     size_t max_copied_bytes, BatchBuilder& builder);
 
 }  // namespace moldau::protocol

@@ -15,9 +15,9 @@ namespace moldau::protocol {
 template <class T>
 class Recycled {
  public:
-  Recycled() : object_(spare() ? std::move(spare()) : std::make_unique<T>()) {}
+  Recycled() : object_(cached_object() ? std::move(cached_object()) : std::make_unique<T>()) {}
   ~Recycled() {
-    if (object_ && object_->should_retain()) spare() = std::move(object_);
+    if (object_ && object_->should_retain()) cached_object() = std::move(object_);
   }
   Recycled(Recycled&&) noexcept = default;
   Recycled& operator=(Recycled&&) noexcept = default;
@@ -25,7 +25,7 @@ class Recycled {
   T* operator->() const { return object_.get(); }
 
  private:
-  static std::unique_ptr<T>& spare() {
+  static std::unique_ptr<T>& cached_object() {
     thread_local std::unique_ptr<T> object;
     return object;
   }

@@ -19,13 +19,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const ByteView body(reinterpret_cast<const std::byte*>(data) + 2, size - 2);
 
   Reader reader(body);
-  const auto first_pass = type.recode(reader, version);
+  const auto first_pass = type.reencode(reader, version);
   if (!first_pass) {
     MOLDAU_ASSERT(!first_pass.error().to_string().empty());
     return 0;
   }
   Reader second_reader(*first_pass);
-  const auto second_pass = type.recode(second_reader, version);
+  const auto second_pass = type.reencode(second_reader, version);
   MOLDAU_ASSERT(second_pass.has_value());
   MOLDAU_ASSERT(*second_pass == *first_pass);
   MOLDAU_ASSERT(second_reader.remaining() == 0);

@@ -14,7 +14,7 @@ ErrorCode ResponseBudget::reserve(size_t bytes, size_t indivisible_bytes) {
     return too_large;
   }
   if (is_exhausted_) return retry_later;
-  if ((pool_.used_bytes += bytes) > pool_.limit_bytes && bytes_ + bytes > allowance_bytes) {
+  if ((pool_.used_bytes += bytes) > pool_.limit_bytes && bytes_ + bytes > guaranteed_bytes) {
     pool_.used_bytes -= bytes;
     is_exhausted_ = true;
     return retry_later;
@@ -23,7 +23,7 @@ ErrorCode ResponseBudget::reserve(size_t bytes, size_t indivisible_bytes) {
   return ErrorCode::none;
 }
 
-const char* ResponseBudget::explain(ErrorCode error) {
+const char* ResponseBudget::message_for(ErrorCode error) {
   return error == too_large ? "The description is too large for the broker's memory limit (moldau.memory.limit.bytes)."
                             : "The response memory budget is exhausted. Retry the request for this entry.";
 }

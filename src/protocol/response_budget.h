@@ -44,7 +44,7 @@ class ResponseBudget {
   static constexpr ErrorCode too_large = ErrorCode::message_too_large;
   static constexpr ErrorCode retry_later = ErrorCode::coordinator_load_in_progress;
   // Every response may use this much memory, even if the pool is exhausted.
-  static constexpr size_t allowance_bytes = 16 << 10;
+  static constexpr size_t guaranteed_bytes = 16 << 10;
 
   explicit ResponseBudget(ResponsePool& pool) : pool_(pool) {}
   ~ResponseBudget() { pool_.used_bytes -= bytes_; }
@@ -54,7 +54,7 @@ class ResponseBudget {
   [[nodiscard]] ErrorCode reserve_part(size_t bytes) { return reserve(bytes, bytes); }
   // Like reserve_part(), for an entry of a list that must fit in its entirety.
   [[nodiscard]] ErrorCode reserve_entry(size_t bytes) { return reserve(bytes, bytes_ + bytes); }
-  [[nodiscard]] static const char* explain(ErrorCode error);
+  [[nodiscard]] static const char* message_for(ErrorCode error);
 
   // Measures the memory of a response part while the part is being built. A null budget imposes no limit.
   class Part {
@@ -73,7 +73,7 @@ class ResponseBudget {
     [[nodiscard]] Group finish(Group description) {
       const ErrorCode error = reserve();
       if (error == ErrorCode::none) return description;
-      return {.error_code = error, .error_message = explain(error), .group_id = std::move(description.group_id)};
+      return {.error_code = error, .error_message = message_for(error), .group_id = std::move(description.group_id)};
     }
 
    private:

@@ -22,7 +22,7 @@ TEST(ResponseBudget, distinguishes_too_large_from_retriable) {
     EXPECT_EQ(first.reserve_part(100'000), ErrorCode::none);
     EXPECT_EQ(ResponseBudget(pool).reserve_part(60'000), ResponseBudget::retry_later);
     EXPECT_EQ(ResponseBudget(pool).reserve_part(100'001), ResponseBudget::too_large);
-    EXPECT_EQ(ResponseBudget(pool).reserve_part(ResponseBudget::allowance_bytes), ErrorCode::none);
+    EXPECT_EQ(ResponseBudget(pool).reserve_part(ResponseBudget::guaranteed_bytes), ErrorCode::none);
     EXPECT_EQ(first.reserve_part(1), ResponseBudget::retry_later);
   }
   ResponseBudget list(pool);

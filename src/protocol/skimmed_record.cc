@@ -12,9 +12,9 @@ namespace {
 
 // Reads the part of a record after its length prefix from the decompressed stream, field by field. Stops at the first
 // error.
-class RecordBody {
+class RecordBodyReader {
  public:
-  RecordBody(DecompressedBytes& bytes, size_t size) : bytes_(bytes), remaining_(size) {}
+  RecordBodyReader(DecompressedBytes& bytes, size_t size) : bytes_(bytes), remaining_(size) {}
 
   int64_t varlong() {
     return number([](Reader& in) { return in.varlong(); });
@@ -135,12 +135,12 @@ class ByteScanner {
 
 }  // namespace
 
-std::optional<SkimmedRecord> skim_record(ByteView& rest) {
+std::optional<PartialRecord> read_partial_record(ByteView& rest) {
   ByteScanner bytes(rest);
   const auto length = static_cast<int32_t>(bytes.zigzag<5>());
   if (length < 0 || bytes.failed()) return std::nullopt;
   if (!bytes.limit_to(static_cast<size_t>(length))) return std::nullopt;
-  SkimmedRecord record;
+  PartialRecord record;
   bytes.skip(1);  // attributes
   record.timestamp_delta = bytes.zigzag<10>();
   record.offset_delta = static_cast<int32_t>(bytes.zigzag<5>());
@@ -157,20 +157,21 @@ std::optional<SkimmedRecord> skim_record(ByteView& rest) {
   return record;
 }
 
-result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t max_record_bytes) {
+result<PartialRecord, BatchError> read_partial_record(DecompressedBytes& bytes, int32_t max_record_bytes) {
   // Fast path: most records fit entirely in the decompression window. Other records, including malformed records, are
   // read field by field.
   MOLDAU_TRY(const ByteView window, bytes.peek(1));
-  const ByteView allowed = window.first(std::min(window.size(), static_cast<size_t>(std::max(max_record_bytes, 0))));
-  ByteView rest = allowed;
-  if (const auto skimmed = skim_record(rest)) {
-    bytes.consume(allowed.size() - rest.size());
-    return *skimmed;
+  const ByteView limited_window =
+      window.first(std::min(window.size(), static_cast<size_t>(std::max(max_record_bytes, 0))));
+  ByteView rest = limited_window;
+  if (const auto partial = read_partial_record(rest)) {
+    bytes.consume(limited_window.size() - rest.size());
+    return *partial;
   }
 
   MOLDAU_TRY(const size_t length, read_record_length(bytes, max_record_bytes));
-  RecordBody body(bytes, length);
-  SkimmedRecord record;
+  RecordBodyReader body(bytes, length);
+  PartialRecord record;
   body.skip(1);  // attributes
   record.timestamp_delta = body.varlong();
   record.offset_delta = body.varint();

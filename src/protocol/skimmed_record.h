@@ -13,7 +13,7 @@
 
 namespace moldau::protocol {
 
-struct SkimmedRecord {
+struct PartialRecord {
   int64_t timestamp_delta = 0;
   int32_t offset_delta = 0;
   bool has_key = false;
@@ -21,10 +21,10 @@ struct SkimmedRecord {
 
 // Parses the first record of `rest` and advances `rest` past that record. Returns null if the record is malformed;
 // read_record() reports the reason.
-[[nodiscard]] std::optional<SkimmedRecord> skim_record(ByteView& rest);
+[[nodiscard]] std::optional<PartialRecord> read_partial_record(ByteView& rest);
 
 // Parses the next record of a compressed batch, applying the same format checks as read_record. Rejects records larger
 // than `max_record_bytes`.
-[[nodiscard]] result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t max_record_bytes);
+[[nodiscard]] result<PartialRecord, BatchError> read_partial_record(DecompressedBytes& bytes, int32_t max_record_bytes);
 
 }  // namespace moldau::protocol

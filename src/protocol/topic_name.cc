@@ -8,7 +8,7 @@ namespace moldau::protocol {
 
 namespace {
 
-bool is_allowed(char c) {
+bool is_legal_topic_char(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
 }
 
@@ -28,14 +28,14 @@ size_t java_length(std::string_view utf8) {
 
 }  // namespace
 
-std::optional<std::string> invalid_topic_name(std::string_view name) {
+std::optional<std::string> topic_name_error(std::string_view name) {
   constexpr std::string_view prefix = "Topic name is invalid: ";
   if (name.empty()) return fmt::format("{}the empty string is not allowed", prefix);
   if (name == "." || name == "..") return fmt::format("{}'{}' is not allowed", prefix, name);
   if (java_length(name) > topic_name_max_length)
     return fmt::format("{}the length of '{}' is longer than the max allowed length {}", prefix, name,
                        topic_name_max_length);
-  if (!std::ranges::all_of(name, is_allowed))
+  if (!std::ranges::all_of(name, is_legal_topic_char))
     return fmt::format("{}'{}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
                        prefix, name);
   return std::nullopt;

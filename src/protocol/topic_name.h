@@ -16,7 +16,7 @@ inline constexpr std::string_view share_group_state_topic = "__share_group_state
 inline constexpr std::string_view schedule_state_topic = "__moldau_schedule_state";
 
 // Returns Kafka's message for INVALID_TOPIC_EXCEPTION, or null if the name is valid.
-[[nodiscard]] std::optional<std::string> invalid_topic_name(std::string_view name);
+[[nodiscard]] std::optional<std::string> topic_name_error(std::string_view name);
 
 // Metric names replace `.` with `_`, so topic names that differ only in these characters collide.
 [[nodiscard]] bool has_collision_characters(std::string_view name);

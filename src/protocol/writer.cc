@@ -27,9 +27,9 @@ Writer Writer::counting() {
   return writer;
 }
 
-void Writer::enlarge(size_t count) {
+void Writer::grow_buffer(size_t count) {
   buffer_.resize(std::max<size_t>({size_ + count, buffer_.size() * 2, 256}));
-  use_capacity();
+  resize_to_capacity();
 }
 
 Bytes Writer::take() {
@@ -66,7 +66,7 @@ void Writer::length(size_t count, bool compact) {
 void Writer::string(std::string_view text, bool compact) {
   if (text.size() > max_string_bytes) [[unlikely]] {
     MOLDAU_ASSERT(!MOLDAU_MUTANT("long-string-asserted"));
-    has_long_string_ = true;
+    has_oversized_string_ = true;
     text = {};
   }
   if (compact) {

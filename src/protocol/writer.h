@@ -24,13 +24,13 @@ class Writer {
  public:
   Writer() = default;
   // Appends to `buffer` and reuses its capacity.
-  explicit Writer(Bytes buffer) : buffer_(std::move(buffer)), size_(buffer_.size()) { use_capacity(); }
+  explicit Writer(Bytes buffer) : buffer_(std::move(buffer)), size_(buffer_.size()) { resize_to_capacity(); }
   [[nodiscard]] static Writer counting();
 
   static constexpr size_t max_string_bytes = 0x7fff;
   static constexpr size_t max_total_bytes = 0x7ffffff0;  // frame sizes must fit in an int32
   // Whether a string exceeded max_string_bytes or the total size exceeds max_total_bytes.
-  [[nodiscard]] bool failed() const { return has_long_string_ || total_size() > max_total_bytes; }
+  [[nodiscard]] bool failed() const { return has_oversized_string_ || total_size() > max_total_bytes; }
 
   void boolean(bool value) { number<uint8_t>(value ? 1 : 0); }
   void int8(int8_t value) { number(value); }
@@ -71,7 +71,7 @@ class Writer {
   // Preallocates space for `count` more bytes. Without preallocation, the buffer grows by doubling, which can
   // temporarily use up to three times the needed memory.
   void reserve(size_t count) {
-    if (buffer_.size() - size_ < count) enlarge(count);
+    if (buffer_.size() - size_ < count) grow_buffer(count);
   }
   // Reserves `count` bytes to be patched later; returns their position.
   size_t skip(size_t count);
@@ -103,20 +103,20 @@ class Writer {
       return nullptr;
     }
     if (buffer_.size() - size_ < count) [[unlikely]]
-      enlarge(count);
+      grow_buffer(count);
     std::byte* to = buffer_.data() + size_;
     size_ += count;
     return to;
   }
-  void enlarge(size_t count);
-  void use_capacity() { buffer_.resize(buffer_.capacity()); }
+  void grow_buffer(size_t count);
+  void resize_to_capacity() { buffer_.resize(buffer_.capacity()); }
   void length(size_t count, bool compact);
 
   Bytes buffer_;  // all allocated memory; the first size_ bytes are in use
   size_t size_ = 0;
   size_t deferred_bytes_ = 0;
   bool is_counting_ = false;
-  bool has_long_string_ = false;
+  bool has_oversized_string_ = false;
   std::vector<Splice> splices_;
 };
 

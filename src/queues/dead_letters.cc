@@ -88,10 +88,10 @@ task<ErrorCode> produce(const replicas::Replicas& replicas, coordinators::PeerCo
     co_return co_await runtime::call_on(owner.shard, [&]() -> task<ErrorCode> {
       replicas::Partition* const partition = owner.find(target.topic_id, target.partition);
       if (partition == nullptr || !partition->is_leader()) co_return ErrorCode::not_leader_or_follower;
-      const auto held = partition->shared_from_this();
+      const auto keep_alive = partition->shared_from_this();
       const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{produce_timeout_ms} * 1000;
       const replicas::AppendResult appended =
-          co_await held->append(batch, {.produce_version = 12, .deadline_us = deadline_us});
+          co_await keep_alive->append(batch, {.produce_version = 12, .deadline_us = deadline_us});
       co_return appended.error;
     });
   }
@@ -180,7 +180,7 @@ result<protocol::BatchBuilder, std::string> build_dead_letters(ByteView bytes, c
       dead_letter.offset = builder.next_offset();
       dead_letter.timestamp_ms = now_ms;
       dead_letter.headers = headers.headers();
-      builder.copy(dead_letter);
+      builder.append_record(dead_letter);
     }
     next_offset = std::max(next_offset, header.next_offset().value());
   }

@@ -19,11 +19,11 @@ uint64_t hash_of_key(ByteView key) {
 }
 
 // Limits the records decoded per read, because a small compressed batch may contain millions of records.
-static constexpr int64_t max_examined_records = 50'000;
+static constexpr int64_t max_decoded_records = 50'000;
 
 // Returns the offset and key hash of each record in the batch with an offset from `first` to `last`.
-static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHeader& header, ByteView batch,
-                                                 int64_t first, int64_t last, size_t max_record_bytes) {
+static std::vector<share::ReadRecord> read_record_keys(const protocol::RecordBatchHeader& header, ByteView batch,
+                                                       int64_t first, int64_t last, size_t max_record_bytes) {
   std::vector<share::ReadRecord> records;
   if (header.magic >= 2) {
     if (header.is_control()) return records;
@@ -47,60 +47,62 @@ static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHead
 }
 
 namespace {
-struct OffsetRun {
+struct ExpiryRange {
   int64_t first_offset = 0;
   int64_t last_offset = 0;
-  bool is_readable = false;
+  bool is_deliverable = false;
 };
 }  // namespace
 
 // Splits a batch that a schedule topic delivered into offset ranges of expired and unexpired records. Unparsable
 // records count as deliverable, so that a member sees the error.
-static std::vector<OffsetRun> runs_by_expiry(ByteView batch, int64_t now_ms, size_t max_bytes) {
+static std::vector<ExpiryRange> split_by_expiry(ByteView batch, int64_t now_ms, size_t max_bytes) {
   protocol::RecordIterator records(batch, max_bytes);
   const int64_t last = records.header().last_offset().value();
   int64_t next = records.header().base_offset.value();
-  std::vector<OffsetRun> runs;
-  const auto extend_to = [&](int64_t offset, bool is_readable) {
-    if (runs.empty() || runs.back().is_readable != is_readable) runs.push_back({next, offset, is_readable});
-    runs.back().last_offset = offset;
+  std::vector<ExpiryRange> expiry_ranges;
+  const auto extend_to = [&](int64_t offset, bool is_deliverable) {
+    if (expiry_ranges.empty() || expiry_ranges.back().is_deliverable != is_deliverable)
+      expiry_ranges.push_back({next, offset, is_deliverable});
+    expiry_ranges.back().last_offset = offset;
     next = offset + 1;
   };
   for (auto record = records.next(); record && *record != nullptr; record = records.next()) {
     const int64_t offset = (*record)->offset.value();
-    if (offset < next || offset > last || std::ssize(runs) == max_examined_records) break;
-    const auto expiry_ms = delivery::find_number((*record)->headers, delivery::expire_at_header);
+    if (offset < next || offset > last || std::ssize(expiry_ranges) == max_decoded_records) break;
+    const auto expiry_ms = delivery::find_numeric_header((*record)->headers, delivery::expire_at_header);
     extend_to(offset, !expiry_ms || *expiry_ms > now_ms);
   }
   if (next <= last) extend_to(last, true);
-  return runs;
+  return expiry_ranges;
 }
 
 // Adds a batch's metadata to `batches`. `entry` holds the batch's offsets, file position and aborted flag.
 // `expiry_now_ms` is null if the batch's records cannot expire.
-static void examine_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
-                          const ShareReadOptions& options, std::optional<int64_t> expiry_now_ms,
-                          size_t max_record_bytes, std::vector<share::ReadBatch>& batches) {
-  std::vector<OffsetRun> runs{{entry.first_offset, entry.last_offset, !entry.is_unreadable}};
-  if (expiry_now_ms && !entry.is_unreadable) runs = runs_by_expiry(bytes, *expiry_now_ms, max_record_bytes);
+static void add_batch_metadata(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
+                               const ShareReadOptions& options, std::optional<int64_t> expiry_now_ms,
+                               size_t max_record_bytes, std::vector<share::ReadBatch>& batches) {
+  std::vector<ExpiryRange> expiry_ranges{{entry.first_offset, entry.last_offset, !entry.is_undeliverable}};
+  if (expiry_now_ms && !entry.is_undeliverable)
+    expiry_ranges = split_by_expiry(bytes, *expiry_now_ms, max_record_bytes);
   if (!options.needs_keys) {
-    for (const OffsetRun& run : runs) {
-      entry.first_offset = run.first_offset;
-      entry.last_offset = run.last_offset;
-      entry.is_unreadable = !run.is_readable;
+    for (const ExpiryRange& expiry_range : expiry_ranges) {
+      entry.first_offset = expiry_range.first_offset;
+      entry.last_offset = expiry_range.last_offset;
+      entry.is_undeliverable = !expiry_range.is_deliverable;
       batches.push_back(entry);
     }
     return;
   }
-  if (!entry.is_unreadable) {
-    if (entry.last_offset - entry.first_offset >= max_examined_records) {
+  if (!entry.is_undeliverable) {
+    if (entry.last_offset - entry.first_offset >= max_decoded_records) {
       entry.first_offset = std::max(entry.first_offset, options.from);
-      entry.last_offset = std::min(entry.last_offset, entry.first_offset + max_examined_records - 1);
+      entry.last_offset = std::min(entry.last_offset, entry.first_offset + max_decoded_records - 1);
     }
-    entry.records = records_in(header, bytes, entry.first_offset, entry.last_offset, max_record_bytes);
-    std::erase_if(entry.records, [&runs](const share::ReadRecord& record) {
-      const auto run = std::ranges::lower_bound(runs, record.offset, {}, &OffsetRun::last_offset);
-      return run != runs.end() && !run->is_readable;
+    entry.records = read_record_keys(header, bytes, entry.first_offset, entry.last_offset, max_record_bytes);
+    std::erase_if(entry.records, [&expiry_ranges](const share::ReadRecord& record) {
+      const auto expiry_range = std::ranges::lower_bound(expiry_ranges, record.offset, {}, &ExpiryRange::last_offset);
+      return expiry_range != expiry_ranges.end() && !expiry_range->is_deliverable;
     });
   }
   batches.push_back(std::move(entry));
@@ -108,32 +110,32 @@ static void examine_batch(const protocol::RecordBatchHeader& header, ByteView by
 
 // Like add_batch_metadata(), for magic 0 and 1. The header of a compressed message has only the offset of its last
 // record, so the message must be decoded to find its first offset.
-static void examine_legacy_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
-                                 const ShareReadOptions& options, size_t max_bytes,
-                                 std::vector<share::ReadBatch>& batches) {
+static void add_legacy_batch_metadata(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
+                                      const ShareReadOptions& options, size_t max_bytes,
+                                      std::vector<share::ReadBatch>& batches) {
   if (const auto converted = protocol::convert_legacy_batch(bytes, max_bytes)) {
     const protocol::RecordBatchHeader converted_header = protocol::read_batch_header(*converted);
     entry.first_offset = converted_header.base_offset.value();
-    return examine_batch(converted_header, *converted, entry, options, std::nullopt, max_bytes, batches);
+    return add_batch_metadata(converted_header, *converted, entry, options, std::nullopt, max_bytes, batches);
   }
   entry.first_offset = std::min(entry.last_offset, batches.empty() ? options.from : batches.back().last_offset + 1);
-  examine_batch(header, bytes, entry, options, std::nullopt, max_bytes, batches);
+  add_batch_metadata(header, bytes, entry, options, std::nullopt, max_bytes, batches);
 }
 
 task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOptions options) {
   replicas::ReadResult read = co_await partition.read(
       Offset(options.from),
-      {.read_committed = options.reads_committed, .max_bytes = options.max_bytes, .min_one_batch = true});
-  ShareLogSlice part{.error = read.error, .batches = {}, .file = read.file};
-  if (read.error != protocol::ErrorCode::none || read.size_bytes == 0) co_return part;
+      {.read_committed = options.read_committed, .max_bytes = options.max_bytes, .min_one_batch = true});
+  ShareLogSlice slice{.error = read.error, .batches = {}, .file = read.file};
+  if (read.error != protocol::ErrorCode::none || read.size_bytes == 0) co_return slice;
   std::ranges::sort(read.aborted, {}, &storage::AbortedRange::first_offset);
-  std::vector<ProducerId> aborting;  // producers with an aborted transaction at the scan position
+  std::vector<ProducerId> aborted_producers;  // producers with an aborted transaction at the scan position
   auto next_aborted = read.aborted.begin();
   storage::BatchScanner scanner(read.file, read.position, read.position + read.size_bytes,
                                 options.needs_keys ? storage::ScanDepth::whole_batches : storage::ScanDepth::headers);
   runtime::Environment& environment = partition.log().environment();
-  int64_t max_records = options.needs_keys ? std::min(options.max_records, max_examined_records) : options.max_records;
-  while (part.batches.empty() || part.batches.back().last_offset - options.from + 1 < max_records) {
+  int64_t max_records = options.needs_keys ? std::min(options.max_records, max_decoded_records) : options.max_records;
+  while (slice.batches.empty() || slice.batches.back().last_offset - options.from + 1 < max_records) {
     const storage::ScanStep step = scanner.next();
     if (step == storage::ScanStep::need_bytes) {
       if (!co_await scanner.fill()) break;
@@ -142,16 +144,16 @@ task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOpti
     if (step != storage::ScanStep::batch) break;
     const protocol::RecordBatchHeader& header = scanner.header();
     for (; next_aborted != read.aborted.end() && next_aborted->first_offset <= header.last_offset(); ++next_aborted)
-      aborting.push_back(next_aborted->producer_id);
-    const auto found = std::ranges::find(aborting, header.producer_id);
-    const bool is_aborted = header.is_transactional() && found != aborting.end();
-    if (is_aborted && header.is_control()) aborting.erase(found);  // the abort marker
+      aborted_producers.push_back(next_aborted->producer_id);
+    const auto found = std::ranges::find(aborted_producers, header.producer_id);
+    const bool is_aborted = header.is_transactional() && found != aborted_producers.end();
+    if (is_aborted && header.is_control()) aborted_producers.erase(found);  // the abort marker
     const bool is_compressed = header.codec() != protocol::Codec::none;
     ByteView bytes = options.needs_keys ? scanner.bytes() : ByteView();
     std::optional<int64_t> expiry_now_ms;
     if (delivery::ScheduleProducer::is_schedule_id(header.producer_id)) {
       expiry_now_ms = partition.log().expiry_now_ms();
-      max_records = std::min(max_records, max_examined_records);
+      max_records = std::min(max_records, max_decoded_records);
     }
     Bytes content;
     if (bytes.empty() && (expiry_now_ms || (header.magic < 2 && is_compressed))) {
@@ -160,25 +162,25 @@ task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOpti
       if (!bytes_read || *bytes_read < content.size()) break;
       bytes = content;
     }
-    if (options.needs_keys) part.bytes.insert(part.bytes.end(), bytes.begin(), bytes.end());
-    const auto examine = [&] {
+    if (options.needs_keys) slice.bytes.insert(slice.bytes.end(), bytes.begin(), bytes.end());
+    const auto add_metadata = [&] {
       const share::ReadBatch entry{.first_offset = header.base_offset.value(),
                                    .last_offset = header.last_offset().value(),
-                                   .is_unreadable = is_aborted,
+                                   .is_undeliverable = is_aborted,
                                    .position = scanner.position(),
                                    .end_position = scanner.next_position()};
       const size_t max_bytes = environment.memory_plan().max_batch_bytes;
       if (header.magic < 2 && !bytes.empty())
-        examine_legacy_batch(header, bytes, entry, options, max_bytes, part.batches);
+        add_legacy_batch_metadata(header, bytes, entry, options, max_bytes, slice.batches);
       else
-        examine_batch(header, bytes, entry, options, expiry_now_ms, max_bytes, part.batches);
+        add_batch_metadata(header, bytes, entry, options, expiry_now_ms, max_bytes, slice.batches);
     };
     if (is_compressed && !bytes.empty())
-      co_await environment.run_off_shard(examine);
+      co_await environment.run_off_shard(add_metadata);
     else
-      examine();
+      add_metadata();
   }
-  co_return part;
+  co_return slice;
 }
 
 // --- response batches ---
@@ -206,7 +208,7 @@ static bool copy_records(ByteView batch, std::span<const share::AcquiredRange> a
     budget_bytes -= std::min<size_t>(budget_bytes, current.size_bytes);
     while (!acquired.empty() && acquired.front().last_offset < current.offset.value()) acquired = acquired.subspan(1);
     if (acquired.empty()) break;
-    if (acquired.front().first_offset <= current.offset.value()) copy.copy(current);
+    if (acquired.front().first_offset <= current.offset.value()) copy.append_record(current);
   }
   const Bytes rebuilt = copy.finish();
   to.insert(to.end(), rebuilt.begin(), rebuilt.end());
@@ -219,9 +221,9 @@ uint64_t ShareFetchBatches::range_bytes() const {
   return size;
 }
 
-void ShareFetchBatches::add(const ShareLogSlice& part, std::span<const share::AcquiredRange> acquired) {
+void ShareFetchBatches::add(const ShareLogSlice& slice, std::span<const share::AcquiredRange> acquired) {
   size_t budget_bytes = 4 << 20;  // limit decompression, because it blocks the shard
-  for (const share::ReadBatch& batch : part.batches) {
+  for (const share::ReadBatch& batch : slice.batches) {
     while (!acquired.empty() && acquired.front().last_offset < batch.first_offset) acquired = acquired.subspan(1);
     int64_t count = 0;
     for (const share::AcquiredRange& range : acquired) {
@@ -231,19 +233,19 @@ void ShareFetchBatches::add(const ShareLogSlice& part, std::span<const share::Ac
     if (count == 0) continue;
     const uint64_t size_bytes = batch.end_position - batch.position;
     if (count * 2 < std::ssize(batch.records) &&
-        copy_records(ByteView(part.bytes).subspan(batch.position - part.batches.front().position, size_bytes), acquired,
-                     budget_bytes, rebuilt))
+        copy_records(ByteView(slice.bytes).subspan(batch.position - slice.batches.front().position, size_bytes),
+                     acquired, budget_bytes, rebuilt))
       continue;
     FileRange* const previous = ranges.empty() ? nullptr : &ranges.back();
     // The batch was split into several offset ranges, and was already added for an earlier range.
-    if (previous != nullptr && previous->file == part.file &&
+    if (previous != nullptr && previous->file == slice.file &&
         previous->position + previous->size_bytes == batch.end_position)
       continue;
-    if (previous != nullptr && previous->file == part.file && previous->after_bytes == rebuilt.size() &&
+    if (previous != nullptr && previous->file == slice.file && previous->insert_position == rebuilt.size() &&
         previous->position + previous->size_bytes == batch.position)
       previous->size_bytes += size_bytes;
     else
-      ranges.push_back({rebuilt.size(), part.file, batch.position, size_bytes});
+      ranges.push_back({rebuilt.size(), slice.file, batch.position, size_bytes});
   }
 }
 

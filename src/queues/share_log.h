@@ -23,8 +23,8 @@ struct ShareReadOptions {
   uint64_t max_bytes = 0;
   // An approximate limit. A client may request megabytes but only a few hundred records.
   int64_t max_records = INT64_MAX;
-  bool reads_committed = false;  // mark the batches of aborted transactions as undeliverable
-  bool needs_keys = false;       // also lists each batch's records, which requires decompression
+  bool read_committed = false;  // mark the batches of aborted transactions as undeliverable
+  bool needs_keys = false;      // also lists each batch's records, which requires decompression
 };
 // Reads batches starting at `options.from`. If the result omits an offset between there and the end of its last batch,
 // that offset has no record to deliver.
@@ -34,7 +34,7 @@ struct ShareReadOptions {
 // ignore. File ranges are interleaved with batches that were rebuilt for this member.
 struct ShareFetchBatches {
   struct FileRange {
-    size_t after_bytes = 0;  // the position in `rebuilt` at which this range is inserted
+    size_t insert_position = 0;  // the position in `rebuilt` at which this range is inserted
     runtime::FilePtr file;
     uint64_t position = 0;
     uint64_t size_bytes = 0;
@@ -46,7 +46,7 @@ struct ShareFetchBatches {
   [[nodiscard]] uint64_t size_bytes() const { return rebuilt.size() + range_bytes(); }
   // Adds the batches of `slice` that contain acquired records. A batch with few acquired records is rebuilt from just
   // those records; otherwise the whole batch might be sent once per record.
-  void add(const ShareLogSlice& part, std::span<const share::AcquiredRange> acquired);
+  void add(const ShareLogSlice& slice, std::span<const share::AcquiredRange> acquired);
 };
 
 }  // namespace moldau::queues

@@ -14,14 +14,14 @@ TEST(ShareLog, rebuilds_a_batch_with_few_acquired_records) {
   protocol::BatchBuilder builder({.codec = protocol::Codec::lz4, .base_offset = Offset(100)});
   for (int i = 0; i < 10; ++i)
     builder.append(1'000 + i, as_bytes("key"), as_bytes(std::string(1, static_cast<char>('a' + i))));
-  ShareLogSlice part{.batches = {{.first_offset = 100, .last_offset = 109, .position = 5'000, .records = {}}},
-                     .file = nullptr,
-                     .bytes = builder.finish()};
-  part.batches[0].end_position = 5'000 + part.bytes.size();
-  for (int64_t offset = 100; offset < 110; ++offset) part.batches[0].records.push_back({offset, 1});
+  ShareLogSlice slice{.batches = {{.first_offset = 100, .last_offset = 109, .position = 5'000, .records = {}}},
+                      .file = nullptr,
+                      .bytes = builder.finish()};
+  slice.batches[0].end_position = 5'000 + slice.bytes.size();
+  for (int64_t offset = 100; offset < 110; ++offset) slice.batches[0].records.push_back({offset, 1});
 
   ShareFetchBatches few;
-  few.add(part, std::vector<share::AcquiredRange>{{103, 103, 1}, {107, 108, 1}});
+  few.add(slice, std::vector<share::AcquiredRange>{{103, 103, 1}, {107, 108, 1}});
   EXPECT_TRUE(few.ranges.empty());
   protocol::RecordIterator records(few.rebuilt);
   for (const int64_t offset : {103, 107, 108}) {
@@ -34,9 +34,9 @@ TEST(ShareLog, rebuilds_a_batch_with_few_acquired_records) {
   EXPECT_TRUE(records.next().value() == nullptr);
 
   ShareFetchBatches many;
-  many.add(part, std::vector<share::AcquiredRange>{{100, 108, 1}});
+  many.add(slice, std::vector<share::AcquiredRange>{{100, 108, 1}});
   ASSERT_EQ(many.ranges.size(), 1u);
-  EXPECT_EQ(many.size_bytes(), part.bytes.size());
+  EXPECT_EQ(many.size_bytes(), slice.bytes.size());
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ ShareReader::~ShareReader() { MOLDAU_ASSERT(waiters_.empty() && timer_ == runtim
 task<result<int64_t, ErrorCode>> ShareReader::initial_start_offset(const std::string& auto_offset_reset) {
   const std::shared_ptr<storage::Log> log = partition_->shared_log();
   if (auto_offset_reset == "earliest") co_return log->log_start_offset().value();
-  if (!partition_->knows_high_watermark()) co_return fail(ErrorCode::offset_not_available);
+  if (!partition_->is_high_watermark_current()) co_return fail(ErrorCode::offset_not_available);
   constexpr std::string_view by_duration = "by_duration:";
   if (!auto_offset_reset.starts_with(by_duration)) co_return log->high_watermark().value();
   const int64_t duration_ms = metadata::parse_iso_duration_ms(auto_offset_reset.substr(by_duration.size())).value_or(0);
@@ -45,7 +45,7 @@ task<result<int64_t, ErrorCode>> ShareReader::initial_start_offset(const std::st
 }
 
 task<ShareError> ShareReader::load() {
-  const runtime::Mutex::Guard lock = co_await loading_.lock();
+  const runtime::Mutex::Guard lock = co_await load_mutex_.lock();
   if (is_stopped_) co_return ShareError{ErrorCode::not_leader_or_follower, {}};
   if (state_) co_return ShareError{};
   const AlarmLevel alarm = partition_->log().environment().memory_alarm();
@@ -78,8 +78,8 @@ task<ShareError> ShareReader::load() {
     log_warning("share group {}: cannot load share-partition state for {}-{}: {} {}", group_, partition_->topic(),
                 partition_->index(), protocol::error_name(response.error), response.message);
     // A newer leader has read the state, so make clients refresh their metadata.
-    const bool is_deposed = response.error == ErrorCode::fenced_leader_epoch;
-    co_return ShareError{is_deposed ? ErrorCode::not_leader_or_follower : ErrorCode::coordinator_not_available,
+    const bool is_fenced = response.error == ErrorCode::fenced_leader_epoch;
+    co_return ShareError{is_fenced ? ErrorCode::not_leader_or_follower : ErrorCode::coordinator_not_available,
                          std::move(response.message)};
   }
   state_epoch_ = state.state_epoch;
@@ -104,9 +104,9 @@ void ShareReader::discard_state() {
 
 void ShareReader::complete_waiters(share::WriteId id, ErrorCode outcome) {
   const auto [first, last] = waiters_.equal_range(id);
-  for (auto at = first; at != last; ++at) {
-    at->second->outcome = outcome;
-    at->second->completed.notify_all();
+  for (auto it = first; it != last; ++it) {
+    it->second->outcome = outcome;
+    it->second->completed.notify_all();
   }
   waiters_.erase(first, last);
 }
@@ -156,7 +156,7 @@ task<void> ShareReader::send_dead_letters() {
     const std::vector<share::StateBatch> pending = state_->dead_letters();
     if (pending.empty()) break;
     const share::StateBatch next = pending.front();
-    if (!settings_().limits.has_dead_letters) {  // the dead-letter queue has since been disabled
+    if (!settings_().limits.has_dead_letter_topic) {  // the dead-letter queue has since been disabled
       state_->mark_dead_lettered(next.first_offset, next.last_offset);
       schedule_persist();
       continue;
@@ -186,7 +186,7 @@ void ShareReader::fire_watches() {
   for (const auto& watch : std::exchange(watches_, {})) watch->fire();
 }
 
-task<ShareReadResult> ShareReader::read(share::HolderPtr holder, share::AcquireOptions options, uint64_t max_bytes,
+task<ShareReadResult> ShareReader::read(share::LockHolderPtr holder, share::AcquireOptions options, uint64_t max_bytes,
                                         std::shared_ptr<replicas::FetchWatch> watch) {
   if (ShareError status = co_await load(); status.error != ErrorCode::none) {
     // COORDINATOR_NOT_AVAILABLE is fatal for the Java consumer, so return an empty response, which makes the consumer
@@ -199,7 +199,7 @@ task<ShareReadResult> ShareReader::read(share::HolderPtr holder, share::AcquireO
     std::erase_if(watches_, [](const auto& existing) { return existing->is_done(); });
     watches_.push_back(std::move(watch));
   }
-  const runtime::Mutex::Guard lock = co_await reading_.lock();
+  const runtime::Mutex::Guard lock = co_await fetch_mutex_.lock();
   ShareReadResult result;
   int64_t min_offset = 0;
   int empty_scans = 0;
@@ -214,11 +214,11 @@ task<ShareReadResult> ShareReader::read(share::HolderPtr holder, share::AcquireO
     const bool needs_keys = state_->needs_keys(settings.limits);
     const std::optional<int64_t> from = state_->next_offset(settings.limits, min_offset);
     if (!from) co_return result;
-    const ShareLogSlice part =
+    const ShareLogSlice slice =
         co_await read_share_log(*partition_, {.from = *from,
                                               .max_bytes = needs_keys ? std::min(max_bytes, key_scan_bytes) : max_bytes,
                                               .max_records = needs_keys ? INT64_MAX : options.max_records,
-                                              .reads_committed = settings.reads_committed,
+                                              .read_committed = settings.read_committed,
                                               .needs_keys = needs_keys});
     if (!state_ || is_stopped_) break;
     if (load != load_count_) {  // the state was reloaded during the read, which invalidates the acquired locks
@@ -226,34 +226,34 @@ task<ShareReadResult> ShareReader::read(share::HolderPtr holder, share::AcquireO
       min_offset = 0;
       continue;
     }
-    if (part.error == ErrorCode::offset_out_of_range && *from < partition_->log().log_start_offset().value()) continue;
+    if (slice.error == ErrorCode::offset_out_of_range && *from < partition_->log().log_start_offset().value()) continue;
     // Not an error if the group's offset is past the log end offset: wait for the log to grow.
-    if (part.error != ErrorCode::none && part.error != ErrorCode::offset_out_of_range && result.acquired.empty())
-      result.error = part.error;
-    if (part.error != ErrorCode::none || part.batches.empty()) co_return result;
+    if (slice.error != ErrorCode::none && slice.error != ErrorCode::offset_out_of_range && result.acquired.empty())
+      result.error = slice.error;
+    if (slice.error != ErrorCode::none || slice.batches.empty()) co_return result;
     const size_t previous_count = result.acquired.size();
     if (!needs_keys) {
-      state_->skip_missing(*from, part.batches);
-      result.acquired = state_->acquire(holder, part.batches, options, settings.limits, shard_now_ms());
+      state_->skip_missing(*from, slice.batches);
+      result.acquired = state_->acquire(holder, slice.batches, options, settings.limits, shard_now_ms());
       schedule_persist();  // persist any skipped offsets
-      result.batches.add(part, result.acquired);
+      result.batches.add(slice, result.acquired);
       if (!result.acquired.empty() || state_->next_offset(settings.limits) == from) co_return result;
       continue;
     }
     // With key-ordered delivery, deliverable records can be far apart, so one fetch may need several scans.
-    const bool may_have_more = state_->acquire_in_order(holder, *from, part.batches, options, settings.limits,
+    const bool may_have_more = state_->acquire_in_order(holder, *from, slice.batches, options, settings.limits,
                                                         shard_now_ms(), result.acquired);
     schedule_persist();
-    result.batches.add(part, result.acquired);
+    result.batches.add(slice, result.acquired);
     empty_scans = result.acquired.size() > previous_count ? 0 : empty_scans + 1;
     const bool is_scan_exhausted = !result.acquired.empty() && empty_scans == max_empty_scans;
     if (!may_have_more || is_scan_exhausted || result.batches.size_bytes() >= max_bytes) co_return result;
-    min_offset = result.acquired.empty() ? 0 : part.batches.back().last_offset + 1;
+    min_offset = result.acquired.empty() ? 0 : slice.batches.back().last_offset + 1;
   }
   co_return ShareReadResult{.error = is_stopped_ ? ErrorCode::not_leader_or_follower : ErrorCode::none};
 }
 
-task<ShareError> ShareReader::acknowledge(share::HolderPtr holder, std::vector<share::Acknowledgement> batches) {
+task<ShareError> ShareReader::acknowledge(share::LockHolderPtr holder, std::vector<share::Acknowledgement> batches) {
   if (ShareError status = co_await load(); status.error != ErrorCode::none) co_return status;
   if (!state_) co_return ShareError{ErrorCode::invalid_record_state, {}};
   const auto write = state_->acknowledge(holder->member, batches, settings_().limits, shard_now_ms());

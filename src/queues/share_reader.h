@@ -31,8 +31,8 @@ class ShareReader {
  public:
   // The group's configs, from the latest metadata.
   struct Settings {
-    share::Limits limits;
-    bool reads_committed = false;              // share.isolation.level
+    share::DeliveryLimits limits;
+    bool read_committed = false;               // share.isolation.level
     std::string auto_offset_reset = "latest";  // share.auto.offset.reset
   };
   ShareReader(std::string group, std::shared_ptr<replicas::Partition> partition,
@@ -41,10 +41,10 @@ class ShareReader {
 
   // Acquires records for a member and returns them; empty if none are available. `watch`, if set, fires when records
   // may have become available.
-  [[nodiscard]] runtime::task<ShareReadResult> read(share::HolderPtr holder, share::AcquireOptions options,
+  [[nodiscard]] runtime::task<ShareReadResult> read(share::LockHolderPtr holder, share::AcquireOptions options,
                                                     uint64_t max_bytes, std::shared_ptr<replicas::FetchWatch> watch);
   // Returns once the acknowledgements are persisted.
-  [[nodiscard]] runtime::task<share::ShareError> acknowledge(share::HolderPtr holder,
+  [[nodiscard]] runtime::task<share::ShareError> acknowledge(share::LockHolderPtr holder,
                                                              std::vector<share::Acknowledgement> batches);
   // Called when a member starts fetching. Reloads the state, because the offsets may have been reset while the group
   // was empty.
@@ -83,7 +83,7 @@ class ShareReader {
   void fire_watches();
   void arm_timer();
   void on_timer();
-  [[nodiscard]] share::StateKey key() const { return {group_, partition_->topic_id(), partition_->index()}; }
+  [[nodiscard]] share::SharePartitionKey key() const { return {group_, partition_->topic_id(), partition_->index()}; }
 
   const std::string group_;
   const std::shared_ptr<replicas::Partition> partition_;
@@ -94,8 +94,8 @@ class ShareReader {
   std::optional<share::SharePartition> previous_state_;  // kept while a reload is pending
   int64_t load_count_ = 0;                               // number of times `state_` was loaded
   int32_t state_epoch_ = 0;
-  runtime::Mutex loading_;
-  runtime::Mutex reading_;  // serializes fetches, which would otherwise read the same records
+  runtime::Mutex load_mutex_;
+  runtime::Mutex fetch_mutex_;  // serializes fetches, which would otherwise read the same records
   std::multimap<share::WriteId, Waiter*> waiters_;
   std::vector<std::shared_ptr<replicas::FetchWatch>> watches_;
   bool is_persisting_ = false;

@@ -12,7 +12,7 @@ using runtime::task;
 
 static ShareReader::Settings settings_of(const metadata::MetadataImage& image,
                                          const metadata::ShareGroupsConfig& broker, const std::string& group) {
-  const auto bounded_config = [&](const std::string& name, const metadata::LimitedSetting& limits) {
+  const auto bounded_config = [&](const std::string& name, const metadata::BoundedSetting& limits) {
     return metadata::group_setting(image, group, "share." + name, limits);
   };
   const auto string_config = [&](const std::string& name, std::string fallback) {
@@ -28,11 +28,11 @@ static ShareReader::Settings settings_of(const metadata::MetadataImage& image,
                  .lock_duration_ms = bounded_config("record.lock.duration.ms", broker.record_lock_duration_ms),
                  .max_record_locks = bounded_config("partition.max.record.locks", broker.partition_max_record_locks),
                  .may_renew = string_config("share.renew.acknowledge.enable", "true") == "true",
-                 .has_dead_letters = !string_config("errors.deadletterqueue.topic.name", "").empty(),
-                 .in_key_order = string_config("moldau.share.order", "none") == "key",
+                 .has_dead_letter_topic = !string_config("errors.deadletterqueue.topic.name", "").empty(),
+                 .is_key_ordered = string_config("moldau.share.order", "none") == "key",
                  .retry_backoff_ms = number_config("moldau.share.retry.backoff.ms", 0),
                  .retry_backoff_max_ms = number_config("moldau.share.retry.backoff.max.ms", 3'600'000)},
-      .reads_committed = string_config("share.isolation.level", "") == "read_committed",
+      .read_committed = string_config("share.isolation.level", "") == "read_committed",
       .auto_offset_reset = string_config("share.auto.offset.reset", "latest")};
 }
 
@@ -41,18 +41,18 @@ ShareReaders::ShareReaders(replicas::Replicas& replicas, coordinators::ShareCoor
       coordinators_(coordinators),
       per_shard_(replicas.environment.shards(),
                  [](const runtime::Shard&) { return std::make_unique<ShardReaders>(); }) {
-  coordinators.wake_reader = [this](share::StateKey key) { return wake_reader(std::move(key)); };
+  coordinators.wake_reader = [this](share::SharePartitionKey key) { return wake_reader(std::move(key)); };
 }
 
 static task<void> stop_reader(std::shared_ptr<ShareReader> reader) { co_await reader->stop(); }
 
 task<void> ShareReaders::resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) {
   ShardReaders& local = per_shard_.of(shard.shard);
-  for (auto at = local.readers.lower_bound({partition.topic_id(), partition.index(), ""});
-       at != local.readers.end() && at->first.topic_id == partition.topic_id() &&
-       at->first.partition == partition.index();
-       at = local.readers.erase(at))
-    local.background.spawn(stop_reader(std::move(at->second)));
+  for (auto it = local.readers.lower_bound({partition.topic_id(), partition.index(), ""});
+       it != local.readers.end() && it->first.topic_id == partition.topic_id() &&
+       it->first.partition == partition.index();
+       it = local.readers.erase(it))
+    local.background.spawn(stop_reader(std::move(it->second)));
   return runtime::ready();
 }
 
@@ -66,13 +66,13 @@ task<void> ShareReaders::stop() {
 
 // Evicts idle readers, such as those of deleted groups.
 void ShareReaders::remove_idle(ShardReaders& local) {
-  for (auto at = local.readers.begin(); at != local.readers.end();) {
-    if (at->second.use_count() > 1 || !at->second->is_idle()) {
-      ++at;
+  for (auto it = local.readers.begin(); it != local.readers.end();) {
+    if (it->second.use_count() > 1 || !it->second->is_idle()) {
+      ++it;
       continue;
     }
-    local.background.spawn(stop_reader(std::move(at->second)));
-    at = local.readers.erase(at);
+    local.background.spawn(stop_reader(std::move(it->second)));
+    it = local.readers.erase(it);
   }
   local.eviction_threshold = std::max<size_t>(1'000, 2 * local.readers.size());
 }
@@ -119,7 +119,7 @@ task<void> ShareReaders::release_connection(uint64_t connection, bool was_sent) 
   });
 }
 
-task<void> ShareReaders::wake_reader(share::StateKey key) {
+task<void> ShareReaders::wake_reader(share::SharePartitionKey key) {
   replicas::ReplicaShard& owner = replicas_.shard_of(key.topic_id, key.partition);
   // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   co_await runtime::call_on(owner.shard, [&]() -> task<void> {
@@ -134,15 +134,15 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
   struct Backlog {
     MetricLabels labels;
     int64_t in_flight = 0;
-    int64_t not_delivered = 0;
+    int64_t undelivered = 0;
   };
-  const size_t max_bytes = replicas_.environment.memory_plan().descriptions_bytes;
+  const size_t max_bytes = replicas_.environment.memory_plan().describe_responses_bytes;
   const std::vector<std::vector<Backlog>> by_shard = co_await per_shard_.on_all([max_bytes](const ShardReaders& local) {
     std::vector<Backlog> found;
     size_t bytes = 0;
     for (const auto& [key, reader] : local.readers) {
-      const share::SharePartition* const records = reader->share_partition();
-      if (records == nullptr) continue;
+      const share::SharePartition* const share_partition = reader->share_partition();
+      if (share_partition == nullptr) continue;
       replicas::Partition& partition = reader->partition();
       // Estimate the memory for this partition's two metric samples, each of which is copied several times during
       // serialization.
@@ -150,8 +150,9 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
       if (bytes > max_bytes) break;
       found.push_back(
           {.labels = {{"group", key.group}, {"topic", partition.topic()}, {"partition", std::to_string(key.partition)}},
-           .in_flight = records->in_flight(),
-           .not_delivered = std::max<int64_t>(0, partition.log().high_watermark().value() - records->end_offset())});
+           .in_flight = share_partition->in_flight_count(),
+           .undelivered =
+               std::max<int64_t>(0, partition.log().high_watermark().value() - share_partition->end_offset())});
     }
     return found;
   });
@@ -167,7 +168,7 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
     for (const Backlog& backlog : shard) {
       families[0].samples.push_back({.labels = backlog.labels, .value = static_cast<double>(backlog.in_flight)});
       families[1].samples.push_back(
-          {.labels = backlog.labels, .value = static_cast<double>(backlog.in_flight + backlog.not_delivered)});
+          {.labels = backlog.labels, .value = static_cast<double>(backlog.in_flight + backlog.undelivered)});
     }
   }
   co_return families;

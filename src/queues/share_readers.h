@@ -63,7 +63,7 @@ class ShareReaders final : public replicas::Subscriber {
   };
   static void remove_idle(ShardReaders& local);
   [[nodiscard]] runtime::task<void> release_connection(uint64_t connection, bool was_sent);
-  [[nodiscard]] runtime::task<void> wake_reader(share::StateKey key);
+  [[nodiscard]] runtime::task<void> wake_reader(share::SharePartitionKey key);
 
   replicas::Replicas& replicas_;
   coordinators::ShareCoordinators& coordinators_;

@@ -41,8 +41,8 @@ using server::TestBroker;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-const std::vector<std::string> few_partitions = {"share.coordinator.state.topic.num.partitions=2", "log.dirs=/a",
-                                                 "moldau.durable.acks=true"};
+const std::vector<std::string> share_test_configs = {"share.coordinator.state.topic.num.partitions=2", "log.dirs=/a",
+                                                     "moldau.durable.acks=true"};
 constexpr int8_t accept = 1, release = 2, reject = 3;
 
 // If `keys` is positive, the records cycle through that many distinct keys.
@@ -179,10 +179,10 @@ TEST(ShareReaders, deliver_records_until_they_are_accepted) {
     EXPECT_EQ(metrics.at(1).samples.at(0).value, 7) << "lag";
     EXPECT_EQ(metrics.at(1).samples.at(0).labels.at(0).second, "g");
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
-task<DescribeProducersResponse::PartitionResponse> in_flight_of(TestBroker& broker, std::string group) {
+task<DescribeProducersResponse::PartitionResponse> describe_in_flight(TestBroker& broker, std::string group) {
   DescribeProducersRequest request;
   request.topics.push_back({.name = "t", .partition_indexes = {0}});
   request.share_group_id = std::move(group);
@@ -200,7 +200,7 @@ TEST(ShareReaders, report_in_flight_records_to_authorized_clients) {
     EXPECT_EQ(co_await member.acknowledge(0, 1, release), ErrorCode::none);
     EXPECT_EQ(co_await member.acknowledge(2, 4, accept), ErrorCode::none);
     co_await runtime::sleep_ms(10'000);
-    const auto description = co_await in_flight_of(broker, "g");
+    const auto description = co_await describe_in_flight(broker, "g");
     EXPECT_EQ(description.in_flight_count, 7);
     std::vector<std::string> ranges;
     for (const auto& range : description.in_flight_ranges)
@@ -208,18 +208,18 @@ TEST(ShareReaders, report_in_flight_records_to_authorized_clients) {
                                    range.delivery_state, range.delivery_count, range.member_id,
                                    (range.remaining_ms + 999) / 1000));
     EXPECT_THAT(ranges, ElementsAre("0..1 state 0, delivered 1, '', 0 s", "5..9 state 1, delivered 1, 'm', 20 s"));
-    EXPECT_EQ((co_await in_flight_of(broker, "other")).in_flight_count, -1);
+    EXPECT_EQ((co_await describe_in_flight(broker, "other")).in_flight_count, -1);
     for (auto& shard : broker.broker().shards) {
       auto authorizer = std::make_unique<security::RuleAuthorizer>();
       authorizer->allow(security::Operation::read, security::ResourceType::topic, "t");
       shard->authorizer = std::move(authorizer);
     }
-    const auto denied = co_await in_flight_of(broker, "g");
+    const auto denied = co_await describe_in_flight(broker, "g");
     EXPECT_EQ(denied.error_code, ErrorCode::none);
     EXPECT_EQ(denied.in_flight_count, -1);
     EXPECT_THAT(denied.in_flight_ranges, IsEmpty());
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 TEST(ShareReaders, delayed_fetch_receives_new_and_released_records) {
@@ -240,7 +240,7 @@ TEST(ShareReaders, delayed_fetch_receives_new_and_released_records) {
     EXPECT_THAT(co_await member.fetch(60'000), ElementsAre(ElementsAre(0, 2, 2))) << "the acquisition lock has expired";
     EXPECT_NEAR(static_cast<double>(runtime::Shard::current().now_us() - locked_us), 30e6, 1e6);
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 TEST(ShareReaders, released_record_is_redelivered_after_its_backoff) {
@@ -267,7 +267,7 @@ TEST(ShareReaders, released_record_is_redelivered_after_its_backoff) {
     EXPECT_GE(waited_ms, 3'000);
     EXPECT_LT(waited_ms, 3'300);
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 TEST(ShareReaders, added_partition_starts_at_offset_zero) {
@@ -290,7 +290,7 @@ TEST(ShareReaders, added_partition_starts_at_offset_zero) {
     EXPECT_EQ(description.topics.at(0).partitions.at(0).start_offset, share::no_start_offset);
     EXPECT_EQ(description.topics.at(0).partitions.at(1).start_offset, 0);
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 TEST(ShareReaders, offsets_can_be_reset) {
@@ -324,7 +324,7 @@ TEST(ShareReaders, offsets_can_be_reset) {
     co_await next.join();
     EXPECT_THAT(co_await next.fetch(), ElementsAre(ElementsAre(4, 9, 1)));
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 // The dead-letter topic does not exist at first. Kafka would drop the rejected record in that case.
@@ -371,7 +371,7 @@ TEST(ShareReaders, rejected_records_stay_in_flight_until_dead_lettered) {
     EXPECT_NEAR((*dead_letter)->timestamp_ms, broker.broker().replicas.wall_clock_ms(), 31'000)
         << "must not be the source timestamp";
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 // In a single batch, the dead letters would exceed the topic's max.message.bytes.
@@ -389,7 +389,7 @@ TEST(ShareReaders, many_rejected_records_are_each_dead_lettered_once) {
     co_await runtime::sleep_ms(1'000);
     EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 6'000);
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 TEST(ShareReaders, oversized_dead_letter_is_compressed) {
@@ -405,7 +405,7 @@ TEST(ShareReaders, oversized_dead_letter_is_compressed) {
     co_await runtime::sleep_ms(1'000);
     EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 1);
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 TEST(ShareReaders, create_no_state_for_a_non_member_during_a_memory_alarm) {
@@ -420,7 +420,7 @@ TEST(ShareReaders, create_no_state_for_a_non_member_during_a_memory_alarm) {
     machine.node.memory_alarm = AlarmLevel::none;
     EXPECT_THAT(co_await non_member.fetch(5'000), ElementsAre(ElementsAre(0, 0, 1)));
   };
-  machine.run(scenario, few_partitions);
+  machine.run(scenario, share_test_configs);
 }
 
 TEST(ShareReaders, disabling_the_dead_letter_queue_unblocks_pending_records) {
@@ -445,7 +445,7 @@ TEST(ShareReaders, disabling_the_dead_letter_queue_unblocks_pending_records) {
     co_await runtime::sleep_ms(31'000);
     EXPECT_EQ((co_await broker.broker().share_readers.collect_metrics()).at(0).samples.at(0).value, 0);
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 // The connection closes while its request is being served.
@@ -465,7 +465,7 @@ TEST(ShareReaders, closed_connection_holds_no_locks) {
     co_await other.join();
     EXPECT_THAT(co_await other.fetch(5'000), ElementsAre(ElementsAre(0, 9, testing::_)));
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 // After the power loss, all records except the accepted records are redelivered.
@@ -490,14 +490,14 @@ TEST(ShareReaders, records_and_acknowledgements_survive_a_power_loss) {
       should_crash = true;
       co_await runtime::sleep_ms(100'000);
     };
-    machine.run_and_crash(before, should_crash, few_partitions);
+    machine.run_and_crash(before, should_crash, share_test_configs);
     machine.run(
         [&accepted](TestBroker& broker) -> task<void> {
           Member member{broker, "n"};
           co_await member.join();
           EXPECT_THAT(co_await member.fetch(10'000), ElementsAre(ElementsAre(accepted + 1, 99, 1)));
         },
-        few_partitions);
+        share_test_configs);
   }
 }
 
@@ -518,15 +518,15 @@ TEST(ShareReaders, pending_dead_letters_are_written_after_a_restart_without_memb
         should_crash = true;
         co_await runtime::sleep_ms(100'000);
       },
-      should_crash, few_partitions);
-  std::vector<std::string> creates_topics = few_partitions;
-  creates_topics.emplace_back("errors.deadletterqueue.auto.create.topics.enable=true");
+      should_crash, share_test_configs);
+  std::vector<std::string> auto_create_configs = share_test_configs;
+  auto_create_configs.emplace_back("errors.deadletterqueue.auto.create.topics.enable=true");
   machine.run(
       [](TestBroker& broker) -> task<void> {
         co_await runtime::sleep_ms(10'000);
         EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 3);
       },
-      creates_topics);
+      auto_create_configs);
 }
 
 TEST(ShareReaders, deleted_record_no_longer_blocks_its_key) {
@@ -545,7 +545,7 @@ TEST(ShareReaders, deleted_record_no_longer_blocks_its_key) {
     (void)co_await broker.send<DeleteRecordsResponse>(request);
     EXPECT_THAT(co_await member.fetch(1'000), ElementsAre(ElementsAre(1, 1, 1)));
   };
-  server::with_broker(scenario, 2, few_partitions);
+  server::with_broker(scenario, 2, share_test_configs);
 }
 
 // 100 keys with ten records each. Records acquired at the time of the power loss are redelivered before later records
@@ -569,7 +569,7 @@ TEST(ShareReaders, key_order_survives_a_power_loss) {
         should_crash = true;
         co_await runtime::sleep_ms(100'000);
       },
-      should_crash, few_partitions);
+      should_crash, share_test_configs);
   machine.run(
       [](TestBroker& broker) -> task<void> {
         Member member{broker, "n"};
@@ -578,7 +578,7 @@ TEST(ShareReaders, key_order_survives_a_power_loss) {
                     ElementsAre(ElementsAre(0, 0, 2), ElementsAre(1, 39, 1), ElementsAre(50, 99, 1),
                                 ElementsAre(140, 144, 1), ElementsAre(245, 249, 1)));
       },
-      few_partitions);
+      share_test_configs);
 }
 
 }  // namespace

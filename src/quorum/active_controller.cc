@@ -23,10 +23,10 @@ ActiveController::ActiveController(MetadataState& state, raft::Quorum& quorum,
     : state_(state),
       quorum_(quorum),
       options_(options),
-      bootstrap_(std::move(bootstrap)),
+      bootstrap_records_(std::move(bootstrap)),
       environment_(environment),
-      followers_(state.log(), quorum, options.cluster_id, environment, [this] { progress_.notify_all(); }),
-      broker_watch_(environment, options.node_id, [this] {
+      fetch_handler_(state.log(), quorum, options.cluster_id, environment, [this] { progress_.notify_all(); }),
+      broker_monitor_(environment, options.node_id, [this] {
         if (is_active_) background_.spawn(handle_broker_failures());
       }) {}
 
@@ -50,7 +50,7 @@ task<Status> ActiveController::lead() {
   controller::Controller& controller = state_.controller();
   controller.set_kraft_version(quorum_.kraft_version());
   const metadata::MetadataRecords records =
-      controller.activate(bootstrap_, runtime::Shard::current().now_ms(), quorum_.voters().size());
+      controller.activate(bootstrap_records_, runtime::Shard::current().now_ms(), quorum_.voters().size());
   if (!records.empty()) {
     if (co_await append(epoch, records) == ErrorCode::kafka_storage_error)
       co_return fail(std::string("the metadata log cannot be written"));
@@ -69,8 +69,8 @@ task<void> ActiveController::step_down() {
   // Wake the tasks that are waiting for a commit, which can no longer succeed in this epoch. These may include lead(),
   // which waits for the first batch of the epoch.
   progress_.notify_all();
-  followers_.wake();
-  if (const auto work = std::exchange(work_, nullptr)) co_await work->stop();
+  fetch_handler_.wake();
+  if (const auto work = std::exchange(periodic_work_, nullptr)) co_await work->stop();
 }
 
 // --- changes ---
@@ -105,14 +105,14 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make_batch
     MOLDAU_ASSERT_MSG(replayed.has_value(), "the controller generated a record that it cannot replay");
     if (is_leader_in(epoch)) quorum_.on_flush(end);
   }
-  followers_.wake();
+  fetch_handler_.wake();
   co_return ErrorCode::none;
 }
 
 task<ErrorCode> ActiveController::await_commit(LeaderEpoch epoch, Offset end) {
-  ++awaiting_commit_;
+  ++commit_waiters_;
   while (is_leader_in(epoch) && quorum_.high_watermark() < end) co_await progress_.wait();
-  if (--awaiting_commit_ == 0 && has_failed_) progress_.notify_all();  // stop() waits for the last commit waiter
+  if (--commit_waiters_ == 0 && has_failed_) progress_.notify_all();  // stop() waits for the last commit waiter
   if (!is_leader_in(epoch)) co_return ErrorCode::not_controller;
   const Status committed = state_.commit(quorum_.high_watermark());
   MOLDAU_ASSERT_MSG(committed.has_value(), "cannot commit a record that the controller has already replayed");
@@ -129,9 +129,9 @@ static void log_elections(const metadata::MetadataRecords& records) {
   size_t leaderless = 0;
   size_t unclean = 0;
   for (const metadata::MetadataRecord& record : records) {
-    constexpr int32_t unchanged = -2;
+    constexpr int32_t no_leader_change = -2;
     const auto* change = std::get_if<protocol::PartitionChangeRecord>(&record.message);
-    if (change == nullptr || change->leader == unchanged) continue;
+    if (change == nullptr || change->leader == no_leader_change) continue;
     ++(change->leader == metadata::no_leader ? leaderless : elected);
     if (change->leader_recovery_state == static_cast<int8_t>(metadata::LeaderRecoveryState::recovering)) ++unclean;
   }
@@ -163,9 +163,9 @@ task<ErrorCode> ActiveController::upgrade_kraft_version(metadata::MetadataRecord
     return feature != nullptr && feature->name == metadata::kraft_version_feature;
   });
   if (upgrade_record == records.end()) co_return ErrorCode::none;
-  const ErrorCode error = co_await write([this] { return quorum_.upgrade(wall_clock_ms()); });
+  const ErrorCode error = co_await write([this] { return quorum_.upgrade_kraft_version(wall_clock_ms()); });
   if (error != ErrorCode::none) co_return error;
-  quorum_.voters_changed(runtime::Shard::current().now_ms());
+  quorum_.refresh_voters(runtime::Shard::current().now_ms());
   state_.controller().set_kraft_version(quorum_.kraft_version());
   *upgrade_record = {protocol::NoOpRecord{}, 0};
   co_return ErrorCode::none;
@@ -184,7 +184,7 @@ task<ErrorCode> ActiveController::change(int16_t version, WaitUntil until, const
   {
     const runtime::Mutex::Guard guard = co_await operation_mutex_.lock();
     // Yield, or back-to-back large requests would starve the Raft election logic that runs on the same shard.
-    if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
+    if (runtime::Shard::current().should_yield()) co_await runtime::yield();
     records = operation(state_.controller(), {.version = version,
                                               .now_ms = runtime::Shard::current().now_ms(),
                                               .next_offset = quorum_.history().end(),
@@ -214,15 +214,15 @@ task<result<void, raft::VoterChangeError>> ActiveController::change_voters(Voter
   assert_on_own_shard();
   const runtime::Mutex::Guard guard = co_await operation_mutex_.lock();
   if (auto reason = quorum_.voter_change_error()) co_return fail(*std::move(reason));
-  MOLDAU_CO_TRY(const std::vector<raft::Voter> next, operation(quorum_.voters()));
-  if (next == quorum_.voters()) co_return result<void, raft::VoterChangeError>{};
-  if (!quorum_.is_majority_active(next, runtime::Shard::current().now_ms()))
+  MOLDAU_CO_TRY(const std::vector<raft::Voter> new_voters, operation(quorum_.voters()));
+  if (new_voters == quorum_.voters()) co_return result<void, raft::VoterChangeError>{};
+  if (!quorum_.is_majority_active(new_voters, runtime::Shard::current().now_ms()))
     co_return fail(raft::VoterChangeError{
         ErrorCode::request_timed_out,
         "A majority of the new voter set is not fetching, so the quorum would become unavailable. "
         "Start those voters first, or remove the ones that are permanently lost."});
   const LeaderEpoch epoch = quorum_.epoch();
-  ErrorCode error = co_await append(epoch, [&] { return quorum_.change_voters(next, wall_clock_ms()); });
+  ErrorCode error = co_await append(epoch, [&] { return quorum_.change_voters(new_voters, wall_clock_ms()); });
   const Offset end = quorum_.history().end();
   if (error == ErrorCode::none && until_committed)
     error = co_await await_commit(epoch, end);
@@ -241,9 +241,9 @@ task<result<void, raft::VoterChangeError>> ActiveController::change_voters(Voter
 
 task<void> ActiveController::handle_broker_failures() {
   for (const auto& [id, broker] : state_.image()->brokers) {
-    const BrokerWatch::State state = broker_watch_.state_of(id, broker->epoch);
-    if (state == BrokerWatch::State::disconnected) state_.controller().on_broker_disconnected(id);
-    if (state == BrokerWatch::State::dead) state_.controller().on_broker_exited(id);
+    const BrokerMonitor::State state = broker_monitor_.state_of(id, broker->epoch);
+    if (state == BrokerMonitor::State::disconnected) state_.controller().on_broker_disconnected(id);
+    if (state == BrokerMonitor::State::dead) state_.controller().on_broker_exited(id);
   }
   return fence_expired_brokers();
 }
@@ -257,21 +257,22 @@ static task<void> remove_expired_tokens(ActiveController& active, int64_t now_ms
 }
 
 void ActiveController::start_periodic_work() {
-  work_ = std::make_unique<runtime::PeriodicWork>();
+  periodic_work_ = std::make_unique<runtime::PeriodicWork>();
   const int64_t check_interval_ms = std::clamp<int64_t>(options_.broker_session_timeout_ms / 8, 1, 1000);
-  work_->every(check_interval_ms, [this] { return fence_expired_brokers(); });
-  work_->every(check_interval_ms, [this] { return fence_isolated_broker(); });
+  periodic_work_->every(check_interval_ms, [this] { return fence_expired_brokers(); });
+  periodic_work_->every(check_interval_ms, [this] { return fence_isolated_broker(); });
   missing_voters_ = std::make_shared<const std::vector<int32_t>>();
-  work_->every(check_interval_ms, [this, since_ms = runtime::Shard::current().now_ms()] {
+  periodic_work_->every(check_interval_ms, [this, since_ms = runtime::Shard::current().now_ms()] {
     check_voters(since_ms);
     return runtime::ready();
   });
-  work_->every(options_.leader_balance_interval_ms,
-               [this] { return elect(&controller::Controller::elect_preferred_leaders); });
-  work_->every(options_.unclean_election_interval_ms,
-               [this] { return elect(&controller::Controller::elect_unclean_leaders); });
-  work_->every(metadata::node_integer(*options_.config.static_config, "delegation.token.expiry.check.interval.ms"),
-               [this] { return remove_expired_tokens(*this, wall_clock_ms()); });
+  periodic_work_->every(options_.leader_balance_interval_ms,
+                        [this] { return elect(&controller::Controller::elect_preferred_leaders); });
+  periodic_work_->every(options_.unclean_election_interval_ms,
+                        [this] { return elect(&controller::Controller::elect_unclean_leaders); });
+  periodic_work_->every(
+      metadata::node_integer(*options_.config.static_config, "delegation.token.expiry.check.interval.ms"),
+      [this] { return remove_expired_tokens(*this, wall_clock_ms()); });
 }
 
 task<void> ActiveController::fence_expired_brokers() {
@@ -289,23 +290,23 @@ task<void> ActiveController::fence_expired_brokers() {
 }
 
 task<void> ActiveController::fence_isolated_broker() {
-  std::optional<controller::IsolatedBroker> found;
-  const WriteOperation operation = [&found](controller::Controller& controller,
-                                            const controller::RequestContext& context) {
+  std::optional<controller::IsolatedBroker> isolated;
+  const WriteOperation operation = [&isolated](controller::Controller& controller,
+                                               const controller::RequestContext& context) {
     auto outcome = controller.fence_one_isolated_broker(context.now_ms);
-    found = std::move(outcome.response);
+    isolated = std::move(outcome.response);
     return std::move(outcome.records);
   };
   if (co_await change(0, WaitUntil::committed, operation) != ErrorCode::none) co_return;
-  if (std::exchange(last_isolated_, found) == found || !found) co_return;
-  if (found->is_fenced)
-    log_warning("fenced broker {} until the network partition between it and broker {} heals", found->id,
-                fmt::join(found->peers, ", "));
+  if (std::exchange(last_isolated_broker_, isolated) == isolated || !isolated) co_return;
+  if (isolated->is_fenced)
+    log_warning("fenced broker {} until the network partition between it and broker {} heals", isolated->id,
+                fmt::join(isolated->peers, ", "));
   else
     log_error(
         "a network partition between broker {0} and broker {1} is stalling replication and transactions. Broker {0} is "
         "not fenced, because some partitions would lose their leader or fall below min.insync.replicas",
-        found->id, fmt::join(found->peers, ", "));
+        isolated->id, fmt::join(isolated->peers, ", "));
 }
 
 void ActiveController::check_voters(int64_t active_since_ms) {
@@ -318,21 +319,23 @@ void ActiveController::check_voters(int64_t active_since_ms) {
   missing_voters_ = std::make_shared<const std::vector<int32_t>>(std::move(missing));
 }
 
-task<void> ActiveController::elect(Elections elections) {
-  const WriteOperation operation = [elections](const controller::Controller& controller,
-                                               const controller::RequestContext&) { return (controller.*elections)(); };
+task<void> ActiveController::elect(ElectionFunction election_function) {
+  const WriteOperation operation = [election_function](const controller::Controller& controller,
+                                                       const controller::RequestContext&) {
+    return (controller.*election_function)();
+  };
   (void)co_await change(0, WaitUntil::committed, operation);
 }
 
 task<void> ActiveController::stop() {
   assert_on_own_shard();
   co_await step_down();
-  co_await broker_watch_.stop();
+  co_await broker_monitor_.stop();
   has_failed_ = true;
   progress_.notify_all();
   co_await background_.join();
   const runtime::Mutex::Guard guard = co_await operation_mutex_.lock();
-  while (awaiting_commit_ > 0) co_await progress_.wait();
+  while (commit_waiters_ > 0) co_await progress_.wait();
 }
 
 }  // namespace moldau::quorum

@@ -72,9 +72,9 @@ class ActiveController {
   [[nodiscard]] std::vector<int32_t> missing_voters() const {
     return is_active_ ? *missing_voters_.load() : std::vector<int32_t>{};
   }
-  [[nodiscard]] FollowerFetches& followers() { return followers_; }
+  [[nodiscard]] MetadataFetchHandler& fetch_handler() { return fetch_handler_; }
   // Keeps a connection to each broker in the image to detect crashes immediately. Standby controllers do this too.
-  void watch_brokers_of(const metadata::MetadataImage& image) { broker_watch_.update(image); }
+  void monitor_brokers(const metadata::MetadataImage& image) { broker_monitor_.update(image); }
   // Whether the disk has failed, in which case this node must no longer lead or vote.
   [[nodiscard]] bool has_failed() const { return has_failed_; }
   [[nodiscard]] runtime::task<void> stop();
@@ -100,22 +100,22 @@ class ActiveController {
   [[nodiscard]] runtime::task<void> fence_expired_brokers();
   [[nodiscard]] runtime::task<void> fence_isolated_broker();
   void check_voters(int64_t active_since_ms);
-  using Elections = metadata::MetadataRecords (controller::Controller::*)() const;
-  [[nodiscard]] runtime::task<void> elect(Elections elections);
+  using ElectionFunction = metadata::MetadataRecords (controller::Controller::*)() const;
+  [[nodiscard]] runtime::task<void> elect(ElectionFunction election_function);
 
   MetadataState& state_;
   raft::Quorum& quorum_;
   controller::ControllerOptions options_;
-  metadata::MetadataRecords bootstrap_;
+  metadata::MetadataRecords bootstrap_records_;
   runtime::Environment& environment_;
-  FollowerFetches followers_;
-  BrokerWatch broker_watch_;
-  std::unique_ptr<runtime::PeriodicWork> work_;  // null unless this controller is active
+  MetadataFetchHandler fetch_handler_;
+  BrokerMonitor broker_monitor_;
+  std::unique_ptr<runtime::PeriodicWork> periodic_work_;  // null unless this controller is active
   runtime::Scope background_;
   runtime::Mutex operation_mutex_;  // serializes operations
   runtime::Signal progress_;        // notified when the high watermark advances or the epoch ends
-  int awaiting_commit_ = 0;         // number of tasks in await_commit()
-  std::optional<controller::IsolatedBroker> last_isolated_;  // avoids duplicate log messages
+  int commit_waiters_ = 0;          // number of tasks in await_commit()
+  std::optional<controller::IsolatedBroker> last_isolated_broker_;  // avoids duplicate log messages
   std::atomic<std::shared_ptr<const std::vector<int32_t>>> missing_voters_{std::make_shared<std::vector<int32_t>>()};
   std::atomic<bool> is_active_ = false;
   bool has_failed_ = false;

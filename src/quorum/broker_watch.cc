@@ -11,15 +11,15 @@ using runtime::task;
 static constexpr int64_t connect_timeout_ms = 2000;
 static constexpr int64_t min_reconnect_backoff_ms = 10;
 static constexpr int64_t max_reconnect_backoff_ms = 1000;
-static constexpr int64_t renewal_ms = 12'000;
+static constexpr int64_t renewal_interval_ms = 12'000;
 
-void BrokerWatch::cancel(WatchedBroker& broker) {
+void BrokerMonitor::cancel(WatchedBroker& broker) {
   broker.is_canceled = true;
-  for (const auto* connection : {&broker.connection, &broker.next})
+  for (const auto* connection : {&broker.connection, &broker.next_connection})
     if (*connection != nullptr) (*connection)->close();
 }
 
-void BrokerWatch::update(const metadata::MetadataImage& image) {
+void BrokerMonitor::update(const metadata::MetadataImage& image) {
   if (stopping_) return;
   std::erase_if(brokers_, [&](const auto& entry) {
     const metadata::Broker* current = image.find_broker(entry.first);
@@ -28,26 +28,28 @@ void BrokerWatch::update(const metadata::MetadataImage& image) {
     return !is_watched;
   });
   for (const auto& [id, broker] : image.brokers) {
-    if (id == self_ || broker->fenced || broker->endpoints.empty() || brokers_.contains(id)) continue;
+    if (id == local_id_ || broker->fenced || broker->endpoints.empty() || brokers_.contains(id)) continue;
     const metadata::Endpoint& endpoint = broker->endpoints.front();
-    const auto watched = std::make_shared<WatchedBroker>(WatchedBroker{
-        .epoch = broker->epoch, .address = {endpoint.host, endpoint.port}, .connection = nullptr, .next = nullptr});
+    const auto watched = std::make_shared<WatchedBroker>(WatchedBroker{.epoch = broker->epoch,
+                                                                       .address = {endpoint.host, endpoint.port},
+                                                                       .connection = nullptr,
+                                                                       .next_connection = nullptr});
     brokers_.emplace(id, watched);
     background_.spawn(watch(id, watched));
-    background_.spawn(renew(watched));
+    background_.spawn(renew_connection(watched));
   }
 }
 
-BrokerWatch::State BrokerWatch::state_of(int32_t broker, int64_t epoch) const {
+BrokerMonitor::State BrokerMonitor::state_of(int32_t broker, int64_t epoch) const {
   const auto found = brokers_.find(broker);
   return found == brokers_.end() || found->second->epoch != epoch ? State::unknown : found->second->state;
 }
 
-void BrokerWatch::transition_to(WatchedBroker& broker, State state) {
+void BrokerMonitor::transition_to(WatchedBroker& broker, State state) {
   if (std::exchange(broker.state, state) != state && state != State::connected) on_change_();
 }
 
-task<void> BrokerWatch::watch(int32_t id, std::shared_ptr<WatchedBroker> broker) {
+task<void> BrokerMonitor::watch(int32_t id, std::shared_ptr<WatchedBroker> broker) {
   int64_t backoff_ms = min_reconnect_backoff_ms;
   while (!broker->is_canceled) {
     auto opened = co_await environment_.network().connect(broker->address, connect_timeout_ms);
@@ -55,16 +57,16 @@ task<void> BrokerWatch::watch(int32_t id, std::shared_ptr<WatchedBroker> broker)
     if (opened) {
       broker->state = State::connected;  // a successful reconnect also shows that the process is alive
       broker->connection = std::move(*opened);
-      const int64_t since_ms = runtime::Shard::current().now_ms();
+      const int64_t connected_at_ms = runtime::Shard::current().now_ms();
       last_addresses_.insert_or_assign(id, broker->address);
       // No requests are sent, so the read completes only when the connection closes.
       std::array<std::byte, 1> buffer{};
       while (broker->connection != nullptr) {
         (void)co_await broker->connection->read(buffer);
-        broker->connection = std::exchange(broker->next, nullptr);
+        broker->connection = std::exchange(broker->next_connection, nullptr);
       }
       if (broker->is_canceled) break;
-      if (runtime::Shard::current().now_ms() - since_ms > max_reconnect_backoff_ms)
+      if (runtime::Shard::current().now_ms() - connected_at_ms > max_reconnect_backoff_ms)
         backoff_ms = min_reconnect_backoff_ms;
       transition_to(*broker, State::disconnected);
     } else if (opened.error().error_number == ECONNREFUSED && last_addresses_.contains(id) &&
@@ -81,21 +83,21 @@ task<void> BrokerWatch::watch(int32_t id, std::shared_ptr<WatchedBroker> broker)
 // Replaces the connection periodically, because a TLS or SASL listener closes an unauthenticated connection within 30
 // seconds, which would look like a broker failure. The new connection is opened before the old connection is closed,
 // which proves that both lead to the same broker process.
-task<void> BrokerWatch::renew(std::shared_ptr<WatchedBroker> broker) {
+task<void> BrokerMonitor::renew_connection(std::shared_ptr<WatchedBroker> broker) {
   while (!broker->is_canceled) {
-    const int64_t until_us = runtime::Shard::current().now_us() + renewal_ms * 1000;
+    const int64_t until_us = runtime::Shard::current().now_us() + renewal_interval_ms * 1000;
     while (!broker->is_canceled && runtime::Shard::current().now_us() < until_us)
       (void)co_await stop_requested_.wait_until(until_us);
     if (broker->is_canceled || broker->connection == nullptr) continue;
     auto opened = co_await environment_.network().connect(broker->address, connect_timeout_ms);
     co_await runtime::yield();  // let watch() notice if the old connection closed in the meantime
     if (!opened || broker->is_canceled || broker->connection == nullptr) continue;
-    broker->next = std::move(*opened);
+    broker->next_connection = std::move(*opened);
     broker->connection->close();
   }
 }
 
-task<void> BrokerWatch::stop() {
+task<void> BrokerMonitor::stop() {
   stopping_ = true;
   for (auto& [id, broker] : brokers_) cancel(*broker);
   stop_requested_.notify_all();

@@ -15,7 +15,7 @@
 
 namespace moldau::quorum {
 
-class BrokerWatch {
+class BrokerMonitor {
  public:
   enum class State : uint8_t {
     unknown,       // never connected; the broker's address may not be usable from this node
@@ -25,8 +25,8 @@ class BrokerWatch {
   };
 
   // The local node, `local_id`, is not monitored. `on_change` is called when a broker disconnects or is found dead.
-  BrokerWatch(runtime::Environment& environment, int32_t self, std::function<void()> on_change)
-      : environment_(environment), self_(self), on_change_(std::move(on_change)) {}
+  BrokerMonitor(runtime::Environment& environment, int32_t local_id, std::function<void()> on_change)
+      : environment_(environment), local_id_(local_id), on_change_(std::move(on_change)) {}
 
   // Watches the unfenced brokers in the image.
   void update(const metadata::MetadataImage& image);
@@ -40,16 +40,16 @@ class BrokerWatch {
     runtime::Address address;
     State state = State::unknown;
     std::unique_ptr<runtime::Connection> connection;
-    std::unique_ptr<runtime::Connection> next;  // replaces `connection`, and is opened before that is closed
+    std::unique_ptr<runtime::Connection> next_connection;  // replaces `connection`, and is opened before that is closed
     bool is_canceled = false;
   };
   runtime::task<void> watch(int32_t id, std::shared_ptr<WatchedBroker> broker);
-  runtime::task<void> renew(std::shared_ptr<WatchedBroker> broker);
+  runtime::task<void> renew_connection(std::shared_ptr<WatchedBroker> broker);
   void transition_to(WatchedBroker& broker, State state);
   static void cancel(WatchedBroker& broker);
 
   runtime::Environment& environment_;
-  int32_t self_;
+  int32_t local_id_;
   std::function<void()> on_change_;
   std::map<int32_t, std::shared_ptr<WatchedBroker>> brokers_;
   std::map<int32_t, runtime::Address> last_addresses_;  // by broker ID: the address of the last successful connection

@@ -12,7 +12,7 @@ namespace {
 
 using runtime::Environment;
 using runtime::task;
-using State = BrokerWatch::State;
+using State = BrokerMonitor::State;
 
 constexpr int64_t second_us = 1'000'000;
 
@@ -26,14 +26,14 @@ task<void> accept_connections(Environment& environment) {
   co_await runtime::sleep_ms(3'600'000);
 }
 
-metadata::MetadataImage image_with(int64_t epoch) {
-  metadata::Broker registered;
-  registered.id = 7;
-  registered.epoch = epoch;
-  registered.fenced = false;
-  registered.endpoints.push_back({.name = "PLAINTEXT", .host = "broker", .port = 9092});
+metadata::MetadataImage image_with_broker_epoch(int64_t epoch) {
+  metadata::Broker broker;
+  broker.id = 7;
+  broker.epoch = epoch;
+  broker.fenced = false;
+  broker.endpoints.push_back({.name = "PLAINTEXT", .host = "broker", .port = 9092});
   metadata::MetadataImage image;
-  image.brokers.insert_or_assign(7, std::make_shared<const metadata::Broker>(registered));
+  image.brokers.insert_or_assign(7, std::make_shared<const metadata::Broker>(broker));
   return image;
 }
 
@@ -45,31 +45,31 @@ TEST(BrokerMonitor, distinguishes_closed_connection_from_dead_process) {
   bool done = false;
   world.boot(world.add_node("controller"), [&](Environment& environment) -> task<void> {
     std::vector<State> states;
-    BrokerWatch* watched = nullptr;
-    BrokerWatch watch(environment, 1, [&] { states.push_back(watched->state_of(7, 5)); });
-    watched = &watch;
-    watch.update(image_with(5));
+    BrokerMonitor* monitor_ptr = nullptr;
+    BrokerMonitor monitor(environment, 1, [&] { states.push_back(monitor_ptr->state_of(7, 5)); });
+    monitor_ptr = &monitor;
+    monitor.update(image_with_broker_epoch(5));
     co_await runtime::sleep_ms(1000);
-    EXPECT_EQ(watch.state_of(7, 5), State::connected);
+    EXPECT_EQ(monitor.state_of(7, 5), State::connected);
     world.after(0, [&] { world.wire().break_connections("broker"); });
     co_await runtime::sleep_ms(3000);
     EXPECT_EQ(states, std::vector{State::disconnected});
-    EXPECT_EQ(watch.state_of(7, 5), State::connected) << "the process is alive";
+    EXPECT_EQ(monitor.state_of(7, 5), State::connected) << "the process is alive";
     world.after(0, [&] { world.kill(broker); });
     co_await runtime::sleep_ms(1000);
-    EXPECT_EQ(watch.state_of(7, 5), State::dead);
-    EXPECT_EQ(watch.state_of(7, 6), State::unknown) << "a different incarnation";
-    watch.update(image_with(6));
+    EXPECT_EQ(monitor.state_of(7, 5), State::dead);
+    EXPECT_EQ(monitor.state_of(7, 6), State::unknown) << "a different incarnation";
+    monitor.update(image_with_broker_epoch(6));
     co_await runtime::sleep_ms(1000);
-    EXPECT_EQ(watch.state_of(7, 6), State::dead) << "the new incarnation exited before the monitor could connect";
-    co_await watch.stop();
+    EXPECT_EQ(monitor.state_of(7, 6), State::dead) << "the new incarnation exited before the monitor could connect";
+    co_await monitor.stop();
     done = true;
   });
   EXPECT_TRUE(world.run_until([&] { return done; }, 60 * second_us));
 }
 
 // Closes each connection after 30 seconds, as a TLS or SASL listener does if the client does not authenticate.
-task<void> accept_for_thirty_seconds(Environment& environment) {
+task<void> accept_with_idle_timeout(Environment& environment) {
   std::deque<std::shared_ptr<runtime::Connection>> connections;
   runtime::Shard& shard = runtime::Shard::current();
   const auto listener =
@@ -84,16 +84,16 @@ task<void> accept_for_thirty_seconds(Environment& environment) {
 TEST(BrokerMonitor, idle_connection_timeout_is_not_a_broker_failure) {
   runtime::simulated::World world(1);
   world.wire().faults.powered_off = 0;
-  world.boot(world.add_node("broker"), accept_for_thirty_seconds);
+  world.boot(world.add_node("broker"), accept_with_idle_timeout);
   bool done = false;
   world.boot(world.add_node("controller"), [&](Environment& environment) -> task<void> {
     int changes = 0;
-    BrokerWatch watch(environment, 1, [&] { ++changes; });
-    watch.update(image_with(5));
+    BrokerMonitor monitor(environment, 1, [&] { ++changes; });
+    monitor.update(image_with_broker_epoch(5));
     co_await runtime::sleep_ms(300'000);
     EXPECT_EQ(changes, 0);
-    EXPECT_EQ(watch.state_of(7, 5), State::connected);
-    co_await watch.stop();
+    EXPECT_EQ(monitor.state_of(7, 5), State::connected);
+    co_await monitor.stop();
     done = true;
   });
   EXPECT_TRUE(world.run_until([&] { return done; }, 600 * second_us));

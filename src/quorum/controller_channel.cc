@@ -49,29 +49,30 @@ task<protocol::DescribeQuorumResponse> ControllerChannel::send([[maybe_unused]] 
 
 task<FileResponse<protocol::FetchResponse>> ControllerChannel::fetch([[maybe_unused]] security::Authorized access,
                                                                      protocol::FetchRequest request,
-                                                                     FetchCaller caller) {
-  MOLDAU_ASSERT(controller_ != nullptr);
-  return runtime::call_on(shard_,
-                          [this, owned_request = std::move(request), owned_caller = std::move(caller)]() mutable {
-                            return controller_->followers().fetch(std::move(owned_request), std::move(owned_caller));
-                          });
-}
-
-task<FileResponse<protocol::FetchSnapshotResponse>> ControllerChannel::fetch_snapshot(
-    [[maybe_unused]] security::Authorized access, protocol::FetchSnapshotRequest request, FetchCaller caller) {
+                                                                     MetadataFetchContext context) {
   MOLDAU_ASSERT(controller_ != nullptr);
   return runtime::call_on(
-      shard_, [this, owned_request = std::move(request), owned_caller = std::move(caller)]() mutable {
-        return controller_->followers().fetch_snapshot(std::move(owned_request), std::move(owned_caller));
+      shard_, [this, owned_request = std::move(request), owned_context = std::move(context)]() mutable {
+        return controller_->fetch_handler().fetch(std::move(owned_request), std::move(owned_context));
       });
 }
 
-void ControllerChannel::limit_retries(int64_t wait_ms) {
-  if (remote_ != nullptr) shard_.post([this, wait_ms] { remote_->limit_retries(wait_ms); });
+task<FileResponse<protocol::FetchSnapshotResponse>> ControllerChannel::fetch_snapshot(
+    [[maybe_unused]] security::Authorized access, protocol::FetchSnapshotRequest request,
+    MetadataFetchContext context) {
+  MOLDAU_ASSERT(controller_ != nullptr);
+  return runtime::call_on(
+      shard_, [this, owned_request = std::move(request), owned_context = std::move(context)]() mutable {
+        return controller_->fetch_handler().fetch_snapshot(std::move(owned_request), std::move(owned_context));
+      });
+}
+
+void ControllerChannel::stop_retrying_after(int64_t wait_ms) {
+  if (remote_ != nullptr) shard_.post([this, wait_ms] { remote_->stop_retrying_after(wait_ms); });
 }
 
 void ControllerChannel::wake_fetches() {
-  shard_.post([this] { controller_->followers().wake(); });
+  shard_.post([this] { controller_->fetch_handler().wake(); });
 }
 
 // --- forwarding ---

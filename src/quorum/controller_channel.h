@@ -94,7 +94,7 @@ class ControllerChannel {
 
   // Whether any entry in the response has the error NOT_CONTROLLER.
   template <class Response>
-  [[nodiscard]] static bool is_from_follower(const Response& response) {
+  [[nodiscard]] static bool has_not_controller_error(const Response& response) {
     bool is_rejected = false;
     for_each_entry(response, [&](const auto& entry) {
       is_rejected = is_rejected || entry.error_code == protocol::ErrorCode::not_controller;
@@ -121,14 +121,14 @@ class ControllerChannel {
   }
 
   // Sets a deadline, `wait_ms` from now, after which requests to a remote controller are no longer retried.
-  void limit_retries(int64_t wait_ms);
+  void stop_retrying_after(int64_t wait_ms);
 
-  // Serves the nodes that replicate the metadata log; see FollowerFetches.
+  // Serves the nodes that replicate the metadata log; see MetadataFetchHandler.
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchResponse>> fetch(security::Authorized access,
                                                                            protocol::FetchRequest request,
-                                                                           FetchCaller caller);
+                                                                           MetadataFetchContext context);
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchSnapshotResponse>> fetch_snapshot(
-      security::Authorized access, protocol::FetchSnapshotRequest request, FetchCaller caller);
+      security::Authorized access, protocol::FetchSnapshotRequest request, MetadataFetchContext context);
   // Call when the connection of a pending fetch has closed. Callable from any shard.
   void wake_fetches();
 
@@ -161,7 +161,8 @@ class ControllerChannel {
   [[nodiscard]] runtime::task<Response<Request>> send_with_fallback(Request request, int16_t version, WaitUntil until,
                                                                     const controller::Requester* requester) {
     Response<Request> response = co_await send_local(request, version, until, requester);
-    if (is_from_follower(response)) response = co_await send_remote<Response<Request>>(std::move(request), version);
+    if (has_not_controller_error(response))
+      response = co_await send_remote<Response<Request>>(std::move(request), version);
     co_return response;
   }
   [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, WaitUntil until,
@@ -173,7 +174,7 @@ class ControllerChannel {
   runtime::task<Response> send_remote(client::AnyRequest request, int16_t version) {
     auto outcome = co_await exchange(std::move(request), version, [](const client::RawResponse& raw_response) {
       const auto decoded = protocol::decode<Response>(raw_response.body(), raw_response.version);
-      return !decoded || !is_from_follower(*decoded);
+      return !decoded || !has_not_controller_error(*decoded);
     });
     Response response;
     auto decoded_response = client::decode_response<Response>(std::move(outcome));

@@ -15,7 +15,7 @@ task<ControllerConnection::ConnectResult> ControllerConnection::connect_to(raft:
     co_return fail(client::Error{.kind = client::Error::Kind::cannot_connect, .message = "the node is shutting down"});
   if (connection_ != nullptr && connection_->is_open() && server_ == server) co_return connection_;
   if (connection_ != nullptr) std::exchange(connection_, nullptr)->close();
-  auto opened = co_await BrokerConnection::open(environment_, reader_, {server.host, server.port}, options_);
+  auto opened = co_await BrokerConnection::open(environment_, reader_tasks_, {server.host, server.port}, options_);
   if (!opened) co_return fail(std::move(opened).error());
   connection_ = *opened;
   server_ = std::move(server);
@@ -23,7 +23,7 @@ task<ControllerConnection::ConnectResult> ControllerConnection::connect_to(raft:
   co_return connection_;
 }
 
-void ControllerConnection::drop() {
+void ControllerConnection::disconnect() {
   if (connection_ != nullptr && !MOLDAU_MUTANT("connection-to-wrong-voter-kept")) connection_->close();
 }
 
@@ -33,8 +33,8 @@ void ControllerConnection::close() {
 }
 
 task<void> ControllerConnection::join() {
-  const runtime::Mutex::Guard last_attempt = co_await connect_mutex_.lock();
-  co_await reader_.join();
+  const runtime::Mutex::Guard guard = co_await connect_mutex_.lock();
+  co_await reader_tasks_.join();
 }
 
 }  // namespace moldau::quorum

@@ -22,7 +22,7 @@ class ControllerConnection {
   [[nodiscard]] runtime::task<ConnectResult> connect_to(raft::Server server);
   // Closes the current connection so that the next call reconnects. Use when the connection may lead to the wrong node,
   // since DNS records and addresses can change.
-  void drop();
+  void disconnect();
 
   // Closes the connection permanently and fails in-flight calls. join() waits for the connection's background tasks.
   void close();
@@ -35,7 +35,7 @@ class ControllerConnection {
   raft::Server server_;
   runtime::Mutex connect_mutex_;
   bool is_closed_ = false;
-  runtime::Scope reader_;
+  runtime::Scope reader_tasks_;
 };
 
 }  // namespace moldau::quorum

@@ -18,7 +18,7 @@ using runtime::task;
 
 namespace {
 
-constexpr int16_t first_fetch_version_by_id = 13;
+constexpr int16_t first_fetch_version_with_topic_ids = 13;
 constexpr int16_t first_fetch_version_with_endpoints = 17;
 constexpr int16_t first_snapshot_version_with_endpoints = 1;
 constexpr int32_t max_fetch_size_bytes = 8 << 20;  // as in Kafka; a larger batch is sent on its own
@@ -26,8 +26,9 @@ constexpr int32_t max_fetch_size_bytes = 8 << 20;  // as in Kafka; a larger batc
 bool targets_metadata_log(const FetchRequest& request, int16_t version) {
   if (request.topics.size() != 1 || request.topics[0].partitions.size() != 1) return false;
   const auto& topic = request.topics[0];
-  const bool is_metadata_topic = version >= first_fetch_version_by_id ? topic.topic_id == metadata_topic_id
-                                                                      : topic.topic == protocol::cluster_metadata_topic;
+  const bool is_metadata_topic = version >= first_fetch_version_with_topic_ids
+                                     ? topic.topic_id == metadata_topic_id
+                                     : topic.topic == protocol::cluster_metadata_topic;
   return is_metadata_topic && topic.partitions[0].partition == 0;
 }
 
@@ -37,7 +38,7 @@ bool is_valid(const FetchRequest& request) {
          partition_request.last_fetched_epoch <= partition_request.current_leader_epoch;
 }
 
-int32_t replica_of(const FetchRequest& request) {
+int32_t replica_id_of(const FetchRequest& request) {
   return request.replica_state.replica_id >= 0 ? request.replica_state.replica_id : request.replica_id;
 }
 
@@ -57,7 +58,7 @@ bool should_respond(const FileResponse<FetchResponse>& fetched) {
 
 }  // namespace
 
-ErrorCode FollowerFetches::check_epoch(int32_t leader_epoch) const {
+ErrorCode MetadataFetchHandler::check_epoch(int32_t leader_epoch) const {
   if (leader_epoch < quorum_.epoch().value()) return ErrorCode::fenced_leader_epoch;
   if (leader_epoch > quorum_.epoch().value()) return ErrorCode::unknown_leader_epoch;
   if (is_leader_elect(quorum_)) return ErrorCode::unknown_leader_epoch;
@@ -68,7 +69,7 @@ ErrorCode FollowerFetches::check_epoch(int32_t leader_epoch) const {
 // --- Fetch ---
 
 // Every response identifies the current leader, so that a node can discover the leader through any controller.
-FetchResponse FollowerFetches::make_response(const FetchCaller& caller) const {
+FetchResponse MetadataFetchHandler::make_response(const MetadataFetchContext& context) const {
   FetchResponse response;
   auto& topic = response.responses.emplace_back();
   topic.topic = protocol::cluster_metadata_topic;
@@ -78,37 +79,38 @@ FetchResponse FollowerFetches::make_response(const FetchCaller& caller) const {
   partition.current_leader.leader_id = quorum_.elections().leader();
   partition.current_leader.leader_epoch = quorum_.epoch().value();
   partition.records = Records(ByteView());
-  const raft::VoterEndpoint* endpoint = quorum_.endpoint_of(partition.current_leader.leader_id, caller.listener_name);
-  if (caller.version >= first_fetch_version_with_endpoints && endpoint != nullptr)
+  const raft::VoterEndpoint* endpoint = quorum_.endpoint_of(partition.current_leader.leader_id, context.listener_name);
+  if (context.version >= first_fetch_version_with_endpoints && endpoint != nullptr)
     response.node_endpoints.push_back(
         {partition.current_leader.leader_id, endpoint->host, endpoint->port, std::nullopt, {}});
   return response;
 }
 
 // A fetch acknowledges that all records below the fetch offset are on the follower's disk (KIP-595).
-void FollowerFetches::record_progress(const FetchRequest& request) {
-  const int32_t replica = replica_of(request);
+void MetadataFetchHandler::record_progress(const FetchRequest& request) {
+  const int32_t replica = replica_id_of(request);
   if (replica < 0) return;
   const auto& partition_request = request.topics[0].partitions[0];
-  const Offset before = quorum_.high_watermark();
+  const Offset old_high_watermark = quorum_.high_watermark();
   quorum_.on_fetch({replica, partition_request.replica_directory_id}, Offset(partition_request.fetch_offset),
                    runtime::Shard::current().now_ms(), environment_.wall_clock_ms());
-  if (quorum_.high_watermark() == before) return;
+  if (quorum_.high_watermark() == old_high_watermark) return;
   on_progress_();
   wake();
 }
 
-task<FileResponse<FetchResponse>> FollowerFetches::read(const FetchRequest& request, const FetchCaller& caller,
-                                                        bool is_first) {
+task<FileResponse<FetchResponse>> MetadataFetchHandler::read(const FetchRequest& request,
+                                                             const MetadataFetchContext& context,
+                                                             bool is_first_attempt) {
   const auto& partition_request = request.topics[0].partitions[0];
-  FetchResult fetched{.response = make_response(caller)};
+  FetchResult fetched{.response = make_response(context)};
   auto& partition = fetched.response.responses[0].partitions[0];
   partition.log_start_offset = -1;
   partition.error_code =
       is_valid(request) ? check_epoch(partition_request.current_leader_epoch) : ErrorCode::invalid_request;
   if (partition.error_code != ErrorCode::none) co_return fetched;
 
-  const raft::LeaderLog log = log_.describe();
+  const raft::LeaderLog log = log_.leader_view();
   partition.log_start_offset = log.start.value();
   partition.high_watermark = quorum_.high_watermark().value();
   const Offset offset(partition_request.fetch_offset);
@@ -125,12 +127,13 @@ task<FileResponse<FetchResponse>> FollowerFetches::read(const FetchRequest& requ
   }
   // Record the follower's progress only after the divergence check: a follower whose log has diverged must not count
   // toward the high watermark.
-  if (is_first) record_progress(request);
+  if (is_first_attempt) record_progress(request);
   partition.high_watermark = quorum_.high_watermark().value();
   const auto read =
       co_await log_.read(offset, static_cast<uint32_t>(std::clamp(request.max_bytes, 0, max_fetch_size_bytes)));
   if (!read) {
-    log_warning("cannot read the metadata log for a fetch from node {}: {}", replica_of(request), read.error().message);
+    log_warning("cannot read the metadata log for a fetch from node {}: {}", replica_id_of(request),
+                read.error().message);
     partition.error_code = ErrorCode::unknown_server_error;
     co_return fetched;
   }
@@ -141,32 +144,32 @@ task<FileResponse<FetchResponse>> FollowerFetches::read(const FetchRequest& requ
   co_return fetched;
 }
 
-task<FileResponse<FetchResponse>> FollowerFetches::fetch(FetchRequest request, FetchCaller caller) {
+task<FileResponse<FetchResponse>> MetadataFetchHandler::fetch(FetchRequest request, MetadataFetchContext context) {
   FetchResult rejection;
   if (request.cluster_id && *request.cluster_id != cluster_id_)
     rejection.response.error_code = ErrorCode::inconsistent_cluster_id;
-  else if (!targets_metadata_log(request, caller.version))
+  else if (!targets_metadata_log(request, context.version))
     rejection.response.error_code = ErrorCode::invalid_request;
   if (rejection.response.error_code != ErrorCode::none) co_return rejection;
 
   const runtime::Shard& shard = runtime::Shard::current();
   const int64_t deadline_us = shard.now_us() + int64_t{request.max_wait_ms} * 1000;
-  const auto is_expired = [&] { return shard.now_us() >= deadline_us || *caller.is_disconnected; };
+  const auto is_expired = [&] { return shard.now_us() >= deadline_us || *context.is_disconnected; };
   while (is_leader_elect(quorum_) && !is_expired()) (void)co_await changed_.wait_until(deadline_us);
-  for (bool is_first = true;; is_first = false) {
-    const uint64_t changes = changes_;
-    FetchResult fetched = co_await read(request, caller, is_first);
+  for (bool is_first_attempt = true;; is_first_attempt = false) {
+    const uint64_t initial_wakeup_count = wakeup_count_;
+    FetchResult fetched = co_await read(request, context, is_first_attempt);
     const auto& partition = fetched.response.responses[0].partitions[0];
     const bool has_stale_high_watermark = request.topics[0].partitions[0].high_watermark < partition.high_watermark;
     if (should_respond(fetched) || has_stale_high_watermark || is_expired()) co_return fetched;
-    while (changes_ == changes && !is_expired()) (void)co_await changed_.wait_until(deadline_us);
+    while (wakeup_count_ == initial_wakeup_count && !is_expired()) (void)co_await changed_.wait_until(deadline_us);
   }
 }
 
 // --- FetchSnapshot ---
 
-task<FileResponse<FetchSnapshotResponse>> FollowerFetches::fetch_snapshot(FetchSnapshotRequest request,
-                                                                          FetchCaller caller) {
+task<FileResponse<FetchSnapshotResponse>> MetadataFetchHandler::fetch_snapshot(FetchSnapshotRequest request,
+                                                                               MetadataFetchContext context) {
   FileResponse<FetchSnapshotResponse> fetched;
   FetchSnapshotResponse& response = fetched.response;
   if (request.cluster_id && *request.cluster_id != cluster_id_)
@@ -182,8 +185,8 @@ task<FileResponse<FetchSnapshotResponse>> FollowerFetches::fetch_snapshot(FetchS
   partition.index = partition_request.partition;
   partition.current_leader.leader_id = quorum_.elections().leader();
   partition.current_leader.leader_epoch = quorum_.epoch().value();
-  const raft::VoterEndpoint* endpoint = quorum_.endpoint_of(partition.current_leader.leader_id, caller.listener_name);
-  if (caller.version >= first_snapshot_version_with_endpoints && endpoint != nullptr)
+  const raft::VoterEndpoint* endpoint = quorum_.endpoint_of(partition.current_leader.leader_id, context.listener_name);
+  if (context.version >= first_snapshot_version_with_endpoints && endpoint != nullptr)
     response.node_endpoints.push_back({partition.current_leader.leader_id, endpoint->host, endpoint->port, {}});
 
   const bool is_metadata_topic = topic.name == protocol::cluster_metadata_topic && partition_request.partition == 0;

@@ -19,7 +19,7 @@
 
 namespace moldau::quorum {
 
-struct FetchCaller {
+struct MetadataFetchContext {
   int16_t version = 0;                                       // API version
   std::string listener_name;                                 // selects the leader endpoint in the response
   std::shared_ptr<const std::atomic<bool>> is_disconnected;  // set when the connection closes
@@ -33,11 +33,11 @@ struct FileResponse {
   uint64_t position = 0;
 };
 
-class FollowerFetches {
+class MetadataFetchHandler {
  public:
   // The log and the quorum must outlive this object. `on_progress` is called when the high watermark has advanced.
-  FollowerFetches(MetadataLog& log, raft::Quorum& quorum, std::string cluster_id,
-                  const runtime::Environment& environment, std::function<void()> on_progress)
+  MetadataFetchHandler(MetadataLog& log, raft::Quorum& quorum, std::string cluster_id,
+                       const runtime::Environment& environment, std::function<void()> on_progress)
       : log_(log),
         quorum_(quorum),
         cluster_id_(std::move(cluster_id)),
@@ -46,13 +46,13 @@ class FollowerFetches {
 
   // Waits until there are new records or a higher high watermark (KIP-1166), for up to the request's max wait time.
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchResponse>> fetch(protocol::FetchRequest request,
-                                                                           FetchCaller caller);
+                                                                           MetadataFetchContext context);
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchSnapshotResponse>> fetch_snapshot(
-      protocol::FetchSnapshotRequest request, FetchCaller caller);
+      protocol::FetchSnapshotRequest request, MetadataFetchContext context);
   // Wakes up pending fetches. Call when records are appended, the high watermark advances, the epoch ends, or a
   // connection closes.
   void wake() {
-    ++changes_;
+    ++wakeup_count_;
     changed_.notify_all();
   }
 
@@ -61,16 +61,16 @@ class FollowerFetches {
 
   [[nodiscard]] protocol::ErrorCode check_epoch(int32_t leader_epoch) const;
   void record_progress(const protocol::FetchRequest& request);
-  [[nodiscard]] protocol::FetchResponse make_response(const FetchCaller& caller) const;
-  [[nodiscard]] runtime::task<FetchResult> read(const protocol::FetchRequest& request, const FetchCaller& caller,
-                                                bool is_first);
+  [[nodiscard]] protocol::FetchResponse make_response(const MetadataFetchContext& context) const;
+  [[nodiscard]] runtime::task<FetchResult> read(const protocol::FetchRequest& request,
+                                                const MetadataFetchContext& context, bool is_first_attempt);
 
   MetadataLog& log_;
   raft::Quorum& quorum_;
   std::string cluster_id_;
   const runtime::Environment& environment_;
   std::function<void()> on_progress_;
-  uint64_t changes_ = 0;
+  uint64_t wakeup_count_ = 0;
   runtime::Signal changed_;
 };
 

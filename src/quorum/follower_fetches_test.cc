@@ -19,7 +19,7 @@ task<void> poll(Observer& observer, int64_t& response_time_us) {
   response_time_us = runtime::Shard::current().now_us();
 }
 
-task<void> follow(TestBroker& node) {
+task<void> fetch_log_then_long_poll(TestBroker& node) {
   Observer observer(node, 7);
   const auto first = co_await observer.fetch();
   EXPECT_EQ(first.error_code, ErrorCode::fenced_leader_epoch) << "the observer does not know the leader epoch yet";
@@ -48,7 +48,7 @@ task<void> follow(TestBroker& node) {
   EXPECT_LT(runtime::Shard::current().now_us() - before_us, 1'000'000);
 }
 
-TEST(MetadataFetchHandler, serves_whole_log_then_long_polls) { server::with_broker(follow); }
+TEST(MetadataFetchHandler, serves_whole_log_then_long_polls) { server::with_broker(fetch_log_then_long_poll); }
 
 // Returns the response's only partition, and checks that the response includes the leader endpoint.
 task<FetchResponse::PartitionData> fetch_partition(Observer& observer, FetchRequest request) {
@@ -110,7 +110,7 @@ task<void> list_observers(TestBroker& node) {
 
 TEST(MetadataFetchHandler, fetching_node_is_listed_as_observer) { Machine().run(list_observers, {}); }
 
-task<raft::Snapshot> download(TestBroker& node, raft::SnapshotId id, LeaderEpoch leader_epoch) {
+task<raft::Snapshot> download_snapshot(TestBroker& node, raft::SnapshotId id, LeaderEpoch leader_epoch) {
   TestBroker connection = connect_to_controller(node);
   Bytes bytes;
   int64_t size_bytes = 1;
@@ -125,11 +125,11 @@ task<raft::Snapshot> download(TestBroker& node, raft::SnapshotId id, LeaderEpoch
     partition_request.snapshot_id.epoch = id.epoch.value();
     partition_request.position = static_cast<int64_t>(bytes.size());
     const auto response = co_await connection.send<FetchSnapshotResponse>(std::move(request));
-    const auto& part = response.topics.at(0).partitions.at(0);
-    EXPECT_EQ(part.error_code, ErrorCode::none);
-    if (part.error_code != ErrorCode::none) co_return raft::Snapshot{};
-    size_bytes = part.size;
-    bytes.insert(bytes.end(), part.unaligned_records.bytes.begin(), part.unaligned_records.bytes.end());
+    const auto& chunk = response.topics.at(0).partitions.at(0);
+    EXPECT_EQ(chunk.error_code, ErrorCode::none);
+    if (chunk.error_code != ErrorCode::none) co_return raft::Snapshot{};
+    size_bytes = chunk.size;
+    bytes.insert(bytes.end(), chunk.unaligned_records.bytes.begin(), chunk.unaligned_records.bytes.end());
   }
   auto snapshot = raft::read_snapshot(bytes);
   EXPECT_TRUE(snapshot.has_value()) << snapshot.error();
@@ -147,7 +147,7 @@ task<void> start_from_snapshot(TestBroker& node) {
   const raft::SnapshotId id{Offset(snapshot_id.end_offset), LeaderEpoch(snapshot_id.epoch)};
   EXPECT_GT(id.end_offset, Offset(0));
   if (id.end_offset <= Offset(0)) co_return;
-  observer.load_snapshot(id, co_await download(node, id, observer.leader_epoch));
+  observer.load_snapshot(id, co_await download_snapshot(node, id, observer.leader_epoch));
   EXPECT_EQ(observer.image().find_topic("later"), nullptr);
   co_await observer.fetch_to_end();
   EXPECT_TRUE(same_content(observer.image(), image_of(node)));
@@ -160,7 +160,7 @@ TEST(MetadataFetchHandler, redirects_new_follower_to_latest_snapshot) {
 // --- full disk ---
 
 // Fetches continuously, even while an append is being flushed.
-task<void> follow_until(Observer& observer, const bool& is_done) {
+task<void> fetch_until(Observer& observer, const bool& is_done) {
   (void)co_await observer.fetch();
   runtime::Signal timer;
   while (!is_done) {
@@ -177,7 +177,7 @@ TEST(MetadataFetchHandler, never_serves_records_that_may_be_rolled_back) {
         Observer observer(node, 7);
         bool is_done = false;
         runtime::Scope fetch_tasks;
-        fetch_tasks.spawn(follow_until(observer, is_done));
+        fetch_tasks.spawn(fetch_until(observer, is_done));
         for (uint64_t free_bytes = 0; free_bytes < 3000; free_bytes += 23) {
           machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + free_bytes;
           protocol::CreateTopicsRequest request;
@@ -188,9 +188,9 @@ TEST(MetadataFetchHandler, never_serves_records_that_may_be_rolled_back) {
         is_done = true;
         co_await fetch_tasks.join();
         co_await observer.fetch_to_end();
-        Observer late(node, 8);
-        co_await late.fetch_to_end();
-        EXPECT_EQ(observer.log, late.log);
+        Observer new_observer(node, 8);
+        co_await new_observer.fetch_to_end();
+        EXPECT_EQ(observer.log, new_observer.log);
       },
       {"log.dirs=/a", "metadata.log.dir=/a"});
 }

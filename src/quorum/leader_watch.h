@@ -11,11 +11,11 @@
 
 namespace moldau::quorum {
 
-class LeaderWatch {
+class FetchListener {
  public:
-  virtual ~LeaderWatch() = default;
+  virtual ~FetchListener() = default;
   // Waits until this node is not the leader, and returns the current epoch.
-  [[nodiscard]] virtual runtime::task<LeaderEpoch> wait_to_follow() = 0;
+  [[nodiscard]] virtual runtime::task<LeaderEpoch> wait_until_not_leader() = 0;
   // Reports the epoch and leader (-1 if unknown) from a response. Returns false if the rest of the response must be
   // ignored, because its epoch is stale or cannot be persisted.
   [[nodiscard]] virtual runtime::task<bool> observe_epoch(LeaderEpoch epoch, int32_t leader) = 0;

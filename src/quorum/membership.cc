@@ -33,11 +33,11 @@ task<void> Membership::reconcile(LeaderEpoch epoch) {
     if (const raft::VoterEndpoint* endpoint = quorum_.endpoint_of(id, options_.listener_name)) {
       const raft::Server leader{id, endpoint->host, endpoint->port};
       if (!is_voter)
-        co_await join(leader);
+        co_await join_voter_set(leader);
       else if (co_await send_update_voter(leader))
         co_return;
     }
-    const int64_t until_us = runtime::Shard::current().now_us() + options_.interval_ms * 1000;
+    const int64_t until_us = runtime::Shard::current().now_us() + options_.retry_interval_ms * 1000;
     while (is_follower_in(epoch) && runtime::Shard::current().now_us() < until_us)
       (void)co_await stop_requested_.wait_until(until_us);
   }
@@ -76,7 +76,7 @@ static protocol::RemoveRaftVoterRequest make_remove_voter_request(const raft::Vo
   return request;
 }
 
-task<void> Membership::join(raft::Server leader) {
+task<void> Membership::join_voter_set(raft::Server leader) {
   const auto old_entry = std::ranges::find(quorum_.voters(), quorum_.node_id(), &raft::Voter::id);
   if (old_entry != quorum_.voters().end()) {
     const auto remove_response = co_await peers_.call<protocol::RemoveRaftVoterResponse>(

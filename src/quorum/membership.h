@@ -16,7 +16,7 @@ struct MembershipOptions {
   std::string listener_name;  // the controller listener
   bool auto_join = false;     // controller.quorum.auto.join.enable
   int64_t request_timeout_ms = 2000;
-  int64_t interval_ms = 2000;  // delay between attempts
+  int64_t retry_interval_ms = 2000;  // delay between attempts
 };
 
 class Membership {
@@ -34,7 +34,7 @@ class Membership {
   [[nodiscard]] bool is_voter_entry_current() const;
   // Returns false if the request should be retried.
   [[nodiscard]] runtime::task<bool> send_update_voter(raft::Server leader);
-  [[nodiscard]] runtime::task<void> join(raft::Server leader);
+  [[nodiscard]] runtime::task<void> join_voter_set(raft::Server leader);
 
   const raft::Quorum& quorum_;
   VoterPeers& peers_;

@@ -10,7 +10,7 @@ using namespace server;
 
 namespace {
 
-const std::vector<std::string> one_directory = {"log.dirs=/a", "metadata.log.dir=/a"};
+const std::vector<std::string> single_log_dir_config = {"log.dirs=/a", "metadata.log.dir=/a"};
 
 task<ErrorCode> try_create_topic(TestBroker& broker, std::string topic) {
   protocol::CreateTopicsRequest request;
@@ -52,17 +52,17 @@ TEST(MetadataOnAFullDisk, acknowledged_changes_persist_and_others_are_rejected) 
         for (uint64_t free_bytes = 0; free_bytes < 3000; free_bytes += 23) {
           machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + free_bytes;
           const std::string topic = fmt::format("topic-{}", free_bytes);
-          const ErrorCode created = co_await try_create_topic(broker, topic);
-          if (created == ErrorCode::none) created_topics.insert(topic);
+          const ErrorCode create_error = co_await try_create_topic(broker, topic);
+          if (create_error == ErrorCode::none) created_topics.insert(topic);
           const std::string value = std::to_string(1'000'000 + free_bytes);
-          const ErrorCode set = co_await try_set_retention(broker, "t", value);
-          if (set == ErrorCode::none) retention = value;
-          for (const ErrorCode error : {created, set}) {
+          const ErrorCode alter_error = co_await try_set_retention(broker, "t", value);
+          if (alter_error == ErrorCode::none) retention = value;
+          for (const ErrorCode error : {create_error, alter_error}) {
             EXPECT_TRUE(error == ErrorCode::none || error == ErrorCode::kafka_storage_error) << error_name(error);
             rejected += error == ErrorCode::none ? 0 : 1;
           }
           EXPECT_EQ(broker.broker().replicas.first_shard().image->find_topic(topic) != nullptr,
-                    created == ErrorCode::none)
+                    create_error == ErrorCode::none)
               << topic;
           EXPECT_EQ(retention_of(broker, "t"), retention);
           machine.node.disk.capacity_bytes = UINT64_MAX;
@@ -71,7 +71,7 @@ TEST(MetadataOnAFullDisk, acknowledged_changes_persist_and_others_are_rejected) 
         co_await create(broker, "later", 1);
         created_topics.insert("later");
       },
-      one_directory);
+      single_log_dir_config);
   EXPECT_GT(rejected, 10);
   EXPECT_GT(created_topics.size(), 10u);
   machine.run(
@@ -83,7 +83,7 @@ TEST(MetadataOnAFullDisk, acknowledged_changes_persist_and_others_are_rejected) 
         EXPECT_EQ(retention_of(broker, "t"), retention);
         co_return;
       },
-      one_directory);
+      single_log_dir_config);
 }
 
 }  // namespace

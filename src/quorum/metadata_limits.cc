@@ -34,7 +34,7 @@ std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& recor
                                           const metadata::MetadataImage& image, int32_t node_id,
                                           const runtime::MemoryPlan& plan) {
   if (records.size() < 1000 && std::ranges::any_of(records, creates_internal_topic)) return std::nullopt;
-  if (exceeds_local_replica_limit(records, image, node_id, plan.replicas))
+  if (exceeds_local_replica_limit(records, image, node_id, plan.max_replicas))
     return "A broker would have more partitions than its memory limit allows. Delete topics, add brokers, or give it "
            "more memory (moldau.memory.limit.bytes).";
 

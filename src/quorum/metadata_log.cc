@@ -40,10 +40,10 @@ task<Status> MetadataLog::open_for_writing(Offset end) {
   // A log that ends before the latest snapshot is obsolete, so continue at the snapshot's end offset.
   if (replayed_end_ < end) options.log_start_offset = end;
   // The topic ID is a constant, so a bad partition.metadata file can be deleted; opening the log recreates it.
-  const std::string topic_file = fmt::format("{}/{}", directory(), storage::partition_metadata_file);
-  if (const auto text = co_await runtime::read_file(files_, topic_file);
+  const std::string partition_metadata_path = fmt::format("{}/{}", directory(), storage::partition_metadata_file);
+  if (const auto text = co_await runtime::read_file(files_, partition_metadata_path);
       text && storage::decode_partition_metadata(*text).value_or(Uuid{}) != options.topic_id)
-    (void)co_await files_.remove(topic_file);
+    (void)co_await files_.remove(partition_metadata_path);
   storage::LoadReport report;
   auto log = co_await storage::Log::open(std::move(options), &report);
   if (!log) co_return fail(fmt::format("metadata log: {}", log.error().message));
@@ -53,7 +53,7 @@ task<Status> MetadataLog::open_for_writing(Offset end) {
   if (log_->log_end_offset() != end)
     co_return fail(fmt::format("the metadata log ends at offset {}, but was replayed up to offset {}: restart the node",
                                log_->log_end_offset(), end));
-  MOLDAU_CO_TRY(snapshot_ids_, co_await snapshots());
+  MOLDAU_CO_TRY(snapshot_ids_, co_await list_snapshots());
   co_return Status{};
 }
 
@@ -61,7 +61,7 @@ task<Status> MetadataLog::open_for_writing(Offset end) {
 
 std::string MetadataLog::path_of(raft::SnapshotId id) const { return directory() + "/" + raft::snapshot_file_name(id); }
 
-task<result<std::vector<raft::SnapshotId>, std::string>> MetadataLog::snapshots() const {
+task<result<std::vector<raft::SnapshotId>, std::string>> MetadataLog::list_snapshots() const {
   const auto entries = co_await files_.list(directory());
   if (!entries && entries.error().error_number == ENOENT) co_return std::vector<raft::SnapshotId>{};
   if (!entries) co_return fail(entries.error().message());
@@ -73,7 +73,7 @@ task<result<std::vector<raft::SnapshotId>, std::string>> MetadataLog::snapshots(
 }
 
 task<result<LoadedSnapshot, std::string>> MetadataLog::latest_snapshot() const {
-  MOLDAU_CO_TRY(const std::vector<raft::SnapshotId> ids, co_await snapshots());
+  MOLDAU_CO_TRY(const std::vector<raft::SnapshotId> ids, co_await list_snapshots());
   if (ids.empty()) co_return LoadedSnapshot{};
   const std::string path = path_of(ids.back());
   const auto bytes = co_await runtime::read_file(files_, path);
@@ -117,23 +117,23 @@ task<result<raft::SnapshotInfo, std::string>> MetadataLog::describe_snapshot(raf
   if (cached != snapshot_infos_.end()) co_return *cached;
   const auto bytes = co_await runtime::read_file(files_, path_of(id));
   if (!bytes) co_return fail(bytes.error().message());
-  raft::SnapshotInfo found{.id = id, .size_bytes = static_cast<int64_t>(bytes->size())};
+  raft::SnapshotInfo info{.id = id, .size_bytes = static_cast<int64_t>(bytes->size())};
   // An unreadable old snapshot is useless: it keeps timestamp 0, so it expires first.
   if (const auto snapshot = raft::read_snapshot(*bytes))
-    found.last_contained_timestamp_ms = snapshot->last_contained_log_timestamp_ms;
-  co_return found;
+    info.last_contained_timestamp_ms = snapshot->last_contained_log_timestamp_ms;
+  co_return info;
 }
 
-task<Status> MetadataLog::clean(MetadataRetention retention, int64_t now_ms) {
-  MOLDAU_CO_TRY(const std::vector<raft::SnapshotId> ids, co_await snapshots());
-  std::vector<raft::SnapshotInfo> found;
+task<Status> MetadataLog::apply_retention(MetadataRetention retention, int64_t now_ms) {
+  MOLDAU_CO_TRY(const std::vector<raft::SnapshotId> ids, co_await list_snapshots());
+  std::vector<raft::SnapshotInfo> infos;
   for (const raft::SnapshotId id : ids) {
     MOLDAU_CO_TRY(raft::SnapshotInfo info, co_await describe_snapshot(id));
-    found.push_back(info);
+    infos.push_back(info);
   }
-  snapshot_infos_ = found;
+  snapshot_infos_ = infos;
   const raft::RetentionPlan plan =
-      raft::plan_retention(std::move(found), static_cast<int64_t>(log_->size_bytes()), log_->log_start_offset(), now_ms,
+      raft::plan_retention(std::move(infos), static_cast<int64_t>(log_->size_bytes()), log_->log_start_offset(), now_ms,
                            retention.bytes, retention.ms);
   // Advance the log start offset before deleting snapshots, so that a snapshot always exists at the log start offset.
   if (plan.new_log_start) {
@@ -153,7 +153,7 @@ task<Status> MetadataLog::clean(MetadataRetention retention, int64_t now_ms) {
 
 // --- quorum-state ---
 
-task<result<std::optional<raft::QuorumState>, std::string>> MetadataLog::read_state() const {
+task<result<std::optional<raft::QuorumState>, std::string>> MetadataLog::read_quorum_state_file() const {
   const std::string path = directory() + "/" + std::string(raft::quorum_state_file_name);
   const auto bytes = co_await runtime::read_file(files_, path);
   if (!bytes && bytes.error().error_number == ENOENT) co_return std::optional<raft::QuorumState>();
@@ -167,7 +167,7 @@ task<result<std::optional<raft::QuorumState>, std::string>> MetadataLog::read_st
   co_return std::optional<raft::QuorumState>(std::move(*state));
 }
 
-task<Status> MetadataLog::write_state(std::string text) {
+task<Status> MetadataLog::write_quorum_state_file(std::string text) {
   const std::string path = directory() + "/" + std::string(raft::quorum_state_file_name);
   const auto written = co_await runtime::write_file_atomically(files_, path, to_bytes(text));
   if (written) co_return Status{};
@@ -195,7 +195,7 @@ task<Status> MetadataLog::create_marker(std::string_view file_name) {
 // --- log ---
 
 task<result<bool, std::string>> MetadataLog::replay_segment(std::string path, Offset from, Offset& next,
-                                                            const Apply& apply) {
+                                                            const BatchCallback& apply) {
   const auto file = co_await files_.open(std::move(path), runtime::OpenMode::read);
   if (!file) co_return fail(file.error().message());
   const auto size_bytes = co_await (*file)->size();
@@ -211,12 +211,12 @@ task<result<bool, std::string>> MetadataLog::replay_segment(std::string path, Of
     if (scanner.header().base_offset != next || !protocol::is_crc_valid_any_magic(scanner.bytes())) co_return false;
     next = scanner.header().next_offset();
     if (next <= from) continue;
-    MOLDAU_CO_TRY(const raft::ParsedBatches read, raft::read_batches(scanner.bytes()));
-    for (const raft::MetadataBatch& batch : read.batches) MOLDAU_CO_CHECK(apply(batch));
+    MOLDAU_CO_TRY(const raft::ParsedBatches parsed, raft::read_batches(scanner.bytes()));
+    for (const raft::MetadataBatch& batch : parsed.batches) MOLDAU_CO_CHECK(apply(batch));
   }
 }
 
-task<Status> MetadataLog::replay(Offset from, const Apply& apply) {
+task<Status> MetadataLog::replay(Offset from, const BatchCallback& apply) {
   const auto entries = co_await files_.list(directory());
   if (!entries && entries.error().error_number == ENOENT) co_return Status{};
   if (!entries) co_return fail(entries.error().message());
@@ -241,27 +241,27 @@ task<Status> MetadataLog::replay(Offset from, const Apply& apply) {
 
 task<result<void, AppendFailure>> MetadataLog::append(ByteView batches, LeaderEpoch epoch) {
   const int64_t start_ms = options_.environment->uptime_ms();
-  writing_since_ms_ = start_ms;
+  append_start_ms_ = start_ms;
   auto appended = co_await append_and_flush(batches, epoch);
-  writing_since_ms_.reset();
-  written_ms_ = options_.environment->uptime_ms();
-  times_ = {.last_ms = written_ms_ - start_ms, .last_end = log_->log_end_offset()};
+  append_start_ms_.reset();
+  last_append_end_ms_ = options_.environment->uptime_ms();
+  append_latency_ = {.last_duration_ms = last_append_end_ms_ - start_ms, .last_end_offset = log_->log_end_offset()};
   co_return appended;
 }
 
-MetadataLog::WriteTimes MetadataLog::write_times() const {
+MetadataLog::AppendLatency MetadataLog::append_latency() const {
   const int64_t now_ms = options_.environment->uptime_ms();
-  WriteTimes times = times_;
-  times.pending_ms = now_ms - writing_since_ms_.value_or(now_ms);
-  times.since_last_ms = now_ms - written_ms_;
-  return times;
+  AppendLatency latency = append_latency_;
+  latency.pending_ms = now_ms - append_start_ms_.value_or(now_ms);
+  latency.since_last_append_ms = now_ms - last_append_end_ms_;
+  return latency;
 }
 
 task<result<void, AppendFailure>> MetadataLog::append_and_flush(ByteView batches, LeaderEpoch epoch) {
-  const Offset before = log_->log_end_offset();
+  const Offset old_end_offset = log_->log_end_offset();
   if (const auto appended = co_await log_->append_as_follower(batches, epoch); !appended) {
     // A full disk leaves the log unchanged, and later appends may succeed.
-    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == before;
+    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == old_end_offset;
     co_return fail(AppendFailure{appended.error().message, is_retriable});
   }
   if (MOLDAU_MUTANT("unflushed-metadata-confirmed")) co_return result<void, AppendFailure>{};
@@ -269,26 +269,26 @@ task<result<void, AppendFailure>> MetadataLog::append_and_flush(ByteView batches
     // The flush can fail because the disk has no space for the indexes. The batches have not been exposed to followers
     // yet, so they can be rolled back. Even if the truncation cannot write its checkpoints, the batches are removed,
     // and the next append writes the checkpoints.
-    if (!log_->is_offline()) (void)co_await log_->truncate_to(before);
-    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == before;
+    if (!log_->is_offline()) (void)co_await log_->truncate_to(old_end_offset);
+    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == old_end_offset;
     co_return fail(AppendFailure{flushed.error().message, is_retriable});
   }
   co_return result<void, AppendFailure>{};
 }
 
 task<result<void, AppendFailure>> MetadataLog::append_without_flush(ByteView batches, LeaderEpoch epoch) {
-  const Offset before = log_->log_end_offset();
+  const Offset old_end_offset = log_->log_end_offset();
   if (const auto appended = co_await log_->append_as_follower(batches, epoch); !appended) {
-    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == before;
+    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == old_end_offset;
     co_return fail(AppendFailure{appended.error().message, is_retriable});
   }
   co_return result<void, AppendFailure>{};
 }
 
-Offset MetadataLog::truncation_offset(raft::Observer::Truncate leader) const {
-  const auto local = log_->end_offset_for_epoch(leader.epoch);
+Offset MetadataLog::truncation_offset(raft::Observer::Truncate diverging) const {
+  const auto local = log_->end_offset_for_epoch(diverging.epoch);
   if (!local) return log_->log_start_offset();
-  return local->epoch == leader.epoch ? std::min(local->end_offset, leader.end_offset) : local->end_offset;
+  return local->epoch == diverging.epoch ? std::min(local->end_offset, diverging.end_offset) : local->end_offset;
 }
 
 task<result<Offset, std::string>> MetadataLog::truncate_to(Offset offset) {
@@ -302,7 +302,7 @@ task<Status> MetadataLog::truncate_to_snapshot(raft::SnapshotId id) {
   co_return Status{};
 }
 
-raft::LeaderLog MetadataLog::describe() const {
+raft::LeaderLog MetadataLog::leader_view() const {
   raft::LeaderLog log;
   log.start = log_->log_start_offset();
   log.end = log_->high_watermark();

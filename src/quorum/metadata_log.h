@@ -55,10 +55,10 @@ class MetadataLog {
   std::function<void(const std::string&)> on_corruption;
 
   [[nodiscard]] runtime::task<result<LoadedSnapshot, std::string>> latest_snapshot() const;
-  [[nodiscard]] runtime::task<result<std::optional<raft::QuorumState>, std::string>> read_state() const;
+  [[nodiscard]] runtime::task<result<std::optional<raft::QuorumState>, std::string>> read_quorum_state_file() const;
   // Calls `apply` with each batch that ends after `from`, in order. Skips a torn final batch left by a crash.
-  using Apply = std::function<result<void, std::string>(const raft::MetadataBatch&)>;
-  [[nodiscard]] runtime::task<result<void, std::string>> replay(Offset from, const Apply& apply);
+  using BatchCallback = std::function<result<void, std::string>(const raft::MetadataBatch&)>;
+  [[nodiscard]] runtime::task<result<void, std::string>> replay(Offset from, const BatchCallback& apply);
 
   // Opens the log for writing, creating it if needed. The log end offset must equal `end`, the offset at which the
   // replay ended; if the latest snapshot is ahead of the log, the log restarts at the snapshot's end offset. Call this
@@ -66,7 +66,7 @@ class MetadataLog {
   [[nodiscard]] runtime::task<result<void, std::string>> open_for_writing(Offset end);
 
   // Atomically replaces and fsyncs the quorum-state file.
-  [[nodiscard]] runtime::task<result<void, std::string>> write_state(std::string text);
+  [[nodiscard]] runtime::task<result<void, std::string>> write_quorum_state_file(std::string text);
 
   // Markers are empty files that flag a property of the log: raft::sole_voter_file_name, and raft::blank_log_file_name
   // for a log that may be missing acknowledged records, as after a disk replacement (see raft::Elections).
@@ -80,7 +80,7 @@ class MetadataLog {
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append_without_flush(ByteView batches, LeaderEpoch epoch);
   [[nodiscard]] Offset end() const { return log_->log_end_offset(); }
   // The offset at which this log diverges from the leader's, given the leader's diverging epoch and its end offset.
-  [[nodiscard]] Offset truncation_offset(raft::Observer::Truncate leader) const;
+  [[nodiscard]] Offset truncation_offset(raft::Observer::Truncate diverging) const;
   // Returns the new log end offset.
   [[nodiscard]] runtime::task<result<Offset, std::string>> truncate_to(Offset offset);
   // Truncates the log fully and restarts it at the end offset of a snapshot, which must be on disk.
@@ -91,11 +91,11 @@ class MetadataLog {
 
   [[nodiscard]] runtime::task<result<void, std::string>> write_snapshot(raft::SnapshotId id, Bytes bytes);
   // Deletes old snapshots and the log below the oldest retained snapshot (KIP-630). Always retains the latest snapshot.
-  [[nodiscard]] runtime::task<result<void, std::string>> clean(MetadataRetention retention, int64_t now_ms);
+  [[nodiscard]] runtime::task<result<void, std::string>> apply_retention(MetadataRetention retention, int64_t now_ms);
 
   // The view of the log that is served to followers. Unflushed records are never exposed, because a failed append is
   // rolled back and its offsets are reused in the same epoch, so a follower could not detect the divergence.
-  [[nodiscard]] raft::LeaderLog describe() const;
+  [[nodiscard]] raft::LeaderLog leader_view() const;
   [[nodiscard]] runtime::task<storage::log_result<storage::ReadInfo>> read(Offset from, uint32_t max_bytes);
   // Null if there is no such snapshot.
   [[nodiscard]] runtime::task<std::optional<SnapshotFile>> open_snapshot(raft::SnapshotId id) const;
@@ -103,13 +103,13 @@ class MetadataLog {
   [[nodiscard]] runtime::task<void> verify_snapshot(raft::SnapshotId id) const;
 
   // The latency of append(), in milliseconds.
-  struct WriteTimes {
-    int64_t pending_ms = 0;  // elapsed time of the append in progress
-    int64_t last_ms = 0;     // duration of the last completed append
-    int64_t since_last_ms = 0;
-    Offset last_end{0};
+  struct AppendLatency {
+    int64_t pending_ms = 0;        // elapsed time of the append in progress
+    int64_t last_duration_ms = 0;  // duration of the last completed append
+    int64_t since_last_append_ms = 0;
+    Offset last_end_offset{0};
   };
-  [[nodiscard]] WriteTimes write_times() const;
+  [[nodiscard]] AppendLatency append_latency() const;
 
   [[nodiscard]] runtime::task<void> close();
 
@@ -120,9 +120,9 @@ class MetadataLog {
   // Replays one segment and advances `next`, the next expected offset. Returns false if the segment has an invalid
   // tail.
   [[nodiscard]] runtime::task<result<bool, std::string>> replay_segment(std::string path, Offset from, Offset& next,
-                                                                        const Apply& apply);
+                                                                        const BatchCallback& apply);
   [[nodiscard]] runtime::task<result<raft::SnapshotInfo, std::string>> describe_snapshot(raft::SnapshotId id) const;
-  [[nodiscard]] runtime::task<result<std::vector<raft::SnapshotId>, std::string>> snapshots() const;
+  [[nodiscard]] runtime::task<result<std::vector<raft::SnapshotId>, std::string>> list_snapshots() const;
   [[nodiscard]] std::string path_of(raft::SnapshotId id) const;
 
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append_and_flush(ByteView batches, LeaderEpoch epoch);
@@ -134,9 +134,9 @@ class MetadataLog {
   storage::LogOptions options_;
   std::shared_ptr<storage::Log> log_;           // null before open_for_writing()
   std::vector<raft::SnapshotId> snapshot_ids_;  // on disk, ascending; empty before open_for_writing()
-  std::optional<int64_t> writing_since_ms_;     // uptime at which the append in progress started
-  int64_t written_ms_ = 0;
-  WriteTimes times_;
+  std::optional<int64_t> append_start_ms_;      // uptime at which the append in progress started
+  int64_t last_append_end_ms_ = 0;
+  AppendLatency append_latency_;
   Offset replayed_end_{0};                          // the log end offset found by replay()
   std::vector<raft::SnapshotInfo> snapshot_infos_;  // cached snapshot sizes and timestamps
 };

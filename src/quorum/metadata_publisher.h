@@ -30,12 +30,12 @@ class MetadataPublisher {
   [[nodiscard]] runtime::task<void> start(metadata::MetadataImagePtr image);
   void publish(metadata::PublishedMetadata published);
   // These return once everything published before the call is visible or applied on all shards, or at the deadline.
-  [[nodiscard]] runtime::task<void> wait_until_visible() { return wait_for(visible_); }
+  [[nodiscard]] runtime::task<void> wait_until_visible() { return wait_for(visible_count_); }
   [[nodiscard]] runtime::task<void> wait_until_applied(int64_t deadline_us = INT64_MAX) {
-    return wait_for(applied_, deadline_us);
+    return wait_for(applied_count_, deadline_us);
   }
   // Whether all shards have applied every published image.
-  [[nodiscard]] bool is_idle() const { return applied_ == published_; }
+  [[nodiscard]] bool is_idle() const { return applied_count_ == published_count_; }
   // The offset of the latest image that every shard has applied; no_offset before start().
   [[nodiscard]] Offset applied_offset() const { return applied_offset_; }
   // Delivers the pending changes, and ignores later ones.
@@ -47,11 +47,11 @@ class MetadataPublisher {
 
   Steps steps_;
   std::optional<metadata::PublishedMetadata> pending_;
-  bool is_open_ = false;
+  bool is_running_ = false;
   bool is_delivering_ = false;
-  uint64_t published_ = 0;  // number of images published
-  uint64_t visible_ = 0;    // number of images visible on all shards
-  uint64_t applied_ = 0;    // number of images applied on all shards
+  uint64_t published_count_ = 0;  // number of images published
+  uint64_t visible_count_ = 0;    // number of images visible on all shards
+  uint64_t applied_count_ = 0;    // number of images applied on all shards
   Offset applied_offset_ = no_offset;
   runtime::Signal advanced_;
   runtime::Scope deliveries_;

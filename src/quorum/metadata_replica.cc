@@ -28,26 +28,27 @@ MetadataReplica::MetadataReplica(runtime::Environment& environment, MetadataStat
                                 .security = options_.security}) {}
 
 task<bool> MetadataReplica::wait_until_caught_up(int64_t deadline_us) {
-  while (!is_caught_up_ && !stopping_)
+  while (!has_caught_up_ && !stopping_)
     if (!co_await advanced_.wait_until(deadline_us)) break;
-  co_return is_caught_up_;
+  co_return has_caught_up_;
 }
 
 // --- fetching ---
 
 task<void> MetadataReplica::fetch_until_stopped() {
   while (!stopping_) {
-    if (options_.watch != nullptr) {
-      const LeaderEpoch epoch = co_await options_.watch->wait_to_follow();
-      observer_.observe_epoch(epoch, options_.watch->leader());
+    if (options_.fetch_listener != nullptr) {
+      const LeaderEpoch epoch = co_await options_.fetch_listener->wait_until_not_leader();
+      observer_.observe_epoch(epoch, options_.fetch_listener->leader());
     }
     if (!observer_.leader())
-      observer_.set_bootstrap(options_.watch != nullptr ? options_.watch->servers() : known_servers());
+      observer_.set_bootstrap_servers(options_.fetch_listener != nullptr ? options_.fetch_listener->servers()
+                                                                         : known_servers());
     const auto connection = co_await connection_.connect_to(observer_.server());
     if (stopping_) break;
     if (!connection) {
       on_leader_lost();
-      co_await retry_later(connection.error().message);
+      co_await back_off(connection.error().message);
       continue;
     }
     if (const Status fetched = co_await fetch_once(**connection); !fetched) {
@@ -56,25 +57,26 @@ task<void> MetadataReplica::fetch_until_stopped() {
       options_.on_fatal_error(fetched.error());
       co_return;
     }
-    if (options_.watch == nullptr) co_await persist_epoch();
+    if (options_.fetch_listener == nullptr) co_await persist_epoch();
   }
 }
 
 // Includes the voters from the log, because the configured controllers may no longer exist.
 std::vector<raft::Server> MetadataReplica::known_servers() const {
-  return raft::with_voters(options_.observer.bootstrap, state_.history().quorum().voters, options_.observer.node_id,
-                           options_.controller_listener);
+  return raft::with_voters(options_.observer.bootstrap_servers, state_.history().quorum().voters,
+                           options_.observer.node_id, options_.controller_listener);
 }
 
 void MetadataReplica::on_leader_lost() {
-  if (options_.watch != nullptr && observer_.leader()) options_.watch->on_leader_lost(observer_.leader()->id);
+  if (options_.fetch_listener != nullptr && observer_.leader())
+    options_.fetch_listener->on_leader_lost(observer_.leader()->id);
   observer_.on_request_failed();
 }
 
 // A voter must persist an epoch before acting in it, or it could return to an older epoch after a crash.
 task<bool> MetadataReplica::confirm_epoch() {
-  if (options_.watch == nullptr) return runtime::ready(true);
-  return options_.watch->observe_epoch(observer_.epoch(), observer_.leader() ? observer_.leader()->id : -1);
+  if (options_.fetch_listener == nullptr) return runtime::ready(true);
+  return options_.fetch_listener->observe_epoch(observer_.epoch(), observer_.leader() ? observer_.leader()->id : -1);
 }
 
 // Returns only fatal errors; all other failures are retried.
@@ -82,48 +84,49 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
   const raft::LogEnd end{
       .offset = state_.history().end(), .epoch = state_.history().last_epoch(), .high_watermark = high_watermark_};
   const int64_t request_time_us = runtime::Shard::current().now_us();
-  const auto response = co_await connection.call<protocol::FetchResponse>(observer_.fetch(end));
+  const auto response = co_await connection.call<protocol::FetchResponse>(observer_.make_fetch_request(end));
   if (!response) {
     // The leader may have crashed, so report it as lost without waiting for the fetch timeout. Retry the same node
     // once, in case only the connection failed.
     if (response.error().kind == client::Error::Kind::disconnected && !std::exchange(was_disconnected_, true)) {
-      if (options_.watch != nullptr && observer_.leader()) options_.watch->on_leader_lost(observer_.leader()->id);
+      if (options_.fetch_listener != nullptr && observer_.leader())
+        options_.fetch_listener->on_leader_lost(observer_.leader()->id);
       co_return Status{};
     }
     observer_.on_request_failed();
-    co_await retry_later(response.error().message);
+    co_await back_off(response.error().message);
     co_return Status{};
   }
   was_disconnected_ = false;
   const std::optional<raft::Server> previous_leader = observer_.leader();
   const raft::Observer::Step step = observer_.on_fetch_response(response->message);
-  const bool is_current = co_await confirm_epoch();
+  const bool is_epoch_current = co_await confirm_epoch();
   if (const auto* retry = std::get_if<raft::Observer::Retry>(&step)) {
     // The presumed leader is no longer the leader. Report that explicitly, because a controller outside the voter set
     // has no election timer that would detect it.
-    if (previous_leader && !observer_.leader() && options_.watch != nullptr)
-      options_.watch->on_leader_lost(previous_leader->id);
+    if (previous_leader && !observer_.leader() && options_.fetch_listener != nullptr)
+      options_.fetch_listener->on_leader_lost(previous_leader->id);
     if (retry->is_immediate) co_return Status{};
     std::string reason = fmt::format("{}: {}", connection.address(), retry->reason);
-    connection_.drop();
-    co_await retry_later(std::move(reason));
+    connection_.disconnect();
+    co_await back_off(std::move(reason));
     co_return Status{};
   }
   // Either this node or the responding controller may be the misconfigured node, so the error is not fatal. Keep
   // retrying, since a controller of the right cluster may come back.
   if (std::holds_alternative<raft::Observer::WrongCluster>(step)) {
     observer_.on_request_failed();
-    connection_.drop();
-    co_await retry_later(
+    connection_.disconnect();
+    co_await back_off(
         fmt::format("INCONSISTENT_CLUSTER_ID: a controller belongs to a different cluster than this node, which is in "
                     "cluster {}. If the other nodes form a working cluster, this node has a volume from another "
                     "installation: stop it, and restart it with empty log directories",
                     options_.observer.cluster_id.value_or("")));
     co_return Status{};
   }
-  if (!is_current) co_return Status{};
+  if (!is_epoch_current) co_return Status{};
   if (const auto* download_step = std::get_if<raft::Observer::Download>(&step))
-    co_return co_await download(connection, download_step->id);
+    co_return co_await download_snapshot(connection, download_step->id);
   const runtime::Mutex::Guard guard = co_await state_.log_mutex().lock();
   // Check again: the epoch may have changed while this task waited for the lock, and a response from a deposed leader
   // must not modify the log.
@@ -131,7 +134,7 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
   if (const auto* truncate = std::get_if<raft::Observer::Truncate>(&step)) {
     if (auto truncated = co_await state_.truncate(*truncate, observer_.epoch()); !truncated)
       co_return co_await handle_failure(std::move(truncated.error()));
-    if (options_.watch != nullptr) options_.watch->on_log_changed();
+    if (options_.fetch_listener != nullptr) options_.fetch_listener->on_log_changed();
     co_return Status{};
   }
   co_return co_await append(std::get<raft::Observer::Append>(step), request_time_us);
@@ -139,10 +142,10 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
 
 task<Status> MetadataReplica::append(raft::Observer::Append append, int64_t request_time_us) {
   if (!append.records.empty()) {
-    const bool is_voter = options_.watch != nullptr;
+    const bool is_voter = options_.fetch_listener != nullptr;
     if (auto appended = co_await state_.append(append.records, append.leader_epoch, is_voter); !appended)
       co_return co_await handle_failure(std::move(appended.error()));
-    if (is_voter) options_.watch->on_log_changed();
+    if (is_voter) options_.fetch_listener->on_log_changed();
   }
   last_error_.clear();
   logged_error_.clear();
@@ -152,32 +155,32 @@ task<Status> MetadataReplica::append(raft::Observer::Append append, int64_t requ
     MOLDAU_CO_CHECK(state_.commit(high_watermark_));
   }
   const bool is_up_to_date = append.high_watermark >= Offset(0) && high_watermark_ >= append.high_watermark;
-  if (options_.watch != nullptr) options_.watch->on_leader_response(is_up_to_date);
+  if (options_.fetch_listener != nullptr) options_.fetch_listener->on_leader_response(is_up_to_date);
   if (is_up_to_date) {
-    is_caught_up_ = true;
+    has_caught_up_ = true;
     if (state_.publisher().is_idle()) options_.on_up_to_date(request_time_us);
     advanced_.notify_all();
   }
   co_return Status{};
 }
 
-task<Status> MetadataReplica::download(BrokerConnection& connection, raft::SnapshotId id) {
+task<Status> MetadataReplica::download_snapshot(BrokerConnection& connection, raft::SnapshotId id) {
   Bytes snapshot;
   while (true) {
     const auto position = static_cast<int64_t>(snapshot.size());
     const auto response =
-        co_await connection.call<protocol::FetchSnapshotResponse>(observer_.fetch_snapshot(id, position));
+        co_await connection.call<protocol::FetchSnapshotResponse>(observer_.make_fetch_snapshot_request(id, position));
     if (!response) {
       observer_.on_request_failed();
-      co_await retry_later(response.error().message);
+      co_await back_off(response.error().message);
       co_return Status{};
     }
     const auto outcome = observer_.on_snapshot_response(response->message, id, position);
     if (const auto* retry = std::get_if<raft::Observer::Retry>(&outcome)) {
-      if (!retry->is_immediate) co_await retry_later(retry->reason);
+      if (!retry->is_immediate) co_await back_off(retry->reason);
       co_return Status{};
     }
-    if (options_.watch != nullptr) options_.watch->on_leader_response(false);
+    if (options_.fetch_listener != nullptr) options_.fetch_listener->on_leader_response(false);
     const auto& chunk = std::get<raft::Observer::Chunk>(outcome);
     snapshot.insert(snapshot.end(), chunk.bytes.begin(), chunk.bytes.end());
     if (static_cast<int64_t>(snapshot.size()) >= chunk.size_bytes) break;
@@ -185,10 +188,10 @@ task<Status> MetadataReplica::download(BrokerConnection& connection, raft::Snaps
   log_info("downloaded the metadata snapshot at offset {}: {} bytes", id.end_offset, snapshot.size());
   const runtime::Mutex::Guard guard = co_await state_.log_mutex().lock();
   if (!co_await confirm_epoch()) co_return Status{};
-  if (auto started = co_await state_.install_snapshot(id, std::move(snapshot), observer_.epoch()); !started)
-    co_return co_await handle_failure(std::move(started.error()));
+  if (auto installed = co_await state_.install_snapshot(id, std::move(snapshot), observer_.epoch()); !installed)
+    co_return co_await handle_failure(std::move(installed.error()));
   high_watermark_ = id.end_offset;
-  if (options_.watch != nullptr) options_.watch->on_log_changed();
+  if (options_.fetch_listener != nullptr) options_.fetch_listener->on_log_changed();
   co_return Status{};
 }
 
@@ -197,25 +200,25 @@ task<Status> MetadataReplica::download(BrokerConnection& connection, raft::Snaps
 // Writes the epoch to quorum-state even on a broker-only node, because Apache Kafka reads the epoch from that file and
 // must be able to start on this directory.
 task<void> MetadataReplica::persist_epoch() {
-  if (observer_.epoch() == written_epoch_) co_return;
-  written_epoch_ = observer_.epoch();
+  if (observer_.epoch() == persisted_epoch_) co_return;
+  persisted_epoch_ = observer_.epoch();
   raft::QuorumState state;
-  state.leader_epoch = written_epoch_.value();
+  state.leader_epoch = persisted_epoch_.value();
   state.leader_id = observer_.leader() ? observer_.leader()->id : -1;
   state.data_version = state_.history().quorum().kraft_version >= 1 ? int16_t{1} : int16_t{0};
   if (state.data_version == 0)
-    for (const raft::Server& server : options_.observer.bootstrap)
+    for (const raft::Server& server : options_.observer.bootstrap_servers)
       if (server.id >= 0) state.current_voters.push_back(server.id);
   if (const Status written = co_await state_.save_quorum_state(state); !written) log_warning("{}", written.error());
 }
 
 task<Status> MetadataReplica::handle_failure(AppendFailure failure) {
   if (!failure.is_retriable) co_return fail(std::move(failure.message));
-  co_await retry_later(std::move(failure.message));
+  co_await back_off(std::move(failure.message));
   co_return Status{};
 }
 
-task<void> MetadataReplica::retry_later(std::string reason) {
+task<void> MetadataReplica::back_off(std::string reason) {
   const runtime::Shard& shard = runtime::Shard::current();
   if (!stopping_ && reason != logged_error_ && shard.now_us() >= next_warning_us_) {
     logged_error_ = reason;

@@ -28,8 +28,8 @@ struct MetadataReplicaOptions {
   // is used because the response may be stale if this process was paused.
   std::function<void(int64_t request_time_us)> on_up_to_date;
   std::function<void(const std::string&)>
-      on_fatal_error;            // called once, with a message, if replication fails permanently
-  LeaderWatch* watch = nullptr;  // null on a broker-only node
+      on_fatal_error;                       // called once, with a message, if replication fails permanently
+  FetchListener* fetch_listener = nullptr;  // null on a broker-only node
 };
 
 class MetadataReplica {
@@ -56,23 +56,23 @@ class MetadataReplica {
   runtime::task<void> fetch_until_stopped();
   [[nodiscard]] runtime::task<Status> fetch_once(client::BrokerConnection& connection);
   [[nodiscard]] runtime::task<Status> append(raft::Observer::Append append, int64_t request_time_us);
-  [[nodiscard]] runtime::task<Status> download(client::BrokerConnection& connection, raft::SnapshotId id);
+  [[nodiscard]] runtime::task<Status> download_snapshot(client::BrokerConnection& connection, raft::SnapshotId id);
   [[nodiscard]] std::vector<raft::Server> known_servers() const;
   [[nodiscard]] runtime::task<bool> confirm_epoch();
   void on_leader_lost();
   runtime::task<void> persist_epoch();
   // Backs off after a retriable error; returns any other error.
   [[nodiscard]] runtime::task<Status> handle_failure(AppendFailure failure);
-  runtime::task<void> retry_later(std::string reason);
+  runtime::task<void> back_off(std::string reason);
 
   MetadataState& state_;
   MetadataReplicaOptions options_;
   raft::Observer observer_;
   ControllerConnection connection_;
-  Offset high_watermark_{-1};      // the leader's high watermark, capped at the local log end offset; -1 if unknown
-  bool is_caught_up_ = false;      // has caught up with the leader at least once since startup
-  bool was_disconnected_ = false;  // the last fetch failed because the connection closed
-  LeaderEpoch written_epoch_{-1};  // last epoch written to quorum-state; observers only
+  Offset high_watermark_{-1};        // the leader's high watermark, capped at the local log end offset; -1 if unknown
+  bool has_caught_up_ = false;       // has caught up with the leader at least once since startup
+  bool was_disconnected_ = false;    // the last fetch failed because the connection closed
+  LeaderEpoch persisted_epoch_{-1};  // last epoch written to quorum-state; observers only
   std::string last_error_;
   std::string logged_error_;
   int64_t next_warning_us_ = 0;

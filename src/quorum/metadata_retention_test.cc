@@ -8,9 +8,9 @@ using namespace server;
 
 namespace {
 
-const std::vector<std::string> small_log = {"log.dirs=/a", "metadata.log.dir=/a", "metadata.log.segment.ms=5000",
-                                            "metadata.log.max.record.bytes.between.snapshots=20000",
-                                            "metadata.max.retention.bytes=60000"};
+const std::vector<std::string> small_log_config = {"log.dirs=/a", "metadata.log.dir=/a", "metadata.log.segment.ms=5000",
+                                                   "metadata.log.max.record.bytes.between.snapshots=20000",
+                                                   "metadata.max.retention.bytes=60000"};
 
 struct MetadataDiskUsage {
   uint64_t bytes = 0;
@@ -19,7 +19,7 @@ struct MetadataDiskUsage {
   bool has_first_segment = false;
 };
 
-task<MetadataDiskUsage> measure(runtime::FileSystem& files) {
+task<MetadataDiskUsage> measure_disk_usage(runtime::FileSystem& files) {
   const std::string directory = "/a/__cluster_metadata-0";
   MetadataDiskUsage found;
   const auto entries = co_await files.list(directory);
@@ -68,13 +68,13 @@ TEST(MetadataRetention, disk_usage_stays_bounded_and_state_survives_restart) {
           }
           // Deleted segments are removed after a one-minute delay.
           co_await runtime::sleep_ms(120'000);
-          const MetadataDiskUsage found = co_await measure(broker.broker().replicas.environment.files());
+          const MetadataDiskUsage found = co_await measure_disk_usage(broker.broker().replicas.environment.files());
           EXPECT_LT(found.bytes, 100'000u);
           EXPECT_LT(found.files, 60u);
           EXPECT_GE(found.snapshots, 1u);
           EXPECT_FALSE(found.has_first_segment);
         },
-        small_log);
+        small_log_config);
   }
 }
 

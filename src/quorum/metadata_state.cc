@@ -16,25 +16,25 @@ using runtime::task;
 using Status = result<void, std::string>;
 
 static std::unique_ptr<controller::Controller> make_controller(
-    const std::optional<controller::ControllerOptions>& options, const metadata::MetadataImagePtr& start) {
-  return options ? std::make_unique<controller::Controller>(*options, start) : nullptr;
+    const std::optional<controller::ControllerOptions>& options, const metadata::MetadataImagePtr& initial_image) {
+  return options ? std::make_unique<controller::Controller>(*options, initial_image) : nullptr;
 }
 
 MetadataState::MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOptions options, raft::LogHistory history,
-                             metadata::MetadataImagePtr start)
+                             metadata::MetadataImagePtr initial_image)
     : log_(std::move(log)),
       options_(std::move(options)),
       history_(std::move(history)),
-      controller_(make_controller(options_.controller, start)),
-      loader_(start),
-      image_(std::move(start)),
+      controller_(make_controller(options_.controller, initial_image)),
+      loader_(initial_image),
+      image_(std::move(initial_image)),
       publisher_(options_.steps),
       committed_end_(history_.end()) {}
 
 // --- startup ---
 
 task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(MetadataStateOptions options,
-                                                                              bool is_replaced) {
+                                                                              bool was_log_replaced) {
   MOLDAU_CO_TRY(std::unique_ptr<MetadataLog> log, co_await MetadataLog::open(options.log, options.has_peers));
   MOLDAU_CO_TRY(const LoadedSnapshot newest, co_await log->latest_snapshot());
   MOLDAU_CO_TRY(raft::LogHistory history,
@@ -51,7 +51,7 @@ task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(Me
   MOLDAU_CO_CHECK(co_await opened->log_->replay(opened->history_.end(), [&opened](const raft::MetadataBatch& batch) {
     return opened->add_recovered_batch(batch);
   }));
-  MOLDAU_CO_CHECK(co_await opened->check_against_seal(is_replaced));
+  MOLDAU_CO_CHECK(co_await opened->check_against_seal(was_log_replaced));
   co_return opened;
 }
 
@@ -71,18 +71,18 @@ task<Status> MetadataState::check_cluster_id() {
 
 task<Status> MetadataState::read_quorum_state() {
   if (controller_)
-    progress_ = co_await SealedProgress::read(options_.log.environment->files(), options_.log.health->path());
-  const std::optional<raft::QuorumState> sealed = progress_ ? progress_->seal().state : std::nullopt;
-  auto file_state = co_await log_->read_state();
-  if (!file_state && !sealed) co_return fail(std::move(file_state.error()));
-  if (!file_state) log_warning("quorum-state cannot be read: using its copy in {}", progress_->path());
+    seal_file_ = co_await VoterSealFile::read(options_.log.environment->files(), options_.log.health->path());
+  const std::optional<raft::QuorumState> sealed_state = seal_file_ ? seal_file_->seal().state : std::nullopt;
+  auto file_state = co_await log_->read_quorum_state_file();
+  if (!file_state && !sealed_state) co_return fail(std::move(file_state.error()));
+  if (!file_state) log_warning("quorum-state cannot be read: using its copy in {}", seal_file_->path());
   state_in_file_ = file_state.value_or(std::nullopt);
-  quorum_state_ = raft::newer_state(sealed, state_in_file_);
+  quorum_state_ = raft::newer_state(sealed_state, state_in_file_);
   co_return Status{};
 }
 
-task<Status> MetadataState::check_against_seal(bool is_replaced) {
-  if (!progress_) co_return Status{};
+task<Status> MetadataState::check_against_seal(bool was_log_replaced) {
+  if (!seal_file_) co_return Status{};
   if (options_.has_peers && quorum_state_ && history_.last_epoch().value() > quorum_state_->leader_epoch)
     co_return fail(
         fmt::format("the metadata log in {} has leader epoch {}, but this node has never been in an epoch above {}",
@@ -92,29 +92,29 @@ task<Status> MetadataState::check_against_seal(bool is_replaced) {
   if (quorum_state_ && quorum_state_->leader_epoch - history_.last_epoch().value() > INT32_MAX / 4)
     co_return fail(fmt::format("quorum-state in {} has the implausible epoch {}: remove the file",
                                options_.log.directory, quorum_state_->leader_epoch));
-  const raft::VoterSeal& seal = progress_->seal();
+  const raft::VoterSeal& seal = seal_file_->seal();
   // On a single controller, the caller reports an empty log with a more specific error.
   const bool is_reported_by_caller = !options_.has_peers && options_.has_partitions && history_.end() == Offset(0);
-  if (is_behind() && !is_replaced && !is_reported_by_caller)
+  if (is_missing_committed_records() && !was_log_replaced && !is_reported_by_caller)
     co_return fail(fmt::format(
         "the metadata log in {} ends at offset {}, but everything below offset {} was committed. Nothing was changed. "
         "Restore the directory from a backup; or, to continue without the missing changes, remove {}",
-        options_.log.directory, history_.end(), seal.committed_end, progress_->path()));
+        options_.log.directory, history_.end(), seal.committed_end, seal_file_->path()));
   const bool has_lost_state =
       history_.end() < seal.flushed_end || (history_.end() > Offset(0) ? !quorum_state_ : options_.has_partitions);
-  if (options_.has_peers && progress_->is_copy())
+  if (options_.has_peers && seal_file_->was_copied())
     log_warning(
         "{} was copied or restored from a backup. Until this node has caught up with a leader, its vote counts only in "
         "unanimous elections",
         options_.log.health->path());
   is_blank_ = co_await log_->has_marker(raft::blank_log_file_name) ||
-              (options_.has_peers && (is_replaced || has_lost_state || progress_->is_copy()));
+              (options_.has_peers && (was_log_replaced || has_lost_state || seal_file_->was_copied()));
   co_return Status{};
 }
 
 task<Status> MetadataState::save_quorum_state(raft::QuorumState state) {
-  if (progress_) MOLDAU_CO_CHECK(co_await progress_->save_state(state));
-  co_return co_await log_->write_state(raft::write_quorum_state(state));
+  if (seal_file_) MOLDAU_CO_CHECK(co_await seal_file_->save_state(state));
+  co_return co_await log_->write_quorum_state_file(raft::write_quorum_state(state));
 }
 
 Status MetadataState::add_recovered_batch(const raft::MetadataBatch& batch) {
@@ -134,11 +134,11 @@ task<Status> MetadataState::open_for_writing() {
   }
   // Do not advance the flushed offset to the log end offset: after a crash, the log may contain records that were never
   // flushed.
-  if (progress_)
-    MOLDAU_CO_CHECK(co_await progress_->open_for_writing(std::min(progress_->seal().flushed_end, history_.end())));
+  if (seal_file_)
+    MOLDAU_CO_CHECK(co_await seal_file_->open_for_writing(std::min(seal_file_->seal().flushed_end, history_.end())));
   if (quorum_state_ != state_in_file_) MOLDAU_CO_CHECK(co_await save_quorum_state(*quorum_state_));
   log_->set_fetchable_end(history_.end());
-  history_.start_clock(wall_clock_ms());
+  history_.start_snapshot_timer(wall_clock_ms());
   is_open_ = true;
   co_return Status{};
 }
@@ -147,81 +147,81 @@ task<Status> MetadataState::open_for_writing() {
 
 // The batch CRC does not cover the base offset or leader epoch, so validate them here. Compares against the on-disk log
 // end offset, because a leader's LogHistory already includes the batches being appended.
-result<void, AppendFailure> MetadataState::check_continuation(const std::vector<raft::MetadataBatch>& batches,
-                                                              LeaderEpoch epoch) const {
+result<void, AppendFailure> MetadataState::validate_offsets_and_epochs(const std::vector<raft::MetadataBatch>& batches,
+                                                                       LeaderEpoch epoch) const {
   if (batches.empty()) return fail(AppendFailure{"the leader's records contain no complete batch", true});
-  Offset next = log_->end();
-  LeaderEpoch last = history_.last_epoch();
+  Offset expected_offset = log_->end();
+  LeaderEpoch previous_epoch = history_.last_epoch();
   for (const raft::MetadataBatch& batch : batches) {
-    if (batch.base_offset != next || batch.epoch < last || batch.epoch > epoch)
+    if (batch.base_offset != expected_offset || batch.epoch < previous_epoch || batch.epoch > epoch)
       return fail(
           AppendFailure{fmt::format("the leader's batch at offset {} in epoch {} cannot follow offset {} in epoch {}",
-                                    batch.base_offset, batch.epoch, next - 1, last),
+                                    batch.base_offset, batch.epoch, expected_offset - 1, previous_epoch),
                         true});
-    next = batch.next_offset();
-    last = batch.epoch;
+    expected_offset = batch.next_offset();
+    previous_epoch = batch.epoch;
   }
   return {};
 }
 
 task<result<void, AppendFailure>> MetadataState::append(ByteView batches, LeaderEpoch epoch, bool flush) {
-  const auto read = raft::read_batches(batches);
-  if (!read)
-    co_return fail(AppendFailure{"the leader's records are corrupt: " + read.error(),
+  const auto parsed = raft::read_batches(batches);
+  if (!parsed)
+    co_return fail(AppendFailure{"the leader's records are corrupt: " + parsed.error(),
                                  !MOLDAU_MUTANT("damaged-leader-ends-followers")});
-  MOLDAU_CO_CHECK(check_continuation(read->batches, epoch));
-  const ByteView complete_batches = batches.first(read->valid_bytes);
+  MOLDAU_CO_CHECK(validate_offsets_and_epochs(parsed->batches, epoch));
+  const ByteView complete_batches = batches.first(parsed->valid_bytes);
   if (const auto appended = flush ? co_await log_->append(complete_batches, epoch)
                                   : co_await log_->append_without_flush(complete_batches, epoch);
       !appended)
     co_return fail(appended.error());
-  for (const raft::MetadataBatch& batch : read->batches) {
+  for (const raft::MetadataBatch& batch : parsed->batches) {
     // On the leader, the batch was added to the LogHistory when it was built.
     if (batch.base_offset >= history_.end())
       if (const Status recorded = history_.append(batch); !recorded) co_return fail(AppendFailure{recorded.error()});
     pending_.push_back({batch});
   }
-  if (progress_ && flush) progress_->record_flushed(log_->end());
+  if (seal_file_ && flush) seal_file_->record_flushed(log_->end());
   log_->set_fetchable_end(history_.end());
   co_return result<void, AppendFailure>{};
 }
 
-Status MetadataState::replay(PendingBatch& next) {
-  const raft::MetadataBatch& batch = next.batch;
-  ++replayed_;
+Status MetadataState::replay(PendingBatch& pending) {
+  const raft::MetadataBatch& batch = pending.batch;
+  ++replayed_count_;
   if (batch.is_control) {
     loader().set_kraft_version(history_.quorum().kraft_version);
   } else {
     MOLDAU_TRY(const metadata::MetadataRecords records, decode_records(batch.data));
-    MOLDAU_TRY(next.published, controller_
-                                   ? controller_->replay(records, batch.base_offset, batch.epoch, batch.timestamp_ms)
-                                   : loader_.load(records, batch.base_offset, batch.epoch, batch.timestamp_ms));
+    MOLDAU_TRY(pending.published, controller_
+                                      ? controller_->replay(records, batch.base_offset, batch.epoch, batch.timestamp_ms)
+                                      : loader_.load(records, batch.base_offset, batch.epoch, batch.timestamp_ms));
   }
-  next.is_complete = !loader().is_in_transaction();
+  pending.is_complete = !loader().is_in_transaction();
   return {};
 }
 
 Status MetadataState::replay_all() {
-  while (replayed_ < pending_.size()) MOLDAU_CHECK(replay(pending_[replayed_]));
+  while (replayed_count_ < pending_.size()) MOLDAU_CHECK(replay(pending_[replayed_count_]));
   return {};
 }
 
 Status MetadataState::commit(Offset high_watermark) {
   const bool apply_uncommitted = MOLDAU_MUTANT("uncommitted-metadata-applied");
-  size_t in_image = 0;
+  size_t applied_count = 0;
   for (size_t i = 0; i < pending_.size(); ++i) {
-    PendingBatch& next = pending_[i];
-    if (next.batch.next_offset() > high_watermark && !apply_uncommitted) break;
-    if (i == replayed_) MOLDAU_CHECK(replay(next));
-    committed_end_ = std::max(committed_end_, next.batch.next_offset());
-    if (next.is_complete) in_image = i + 1;
-    if (!next.published) continue;
-    image_ = next.published->image;
-    publisher_.publish(std::move(*next.published));
+    PendingBatch& pending = pending_[i];
+    if (pending.batch.next_offset() > high_watermark && !apply_uncommitted) break;
+    if (i == replayed_count_) MOLDAU_CHECK(replay(pending));
+    committed_end_ = std::max(committed_end_, pending.batch.next_offset());
+    if (pending.is_complete) applied_count = i + 1;
+    if (!pending.published) continue;
+    image_ = pending.published->image;
+    publisher_.publish(std::move(*pending.published));
   }
-  pending_.erase(pending_.begin(), pending_.begin() + static_cast<ptrdiff_t>(in_image));
-  replayed_ -= in_image;
-  if (progress_) progress_->record_committed(std::min(committed_end_, progress_->seal().flushed_end));
+  pending_.erase(pending_.begin(), pending_.begin() + static_cast<ptrdiff_t>(applied_count));
+  replayed_count_ -= applied_count;
+  if (seal_file_) seal_file_->record_committed(std::min(committed_end_, seal_file_->seal().flushed_end));
   advanced_.notify_all();
   return {};
 }
@@ -229,7 +229,7 @@ Status MetadataState::commit(Offset high_watermark) {
 // Discards state replayed past the committed image. The remaining batches are replayed again when needed.
 void MetadataState::reset_loader() {
   for (PendingBatch& pending : pending_) pending.published.reset();
-  replayed_ = 0;
+  replayed_count_ = 0;
   if (controller_) controller_ = make_controller(options_.controller, image_);
   loader_ = metadata::MetadataLoader(image_);
   loader().set_kraft_version(history_.quorum().kraft_version);
@@ -241,26 +241,26 @@ result<void, AppendFailure> MetadataState::check_truncation(Offset end, LeaderEp
   // its jump in the epoch), the leader's log is authoritative. Even then, applied records cannot be rolled back without
   // a restart.
   const bool is_leader_authoritative =
-      !progress_ || epoch.value() - history_.last_epoch().value() >= raft::take_over_epochs / 2;
+      !seal_file_ || epoch.value() - history_.last_epoch().value() >= raft::takeover_epoch_increment / 2;
   if (is_leader_authoritative && end < committed_end_)
     return fail(AppendFailure{
         fmt::format("the leader's log diverges at offset {}, but this node has applied all records below offset {}. "
                     "The controllers have lost committed metadata. Restart this node to adopt their state",
                     end, committed_end_)});
   const Offset committed =
-      std::max(committed_end_, std::min(progress_ ? progress_->seal().committed_end : Offset(0), history_.end()));
+      std::max(committed_end_, std::min(seal_file_ ? seal_file_->seal().committed_end : Offset(0), history_.end()));
   if (is_leader_authoritative || end >= committed || MOLDAU_MUTANT("committed-metadata-truncated")) return {};
   return fail(AppendFailure{fmt::format("the metadata quorum leader is missing committed offsets {} to {}; refusing to "
                                         "truncate. To keep them, stop the other controllers and start them with empty "
                                         "metadata logs. To accept their loss, stop this node and remove {}",
-                                        end, committed - 1, progress_->path()),
+                                        end, committed - 1, seal_file_->path()),
                             true});
 }
 
-task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Truncate leader, LeaderEpoch epoch) {
-  const Offset offset = log_->truncation_offset(leader);
+task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Truncate diverging, LeaderEpoch epoch) {
+  const Offset offset = log_->truncation_offset(diverging);
   MOLDAU_CO_CHECK(check_truncation(offset, epoch));
-  if (progress_ && offset < history_.end()) progress_->record_truncation(offset);
+  if (seal_file_ && offset < history_.end()) seal_file_->record_truncation(offset);
   const auto truncated = co_await log_->truncate_to(offset);
   if (!truncated) co_return fail(AppendFailure{truncated.error()});
   const Offset end = *truncated;
@@ -268,32 +268,32 @@ task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Trunca
   while (!pending_.empty() && pending_.back().batch.base_offset >= end) pending_.pop_back();
   // A former leader has replayed uncommitted records into its controller. If any of those records were truncated,
   // rebuild the controller's state.
-  if (replayed_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) reset_loader();
+  if (replayed_count_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) reset_loader();
   co_return result<void, AppendFailure>{};
 }
 
 task<result<void, AppendFailure>> MetadataState::install_snapshot(raft::SnapshotId id, Bytes snapshot,
                                                                   LeaderEpoch epoch) {
   MOLDAU_CO_CHECK(check_truncation(id.end_offset, epoch));
-  auto read = raft::read_snapshot(snapshot);
-  if (!read) co_return fail(AppendFailure{"the leader's snapshot is corrupt: " + read.error(), true});
-  if (const Status loaded = co_await load_snapshot({id, std::move(*read)}, std::move(snapshot)); !loaded)
+  auto parsed = raft::read_snapshot(snapshot);
+  if (!parsed) co_return fail(AppendFailure{"the leader's snapshot is corrupt: " + parsed.error(), true});
+  if (const Status loaded = co_await load_snapshot({id, std::move(*parsed)}, std::move(snapshot)); !loaded)
     co_return fail(AppendFailure{loaded.error()});
   co_return result<void, AppendFailure>{};
 }
 
 // Persists the snapshot before deleting the log that it replaces. After a crash in between, recovery finds both and
 // restarts the log at the snapshot's end offset.
-task<Status> MetadataState::load_snapshot(LoadedSnapshot read, Bytes bytes) {
-  const raft::SnapshotId id = read.id;
-  MOLDAU_CO_TRY(raft::LogHistory history, raft::LogHistory::open(options_.snapshots, &*read.snapshot, id));
-  MOLDAU_CO_TRY(metadata::MetadataImagePtr image, image_of_snapshot(read));
-  if (progress_ && id.end_offset < history_.end()) progress_->record_truncation(id.end_offset);
+task<Status> MetadataState::load_snapshot(LoadedSnapshot loaded, Bytes bytes) {
+  const raft::SnapshotId id = loaded.id;
+  MOLDAU_CO_TRY(raft::LogHistory history, raft::LogHistory::open(options_.snapshots, &*loaded.snapshot, id));
+  MOLDAU_CO_TRY(metadata::MetadataImagePtr image, image_of_snapshot(loaded));
+  if (seal_file_ && id.end_offset < history_.end()) seal_file_->record_truncation(id.end_offset);
   MOLDAU_CO_CHECK(co_await log_->write_snapshot(id, std::move(bytes)));
   MOLDAU_CO_CHECK(co_await log_->truncate_to_snapshot(id));
-  if (progress_) progress_->record_flushed(id.end_offset);
+  if (seal_file_) seal_file_->record_flushed(id.end_offset);
   history_ = std::move(history);
-  history_.start_clock(wall_clock_ms());
+  history_.start_snapshot_timer(wall_clock_ms());
   pending_.clear();
   committed_end_ = id.end_offset;
   metadata::PublishedMetadata published{image, metadata::changes_between(*image_, *image)};
@@ -312,7 +312,7 @@ task<bool> MetadataState::wait_for_offset(Offset offset, int64_t deadline_us) {
   co_return committed_end_ > offset;
 }
 
-task<void> MetadataState::maintain() {
+task<void> MetadataState::run_maintenance() {
   const runtime::Mutex::Guard guard = co_await log_mutex_.lock();
   // A snapshot cannot contain a partial metadata transaction (KIP-868).
   const bool is_in_transaction = !pending_.empty() && pending_.front().batch.base_offset < committed_end_;

@@ -39,7 +39,7 @@ class MetadataState {
   // operator. Set `was_log_replaced` if a corrupt log has just been moved aside, so that records are known to be
   // missing.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataState>, std::string>> open(
-      MetadataStateOptions options, bool is_replaced = false);
+      MetadataStateOptions options, bool was_log_replaced = false);
   // Opens the log for writing.
   [[nodiscard]] runtime::task<Status> open_for_writing();
 
@@ -54,7 +54,9 @@ class MetadataState {
   // Whether the log may be missing acknowledged records (see raft::Elections), as determined at startup.
   [[nodiscard]] bool is_blank() const { return is_blank_; }
   // Whether the log is still missing records that this node once knew to be committed.
-  [[nodiscard]] bool is_behind() const { return progress_ && history_.end() < progress_->seal().committed_end; }
+  [[nodiscard]] bool is_missing_committed_records() const {
+    return seal_file_ && history_.end() < seal_file_->seal().committed_end;
+  }
 
   [[nodiscard]] MetadataLog& log() { return *log_; }
   [[nodiscard]] raft::LogHistory& history() { return history_; }
@@ -77,7 +79,8 @@ class MetadataState {
   [[nodiscard]] Status replay_all();
   // Truncates the records that the leader of `epoch` does not have. If any of those records are committed, changes
   // nothing and returns an error with advice for the operator; `is_retriable` is set unless the error is fatal.
-  [[nodiscard]] runtime::task<result<void, AppendFailure>> truncate(raft::Observer::Truncate leader, LeaderEpoch epoch);
+  [[nodiscard]] runtime::task<result<void, AppendFailure>> truncate(raft::Observer::Truncate diverging,
+                                                                    LeaderEpoch epoch);
   // Replaces the log with a snapshot from the leader. Errors are as for truncate(); a corrupt snapshot changes nothing.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> install_snapshot(raft::SnapshotId id, Bytes snapshot,
                                                                             LeaderEpoch epoch);
@@ -85,12 +88,12 @@ class MetadataState {
   // Waits until the record at `offset` is committed and replayed. Returns false on timeout or shutdown.
   [[nodiscard]] runtime::task<bool> wait_for_offset(Offset offset, int64_t deadline_us);
   // Writes a snapshot if one is due, and applies retention. Call periodically.
-  [[nodiscard]] runtime::task<void> maintain();
+  [[nodiscard]] runtime::task<void> run_maintenance();
   [[nodiscard]] runtime::task<void> stop();
 
  private:
   MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOptions options, raft::LogHistory history,
-                metadata::MetadataImagePtr start);
+                metadata::MetadataImagePtr initial_image);
   // A batch that is not yet in the image.
   struct PendingBatch {
     raft::MetadataBatch batch;
@@ -103,13 +106,13 @@ class MetadataState {
   [[nodiscard]] std::string cluster_id_path() const { return options_.log.directory + "/moldau.cluster"; }
   [[nodiscard]] runtime::task<Status> check_cluster_id();
   [[nodiscard]] runtime::task<Status> read_quorum_state();
-  [[nodiscard]] runtime::task<Status> check_against_seal(bool is_replaced);
-  [[nodiscard]] result<void, AppendFailure> check_continuation(const std::vector<raft::MetadataBatch>& batches,
-                                                               LeaderEpoch epoch) const;
+  [[nodiscard]] runtime::task<Status> check_against_seal(bool was_log_replaced);
+  [[nodiscard]] result<void, AppendFailure> validate_offsets_and_epochs(const std::vector<raft::MetadataBatch>& batches,
+                                                                        LeaderEpoch epoch) const;
   [[nodiscard]] result<void, AppendFailure> check_truncation(Offset end, LeaderEpoch epoch) const;
-  [[nodiscard]] runtime::task<Status> load_snapshot(LoadedSnapshot read, Bytes bytes);
+  [[nodiscard]] runtime::task<Status> load_snapshot(LoadedSnapshot loaded, Bytes bytes);
   [[nodiscard]] Status add_recovered_batch(const raft::MetadataBatch& batch);
-  [[nodiscard]] Status replay(PendingBatch& next);
+  [[nodiscard]] Status replay(PendingBatch& pending);
   void reset_loader();
   [[nodiscard]] metadata::MetadataLoader& loader() { return controller_ ? controller_->loader() : loader_; }
   [[nodiscard]] const metadata::MetadataLoader& loader() const { return controller_ ? controller_->loader() : loader_; }
@@ -125,12 +128,12 @@ class MetadataState {
   metadata::MetadataRecords bootstrap_records_;
   std::optional<raft::QuorumState> quorum_state_;
   std::optional<raft::QuorumState> state_in_file_;
-  std::optional<SealedProgress> progress_;  // the voter's integrity checkpoint; null on a broker-only node
+  std::optional<VoterSealFile> seal_file_;  // the voter's integrity checkpoint; null on a broker-only node
   bool is_blank_ = false;
   bool has_cluster_id_ = false;  // moldau.cluster holds this cluster's ID
   std::deque<PendingBatch> pending_;
-  size_t replayed_ = 0;      // number of pending batches already replayed into the loader
-  Offset committed_end_{0};  // records below this offset are committed, and in the image unless a transaction is open
+  size_t replayed_count_ = 0;  // number of pending batches already replayed into the loader
+  Offset committed_end_{0};    // records below this offset are committed, and in the image unless a transaction is open
   runtime::Mutex log_mutex_;
   runtime::Signal advanced_;  // signaled on a new image and on shutdown
   bool is_open_ = false;

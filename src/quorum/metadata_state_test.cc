@@ -12,7 +12,7 @@ namespace {
 
 using runtime::task;
 
-MetadataStateOptions options_in(runtime::Environment& environment) {
+MetadataStateOptions make_options(runtime::Environment& environment) {
   MetadataStateOptions options;
   options.log.environment = &environment;
   options.log.health = std::make_shared<storage::DirectoryHealth>("/data");
@@ -29,7 +29,7 @@ MetadataStateOptions options_in(runtime::Environment& environment) {
 }
 
 task<std::unique_ptr<MetadataState>> open(runtime::Environment& environment) {
-  auto opened = co_await MetadataState::open(options_in(environment));
+  auto opened = co_await MetadataState::open(make_options(environment));
   MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().c_str());
   EXPECT_TRUE(co_await (*opened)->open_for_writing());
   co_return std::move(*opened);
@@ -98,15 +98,15 @@ task<void> change_file(runtime::Environment& environment, std::string path, std:
 task<void> lose_a_whole_batch(runtime::Environment& environment, bool& done) {
   const size_t batch_bytes = co_await write_three_batches(environment);
   co_await change_file(environment, first_metadata_segment, [=](Bytes& bytes) { bytes.resize(2 * batch_bytes); });
-  EXPECT_FALSE(co_await MetadataState::open(options_in(environment)));
+  EXPECT_FALSE(co_await MetadataState::open(make_options(environment)));
   done = true;
 }
 
-task<void> flip_an_epoch(runtime::Environment& environment, bool& done) {
+task<void> corrupt_batch_epoch(runtime::Environment& environment, bool& done) {
   const size_t batch_bytes = co_await write_three_batches(environment);
   co_await change_file(environment, first_metadata_segment,
                        [=](Bytes& bytes) { bytes.at(batch_bytes + 15) = std::byte{2}; });
-  EXPECT_FALSE(co_await MetadataState::open(options_in(environment)));
+  EXPECT_FALSE(co_await MetadataState::open(make_options(environment)));
   done = true;
 }
 
@@ -146,12 +146,12 @@ task<void> fetch_from_leader_elect(runtime::Environment& environment, bool& done
                                            state->history(), std::nullopt)
                             .value();
   quorum.elections().tick(0);
-  FollowerFetches followers(state->log(), quorum, "", environment, [] {});
-  const raft::Observer follower({.node_id = 2, .bootstrap = {{1, "node", 9093}}}, quorum.epoch());
-  const FetchCaller caller{.version = 18, .is_disconnected = std::make_shared<std::atomic<bool>>(false)};
-  EXPECT_EQ((co_await followers.fetch(follower.fetch({}), caller)).file, nullptr);
+  MetadataFetchHandler handler(state->log(), quorum, "", environment, [] {});
+  const raft::Observer follower({.node_id = 2, .bootstrap_servers = {{1, "node", 9093}}}, quorum.epoch());
+  const MetadataFetchContext context{.version = 18, .is_disconnected = std::make_shared<std::atomic<bool>>(false)};
+  EXPECT_EQ((co_await handler.fetch(follower.make_fetch_request({}), context)).file, nullptr);
   EXPECT_TRUE(co_await state->append(quorum.begin_epoch(0), quorum.epoch(), true));
-  EXPECT_NE((co_await followers.fetch(follower.fetch({}), caller)).file, nullptr);
+  EXPECT_NE((co_await handler.fetch(follower.make_fetch_request({}), context)).file, nullptr);
   co_await state->stop();
   done = true;
 }
@@ -167,7 +167,7 @@ TEST(MetadataState, image_excludes_uncommitted_records) { run(commit_step_by_ste
 TEST(MetadataState, truncation_discards_replayed_records) { run(truncate_replayed_record); }
 TEST(MetadataState, fetches_are_not_served_before_leader_begins_epoch) { run(fetch_from_leader_elect); }
 TEST(MetadataState, detects_loss_of_whole_batch) { run(lose_a_whole_batch); }
-TEST(MetadataState, detects_corrupt_batch_epoch) { run(flip_an_epoch); }
+TEST(MetadataState, detects_corrupt_batch_epoch) { run(corrupt_batch_epoch); }
 TEST(MetadataState, recovers_vote_missing_from_quorum_state) { run(roll_back_quorum_state); }
 TEST(MetadataState, rejects_truncation_of_committed_records_and_survives_corrupt_leader) { run(follow_corrupt_leader); }
 

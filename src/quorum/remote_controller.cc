@@ -47,7 +47,7 @@ task<client_result<RawResponse>> RemoteController::exchange(client::AnyRequest r
       last_error = {.kind = Error::Kind::server,
                     .code = protocol::ErrorCode::not_controller,
                     .message = fmt::format("{} is not the active controller", (*connection)->address())};
-      channel_for(request.key).drop();
+      channel_for(request.key).disconnect();
     }
     const int64_t deadline_us = std::min(request_deadline_us, retry_deadline_us_);
     if (stopping_ || shard.now_us() >= deadline_us) co_return fail(std::move(last_error));
@@ -55,7 +55,7 @@ task<client_result<RawResponse>> RemoteController::exchange(client::AnyRequest r
   }
 }
 
-void RemoteController::limit_retries(int64_t wait_ms) {
+void RemoteController::stop_retrying_after(int64_t wait_ms) {
   retry_deadline_us_ = runtime::Shard::current().now_us() + wait_ms * 1000;
 }
 

@@ -43,7 +43,7 @@ class RemoteController {
                                                                                    int16_t max_version,
                                                                                    IsFromLeader is_from_leader);
   // Sets a deadline, `wait_ms` from now, after which neither current nor future requests are retried.
-  void limit_retries(int64_t wait_ms);
+  void stop_retrying_after(int64_t wait_ms);
   // Fails all in-flight and future requests.
   [[nodiscard]] runtime::task<void> stop();
 

@@ -13,17 +13,17 @@
 
 namespace moldau::quorum {
 
-class SealedProgress {
+class VoterSealFile {
  public:
   using Status = result<void, std::string>;
 
   // Reads the seal in `directory`. A missing or corrupt file yields an empty seal.
-  [[nodiscard]] static runtime::task<SealedProgress> read(runtime::FileSystem& files, std::string directory);
+  [[nodiscard]] static runtime::task<VoterSealFile> read(runtime::FileSystem& files, std::string directory);
 
   [[nodiscard]] const raft::VoterSeal& seal() const { return seal_; }
   [[nodiscard]] const std::string& path() const { return path_; }
   // Whether the file was copied, as in a restore from a backup. Detected by a change in the file's creation time.
-  [[nodiscard]] bool is_copy() const { return is_copy_; }
+  [[nodiscard]] bool was_copied() const { return was_copied_; }
 
   // Opens the file for writing; until then, the functions below write nothing. `flushed_end` is the offset below which
   // the log is known to be flushed.
@@ -37,7 +37,7 @@ class SealedProgress {
   [[nodiscard]] runtime::task<Status> save_state(raft::QuorumState state);
 
  private:
-  SealedProgress(runtime::FileSystem& files, std::string path) : files_(&files), path_(std::move(path)) {}
+  VoterSealFile(runtime::FileSystem& files, std::string path) : files_(&files), path_(std::move(path)) {}
 
   runtime::io_result<> write();
 
@@ -45,7 +45,7 @@ class SealedProgress {
   std::string path_;
   runtime::FilePtr file_;
   raft::VoterSeal seal_;
-  bool is_copy_ = false;
+  bool was_copied_ = false;
 };
 
 }  // namespace moldau::quorum

@@ -19,11 +19,11 @@ result<metadata::MetadataRecords, std::string> decode_records(const std::vector<
   return records;
 }
 
-result<metadata::MetadataImagePtr, std::string> image_of_snapshot(const LoadedSnapshot& read) {
-  if (!read.snapshot || read.id.end_offset == Offset(0)) return std::make_shared<const metadata::MetadataImage>();
-  MOLDAU_TRY(const metadata::MetadataRecords records, decode_records(read.snapshot->records));
-  return metadata::image_of(records, read.id.end_offset - 1, read.id.epoch,
-                            read.snapshot->last_contained_log_timestamp_ms);
+result<metadata::MetadataImagePtr, std::string> image_of_snapshot(const LoadedSnapshot& loaded) {
+  if (!loaded.snapshot || loaded.id.end_offset == Offset(0)) return std::make_shared<const metadata::MetadataImage>();
+  MOLDAU_TRY(const metadata::MetadataRecords records, decode_records(loaded.snapshot->records));
+  return metadata::image_of(records, loaded.id.end_offset - 1, loaded.id.epoch,
+                            loaded.snapshot->last_contained_log_timestamp_ms);
 }
 
 static task<Status> write_snapshot(MetadataLog& log, raft::LogHistory& history, const metadata::MetadataImage& image,
@@ -33,10 +33,10 @@ static task<Status> write_snapshot(MetadataLog& log, raft::LogHistory& history, 
   for (const metadata::MetadataRecord& record : metadata::snapshot_records(image))
     values.push_back(metadata::encode_record(record));
   MOLDAU_ASSERT_MSG(!values.back().empty(), "an image holds only decoded records, which must be encodable");
-  Bytes bytes = history.snapshot_bytes(id, std::move(values), image.timestamp_ms, now_ms);
+  Bytes bytes = history.encode_snapshot(id, std::move(values), image.timestamp_ms, now_ms);
   const size_t size_bytes = bytes.size();
   MOLDAU_CO_CHECK(co_await log.write_snapshot(id, std::move(bytes)));
-  history.snapshot_written(id, now_ms);
+  history.on_snapshot_written(id, now_ms);
   log_info("wrote a metadata snapshot at offset {}: {} bytes", id.end_offset, size_bytes);
   co_return Status{};
 }
@@ -47,7 +47,7 @@ task<void> maintain_snapshots(MetadataLog& log, raft::LogHistory& history, metad
     if (const Status written = co_await write_snapshot(log, history, *image, end, now_ms); !written)
       log_warning("cannot write a metadata snapshot; retaining the log: {}", written.error());
   }
-  if (const Status cleaned = co_await log.clean(retention, now_ms); !cleaned)
+  if (const Status cleaned = co_await log.apply_retention(retention, now_ms); !cleaned)
     log_warning("cannot delete old metadata snapshots and log segments: {}", cleaned.error());
 }
 

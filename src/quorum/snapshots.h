@@ -12,7 +12,7 @@ namespace moldau::quorum {
 
 [[nodiscard]] result<metadata::MetadataRecords, std::string> decode_records(const std::vector<Bytes>& values);
 // Builds the image from a snapshot. The image is empty if there is no snapshot or only the bootstrap snapshot.
-[[nodiscard]] result<metadata::MetadataImagePtr, std::string> image_of_snapshot(const LoadedSnapshot& read);
+[[nodiscard]] result<metadata::MetadataImagePtr, std::string> image_of_snapshot(const LoadedSnapshot& loaded);
 
 // Writes a snapshot if one is due, and deletes old snapshots and log segments (KIP-630). `image` contains all records
 // below `end`, which must be a committed batch boundary. On failure, logs a warning and retains the log.

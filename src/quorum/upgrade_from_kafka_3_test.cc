@@ -54,21 +54,22 @@ TEST(UpgradeFromKafka3, upgrades_all_features_in_one_request) {
   });
   ASSERT_TRUE(machine.world.run_until([&] { return is_formatted; }, 60'000'000));
 
-  const auto levels = [](TestBroker& broker) { return broker.broker().replicas.first_shard().image; };
-  Uuid directory;
+  const auto current_image = [](TestBroker& broker) { return broker.broker().replicas.first_shard().image; };
+  Uuid directory_id;
   machine.run(
       [&](TestBroker& broker) -> task<void> {
-        directory = broker.broker().replicas.directories->metadata_directory().id;
-        EXPECT_FALSE(directory.is_reserved_directory())
+        directory_id = broker.broker().replicas.directories->metadata_directory().id;
+        EXPECT_FALSE(directory_id.is_reserved_directory())
             << "the directory ID must be generated, since Kafka 3.6 did not write one";
-        EXPECT_EQ(levels(broker)->feature_level("metadata.version"), 14);
-        EXPECT_EQ(levels(broker)->feature_level("kraft.version"), 0);
+        EXPECT_EQ(current_image(broker)->feature_level("metadata.version"), 14);
+        EXPECT_EQ(current_image(broker)->feature_level("kraft.version"), 0);
         EXPECT_NE(co_await upgrade(broker, {{"eligible.leader.replicas.version", 1}}), "")
             << "ELR requires a newer metadata.version";
         EXPECT_EQ(co_await upgrade(broker, release_4_3, true), "");
-        EXPECT_EQ(levels(broker)->feature_level("kraft.version"), 0) << "validate_only must change nothing";
+        EXPECT_EQ(current_image(broker)->feature_level("kraft.version"), 0) << "validate_only must change nothing";
         EXPECT_EQ(co_await upgrade(broker, release_4_3), "");
-        for (const auto& [name, level] : release_4_3) EXPECT_EQ(levels(broker)->feature_level(name), level) << name;
+        for (const auto& [name, level] : release_4_3)
+          EXPECT_EQ(current_image(broker)->feature_level(name), level) << name;
         EXPECT_EQ(co_await upgrade(broker, release_4_3), "") << "the upgrade is idempotent";
         co_await create(broker, "t", 1);
       },
@@ -76,9 +77,10 @@ TEST(UpgradeFromKafka3, upgrades_all_features_in_one_request) {
   // The voter set is now in the log, so Kafka's guide removes controller.quorum.voters from the config.
   machine.run(
       [&](TestBroker& broker) -> task<void> {
-        for (const auto& [name, level] : release_4_3) EXPECT_EQ(levels(broker)->feature_level(name), level) << name;
-        EXPECT_EQ(broker.broker().replicas.directories->metadata_directory().id, directory);
-        EXPECT_NE(levels(broker)->find_topic("t"), nullptr);
+        for (const auto& [name, level] : release_4_3)
+          EXPECT_EQ(current_image(broker)->feature_level(name), level) << name;
+        EXPECT_EQ(broker.broker().replicas.directories->metadata_directory().id, directory_id);
+        EXPECT_NE(current_image(broker)->find_topic("t"), nullptr);
         co_return;
       },
       {});

@@ -28,23 +28,23 @@ Voter::Voter(runtime::Environment& environment, MetadataState& state, raft::Quor
       controller_(controller),
       options_(std::move(options)),
       peers_(environment, quorum.node_id(), options_.request_timeout_ms, options_.security),
-      changes_(quorum, controller, peers_, options_.cluster_id, options_.listener_name),
+      voter_change_handler_(quorum, controller, peers_, options_.cluster_id, options_.listener_name),
       membership_(quorum, peers_,
                   {.cluster_id = options_.cluster_id,
                    .listener_name = options_.listener_name,
                    .auto_join = options_.auto_join,
                    .request_timeout_ms = options_.request_timeout_ms,
-                   .interval_ms = options_.fetch_timeout_ms}),
+                   .retry_interval_ms = options_.fetch_timeout_ms}),
       persisted_state_(state.saved_quorum_state().value_or(raft::QuorumState{})),
-      is_blank_on_disk_(quorum.elections().is_blank()) {}
+      has_blank_marker_(quorum.elections().is_blank()) {}
 
 // --- main loop ---
 
 task<Status> Voter::start() {
-  quorum_.voters_changed(now_ms());
+  quorum_.refresh_voters(now_ms());
   update_candidacy();
   if (quorum_.history().end() > Offset(0) && !MOLDAU_MUTANT("first-two-voters-elect-at-once"))
-    elections().await_all_voters_until(now_ms() + options_.fetch_timeout_ms * 5 / 2);
+    elections().treat_as_blank_until(now_ms() + options_.fetch_timeout_ms * 5 / 2);
   // A blank voter (one that may have lost its log and quorum state) may have forgotten that it voted in a newer epoch.
   // Its fetches could then let the leader of an older epoch commit records that the new leader lacks. Delay fetching
   // until any such stale leader has resigned (see check_quorum).
@@ -60,18 +60,18 @@ task<Status> Voter::start() {
 
 task<void> Voter::run() {
   while (!stopping_) {
-    const int64_t wake_ms = is_leader() ? now_ms() + options_.fetch_timeout_ms / 8 : elections().wake_ms();
-    if (wake_ms == INT64_MAX || controller_.has_failed())
+    const int64_t next_tick_ms = is_leader() ? now_ms() + options_.fetch_timeout_ms / 8 : elections().next_tick_ms();
+    if (next_tick_ms == INT64_MAX || controller_.has_failed())
       co_await changed_.wait();
-    else if (wake_ms > now_ms())
-      (void)co_await changed_.wait_until(wake_ms * 1000);
+    else if (next_tick_ms > now_ms())
+      (void)co_await changed_.wait_until(next_tick_ms * 1000);
     if (stopping_) break;
     update_candidacy();
     // A leader removed from the voter set resigns only once the removal is committed (Raft dissertation, section
     // 4.2.2).
     const bool is_removed =
         is_leader() && !elections().is_voter() && quorum_.high_watermark() > quorum_.history().quorum_change_offset();
-    if (is_removed || (is_leader() && is_slower_than_others()))
+    if (is_removed || (is_leader() && should_resign_for_slow_disk()))
       co_await transfer_leadership();
     else if (is_leader())
       check_quorum();
@@ -83,16 +83,17 @@ task<void> Voter::run() {
 
 // Every commit waits for the leader's disk, so a leader with a stalled or slow disk should resign. A slow write counts
 // only if the followers then replicated it quickly: if all disks are slow, an election would only make things worse.
-bool Voter::is_slower_than_others() const {
-  const MetadataLog::WriteTimes times = state_.log().write_times();
+bool Voter::should_resign_for_slow_disk() const {
+  const MetadataLog::AppendLatency latency = state_.log().append_latency();
   const std::vector<raft::ReplicaKey>& voters = quorum_.elections().voters();
-  const Offset followers_end = quorum_.followers().majority_end(voters, quorum_.elections().self(), Offset(0));
-  const bool is_stalled = times.pending_ms > 5 * options_.fetch_timeout_ms;
-  const bool is_slow = times.last_ms > options_.fetch_timeout_ms &&
-                       times.since_last_ms < options_.fetch_timeout_ms / 2 && followers_end >= times.last_end;
+  const Offset followers_end = quorum_.followers().majority_end_offset(voters, quorum_.elections().self(), Offset(0));
+  const bool is_stalled = latency.pending_ms > 5 * options_.fetch_timeout_ms;
+  const bool is_slow = latency.last_duration_ms > options_.fetch_timeout_ms &&
+                       latency.since_last_append_ms < options_.fetch_timeout_ms / 2 &&
+                       followers_end >= latency.last_end_offset;
   if (voters.size() < 3 || !(is_stalled || is_slow) || MOLDAU_MUTANT("slow-controller-stays")) return false;
   log_warning("resigning as the metadata quorum leader: a metadata log write took {} ms",
-              std::max(times.pending_ms, times.last_ms));
+              std::max(latency.pending_ms, latency.last_duration_ms));
   return true;
 }
 
@@ -121,7 +122,7 @@ task<void> Voter::back_off(int64_t ms) {
 
 // --- persistence and state transitions ---
 
-task<bool> Voter::write_state() {
+task<bool> Voter::persist_election_state() {
   const runtime::Mutex::Guard guard = co_await state_mutex_.lock();
   const raft::QuorumState current = elections().quorum_state(quorum_.kraft_version());
   if (current != persisted_state_ && !MOLDAU_MUTANT("vote-not-persisted")) {
@@ -136,28 +137,28 @@ task<bool> Voter::write_state() {
     }
     persisted_state_ = current;
   }
-  if (is_blank_on_disk_ && !elections().is_blank()) {
+  if (has_blank_marker_ && !elections().is_blank()) {
     if (const Status removed = co_await state_.log().remove_marker(raft::blank_log_file_name); !removed)
       log_warning("{}", removed.error());
-    is_blank_on_disk_ = false;
+    has_blank_marker_ = false;
   }
   co_return true;
 }
 
 // Persists the election state, then acts on it. Returns false if the write failed.
 task<bool> Voter::persist_and_apply() {
-  const bool is_written = co_await write_state();
-  if (is_written) apply_election_state();
-  co_return is_written;
+  const bool was_persisted = co_await persist_election_state();
+  if (was_persisted) apply_election_state();
+  co_return was_persisted;
 }
 
 void Voter::apply_election_state() {
   if (stopping_) return;
   changed_.notify_all();
-  if (const auto ballot = elections().ballot(); ballot && ballot->number != last_sent_ballot_) {
-    last_sent_ballot_ = ballot->number;
+  if (const auto vote_round = elections().vote_round(); vote_round && vote_round->number != last_sent_vote_round_) {
+    last_sent_vote_round_ = vote_round->number;
     for (const raft::ReplicaKey& voter : elections().voters())
-      if (!voter.matches(elections().self())) background_.spawn(request_vote(*ballot, voter.id));
+      if (!voter.matches(elections().self())) background_.spawn(request_vote(*vote_round, voter.id));
   }
   if (is_leader() && last_leader_epoch_ != elections().epoch()) {
     last_leader_epoch_ = elections().epoch();
@@ -175,7 +176,7 @@ void Voter::apply_election_state() {
 
 task<void> Voter::lead(LeaderEpoch epoch) {
   if (!quorum_.is_only_voter()) log_info("this node is the metadata quorum leader in epoch {}", epoch);
-  announce_to_all(epoch);
+  broadcast_begin_quorum_epoch(epoch);
   activation_result_ = co_await controller_.lead();
   if (!activation_result_) {
     if (!quorum_.is_only_voter())
@@ -185,15 +186,15 @@ task<void> Voter::lead(LeaderEpoch epoch) {
   changed_.notify_all();
 }
 
-void Voter::announce_to_all(LeaderEpoch epoch) {
+void Voter::broadcast_begin_quorum_epoch(LeaderEpoch epoch) {
   for (const raft::ReplicaKey& voter : elections().voters())
-    if (!voter.matches(elections().self()) && announced_.emplace(epoch, voter.id).second)
-      background_.spawn(announce(epoch, voter.id));
+    if (!voter.matches(elections().self()) && begin_epoch_tasks_.emplace(epoch, voter.id).second)
+      background_.spawn(send_begin_quorum_epoch(epoch, voter.id));
 }
 
 // --- FetchListener ---
 
-task<LeaderEpoch> Voter::wait_to_follow() {
+task<LeaderEpoch> Voter::wait_until_not_leader() {
   while (!stopping_ && now_ms() < fetch_start_ms_) (void)co_await changed_.wait_until(fetch_start_ms_ * 1000);
   while (!stopping_ && is_leader()) co_await changed_.wait();
   co_return elections().epoch();
@@ -212,13 +213,13 @@ task<bool> Voter::observe_epoch(LeaderEpoch epoch, int32_t leader) {
 
 void Voter::update_candidacy() {
   const bool may_be_voter = quorum_.history().may_be_voter(elections().self(), state_.committed_end());
-  elections().set_leaving(may_be_voter && !elections().is_voter(), now_ms());
-  elections().set_behind(state_.is_behind());
+  elections().set_removal_pending(may_be_voter && !elections().is_voter(), now_ms());
+  elections().set_missing_committed_records(state_.is_missing_committed_records());
 }
 
 void Voter::on_leader_response(bool is_caught_up) {
   elections().on_leader_response(is_caught_up, now_ms());
-  if (is_blank_on_disk_ && !elections().is_blank()) changed_.notify_all();
+  if (has_blank_marker_ && !elections().is_blank()) changed_.notify_all();
 }
 
 void Voter::on_leader_lost(int32_t node) {
@@ -229,10 +230,10 @@ void Voter::on_leader_lost(int32_t node) {
 
 void Voter::on_log_changed() {
   const bool was_voter = elections().is_voter();
-  const int64_t wake_ms = elections().wake_ms();
-  quorum_.voters_changed(now_ms());
+  const int64_t next_tick_ms = elections().next_tick_ms();
+  quorum_.refresh_voters(now_ms());
   update_candidacy();
-  if (elections().wake_ms() != wake_ms) changed_.notify_all();
+  if (elections().next_tick_ms() != next_tick_ms) changed_.notify_all();
   if (was_voter && !elections().is_voter())
     log_info("this node is no longer a metadata quorum voter and is now an observer");
   if (!was_voter && elections().is_voter()) log_info("this node is now a metadata quorum voter");
@@ -273,7 +274,7 @@ task<std::optional<Response>> Voter::call(int32_t voter, client::AnyRequest requ
   if (!response) co_return std::nullopt;
   const bool is_wrong_voter = !response->topics.empty() && !response->topics[0].partitions.empty() &&
                               response->topics[0].partitions[0].error_code == ErrorCode::invalid_voter_key;
-  if (is_wrong_voter || response->error_code == ErrorCode::inconsistent_cluster_id) peers_.drop(voter);
+  if (is_wrong_voter || response->error_code == ErrorCode::inconsistent_cluster_id) peers_.disconnect(voter);
   co_return response;
 }
 
@@ -284,32 +285,32 @@ static auto& add_metadata_partition(auto& message) {
   return topic.partitions.emplace_back();
 }
 
-task<void> Voter::request_vote(raft::Elections::Ballot ballot, int32_t voter) {
-  while (!stopping_ && elections().ballot() == ballot) {
+task<void> Voter::request_vote(raft::Elections::VoteRound vote_round, int32_t voter) {
+  while (!stopping_ && elections().vote_round() == vote_round) {
     const raft::EpochEnd log_end = quorum_.log_end();
     VoteRequest request;
     request.cluster_id = options_.cluster_id;
     request.voter_id = voter;
     auto& partition_request = add_metadata_partition(request);
-    partition_request.replica_epoch = ballot.epoch.value();
+    partition_request.replica_epoch = vote_round.epoch.value();
     partition_request.replica_id = quorum_.node_id();
     partition_request.replica_directory_id = elections().self().directory_id;
     partition_request.voter_directory_id = key_of(voter).directory_id;
     partition_request.last_offset_epoch = log_end.epoch.value();
     partition_request.last_offset = log_end.end_offset.value();
-    partition_request.pre_vote = ballot.is_pre_vote;
+    partition_request.pre_vote = vote_round.is_pre_vote;
     partition_request.knows_blank_logs = true;
-    client::AnyRequest any(std::move(request));
-    any.versions.min = first_vote_version_with_pre_vote;
-    const auto response = co_await call<VoteResponse>(voter, std::move(any));
+    client::AnyRequest versioned_request(std::move(request));
+    versioned_request.versions.min = first_vote_version_with_pre_vote;
+    const auto response = co_await call<VoteResponse>(voter, std::move(versioned_request));
     if (response && !response->topics.empty() && !response->topics[0].partitions.empty()) {
       const auto& outcome = response->topics[0].partitions[0];
       // Use the leader ID in the response only if the vote was denied. A voter that grants a vote has lost contact with
       // the leader that it reports.
       if (!outcome.vote_granted)
         (void)elections().observe_epoch(LeaderEpoch(outcome.leader_epoch), outcome.leader_id, now_ms());
-      elections().on_vote_response(ballot, voter, {.is_granted = outcome.vote_granted, .is_blank = outcome.is_blank},
-                                   now_ms());
+      elections().on_vote_response(vote_round, voter,
+                                   {.is_granted = outcome.vote_granted, .is_blank = outcome.is_blank}, now_ms());
       (void)co_await persist_and_apply();
       co_return;
     }
@@ -319,7 +320,7 @@ task<void> Voter::request_vote(raft::Elections::Ballot ballot, int32_t voter) {
 
 // Sends BeginQuorumEpoch to a voter, so that the voter need not discover the leader. Resends the request whenever the
 // voter is not fetching.
-task<void> Voter::announce(LeaderEpoch epoch, int32_t voter) {
+task<void> Voter::send_begin_quorum_epoch(LeaderEpoch epoch, int32_t voter) {
   const auto should_continue = [&] {
     return !stopping_ && is_leader() && elections().epoch() == epoch &&
            std::ranges::find(elections().voters(), voter, &raft::ReplicaKey::id) != elections().voters().end();
@@ -345,7 +346,7 @@ task<void> Voter::announce(LeaderEpoch epoch, int32_t voter) {
     }
     if (should_continue()) co_await back_off(options_.fetch_timeout_ms / 2);
   }
-  announced_.erase({epoch, voter});
+  begin_epoch_tasks_.erase({epoch, voter});
 }
 
 // --- inbound requests ---
@@ -456,14 +457,14 @@ task<EndQuorumEpochResponse> Voter::serve(EndQuorumEpochRequest request, std::st
 // --- voter changes ---
 
 task<protocol::AddRaftVoterResponse> Voter::serve(protocol::AddRaftVoterRequest request, std::string /*listener*/) {
-  auto response = co_await changes_.serve(std::move(request));
-  if (is_leader()) announce_to_all(elections().epoch());
+  auto response = co_await voter_change_handler_.serve(std::move(request));
+  if (is_leader()) broadcast_begin_quorum_epoch(elections().epoch());
   co_return response;
 }
 
 task<protocol::RemoveRaftVoterResponse> Voter::serve(protocol::RemoveRaftVoterRequest request,
                                                      std::string /*listener*/) {
-  auto response = co_await changes_.serve(std::move(request));
+  auto response = co_await voter_change_handler_.serve(std::move(request));
   changed_.notify_all();  // the leader may have removed itself
   co_return response;
 }
@@ -479,7 +480,7 @@ task<void> Voter::transfer_leadership() {
   std::vector<raft::ReplicaKey> others = elections().voters();
   std::erase_if(others, [this](const raft::ReplicaKey& voter) { return voter.matches(elections().self()); });
   std::ranges::sort(others, std::ranges::greater{},
-                    [this](const auto& key) { return quorum_.followers().end_of(key); });
+                    [this](const auto& key) { return quorum_.followers().end_offset_of(key); });
   elections().resign(now_ms());
   runtime::Scope requests;
   for (const raft::ReplicaKey& voter : others) {

@@ -41,7 +41,7 @@ struct VoterOptions {
   std::function<void(int64_t)> on_up_to_date;
 };
 
-class Voter final : public LeaderWatch {
+class Voter final : public FetchListener {
  public:
   // All reference arguments must outlive this object.
   Voter(runtime::Environment& environment, MetadataState& state, raft::Quorum& quorum, ActiveController& controller,
@@ -64,13 +64,13 @@ class Voter final : public LeaderWatch {
                                                                        std::string listener_name);
   [[nodiscard]] runtime::task<protocol::UpdateRaftVoterResponse> serve(protocol::UpdateRaftVoterRequest request,
                                                                        std::string listener_name) {
-    return changes_.serve(std::move(request), std::move(listener_name));
+    return voter_change_handler_.serve(std::move(request), std::move(listener_name));
   }
 
   // Stops the voter. A leader first resigns, naming the most up-to-date voter as its preferred successor.
   [[nodiscard]] runtime::task<void> stop();
 
-  [[nodiscard]] runtime::task<LeaderEpoch> wait_to_follow() override;
+  [[nodiscard]] runtime::task<LeaderEpoch> wait_until_not_leader() override;
   [[nodiscard]] runtime::task<bool> observe_epoch(LeaderEpoch epoch, int32_t leader) override;
   void on_leader_response(bool is_caught_up) override;
   void on_leader_lost(int32_t node) override;
@@ -87,16 +87,16 @@ class Voter final : public LeaderWatch {
   [[nodiscard]] std::optional<raft::Server> server_of(int32_t voter) const;
 
   runtime::task<void> run();
-  [[nodiscard]] bool is_slower_than_others() const;
+  [[nodiscard]] bool should_resign_for_slow_disk() const;
   void check_quorum();
   void update_candidacy();
   [[nodiscard]] runtime::task<bool> persist_and_apply();
-  [[nodiscard]] runtime::task<bool> write_state();
+  [[nodiscard]] runtime::task<bool> persist_election_state();
   void apply_election_state();
   runtime::task<void> lead(LeaderEpoch epoch);
-  void announce_to_all(LeaderEpoch epoch);
-  runtime::task<void> request_vote(raft::Elections::Ballot ballot, int32_t voter);
-  runtime::task<void> announce(LeaderEpoch epoch, int32_t voter);
+  void broadcast_begin_quorum_epoch(LeaderEpoch epoch);
+  runtime::task<void> request_vote(raft::Elections::VoteRound vote_round, int32_t voter);
+  runtime::task<void> send_begin_quorum_epoch(LeaderEpoch epoch, int32_t voter);
   runtime::task<void> transfer_leadership();
   runtime::task<void> send_end_quorum_epoch(int32_t voter, protocol::EndQuorumEpochRequest request);
   runtime::task<void> back_off(int64_t ms);
@@ -112,21 +112,21 @@ class Voter final : public LeaderWatch {
   ActiveController& controller_;
   VoterOptions options_;
   VoterPeers peers_;
-  VoterChanges changes_;
+  VoterChangeHandler voter_change_handler_;
   Membership membership_;
 
   raft::QuorumState persisted_state_;  // the contents of quorum-state
   runtime::Mutex state_mutex_;
-  bool is_blank_on_disk_ = false;
+  bool has_blank_marker_ = false;
   int64_t fetch_start_ms_ = 0;  // fetching is delayed until this time
-  uint64_t last_sent_ballot_ = 0;
+  uint64_t last_sent_vote_round_ = 0;
   LeaderEpoch last_leader_epoch_{-1};  // the last epoch in which this node was elected
   bool is_leading_ = false;            // whether the controller has been told to lead
   int64_t leading_since_ms_ = 0;
-  Status activation_result_;                             // the outcome of activating the controller
-  LeaderEpoch last_follower_epoch_{-1};                  // the last epoch in which this node was a follower
-  std::set<std::pair<LeaderEpoch, int32_t>> announced_;  // running BeginQuorumEpoch loops, by epoch and voter
-  runtime::Signal changed_;                              // signaled on election state changes and on shutdown
+  Status activation_result_;                                     // the outcome of activating the controller
+  LeaderEpoch last_follower_epoch_{-1};                          // the last epoch in which this node was a follower
+  std::set<std::pair<LeaderEpoch, int32_t>> begin_epoch_tasks_;  // running BeginQuorumEpoch loops, by epoch and voter
+  runtime::Signal changed_;                                      // signaled on election state changes and on shutdown
   bool stopping_ = false;
   runtime::Scope background_;
 };

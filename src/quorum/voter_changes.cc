@@ -36,7 +36,7 @@ static Response response_of(const ChangeResult& status) {
   return response;
 }
 
-ChangeResult VoterChanges::check_cluster(const std::optional<std::string>& cluster_id) const {
+ChangeResult VoterChangeHandler::check_cluster_id(const std::optional<std::string>& cluster_id) const {
   if (!cluster_id || *cluster_id == cluster_id_) return {};
   return fail(VoterChangeError{
       ErrorCode::inconsistent_cluster_id,
@@ -45,7 +45,7 @@ ChangeResult VoterChanges::check_cluster(const std::optional<std::string>& clust
 
 // --- AddRaftVoter ---
 
-task<AddRaftVoterResponse> VoterChanges::serve(AddRaftVoterRequest request) {
+task<AddRaftVoterResponse> VoterChangeHandler::serve(AddRaftVoterRequest request) {
   const int32_t id = request.voter_id;
   const ChangeResult added = co_await add(std::move(request));
   if (added)
@@ -55,8 +55,8 @@ task<AddRaftVoterResponse> VoterChanges::serve(AddRaftVoterRequest request) {
   co_return response_of<AddRaftVoterResponse>(added);
 }
 
-task<ChangeResult> VoterChanges::add(AddRaftVoterRequest request) {
-  MOLDAU_CO_CHECK(check_cluster(request.cluster_id));
+task<ChangeResult> VoterChangeHandler::add(AddRaftVoterRequest request) {
+  MOLDAU_CO_CHECK(check_cluster_id(request.cluster_id));
   const raft::Voter voter{request.voter_id, request.voter_directory_id, endpoints_of(request.listeners)};
   const auto operation = [&voter](const std::vector<raft::Voter>& voters) { return raft::add_voter(voters, voter); };
   if (voter.id < 0 || voter.directory_id.is_reserved_directory())
@@ -70,12 +70,12 @@ task<ChangeResult> VoterChanges::add(AddRaftVoterRequest request) {
     co_return fail(VoterChangeError{
         ErrorCode::invalid_request,
         fmt::format("Node {} has no endpoint for the controller listener {}.", voter.id, listener_name_)});
-  MOLDAU_CO_CHECK(co_await check_features({voter.id, endpoint->host, endpoint->port}));
+  MOLDAU_CO_CHECK(co_await check_kraft_version_support({voter.id, endpoint->host, endpoint->port}));
   MOLDAU_CO_CHECK(co_await wait_to_catch_up({voter.id, voter.directory_id}, request.timeout_ms / 2));
   co_return co_await controller_.change_voters(operation, request.ack_when_committed);
 }
 
-task<ChangeResult> VoterChanges::check_features(raft::Server server) {
+task<ChangeResult> VoterChangeHandler::check_kraft_version_support(raft::Server server) {
   const auto connection = co_await peers_.connect(server);
   if (connection == nullptr)
     co_return fail(VoterChangeError{
@@ -91,14 +91,14 @@ task<ChangeResult> VoterChanges::check_features(raft::Server server) {
                        fmt::format("Node {} does not support kraft.version {}: upgrade it.", server.id, level)});
 }
 
-task<ChangeResult> VoterChanges::wait_to_catch_up(raft::ReplicaKey voter, int64_t timeout_ms) {
+task<ChangeResult> VoterChangeHandler::wait_to_catch_up(raft::ReplicaKey voter, int64_t timeout_ms) {
   const runtime::Shard& shard = runtime::Shard::current();
   const int64_t deadline_ms = shard.now_ms() + std::clamp<int64_t>(timeout_ms, 0, max_catch_up_wait_ms);
   const Offset end = quorum_.log_end().end_offset;
-  while (quorum_.followers().end_of(voter) < end) {
+  while (quorum_.followers().end_offset_of(voter) < end) {
     if (auto error = quorum_.voter_change_error(); error && error->error == ErrorCode::not_leader_or_follower)
       co_return fail(*std::move(error));
-    const Uuid fetch_directory_id = quorum_.followers().directory_of(voter.id);
+    const Uuid fetch_directory_id = quorum_.followers().directory_id_of(voter.id);
     if (!fetch_directory_id.is_zero() && fetch_directory_id != voter.directory_id)
       co_return fail(
           VoterChangeError{ErrorCode::invalid_request, fmt::format("Node {} has the metadata directory ID {}, not {}.",
@@ -116,9 +116,9 @@ task<ChangeResult> VoterChanges::wait_to_catch_up(raft::ReplicaKey voter, int64_
 
 // --- RemoveRaftVoter ---
 
-task<RemoveRaftVoterResponse> VoterChanges::serve(RemoveRaftVoterRequest request) {
+task<RemoveRaftVoterResponse> VoterChangeHandler::serve(RemoveRaftVoterRequest request) {
   const raft::ReplicaKey removed{request.voter_id, request.voter_directory_id};
-  ChangeResult status = check_cluster(request.cluster_id);
+  ChangeResult status = check_cluster_id(request.cluster_id);
   if (status)
     status = co_await controller_.change_voters(
         [removed](const std::vector<raft::Voter>& voters) { return raft::remove_voter(voters, removed); }, true);
@@ -133,19 +133,20 @@ task<RemoveRaftVoterResponse> VoterChanges::serve(RemoveRaftVoterRequest request
 
 // With kraft.version 0, the request is validated but not stored: a later upgrade takes the voters' directory IDs from
 // their fetches, and their endpoints from the configuration.
-task<UpdateRaftVoterResponse> VoterChanges::serve(UpdateRaftVoterRequest request, std::string request_listener) {
+task<UpdateRaftVoterResponse> VoterChangeHandler::serve(UpdateRaftVoterRequest request, std::string request_listener) {
   const raft::Voter voter{request.voter_id, request.voter_directory_id, endpoints_of(request.listeners)};
-  const auto& levels = request.kraft_version_feature;
-  ChangeResult status = check_cluster(request.cluster_id);
+  const auto& supported_versions = request.kraft_version_feature;
+  ChangeResult status = check_cluster_id(request.cluster_id);
   if (status && LeaderEpoch(request.current_leader_epoch) != quorum_.epoch())
     status = fail(VoterChangeError{LeaderEpoch(request.current_leader_epoch) < quorum_.epoch()
                                        ? ErrorCode::fenced_leader_epoch
                                        : ErrorCode::unknown_leader_epoch,
                                    ""});
-  const bool is_reachable = std::ranges::any_of(
+  const bool has_controller_endpoint = std::ranges::any_of(
       voter.endpoints, [this](const raft::VoterEndpoint& endpoint) { return endpoint.name == listener_name_; });
-  const bool is_usable = is_reachable && levels.min_supported_version <= quorum_.kraft_version() &&
-                         levels.max_supported_version >= quorum_.kraft_version();
+  const bool is_usable = has_controller_endpoint &&
+                         supported_versions.min_supported_version <= quorum_.kraft_version() &&
+                         supported_versions.max_supported_version >= quorum_.kraft_version();
   if (status && !is_usable) status = fail(VoterChangeError{ErrorCode::invalid_request, ""});
   if (status && quorum_.elections().role() != raft::Elections::Role::leader)
     status = fail(VoterChangeError{ErrorCode::not_leader_or_follower, ""});

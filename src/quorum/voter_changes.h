@@ -17,11 +17,11 @@
 
 namespace moldau::quorum {
 
-class VoterChanges {
+class VoterChangeHandler {
  public:
   // All reference arguments must outlive this object. `listener_name` is the controller listener used between voters.
-  VoterChanges(raft::Quorum& quorum, ActiveController& controller, VoterPeers& peers, std::string cluster_id,
-               std::string listener_name)
+  VoterChangeHandler(raft::Quorum& quorum, ActiveController& controller, VoterPeers& peers, std::string cluster_id,
+                     std::string listener_name)
       : quorum_(quorum),
         controller_(controller),
         peers_(peers),
@@ -38,9 +38,9 @@ class VoterChanges {
 
  private:
   using ChangeResult = result<void, raft::VoterChangeError>;
-  [[nodiscard]] ChangeResult check_cluster(const std::optional<std::string>& cluster_id) const;
+  [[nodiscard]] ChangeResult check_cluster_id(const std::optional<std::string>& cluster_id) const;
   [[nodiscard]] runtime::task<ChangeResult> add(protocol::AddRaftVoterRequest request);
-  [[nodiscard]] runtime::task<ChangeResult> check_features(raft::Server server);
+  [[nodiscard]] runtime::task<ChangeResult> check_kraft_version_support(raft::Server server);
   [[nodiscard]] runtime::task<ChangeResult> wait_to_catch_up(raft::ReplicaKey voter, int64_t timeout_ms);
 
   raft::Quorum& quorum_;

@@ -11,7 +11,7 @@ task<std::shared_ptr<client::BrokerConnection>> VoterPeers::connect(raft::Server
   ControllerConnection& peer =
       peers_
           .try_emplace(server.id, environment_,
-                       client::ConnectionOptions{.client_id = fmt::format("raft-voter-{}", self_),
+                       client::ConnectionOptions{.client_id = fmt::format("raft-voter-{}", local_id_),
                                                  .connect_timeout_ms = request_timeout_ms_,
                                                  .request_timeout_ms = request_timeout_ms_,
                                                  .security = security_})

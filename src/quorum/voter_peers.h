@@ -14,9 +14,10 @@ namespace moldau::quorum {
 
 class VoterPeers {
  public:
-  VoterPeers(runtime::Environment& environment, int32_t self, int64_t request_timeout_ms, client::SecurityPtr security)
+  VoterPeers(runtime::Environment& environment, int32_t local_id, int64_t request_timeout_ms,
+             client::SecurityPtr security)
       : environment_(environment),
-        self_(self),
+        local_id_(local_id),
         request_timeout_ms_(request_timeout_ms),
         security_(std::move(security)) {}
 
@@ -32,15 +33,15 @@ class VoterPeers {
     co_return std::move(response->message);
   }
   // Closes the connection to `node`, so that the next call reconnects. See ControllerConnection::disconnect.
-  void drop(int32_t node) {
-    if (const auto found = peers_.find(node); found != peers_.end()) found->second.drop();
+  void disconnect(int32_t node) {
+    if (const auto found = peers_.find(node); found != peers_.end()) found->second.disconnect();
   }
 
   [[nodiscard]] runtime::task<void> stop();
 
  private:
   runtime::Environment& environment_;
-  int32_t self_;
+  int32_t local_id_;
   int64_t request_timeout_ms_;
   client::SecurityPtr security_;
   std::map<int32_t, ControllerConnection> peers_;

@@ -18,7 +18,7 @@ namespace {
 
 const std::vector<Subscriber*>& subscribers_of(const ReplicaShard& shard) { return shard.replicas.subscribers(); }
 
-void set_replication(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
+void apply_replication_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   const int32_t broker = shard.replicas.config.node_id.value();
   partition.set_min_insync_replicas(config.min_insync_replicas);
   const PartitionKey key = partition.key();
@@ -31,7 +31,7 @@ void set_replication(ReplicaShard& shard, Partition& partition, const metadata::
 }
 
 // Returns whether moldau.durable.acks has changed.
-bool set_durability(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
+bool apply_durability_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   if (config.flush_ms != INT64_MAX) shard.uses_flush_ms = true;
   if (partition.has_group_commit() == config.durable_acks) return false;
   partition.set_group_commit(config.durable_acks ? &shard.group_commit_for(partition.log()) : nullptr);
@@ -70,24 +70,24 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
     const bool is_retriable = error.is_transient();
     log_error("{}-{} is offline{}: cannot open its log: {}", topic.name, registration.index,
               is_retriable ? " and will be retried" : "", error.message);
-    shard.unopened[key] = is_retriable;
+    shard.unopened_logs[key] = is_retriable;
     co_return;  // clients get KAFKA_STORAGE_ERROR for this partition
   }
-  shard.unopened.erase(key);
-  std::shared_ptr<storage::Log> shared = std::move(*opened_log);
+  shard.unopened_logs.erase(key);
+  std::shared_ptr<storage::Log> shared_log = std::move(*opened_log);
   // With flush.messages or moldau.durable.acks, the high watermark covers flushed records only. After a crash we cannot
   // tell which records were flushed. Flush the whole log before the partition opens, or the high watermark would
   // temporarily move backward and hide records that clients have already seen.
-  const int64_t unflushed = shared->log_end_offset() - shared->recovery_point();
-  if (unflushed >= shared->config().flush_messages || (config.durable_acks && unflushed > 0)) {
-    if (const auto flushed = co_await shared->flush(); !flushed) log_error("{}", flushed.error().message);
+  const int64_t unflushed = shared_log->log_end_offset() - shared_log->recovery_point();
+  if (unflushed >= shared_log->config().flush_messages || (config.durable_acks && unflushed > 0)) {
+    if (const auto flushed = co_await shared_log->flush(); !flushed) log_error("{}", flushed.error().message);
   }
   auto partition = std::make_shared<Partition>(
-      Partition::Identity{.topic = topic.name, .topic_id = topic.id, .index = registration.index}, std::move(shared),
-      shard.partition_metrics(topic.name, registration.index), shard.leadership);
+      Partition::Identity{.topic = topic.name, .topic_id = topic.id, .index = registration.index},
+      std::move(shared_log), shard.partition_metrics(topic.name, registration.index), shard.leadership);
   Partition& opened = *partition;
-  set_replication(shard, opened, config);
-  set_durability(shard, opened, config);
+  apply_replication_config(shard, opened, config);
+  apply_durability_config(shard, opened, config);
   shard.partitions.emplace(key, std::move(partition));
   for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->opened(shard, opened, registration);
   co_await apply_partition_state(shard, opened, registration);
@@ -96,7 +96,7 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
 // Removes the partition from the shard and returns its log, without deleting any files. Returns null if this shard has
 // no such partition.
 task<std::shared_ptr<storage::Log>> drop_partition(ReplicaShard& shard, PartitionKey key) {
-  shard.unopened.erase(key);
+  shard.unopened_logs.erase(key);
   const auto found = shard.partitions.find(key);
   if (found == shard.partitions.end()) co_return nullptr;
   for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, *found->second);
@@ -125,7 +125,7 @@ struct PendingOpen {
   bool is_new;
 };
 
-task<void> open_next(ReplicaShard& shard, const std::vector<PendingOpen>& pending, size_t& next) {
+task<void> open_pending_partitions(ReplicaShard& shard, const std::vector<PendingOpen>& pending, size_t& next) {
   while (next < pending.size()) {
     const PendingOpen& entry = pending[next++];
     co_await open_partition(shard, *entry.topic, *entry.registration, *entry.config, entry.is_new);
@@ -139,7 +139,8 @@ task<void> open_partitions(ReplicaShard& shard, const std::vector<PendingOpen>& 
   const bool has_new_logs = std::ranges::any_of(pending, &PendingOpen::is_new);
   size_t next = 0;
   runtime::Scope openers;
-  for (int i = 0; i < (has_new_logs ? 1 : max_concurrent_opens); ++i) openers.spawn(open_next(shard, pending, next));
+  for (int i = 0; i < (has_new_logs ? 1 : max_concurrent_opens); ++i)
+    openers.spawn(open_pending_partitions(shard, pending, next));
   co_await openers.join();
 }
 
@@ -172,7 +173,7 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
       }
       if (!config) config = std::make_shared<metadata::TopicConfig>(topic_config(shard, image, topic->name));
       // An existing partition may have its log in a directory that is now offline, so do not create a second log.
-      const bool is_new = !at_startup && !shard.unopened.contains({id, registration.index});
+      const bool is_new = !at_startup && !shard.unopened_logs.contains({id, registration.index});
       pending.push_back({topic, &registration, config, is_new});
     }
   }
@@ -184,12 +185,12 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
 
 task<void> apply_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   partition.log().update_config(log_config(config));
-  set_replication(shard, partition, config);
-  const bool has_changed = set_durability(shard, partition, config);
+  apply_replication_config(shard, partition, config);
+  const bool has_durability_changed = apply_durability_config(shard, partition, config);
   partition.check_isr();
   if (partition.is_leader())
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->reconfigured(shard, partition);
-  if (has_changed && !partition.is_leader())
+  if (has_durability_changed && !partition.is_leader())
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_follower(shard, partition);
 }
 
@@ -223,7 +224,7 @@ task<void> drop_topics(ReplicaShard& shard, const std::vector<metadata::TopicPtr
   co_await drop_partitions(shard, keys);
 }
 
-task<void> drop_deleted(ReplicaShard& shard, const MetadataChanges& changes) {
+task<void> drop_deleted_topics(ReplicaShard& shard, const MetadataChanges& changes) {
   const auto lock = co_await shard.open_mutex.lock();
   co_await drop_topics(shard, changes.deleted_topics);
 }
@@ -231,21 +232,21 @@ task<void> drop_deleted(ReplicaShard& shard, const MetadataChanges& changes) {
 task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata& published) {
   const MetadataChanges& changes = published.changes;
   const MetadataImage& image = *published.image;
-  const bool is_first = !std::exchange(shard.has_applied_image, true);
-  const bool broker_settings_changed = is_first || std::ranges::any_of(changes.configs, [](const auto& resource) {
+  const bool is_first_image = !std::exchange(shard.has_applied_image, true);
+  const bool broker_settings_changed = is_first_image || std::ranges::any_of(changes.configs, [](const auto& resource) {
                                          return resource.type == metadata::ResourceType::broker;
                                        });
   shard.image = published.image;
   if (broker_settings_changed) shard.set_config(shard.replicas.effective_config(image));
   if ((broker_settings_changed || changes.features || changes.client_quotas) && &shard == &shard.replicas.first_shard())
     for (Subscriber* subscriber : shard.replicas.subscribers()) co_await subscriber->broker_settings_changed(image);
-  if ((changes.acls || is_first) && &shard == &shard.replicas.first_shard())
+  if ((changes.acls || is_first_image) && &shard == &shard.replicas.first_shard())
     for (Subscriber* subscriber : shard.replicas.subscribers()) co_await subscriber->acls_changed(image);
   {
     const auto lock = co_await shard.open_mutex.lock();
-    co_await apply_topics(shard, image, changes, is_first);
+    co_await apply_topics(shard, image, changes, is_first_image);
   }
-  if (broker_settings_changed && !is_first)
+  if (broker_settings_changed && !is_first_image)
     co_await apply_all_configs(shard, image);
   else
     co_await apply_changed_configs(shard, image, changes);
@@ -257,11 +258,11 @@ task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata
 
 }  // namespace
 
-task<void> retry_unopened(ReplicaShard& shard) {
-  if (shard.unopened.empty()) co_return;
+task<void> retry_unopened_logs(ReplicaShard& shard) {
+  if (shard.unopened_logs.empty()) co_return;
   const auto lock = co_await shard.open_mutex.lock();
   std::vector<PartitionKey> keys;
-  for (const auto& [key, is_disk_full] : shard.unopened)
+  for (const auto& [key, is_disk_full] : shard.unopened_logs)
     if (is_disk_full) keys.push_back(key);
   for (const PartitionKey& key : keys) {
     const metadata::MetadataImagePtr image = shard.image;
@@ -285,9 +286,9 @@ task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::Pu
   // the same directory names, so all shards must rename the old logs before any shard opens a new one.
   if (!published->changes.deleted_topics.empty())
     co_await replicas.shards.on_all(
-        [&published](ReplicaShard& shard) { return drop_deleted(shard, published->changes); });
+        [&published](ReplicaShard& shard) { return drop_deleted_topics(shard, published->changes); });
   co_await replicas.shards.on_all([&published](ReplicaShard& shard) { return apply_on_shard(shard, *published); });
-  replicas.applied_offset = published->image->offset.value();
+  replicas.applied_metadata_offset = published->image->offset.value();
 }
 
 }  // namespace moldau::replicas

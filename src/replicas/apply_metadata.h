@@ -18,6 +18,6 @@ runtime::task<void> expose_metadata(Replicas& replicas, std::shared_ptr<const me
 runtime::task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
 
 // Tries again to open the logs that could not be opened because a disk was full. Called periodically on each shard.
-runtime::task<void> retry_unopened(ReplicaShard& shard);
+runtime::task<void> retry_unopened_logs(ReplicaShard& shard);
 
 }  // namespace moldau::replicas

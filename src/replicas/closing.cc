@@ -24,7 +24,7 @@ static task<void> flush_all(ReplicaShard& shard) {
       (void)co_await log.take_producer_snapshot();
     }
   }
-  for (const auto& [key, future] : shard.futures) {
+  for (const auto& [key, future] : shard.future_logs) {
     if (future->is_offline()) continue;
     if (const auto flushed = co_await future->flush(); !flushed) log_error("{}", flushed.error().message);
   }
@@ -37,7 +37,7 @@ static task<void> close_log(storage::Log& log) {
 static task<void> close_all(ReplicaShard& shard) {
   for (const auto& [key, partition] : shard.partitions)
     if (!partition->log().is_offline()) co_await close_log(partition->log());
-  for (const auto& [key, future] : std::exchange(shard.futures, {})) {
+  for (const auto& [key, future] : std::exchange(shard.future_logs, {})) {
     if (future->is_offline())
       co_await future->abandon();
     else

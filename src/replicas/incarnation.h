@@ -12,9 +12,10 @@ namespace moldau::replicas {
 
 // Whether the incarnation id of this broker's previous registration carries the marker. Pass null if the broker has
 // never registered.
-[[nodiscard]] bool is_marked(const metadata::Broker* last);
+[[nodiscard]] bool has_valid_manifests_marker(const metadata::Broker* last_registration);
 // Returns the randomly generated `incarnation_id`, with the marker set if the manifests are valid. Must be called
 // before DirectorySet::begin_run().
-[[nodiscard]] Uuid mark_if_trusted(Uuid incarnation_id, const metadata::Broker* last, const DirectorySet& directories);
+[[nodiscard]] Uuid mark_if_manifests_valid(Uuid incarnation_id, const metadata::Broker* last_registration,
+                                           const DirectorySet& directories);
 
 }  // namespace moldau::replicas

@@ -16,10 +16,11 @@ using runtime::task;
 
 static constexpr int64_t isr_update_retry_ms = 50;
 
-IsrUpdates::IsrUpdates(Replicas& replicas, quorum::ControllerChannel& controller)
-    : replicas_(replicas), controller_(controller), checks_(replicas.environment.shards(), [](const runtime::Shard&) {
-        return std::make_unique<runtime::PeriodicWork>();
-      }) {
+AlterPartitionManager::AlterPartitionManager(Replicas& replicas, quorum::ControllerChannel& controller)
+    : replicas_(replicas),
+      controller_(controller),
+      isr_checks_(replicas.environment.shards(),
+                  [](const runtime::Shard&) { return std::make_unique<runtime::PeriodicWork>(); }) {
   for (const auto& shard : replicas.shards)
     shard->leadership.propose_isr = [this, owner = shard.get()](const Partition& partition,
                                                                 replication::IsrProposal proposal) {
@@ -27,32 +28,32 @@ IsrUpdates::IsrUpdates(Replicas& replicas, quorum::ControllerChannel& controller
                                           sent = std::move(proposal)] { propose(*owner, key, sent); });
     };
 }
-IsrUpdates::~IsrUpdates() = default;
+AlterPartitionManager::~AlterPartitionManager() = default;
 
-task<void> IsrUpdates::start() {
+task<void> AlterPartitionManager::start() {
   const int64_t interval_ms = std::max<int64_t>(replicas_.config.replication.lag_time_max_ms / 2, 1);
   co_await replicas_.shards.on_all([this, interval_ms](ReplicaShard& shard) {
-    checks_.of(shard.shard).every(interval_ms, [&shard] {
+    isr_checks_.of(shard.shard).every(interval_ms, [&shard] {
       for (const auto& [key, partition] : shard.partitions) partition->check_isr();
       return runtime::ready();
     });
   });
 }
 
-task<void> IsrUpdates::stop() {
-  co_await checks_.on_all([](runtime::PeriodicWork& checks) { return checks.stop(); });
+task<void> AlterPartitionManager::stop() {
+  co_await isr_checks_.on_all([](runtime::PeriodicWork& checks) { return checks.stop(); });
   stopping_ = true;
   stop_requested_.notify_all();
   co_await background_.join();
 }
 
-void IsrUpdates::propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal) {
+void AlterPartitionManager::propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal) {
   if (stopping_) return;
   unsent_.insert_or_assign(key, PendingProposal{&owner, std::move(proposal)});
   if (!std::exchange(is_sending_, true)) background_.spawn(send_all());
 }
 
-task<void> IsrUpdates::send_all() {
+task<void> AlterPartitionManager::send_all() {
   while (!stopping_ && !unsent_.empty()) {
     const Proposals proposals = std::exchange(unsent_, {});
     if (co_await send(proposals) || stopping_) continue;
@@ -62,7 +63,7 @@ task<void> IsrUpdates::send_all() {
 }
 
 // Returns false on a top-level error or if the controller was unreachable.
-task<bool> IsrUpdates::send(const Proposals& proposals) {
+task<bool> AlterPartitionManager::send(const Proposals& proposals) {
   AlterPartitionRequest request;
   request.broker_id = replicas_.config.node_id.value();
   request.broker_epoch = replicas_.broker_epoch;
@@ -77,9 +78,9 @@ task<bool> IsrUpdates::send(const Proposals& proposals) {
       // KIP-903: the broker epoch lets the controller reject a replica that has restarted, possibly with an empty disk,
       // since it caught up.
       const int64_t epoch = member.broker == request.broker_id ? request.broker_epoch : member.broker_epoch;
-      auto& with_epoch = partition.new_isr_with_epochs.emplace_back();
-      with_epoch.broker_id = member.broker;
-      with_epoch.broker_epoch = epoch;
+      auto& broker_state = partition.new_isr_with_epochs.emplace_back();
+      broker_state.broker_id = member.broker;
+      broker_state.broker_epoch = epoch;
     }
   }
   for (auto& [topic_id, topic] : topics) {
@@ -93,15 +94,16 @@ task<bool> IsrUpdates::send(const Proposals& proposals) {
   std::unordered_map<PartitionKey, const AlterPartitionResponse::PartitionData*, PartitionKeyHash> results;
   for (const auto& topic : response.topics)
     for (const auto& partition : topic.partitions) results[{topic.topic_id, partition.partition_index}] = &partition;
-  AlterPartitionResponse::PartitionData missing;
-  missing.error_code = response.error_code == ErrorCode::none ? ErrorCode::request_timed_out : response.error_code;
+  AlterPartitionResponse::PartitionData fallback_response;
+  fallback_response.error_code =
+      response.error_code == ErrorCode::none ? ErrorCode::request_timed_out : response.error_code;
   for (const auto& [key, pending] : proposals)
-    deliver_result(key, pending, results.contains(key) ? *results[key] : missing);
+    deliver_result(key, pending, results.contains(key) ? *results[key] : fallback_response);
   co_return response.error_code == ErrorCode::none;
 }
 
-void IsrUpdates::deliver_result(const PartitionKey& key, const PendingProposal& pending,
-                                const AlterPartitionResponse::PartitionData& partition_response) {
+void AlterPartitionManager::deliver_result(const PartitionKey& key, const PendingProposal& pending,
+                                           const AlterPartitionResponse::PartitionData& partition_response) {
   pending.owner->shard.post([key, owner = pending.owner, proposal = pending.proposal, partition_response] {
     Partition* partition = owner->find(key.topic_id, key.partition);
     if (partition == nullptr) return;

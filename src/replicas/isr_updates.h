@@ -14,10 +14,10 @@
 
 namespace moldau::replicas {
 
-class IsrUpdates {
+class AlterPartitionManager {
  public:
-  IsrUpdates(Replicas& replicas, quorum::ControllerChannel& controller);
-  ~IsrUpdates();
+  AlterPartitionManager(Replicas& replicas, quorum::ControllerChannel& controller);
+  ~AlterPartitionManager();
 
   // Starts the periodic check for lagging followers (replica.lag.time.max.ms).
   [[nodiscard]] runtime::task<void> start();
@@ -44,7 +44,7 @@ class IsrUpdates {
   bool stopping_ = false;
   runtime::Signal stop_requested_;
   runtime::Scope background_;
-  runtime::PerShard<runtime::PeriodicWork> checks_;
+  runtime::PerShard<runtime::PeriodicWork> isr_checks_;
 };
 
 }  // namespace moldau::replicas

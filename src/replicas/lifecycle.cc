@@ -57,13 +57,13 @@ BrokerHeartbeatRequest Lifecycle::heartbeat() const {
   const metadata::MetadataImagePtr& image = replicas_.first_shard().image;
   if (image == nullptr) return request;
   request.current_metadata_offset =
-      MOLDAU_MUTANT("unapplied-metadata-reported") ? image->offset.value() : replicas_.applied_offset.load();
+      MOLDAU_MUTANT("unapplied-metadata-reported") ? image->offset.value() : replicas_.applied_metadata_offset.load();
   std::vector<Uuid> cordoned;
   for (const auto& directory : replicas_.directories->directories())
     if (directory->is_cordoned && !directory->id.is_reserved_directory()) cordoned.push_back(directory->id);
   // With a full disk, produce requests would fail where this broker is the leader and stall where it is a follower.
   request.want_fence |= should_fence_for_full_disk();
-  const metadata::Broker* self = replicas_.self();
+  const metadata::Broker* self = replicas_.own_registration();
   if (self != nullptr && image->metadata_version().has_cordoned_log_dirs() &&
       cordoned != self->cordoned_log_dirs.value_or(std::vector<Uuid>{}))
     request.cordoned_log_dirs = std::move(cordoned);
@@ -185,7 +185,7 @@ task<void> Lifecycle::controlled_shutdown() {
   if (controller_.is_remote())
     log_info("requesting controlled shutdown; shutting down anyway if the controller does not respond within {} s",
              controller_timeout_ms / 1000);
-  controller_.limit_retries(controller_timeout_ms);
+  controller_.stop_retrying_after(controller_timeout_ms);
   co_await heartbeats_.stop();
   const int64_t deadline_us = deadline_in(shutdown_timeout_ms);
   while (!is_past_deadline(deadline_us)) {

@@ -52,8 +52,8 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
     end_leadership();
     return RoleChange::became_follower;
   }
-  std::vector<int32_t> lost;
-  std::ranges::copy_if(registration.replicas, std::back_inserter(lost),
+  std::vector<int32_t> lost_replicas;
+  std::ranges::copy_if(registration.replicas, std::back_inserter(lost_replicas),
                        [&](int32_t broker) { return registration.is_lost(broker); });
   const replication::PartitionState state{
       .leader_epoch = LeaderEpoch(registration.leader_epoch),
@@ -62,7 +62,7 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
       .adding_replicas = registration.adding_replicas,
       .isr = registration.isr,
       .is_recovering = registration.leader_recovery_state == metadata::LeaderRecoveryState::recovering,
-      .lost_replicas = lost};
+      .lost_replicas = lost_replicas};
   if (!is_new_epoch) {
     leader_state_->update(state, Shard::current().now_ms());
     check_isr();
@@ -103,7 +103,7 @@ bool Partition::may_serve_as_leader() const {
     return true;
   const auto in_isr = [](const replication::Follower& follower) { return follower.is_in_isr; };
   const auto has_recent_fetch = [&](const replication::Follower& follower) {
-    return follower.is_in_isr && follower.confirmed_time_ms >= contact_cutoff_ms;
+    return follower.is_in_isr && follower.leadership_confirmed_time_ms >= contact_cutoff_ms;
   };
   const auto followers = leader_state_->followers();
   // Under min ISR, eligible leader replicas outside the ISR may also be elected (KIP-966).
@@ -111,7 +111,7 @@ bool Partition::may_serve_as_leader() const {
   return is_only_candidate || std::ranges::any_of(followers, has_recent_fetch);
 }
 
-bool Partition::knows_high_watermark() const {
+bool Partition::is_high_watermark_current() const {
   if (MOLDAU_MUTANT("latest-offset-before-known")) return true;
   return leader_state_ && log_->high_watermark() >= leader_state_->epoch_start();
 }
@@ -124,7 +124,7 @@ void Partition::end_leadership() {
   if (leader_state_ && may_serve_as_leader()) log_->mark_caught_up();
   leader_state_.reset();
   ++resignation_count_;
-  has_follower_readers_ = false;
+  has_redirected_consumers_ = false;
   waiters_.fail_all(ErrorCode::not_leader_or_follower);
 }
 
@@ -143,14 +143,14 @@ void Partition::on_isr_result(const replication::IsrProposal& proposal, const re
 
 void Partition::retire() {
   is_retired_ = true;
-  committed_.notify_all();
+  group_commit_done_.notify_all();
   end_leadership();
   if (!MOLDAU_MUTANT("removal-not-announced")) fire_watches();
 }
 
 void Partition::directory_failed() {
   waiters_.fail_all(ErrorCode::kafka_storage_error);
-  committed_.notify_all();
+  group_commit_done_.notify_all();
   fire_watches();
 }
 
@@ -210,30 +210,30 @@ void Partition::update_follower_high_watermark(Offset high_watermark) {
 
 // --- durability and moves ---
 
-void Partition::set_group_commit(storage::GroupCommit* commits) {
-  if (group_commit_ == commits) return;
-  group_commit_ = commits;
+void Partition::set_group_commit(storage::GroupCommit* group_commit) {
+  if (group_commit_ == group_commit) return;
+  group_commit_ = group_commit;
   maybe_advance_high_watermark();
 }
 
 task<runtime::Mutex::Guard> Partition::begin_truncation() {
   runtime::Mutex::Guard lock = co_await truncation_mutex_.lock();
-  if (!MOLDAU_MUTANT("move-misses-truncation")) ++truncations_;
+  if (!MOLDAU_MUTANT("move-misses-truncation")) ++truncation_count_;
   co_return lock;
 }
 
-void Partition::replace_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* commits) {
+void Partition::replace_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* group_commit) {
   std::exchange(log_, std::move(log))->set_observer(nullptr);
   observe_log();
   fire_watches();
   log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
-  group_commit_ = commits;
+  group_commit_ = group_commit;
   completed_end_offset_ = log_->log_end_offset();
   maybe_advance_high_watermark();
 }
 
 void Partition::on_commit(const storage::log_result<>& outcome) {
-  committed_.notify_all();
+  group_commit_done_.notify_all();
   if (outcome) return maybe_advance_high_watermark();
   waiters_.fail_all(ErrorCode::kafka_storage_error);
   fire_watches();
@@ -245,7 +245,7 @@ task<void> Partition::make_durable() {
   while (group_commit_ != nullptr && !is_retired_ && !log_->is_offline() && log_->durable_end_offset() < end &&
          log_->log_end_offset() >= end) {
     group_commit_->request(self);
-    co_await committed_.wait();
+    co_await group_commit_done_.wait();
   }
 }
 
@@ -268,7 +268,7 @@ task<storage::log_result<bool>> Partition::delete_records_before(Offset offset) 
   }
 }
 
-task<ErrorCode> Partition::wait_deleted(Offset offset, int64_t deadline_us) {
+task<ErrorCode> Partition::wait_for_low_watermark(Offset offset, int64_t deadline_us) {
   constexpr int64_t poll_interval_ms = 10;  // followers report their log start offset in each fetch
   const auto self = shared_from_this();
   while (leader_state_ && leader_state_->low_watermark(log_->log_start_offset(), *context_.brokers) < offset) {
@@ -293,7 +293,7 @@ task<AppendResult> Partition::append(MutableByteView records, AppendOptions opti
     co_return outcome;
   }
   const int64_t resignations_before = resignation_count_;
-  auto batch = protocol::single_produced_batch(records, options.produce_version);
+  auto batch = protocol::extract_single_batch(records, options.produce_version);
   if (!batch) {
     outcome.error = batch.error().code;
     outcome.message = std::move(batch.error().message);
@@ -419,8 +419,8 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
       co_return outcome;
     }
   }
-  const bool reads_all = options.follower || MOLDAU_MUTANT("uncommitted-records-read");
-  const auto isolation = reads_all                ? storage::ReadIsolation::log_end
+  const bool reads_to_log_end = options.follower || MOLDAU_MUTANT("uncommitted-records-read");
+  const auto isolation = reads_to_log_end         ? storage::ReadIsolation::log_end
                          : options.read_committed ? storage::ReadIsolation::committed
                                                   : storage::ReadIsolation::high_watermark;
   if (options.follower && should_throttle(options.follower->broker)) {
@@ -469,7 +469,7 @@ ErrorCode Partition::update_follower_fetch_state(const FollowerIdentity& followe
                                          .log_start = follower.log_start};
   // A fetch offset that moves backward may come from a stale request. Wake the follower's current fetch session so that
   // the session reports the actual offset again.
-  if (leader_state_->is_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
+  if (leader_state_->is_fetch_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
     follower_watches_.fire(follower.watch);
   const ErrorCode error = leader_state_->on_fetch(fetch, Shard::current().now_ms(), *context_.brokers);
   if (error == ErrorCode::none) check_isr();
@@ -510,20 +510,21 @@ void Partition::publish_changes() {
                        .end = log_->log_end_offset(),
                        .needs_truncation = log_->corruption().needs_truncation()};
   const VisibleLog before = std::exchange(published_, now);
-  const bool has_new_start = now.start != before.start && !MOLDAU_MUTANT("log-start-not-announced");
-  if (has_new_start || now.end < before.end || now.needs_truncation != before.needs_truncation) return fire_watches();
+  const bool has_log_start_changed = now.start != before.start && !MOLDAU_MUTANT("log-start-not-announced");
+  if (has_log_start_changed || now.end < before.end || now.needs_truncation != before.needs_truncation)
+    return fire_watches();
   const bool has_committed = now.high_watermark != before.high_watermark || now.last_stable != before.last_stable;
   const bool has_grown = now.end != before.end && !MOLDAU_MUTANT("append-not-announced");
-  if (has_grown || (has_committed && has_follower_readers_)) follower_watches_.fire();
-  if (has_committed && !MOLDAU_MUTANT("commit-not-announced")) watches_.fire();
+  if (has_grown || (has_committed && has_redirected_consumers_)) follower_watches_.fire();
+  if (has_committed && !MOLDAU_MUTANT("commit-not-announced")) consumer_watches_.fire();
 }
 
 void Partition::add_watch(std::shared_ptr<PartitionWatch> watch, bool is_follower) {
-  (is_follower ? follower_watches_ : watches_).add(std::move(watch));
+  (is_follower ? follower_watches_ : consumer_watches_).add(std::move(watch));
 }
 
 void Partition::fire_watches() {
-  watches_.fire();
+  consumer_watches_.fire();
   follower_watches_.fire();
 }
 

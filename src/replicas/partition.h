@@ -181,7 +181,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   void on_commit(const storage::log_result<>& outcome) override;
   // If `group_commit` is non-null, local records count toward the high watermark only after a group commit has flushed
   // them. If it is null, records count as soon as they are appended.
-  void set_group_commit(storage::GroupCommit* commits);
+  void set_group_commit(storage::GroupCommit* group_commit);
   [[nodiscard]] bool has_group_commit() const { return group_commit_ != nullptr; }
   // Returns once everything in the log is on stable storage, or the directory has failed.
   [[nodiscard]] runtime::task<void> make_durable();
@@ -196,9 +196,9 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] runtime::task<runtime::Mutex::Guard> begin_truncation();
   // The number of truncations started so far. A replica move watches this count, because after a truncation the future
   // log may have records that this log no longer has.
-  [[nodiscard]] uint64_t truncations() const { return truncations_; }
+  [[nodiscard]] uint64_t truncation_count() const { return truncation_count_; }
   // Replaces the log with its future log. Called by storage::promote_future.
-  void replace_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* commits);
+  void replace_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* group_commit);
 
   // --- as leader ---
   // Returns FENCED_LEADER_EPOCH if the client's epoch is older than this replica's, and UNKNOWN_LEADER_EPOCH if it is
@@ -206,7 +206,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] protocol::ErrorCode check_leader_epoch(int32_t client_epoch) const;
   // Whether the high watermark has reached the start offset of this leader's epoch. Until then it may be lower than the
   // previous leader's high watermark, and exposing it would make offsets appear to move backward (KIP-207).
-  [[nodiscard]] bool knows_high_watermark() const;
+  [[nodiscard]] bool is_high_watermark_current() const;
   // Hold this lock while verifying the first batch of a transaction with the coordinator (KIP-890). Otherwise the
   // producer's later batches, which need no verification, could be appended ahead of the first batch.
   [[nodiscard]] runtime::task<runtime::KeyedMutex<ProducerId>::Guard> lock_producer(ProducerId id) {
@@ -228,7 +228,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   runtime::task<storage::log_result<bool>> delete_records_before(Offset offset);
   // Waits until the log start offset of every live replica has reached `offset`. Returns NONE, REQUEST_TIMED_OUT or
   // NOT_LEADER_OR_FOLLOWER.
-  runtime::task<protocol::ErrorCode> wait_deleted(Offset offset, int64_t deadline_us);
+  runtime::task<protocol::ErrorCode> wait_for_low_watermark(Offset offset, int64_t deadline_us);
 
   // --- as follower ---
   // Advances the high watermark after a fetch response. `high_watermark` must not exceed the local log end offset.
@@ -249,8 +249,8 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   void wake_fetcher() { follower_watches_.fire(); }
   // Records that this leader has redirected a consumer to a follower (KIP-392). High watermark updates are then sent to
   // followers immediately rather than with the next records.
-  void record_follower_reader() { has_follower_readers_ = true; }
-  [[nodiscard]] bool has_follower_readers() const { return has_follower_readers_; }
+  void mark_consumer_redirected() { has_redirected_consumers_ = true; }
+  [[nodiscard]] bool has_redirected_consumers() const { return has_redirected_consumers_; }
 
  private:
   // The log state visible to readers.
@@ -291,18 +291,18 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   int32_t min_insync_replicas_ = 1;
   Offset completed_end_offset_{0};                // end offset of completed appends, including any flush.messages flush
   storage::GroupCommit* group_commit_ = nullptr;  // the log directory's group commit
-  WatchList watches_;
+  WatchList consumer_watches_;
   WatchList follower_watches_;
   VisibleLog published_;  // the log state when the watches were last notified
-  bool has_follower_readers_ = false;
+  bool has_redirected_consumers_ = false;
   CommitWaiters waiters_;
   bool has_directory_ = true;
   bool is_beyond_repair_ = false;
   bool is_retired_ = false;
-  uint64_t truncations_ = 0;
+  uint64_t truncation_count_ = 0;
   runtime::Mutex truncation_mutex_;
-  runtime::Mutex append_mutex_;  // leader appends take this mutex only if it is already held
-  runtime::Signal committed_;    // signaled when a group commit completes
+  runtime::Mutex append_mutex_;        // leader appends take this mutex only if it is already held
+  runtime::Signal group_commit_done_;  // signaled when a group commit completes
   runtime::KeyedMutex<ProducerId> verification_mutex_;
 };
 

@@ -93,7 +93,7 @@ task<void> run_partition_scenario(Environment& environment, PartitionScenario sc
   storage::GroupCommit commits(environment.files(), health,
                                {.rounds = &world.metrics.counter("rounds", ""),
                                 .logs = &world.metrics.counter("logs", ""),
-                                .flush = &world.metrics.histogram("flush", "")});
+                                .flush_latency = &world.metrics.histogram("flush", "")});
   world.partition =
       std::make_shared<Partition>(Partition::Identity{.topic = "t", .topic_id = Uuid{1, 2}}, log,
                                   PartitionMetrics{.bytes_in = world.metrics.shared_counter("bytes", "", {}),
@@ -276,9 +276,9 @@ TEST(Partition, leader_epoch_starts_after_last_write_of_previous_epoch) {
     world.become_leader(1, 1);
     EXPECT_EQ(log.log_end_offset(), Offset(2));
     EXPECT_EQ(log.end_offset_for_epoch(LeaderEpoch(0))->end_offset, Offset(2));
-    EXPECT_FALSE(world.partition->knows_high_watermark());
+    EXPECT_FALSE(world.partition->is_high_watermark_current());
     co_await world.clients.join();
-    EXPECT_TRUE(world.partition->knows_high_watermark());
+    EXPECT_TRUE(world.partition->is_high_watermark_current());
   });
 }
 
@@ -431,7 +431,7 @@ TEST(Partition, a_commit_wakes_followers_only_if_consumers_read_from_them) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.become_leader(1, 1, {self, 2}, {self, 2});
     for (const int64_t end : {1, 2}) {
-      if (end == 2) world.partition->record_follower_reader();
+      if (end == 2) world.partition->mark_consumer_redirected();
       world.append(-1);
       co_await runtime::sleep_ms(1000);
       const auto watch = watch_as_follower(world);

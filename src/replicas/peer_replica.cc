@@ -65,7 +65,7 @@ task<log_result<PeerReplica::FetchResult>> PeerReplica::fetch(const Partition& p
   co_return FetchResult(std::move(*call_result));
 }
 
-bool has_gaps(ByteView records, Offset from) {
+bool has_offset_gaps(ByteView records, Offset from) {
   protocol::BatchCursor cursor(records);
   for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
     const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*batch)->bytes);

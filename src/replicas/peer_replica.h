@@ -56,6 +56,6 @@ class PeerReplica {
 };
 
 // Whether compaction has removed records from these batches, or between `from` and the first batch.
-[[nodiscard]] bool has_gaps(ByteView records, Offset from);
+[[nodiscard]] bool has_offset_gaps(ByteView records, Offset from);
 
 }  // namespace moldau::replicas

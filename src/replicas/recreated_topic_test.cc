@@ -11,18 +11,18 @@ using namespace server;
 namespace {
 
 TEST(RecreatedTopic, does_not_inherit_old_log_start_offset) {
-  const std::vector<std::pair<std::string, std::string>> durable = {{"flush.messages", "1"}};
+  const std::vector<std::pair<std::string, std::string>> durable_config = {{"flush.messages", "1"}};
   Machine machine;
   machine.run([&](TestBroker& broker) -> task<void> {
-    co_await create(broker, "t", 1, durable);
+    co_await create(broker, "t", 1, durable_config);
     for (int i = 0; i < 10; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, "old"), ErrorCode::none);
     co_await delete_records(broker, "t", 0, 9);
   });
   bool is_written = false;
   machine.run_and_crash(
-      [&is_written, durable](TestBroker& broker) -> task<void> {
+      [&is_written, durable_config](TestBroker& broker) -> task<void> {
         co_await delete_topic(broker, "t");
-        co_await create(broker, "t", 1, durable);
+        co_await create(broker, "t", 1, durable_config);
         for (int i = 0; i < 5; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, "new"), ErrorCode::none);
         is_written = true;
         co_await runtime::sleep_ms(1'000'000);
@@ -68,18 +68,18 @@ TEST(RecreatedTopic, can_be_recreated_while_deletion_is_in_progress) {
 
 TEST(RecreatedTopic, rewrites_the_checkpoints_once_for_all_its_partitions) {
   Machine machine;
-  int written = 0;
-  machine.world.set_trace_sink([&written](const std::string& line) {
-    if (line.contains(" rename ") && line.contains("-checkpoint")) ++written;
+  int checkpoint_writes = 0;
+  machine.world.set_trace_sink([&checkpoint_writes](const std::string& line) {
+    if (line.contains(" rename ") && line.contains("-checkpoint")) ++checkpoint_writes;
   });
-  machine.run([&written](TestBroker& broker) -> task<void> {
+  machine.run([&checkpoint_writes](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 100);
     co_await runtime::sleep_ms(61'000);  // until every checkpoint lists the partitions
     co_await delete_topic(broker, "t");
-    written = 0;
+    checkpoint_writes = 0;
     co_await create(broker, "t", 100);
-    EXPECT_GT(written, 0);
-    EXPECT_LT(written, 20);
+    EXPECT_GT(checkpoint_writes, 0);
+    EXPECT_LT(checkpoint_writes, 20);
   });
   machine.world.set_trace_sink(nullptr);
 }

@@ -23,10 +23,11 @@ std::optional<replication::BrokerRegistration> KnownBrokers::find(int32_t broker
 void ReplicaShard::set_config(metadata::EffectiveConfig effective) {
   config = std::move(effective);
   topic_defaults = metadata::topic_defaults(config);
-  producers = {.producer_id_expiration_ms = metadata::node_integer(config, "producer.id.expiration.ms"),
-               .verify_transactions = metadata::node_boolean(config, "transaction.partition.verification.enable")};
-  for (const auto& [key, partition] : partitions) partition->log().update_config(producers);
-  for (const auto& [key, future] : futures) future->update_config(producers);
+  producer_state_config = {
+      .producer_id_expiration_ms = metadata::node_integer(config, "producer.id.expiration.ms"),
+      .verify_transactions = metadata::node_boolean(config, "transaction.partition.verification.enable")};
+  for (const auto& [key, partition] : partitions) partition->log().update_config(producer_state_config);
+  for (const auto& [key, future] : future_logs) future->update_config(producer_state_config);
 }
 
 ReplicaShard::ReplicaShard(Replicas& owner, runtime::Shard& runtime_shard)
@@ -75,7 +76,7 @@ storage::GroupCommit& ReplicaShard::group_commit_for(const storage::Log& log) {
       .rounds = &metrics.counter("moldau_group_commits_total", "Group commits (flush rounds) for moldau.durable.acks.",
                                  labels),
       .logs = &metrics.counter("moldau_group_commit_logs_total", "Logs flushed by group commits.", labels),
-      .flush = &metrics.histogram("moldau_group_commit_seconds", "Duration of a group commit.", labels)};
+      .flush_latency = &metrics.histogram("moldau_group_commit_seconds", "Duration of a group commit.", labels)};
   return group_commits.try_emplace(log.log_dir(), replicas.environment.files(), log.health(), commit_metrics)
       .first->second;
 }

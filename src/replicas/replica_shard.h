@@ -58,16 +58,16 @@ struct ReplicaShard {
   // Effective configs, derived from the metadata image.
   metadata::EffectiveConfig config{metadata::ConfigMap{}};
   metadata::TopicConfig topic_defaults;  // for settings that a topic does not override
-  storage::ProducerStateConfig producers;
+  storage::ProducerStateConfig producer_state_config;
   storage::TailCache tail_cache;
   storage::OpenFiles open_files;
   // Declared after `open_files`, because a log's destructor closes its files through that cache.
   std::map<std::string, storage::GroupCommit> group_commits;  // by log directory
   std::unordered_map<PartitionKey, std::shared_ptr<Partition>, PartitionKeyHash> partitions;
   // Future logs of partitions that are being moved to another log directory (AlterReplicaLogDirs).
-  std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> futures;
+  std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> future_logs;
   // Partitions whose log could not be opened. The value is true if the error is retriable, such as a full disk.
-  std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened;
+  std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened_logs;
   // Replication state that is kept on the shard because it must outlive any individual replica fetcher.
   ThrottledReplicas throttled_followers;  // follower.replication.throttled.replicas
   std::unordered_map<PartitionKey, FetchStall, PartitionKeyHash> fetch_stalls;  // in the current leader epoch
@@ -82,8 +82,8 @@ struct ReplicaShard {
   [[nodiscard]] Partition* find(const Uuid& topic_id, int32_t partition) const;
   // The error to return to a client when find() returns null.
   [[nodiscard]] protocol::ErrorCode missing_partition_error(const PartitionKey& key) const {
-    return unopened.contains(key) ? protocol::ErrorCode::kafka_storage_error
-                                  : protocol::ErrorCode::not_leader_or_follower;
+    return unopened_logs.contains(key) ? protocol::ErrorCode::kafka_storage_error
+                                       : protocol::ErrorCode::not_leader_or_follower;
   }
   [[nodiscard]] PartitionMetrics partition_metrics(const std::string& topic, int32_t partition);
   // Removes the counters of a deleted partition from the registry.

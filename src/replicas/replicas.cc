@@ -9,17 +9,18 @@
 
 namespace moldau::replicas {
 
-Replicas::Replicas(runtime::Environment& env, const metadata::LoadedConfig& loaded, client::SecurityPtr broker_security)
+Replicas::Replicas(runtime::Environment& env, const metadata::LoadedConfig& loaded_config,
+                   client::SecurityPtr broker_security)
     : environment(env),
-      config(loaded.node),
-      static_config(loaded.static_config),
+      config(loaded_config.node),
+      static_config(loaded_config.static_config),
       inter_broker_security(std::move(broker_security)),
       clock(env),
       shards(env.shards(), [this](runtime::Shard& shard) { return std::make_unique<ReplicaShard>(*this, shard); }) {}
 
 Replicas::~Replicas() = default;
 
-const metadata::Broker* Replicas::self() const {
+const metadata::Broker* Replicas::own_registration() const {
   const metadata::MetadataImagePtr& image = first_shard().image;
   return image == nullptr ? nullptr : image->find_broker(config.node_id.value());
 }

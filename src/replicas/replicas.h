@@ -26,7 +26,7 @@ class DirectorySet;
 class Replicas {
  public:
   // `environment` and `loaded_config` must outlive this object.
-  Replicas(runtime::Environment& environment, const metadata::LoadedConfig& loaded,
+  Replicas(runtime::Environment& environment, const metadata::LoadedConfig& loaded_config,
            client::SecurityPtr broker_security = nullptr);
   ~Replicas();
 
@@ -38,9 +38,9 @@ class Replicas {
   ReplicationThrottle leader_throttle;        // leader.replication.throttled.rate
   ReplicationThrottle follower_throttle;      // follower.replication.throttled.rate
   runtime::PerShard<ReplicaShard> shards;
-  std::unique_ptr<DirectorySet> directories;  // log.dirs; set by the node before a log is opened
-  std::atomic<int64_t> broker_epoch{-1};      // -1 until the broker has registered
-  std::atomic<int64_t> applied_offset{-1};    // latest metadata offset applied by all shards
+  std::unique_ptr<DirectorySet> directories;         // log.dirs; set by the node before a log is opened
+  std::atomic<int64_t> broker_epoch{-1};             // -1 until the broker has registered
+  std::atomic<int64_t> applied_metadata_offset{-1};  // latest metadata offset applied by all shards
   // When the node's metadata was last known to be up to date, on the shards' clock. INT64_MAX for a node with its own
   // controller, which is always up to date.
   std::atomic<int64_t> metadata_caught_up_us{INT64_MAX};
@@ -58,7 +58,7 @@ class Replicas {
   [[nodiscard]] int64_t wall_clock_ms() const { return environment.wall_clock_ms(); }
   // This broker's registration in the latest metadata, or null before the broker has registered. Must be called on
   // shard 0.
-  [[nodiscard]] const metadata::Broker* self() const;
+  [[nodiscard]] const metadata::Broker* own_registration() const;
   // The node's effective configuration: per-broker dynamic configs override cluster-wide defaults, which override the
   // static config.
   [[nodiscard]] metadata::EffectiveConfig effective_config(const metadata::MetadataImage& image) const;

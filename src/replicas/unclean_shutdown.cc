@@ -30,7 +30,7 @@ constexpr int64_t retry_interval_ms = 200;
 bool has_log_directory(const Replicas& replicas, const metadata::Topic& topic, int32_t partition) {
   const std::string name = storage::partition_directory_name(topic.name, partition);
   return std::ranges::any_of(replicas.directories->directories(),
-                             [&](const auto& directory) { return directory->found.contains(name); });
+                             [&](const auto& directory) { return directory->load_states.contains(name); });
 }
 
 // Whether every partition that this broker is eligible to lead has moldau.durable.acks and a local log.
@@ -61,10 +61,10 @@ class LogComparison {
   // this broker cannot be elected.
   [[nodiscard]] std::vector<int32_t> brokers_to_query() const {
     const metadata::Partition* state = registration();
-    if (state == nullptr || is_settled_ || log_->is_offline()) return {};
+    if (state == nullptr || is_complete_ || log_->is_offline()) return {};
     if (!state->is_eligible(self()) && state->last_known_elr != std::vector{self()}) return {};
     std::vector<int32_t> brokers = state->leader == metadata::no_leader ? state->replicas : std::vector{state->leader};
-    std::erase_if(brokers, [this](int32_t broker) { return broker == self() || compared_.contains(broker); });
+    std::erase_if(brokers, [this](int32_t broker) { return broker == self() || compared_brokers_.contains(broker); });
     return brokers;
   }
 
@@ -73,7 +73,7 @@ class LogComparison {
       return registration()->is_eligible(broker) && !registration()->is_lost(broker);
     };
     if (std::ranges::none_of(brokers_to_query(), is_eligible) || registration()->is_lost(self())) return false;
-    if (waited_us < (compared_.empty() ? any_replica_timeout_us : eligible_replica_timeout_us)) return true;
+    if (waited_us < (compared_brokers_.empty() ? any_replica_timeout_us : eligible_replica_timeout_us)) return true;
     if (!log_->corruption().is_corrupt())
       log_warning(
           "{}-{}: no other eligible replica responded after an unclean shutdown; continuing with the local log, which "
@@ -85,15 +85,15 @@ class LogComparison {
   // Returns false if the connection failed.
   task<bool> compare_with(int32_t broker, PeerReplica peer) {
     const Offset before = log_->log_end_offset();
-    const log_result<> outcome = co_await fetch_missing(peer);
+    const log_result<> outcome = co_await fetch_missing_records(peer);
     if (log_->log_end_offset() != before)
       log_info(
           "{}-{}: the log ended at offset {} after an unclean shutdown, and now ends at offset {}, matching node {}",
           partition_->topic(), partition_->index(), before, log_->log_end_offset(), broker);
     if (!outcome) co_return outcome.error().code != ErrorCode::network_exception;
-    compared_.insert(broker);
+    compared_brokers_.insert(broker);
     const metadata::Partition* state = registration();
-    is_settled_ = state == nullptr || (state->is_eligible(broker) && !state->is_lost(broker));
+    is_complete_ = state == nullptr || (state->is_eligible(broker) && !state->is_lost(broker));
     co_return true;
   }
 
@@ -112,7 +112,7 @@ class LogComparison {
 
   // Fetches missing records if the peer's log is more up to date: its last record has a higher epoch, or the epochs are
   // equal and its log is longer (Raft paper, section 5.4.1).
-  task<log_result<>> fetch_missing(PeerReplica peer) {
+  task<log_result<>> fetch_missing_records(PeerReplica peer) {
     for (bool has_appended = false;;) {
       const Offset end = log_->log_end_offset();
       const auto response = co_await peer.fetch(*partition_, {end, true, last_epoch()});
@@ -129,8 +129,8 @@ class LogComparison {
                                                                      .end = end,
                                                                      .high_watermark = log_->high_watermark(),
                                                                      .epochs = log_->leader_epochs()});
-        MOLDAU_CO_TRY(const LeaderEpoch newest, co_await newest_epoch(peer, to));
-        if (newest <= last_epoch() || to < log_->high_watermark()) co_return log_result<>{};
+        MOLDAU_CO_TRY(const LeaderEpoch peer_epoch, co_await fetch_latest_epoch(peer, to));
+        if (peer_epoch <= last_epoch() || to < log_->high_watermark()) co_return log_result<>{};
         MOLDAU_CO_CHECK(co_await log_->truncate_to(to, epoch));
         continue;
       }
@@ -142,8 +142,9 @@ class LogComparison {
         MOLDAU_CO_CHECK(co_await log_->truncate_fully_and_start_at(Offset(load_be<int64_t>(records.data())), epoch));
       // Compaction on the other replica may have removed a tombstone for a key that is still in this log. Appending the
       // remaining records would resurrect that key.
-      if (log_->config().is_compacted && has_gaps(records, end)) {
-        log_->record_corruption({.from = Offset(0)}, "another replica has compacted records that this one lacks");
+      if (log_->config().is_compacted && has_offset_gaps(records, end)) {
+        log_->record_corruption({.truncation_offset = Offset(0)},
+                                "another replica has compacted records that this one lacks");
         break;
       }
       MOLDAU_CO_CHECK(co_await log_->append_as_follower(records, epoch));
@@ -153,8 +154,8 @@ class LogComparison {
   }
 
   // The leader epoch of the other replica's last record, if that record is at or after `from`.
-  task<log_result<LeaderEpoch>> newest_epoch(PeerReplica peer, Offset from) {
-    LeaderEpoch newest = no_leader_epoch;
+  task<log_result<LeaderEpoch>> fetch_latest_epoch(PeerReplica peer, Offset from) {
+    LeaderEpoch peer_epoch = no_leader_epoch;
     while (true) {
       const auto response = co_await peer.fetch(*partition_, {from, true});
       if (!response) co_return fail(response.error());
@@ -162,18 +163,18 @@ class LogComparison {
       protocol::BatchCursor cursor(response->data().records.bytes);
       for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
         const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*batch)->bytes);
-        newest = std::max(newest, header.leader_epoch);
+        peer_epoch = std::max(peer_epoch, header.leader_epoch);
         from = header.next_offset();
       }
-      if (from == before) co_return newest;
+      if (from == before) co_return peer_epoch;
     }
   }
 
   ReplicaShard* shard_;
   std::shared_ptr<Partition> partition_;
   std::shared_ptr<Log> log_;
-  std::set<int32_t> compared_;
-  bool is_settled_ = false;  // the log has been compared with an eligible replica
+  std::set<int32_t> compared_brokers_;
+  bool is_complete_ = false;  // the log has been compared with an eligible replica
 };
 
 // Compares the pending logs with the replicas on `broker`, over a single connection.
@@ -210,17 +211,17 @@ task<void> compare_on_shard(ReplicaShard& shard) {
 
 // --- public interface ---
 
-task<bool> UncleanShutdown::has_kept_records(const metadata::MetadataImage& image, Uuid incarnation) {
+task<bool> UncleanShutdown::has_all_acknowledged_records(const metadata::MetadataImage& image, Uuid incarnation) {
   const metadata::Broker* self = image.find_broker(replicas_.config.node_id.value());
   const bool was_process_crash = self != nullptr && replicas_.directories->was_process_crash(self->epoch) &&
                                  !MOLDAU_MUTANT("kill-taken-for-a-loss");
   if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return was_process_crash;
-  const bool has_kept =
+  const bool has_all_records =
       self != nullptr && co_await read_markers(self->incarnation_id) && are_logs_durable_and_present(replicas_, image);
   // Keep the previous incarnation id: if this process exits before it registers, the metadata still has that id.
-  const std::string last = has_kept ? self->incarnation_id.to_string() + "\n" : "";
+  const std::string last = has_all_records ? self->incarnation_id.to_string() + "\n" : "";
   co_await write_markers(last + incarnation.to_string() + "\n");
-  co_return has_kept || was_process_crash;
+  co_return has_all_records || was_process_crash;
 }
 
 task<void> UncleanShutdown::compare_logs() {

@@ -30,7 +30,8 @@ class UncleanShutdown {
 
   // Returns whether the local logs contain every record that this broker acknowledged before the restart. Await this
   // before the broker registers with `incarnation`. `image` is the metadata before registration.
-  [[nodiscard]] runtime::task<bool> has_kept_records(const metadata::MetadataImage& image, Uuid incarnation);
+  [[nodiscard]] runtime::task<bool> has_all_acknowledged_records(const metadata::MetadataImage& image,
+                                                                 Uuid incarnation);
 
   // Compares the logs with other replicas. Await this once the logs are open and inter-broker requests are being
   // served, before unfencing. Waits up to 10 s for an eligible replica, or 30 s if no replica has responded at all.

@@ -30,11 +30,11 @@ TEST(UnopenedPartition, a_log_written_by_a_newer_release_stays_unchanged_and_kee
   const Bytes before = file->cached;
   protocol::BatchBuilder builder(protocol::BatchOptions{});
   builder.append(1'750'000'000'000, std::nullopt, as_bytes("x"));
-  Bytes newer = builder.finish();
-  protocol::patch_base_offset(newer, Offset(3));
-  newer[16] = std::byte{3};
-  ASSERT_EQ(machine.node.disk.write(*file, before.size(), newer, 0), 0);
-  const Bytes with_newer = file->cached;
+  Bytes newer_format_batch = builder.finish();
+  protocol::patch_base_offset(newer_format_batch, Offset(3));
+  newer_format_batch[16] = std::byte{3};
+  ASSERT_EQ(machine.node.disk.write(*file, before.size(), newer_format_batch, 0), 0);
+  const Bytes modified_segment = file->cached;
   for (int i = 0; i < 2; ++i) {  // first after a clean shutdown, then after a shutdown with this log unopened
     machine.run(
         [](TestBroker& broker) -> task<void> {
@@ -44,7 +44,7 @@ TEST(UnopenedPartition, a_log_written_by_a_newer_release_stays_unchanged_and_kee
           co_await runtime::sleep_ms(200'000);  // until the checkpoints have been written
         },
         single_directory);
-    EXPECT_EQ(file->cached, with_newer);
+    EXPECT_EQ(file->cached, modified_segment);
   }
   ASSERT_EQ(machine.node.disk.truncate(*file, before.size(), 0), 0);
   machine.run(
@@ -60,7 +60,7 @@ TEST(UnopenedPartition, a_log_written_by_a_newer_release_stays_unchanged_and_kee
 
 TEST(UnopenedPartition, a_topic_with_the_name_of_a_stray_log_starts_at_offset_zero) {
   Machine machine;
-  const std::vector<std::string> both = {"log.dirs=/a,/b", "metadata.log.dir=/m"};
+  const std::vector<std::string> both_directories = {"log.dirs=/a,/b", "metadata.log.dir=/m"};
   std::string log_dir;
   machine.run(
       [&](TestBroker& broker) -> task<void> {
@@ -69,19 +69,19 @@ TEST(UnopenedPartition, a_topic_with_the_name_of_a_stray_log_starts_at_offset_ze
         co_await delete_records(broker, "t", 0, 2);
         log_dir = directory_of(broker, "t", 0);
       },
-      both);
+      both_directories);
   // The topic is deleted while its directory is missing.
   machine.run([](TestBroker& broker) -> task<void> { co_await delete_topic(broker, "t"); },
               {"log.dirs=" + std::string(log_dir == "/a" ? "/b" : "/a"), "metadata.log.dir=/m"});
   machine.run(
       [&](TestBroker& broker) -> task<void> {
-        EXPECT_EQ(co_await move(broker, "t", 0, log_dir), ErrorCode::unknown_topic_or_partition);
+        EXPECT_EQ(co_await move_replica(broker, "t", 0, log_dir), ErrorCode::unknown_topic_or_partition);
         co_await create(broker, "t", 1);
         EXPECT_EQ(directory_of(broker, "t", 0), log_dir);
         EXPECT_EQ(find(broker, "t", 0)->log().log_start_offset(), Offset(0));
         EXPECT_EQ(find(broker, "t", 0)->log().log_end_offset(), Offset(0));
       },
-      both);
+      both_directories);
 }
 
 }  // namespace

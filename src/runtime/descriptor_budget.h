@@ -18,9 +18,9 @@ struct DescriptorBudget {
 
   [[nodiscard]] static constexpr DescriptorBudget of(size_t limit) {
     constexpr size_t max_log_files = 16'384;  // more would cost memory without improving performance
-    const size_t spare = std::min(std::clamp<size_t>(limit / 8, 64, 256), limit / 2);
-    const size_t log_files = std::min((limit - spare) / 3, max_log_files);
-    return {.log_files = log_files, .connections = limit - spare - log_files};
+    const size_t reserved = std::min(std::clamp<size_t>(limit / 8, 64, 256), limit / 2);
+    const size_t log_files = std::min((limit - reserved) / 3, max_log_files);
+    return {.log_files = log_files, .connections = limit - reserved - log_files};
   }
 };
 

@@ -11,10 +11,10 @@ template <class T>
 class Guarded {
  public:
   // Calls `action(value)` with the lock held and returns the result. `action` must not call with() again.
-  template <class Use>
-  auto with(Use use) {
+  template <class Action>
+  auto with(Action action) {
     const std::lock_guard lock(mutex_);
-    return use(value_);
+    return action(value_);
   }
 
  private:

@@ -95,10 +95,10 @@ class Network {
 
   // Called for each accepted connection, on the shard that the connection is assigned to (round-robin). The handler is
   // not a coroutine, so it must spawn any tasks into its own Scope.
-  using Serve = std::function<void(std::unique_ptr<Connection>)>;
-  virtual io_result<std::unique_ptr<Listener>> listen(const Address& address, Serve serve,
+  using ConnectionHandler = std::function<void(std::unique_ptr<Connection>)>;
+  virtual io_result<std::unique_ptr<Listener>> listen(const Address& address, ConnectionHandler serve,
                                                       const ListenOptions& options) = 0;
-  io_result<std::unique_ptr<Listener>> listen(const Address& address, Serve serve) {
+  io_result<std::unique_ptr<Listener>> listen(const Address& address, ConnectionHandler serve) {
     return listen(address, std::move(serve), {});
   }
 

@@ -48,7 +48,7 @@ class Shard {
 
   // Whether the current event loop iteration has taken more than 10 ms, so that long-running work should yield or move
   // to a worker thread.
-  [[nodiscard]] bool is_turn_long() const { return read_clock_us() - now_us() > 10'000; }
+  [[nodiscard]] bool should_yield() const { return read_clock_us() - now_us() > 10'000; }
 
   // Runs `job` on this shard once now_us() >= deadline_us. Canceling a timer that has fired has no effect.
   virtual TimerId call_at(int64_t deadline_us, Job job) = 0;

@@ -3,10 +3,10 @@
 namespace moldau::runtime {
 
 TimerId TimerHeap::add(int64_t deadline_us, Job job) {
-  if (free_slot_ == none) {
+  if (free_slot_ == no_slot) {
     slots_.emplace_back();
     free_slot_ = static_cast<uint32_t>(slots_.size() - 1);
-    slots_.back().position = none;
+    slots_.back().position = no_slot;
   }
   const uint32_t slot = free_slot_;
   free_slot_ = slots_[slot].position;
@@ -36,7 +36,7 @@ Job TimerHeap::remove(uint32_t slot) {
   const Entry last = heap_.back();
   heap_.pop_back();
   if (position < heap_.size()) {
-    if (position > 0 && before(last, heap_[(position - 1) / 2]))
+    if (position > 0 && fires_before(last, heap_[(position - 1) / 2]))
       sift_up(position, last);
     else
       sift_down(position, last);
@@ -50,7 +50,7 @@ Job TimerHeap::remove(uint32_t slot) {
   return job;
 }
 
-void TimerHeap::place(uint32_t position, const Entry& entry) {
+void TimerHeap::set_entry(uint32_t position, const Entry& entry) {
   heap_[position] = entry;
   slots_[entry.slot].position = position;
 }
@@ -58,11 +58,11 @@ void TimerHeap::place(uint32_t position, const Entry& entry) {
 void TimerHeap::sift_up(uint32_t position, Entry entry) {
   while (position > 0) {
     const uint32_t parent = (position - 1) / 2;
-    if (!before(entry, heap_[parent])) break;
-    place(position, heap_[parent]);
+    if (!fires_before(entry, heap_[parent])) break;
+    set_entry(position, heap_[parent]);
     position = parent;
   }
-  place(position, entry);
+  set_entry(position, entry);
 }
 
 void TimerHeap::sift_down(uint32_t position, Entry entry) {
@@ -70,12 +70,12 @@ void TimerHeap::sift_down(uint32_t position, Entry entry) {
   while (true) {
     uint32_t child = 2 * position + 1;
     if (child >= size) break;
-    if (child + 1 < size && before(heap_[child + 1], heap_[child])) ++child;
-    if (!before(heap_[child], entry)) break;
-    place(position, heap_[child]);
+    if (child + 1 < size && fires_before(heap_[child + 1], heap_[child])) ++child;
+    if (!fires_before(heap_[child], entry)) break;
+    set_entry(position, heap_[child]);
     position = child;
   }
-  place(position, entry);
+  set_entry(position, entry);
 }
 
 }  // namespace moldau::runtime

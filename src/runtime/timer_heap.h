@@ -40,18 +40,18 @@ class TimerHeap {
     uint32_t position = 0;  // index in heap_; for a free slot, the index of the next free slot
   };
 
-  static bool before(const Entry& a, const Entry& b) {
+  static bool fires_before(const Entry& a, const Entry& b) {
     return a.deadline_us != b.deadline_us ? a.deadline_us < b.deadline_us : a.sequence < b.sequence;
   }
-  void place(uint32_t position, const Entry& entry);
+  void set_entry(uint32_t position, const Entry& entry);
   void sift_up(uint32_t position, Entry entry);
   void sift_down(uint32_t position, Entry entry);
   Job remove(uint32_t slot);
 
-  static constexpr uint32_t none = UINT32_MAX;
+  static constexpr uint32_t no_slot = UINT32_MAX;
   std::vector<Entry> heap_;
   std::vector<Slot> slots_;
-  uint32_t free_slot_ = none;
+  uint32_t free_slot_ = no_slot;
   uint64_t next_sequence_ = 0;
 };
 

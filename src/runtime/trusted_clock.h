@@ -31,8 +31,8 @@ class TrustedClock {
     return environment_.uptime_ms() + offset_ms_.load(std::memory_order_relaxed);
   }
   // Sets the largest forward jump of the wall clock that is still trusted. A negative value disables jump detection.
-  void set_bound_ms(int64_t bound_ms) { bound_ms_.store(bound_ms, std::memory_order_relaxed); }
-  [[nodiscard]] int64_t bound_ms() const { return bound_ms_.load(std::memory_order_relaxed); }
+  void set_max_jump_ms(int64_t max_jump_ms) { max_jump_ms_.store(max_jump_ms, std::memory_order_relaxed); }
+  [[nodiscard]] int64_t max_jump_ms() const { return max_jump_ms_.load(std::memory_order_relaxed); }
   // Moves the reference point to the current wall clock time if that time is trusted, so that small corrections do not
   // add up to a jump. Call this periodically.
   void resync();
@@ -40,7 +40,7 @@ class TrustedClock {
  private:
   Environment& environment_;
   std::atomic<int64_t> offset_ms_;
-  std::atomic<int64_t> bound_ms_{3'600'000};
+  std::atomic<int64_t> max_jump_ms_{3'600'000};
 };
 
 }  // namespace moldau::runtime

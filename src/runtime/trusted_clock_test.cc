@@ -13,7 +13,7 @@ using simulated::World;
 constexpr int64_t hour_ms = 3'600'000;
 
 // A clock on a simulated machine.
-struct ClockWorld {
+struct TrustedClockFixture {
   World world{1};
   Node& node = world.add_node("node");
 
@@ -28,7 +28,7 @@ struct ClockWorld {
 };
 
 TEST(TrustedClock, tracks_wall_clock_within_bound) {
-  ClockWorld fixture;
+  TrustedClockFixture fixture;
   fixture.run([&](TrustedClock& clock, Environment& environment) {
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
     fixture.node.clock_offset_ms += hour_ms;
@@ -38,7 +38,7 @@ TEST(TrustedClock, tracks_wall_clock_within_bound) {
 }
 
 TEST(TrustedClock, does_not_jump_ahead) {
-  ClockWorld fixture;
+  TrustedClockFixture fixture;
   fixture.run([&](TrustedClock& clock, Environment& environment) {
     const int64_t before_ms = environment.wall_clock_ms();
     fixture.node.clock_offset_ms += hour_ms + 1;
@@ -51,7 +51,7 @@ TEST(TrustedClock, does_not_jump_ahead) {
 }
 
 TEST(TrustedClock, follows_a_wall_clock_that_is_set_back) {
-  ClockWorld fixture;
+  TrustedClockFixture fixture;
   fixture.run([&](TrustedClock& clock, Environment& environment) {
     fixture.node.clock_offset_ms -= 1000 * hour_ms;
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
@@ -60,18 +60,18 @@ TEST(TrustedClock, follows_a_wall_clock_that_is_set_back) {
 }
 
 TEST(TrustedClock, accepts_confirmed_jump) {
-  ClockWorld fixture;
+  TrustedClockFixture fixture;
   fixture.run([&](TrustedClock& clock, Environment& environment) {
     fixture.node.clock_offset_ms += 100 * hour_ms;
     EXPECT_EQ(clock.ahead_ms(), 100 * hour_ms);
     clock.resync();
     EXPECT_EQ(clock.ahead_ms(), 100 * hour_ms) << "the jump is not confirmed yet";
-    clock.set_bound_ms(101 * hour_ms);
+    clock.set_max_jump_ms(101 * hour_ms);
     clock.resync();
-    clock.set_bound_ms(hour_ms);
+    clock.set_max_jump_ms(hour_ms);
     EXPECT_EQ(clock.ahead_ms(), 0);
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
-    clock.set_bound_ms(-1);
+    clock.set_max_jump_ms(-1);
     fixture.node.clock_offset_ms += 100'000 * hour_ms;
     EXPECT_EQ(clock.ahead_ms(), 0);
   });
@@ -79,7 +79,7 @@ TEST(TrustedClock, accepts_confirmed_jump) {
 
 // Uptime includes the time that the machine is suspended, so uptime and the wall clock advance together.
 TEST(TrustedClock, system_suspend_does_not_count_as_a_jump) {
-  ClockWorld fixture;
+  TrustedClockFixture fixture;
   fixture.run([&](TrustedClock& clock, Environment& environment) {
     clock.trust(environment.wall_clock_ms(), environment.uptime_ms() - 48 * hour_ms);
     fixture.node.clock_offset_ms += 48 * hour_ms;

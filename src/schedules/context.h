@@ -12,22 +12,22 @@
 
 namespace moldau::schedules {
 
-struct Failure {
+struct ScheduleError {
   std::string message;  // shown to operators
   protocol::ErrorCode code = protocol::ErrorCode::none;
-  bool is_in_doubt = false;  // appends only: the batch may have been written, or may still be
+  bool is_outcome_unknown = false;  // appends only: the batch may have been written, or may still be
 };
 template <class Value = void>
-using AsyncResult = runtime::task<result<Value, Failure>>;
+using AsyncResult = runtime::task<result<Value, ScheduleError>>;
 
 // Limits the bytes of requests and responses that are in flight.
 class TransferBudget {
  public:
-  class Charge {
+  class Reservation {
    public:
-    Charge(TransferBudget& budget, size_t bytes) : budget_(&budget), bytes_(bytes) { budget.used_bytes_ += bytes; }
-    Charge(Charge&& other) noexcept : budget_(other.budget_), bytes_(std::exchange(other.bytes_, 0)) {}
-    ~Charge() {
+    Reservation(TransferBudget& budget, size_t bytes) : budget_(&budget), bytes_(bytes) { budget.used_bytes_ += bytes; }
+    Reservation(Reservation&& other) noexcept : budget_(other.budget_), bytes_(std::exchange(other.bytes_, 0)) {}
+    ~Reservation() {
       budget_->used_bytes_ -= bytes_;
       if (bytes_ > 0) budget_->released_.notify_all();
     }
@@ -47,20 +47,20 @@ class TransferBudget {
   runtime::Signal released_;
 };
 
-struct Context {
+struct ScheduleContext {
   replicas::ReplicaShard& shard;
   coordinators::PeerConnections& peers;
   coordinators::GroupCoordinators& groups;
   coordinators::ShareCoordinators& shares;
   const coordinators::CreateTopic& create_topic;
-  std::atomic<size_t>& waiting_bytes;  // memory used to track pending records, across the whole node
+  std::atomic<size_t>& pending_bytes;  // memory used to track pending records, across the whole node
   runtime::Mutex read_mutex{};         // held while decompressed records are in memory
-  TransferBudget transfers{};
+  TransferBudget transfer_budget{};
   bool is_creating_journal = false;
 
   // Runs `work` off the shard if `is_expensive`, and inline otherwise.
   template <class Work>
-  [[nodiscard]] runtime::task<void> run(bool is_expensive, Work work) const {
+  [[nodiscard]] runtime::task<void> run_maybe_off_shard(bool is_expensive, Work work) const {
     if (is_expensive) return shard.replicas.environment.run_off_shard(std::move(work));
     work();
     return runtime::ready();

@@ -28,12 +28,12 @@ constexpr int32_t max_tombstones = 1'000;  // per batch
 }  // namespace
 
 void Journal::add_done(const OffsetSet& offsets) {
-  done_.add(offsets);
-  head_.done.add(offsets);
+  done_offsets_.add(offsets);
+  head_.done_offsets.add(offsets);
   has_changes_ = has_changes_ || !offsets.empty();
 }
 
-TargetProgress& Journal::mutable_target() {
+TargetProgress& Journal::mutable_target_progress() {
   has_changes_ = true;
   return head_.target;
 }
@@ -48,12 +48,12 @@ AsyncResult<> Journal::connect() {
       co_await context_.create_topic(std::string(protocol::schedule_state_topic));
       context_.is_creating_journal = false;
     }
-    co_return fail(
-        Failure{fmt::format("topic {} does not exist yet. It needs at least offsets.topic.replication.factor brokers; "
-                            "on a single node, set that to 1",
-                            protocol::schedule_state_topic)});
+    co_return fail(ScheduleError{
+        fmt::format("topic {} does not exist yet. It needs at least offsets.topic.replication.factor brokers; "
+                    "on a single node, set that to 1",
+                    protocol::schedule_state_topic)});
   }
-  if (client_ && client_->topic_id() == topic->id) co_return result<void, Failure>();
+  if (client_ && client_->topic_id() == topic->id) co_return result<void, ScheduleError>();
   const ScheduleProducer producer = source_.producer();
   const int32_t epoch = source_.leader_epoch();
   const size_t partitions = std::min<size_t>(topic->partitions.size(), delivery::journal_partitions);
@@ -67,9 +67,9 @@ AsyncResult<> Journal::connect() {
   }
   client_ = client;
   sequence_ = position && position->leader_epoch == epoch ? position->sequence : 0;
-  unconfirmed_.clear();
+  unconfirmed_batch_.clear();
   needs_snapshot_ = true;
-  co_return result<void, Failure>();
+  co_return result<void, ScheduleError>();
 }
 
 // Builds a batch with one journal entry, followed by tombstones for obsolete parts.
@@ -78,8 +78,8 @@ Bytes Journal::make_batch(int64_t part, std::optional<ByteView> value) {
   const int64_t now_ms = context_.shard.replicas.wall_clock_ms();
   batch.append(now_ms, encode(JournalKey{source_.topic_id(), source_.index(), part}), value);
   if (value) written_parts_.insert(part);
-  while (!obsolete_.empty() && batch.count() <= max_tombstones)
-    batch.append(now_ms, encode(obsolete_.extract(obsolete_.begin()).value()), std::nullopt);
+  while (!obsolete_keys_.empty() && batch.count() <= max_tombstones)
+    batch.append(now_ms, encode(obsolete_keys_.extract(obsolete_keys_.begin()).value()), std::nullopt);
   return batch.finish();
 }
 
@@ -89,16 +89,17 @@ AsyncResult<int64_t> Journal::append(Bytes batch) {
   while (true) {
     // Confirm leadership too. The producer epoch alone does not fence a stale leader, because the journal partition
     // expires the state of idle producers.
-    if (!source_.may_lead()) co_return fail(Failure{"this broker cannot confirm that it is still the leader"});
-    const bool is_retry = !unconfirmed_.empty();
-    if (!is_retry) unconfirmed_.swap(batch);
-    auto offset = co_await client_->append(unconfirmed_, {source_.leader_epoch(), sequence_});
+    if (!source_.may_serve_as_leader())
+      co_return fail(ScheduleError{"this broker cannot confirm that it is still the leader"});
+    const bool is_retry = !unconfirmed_batch_.empty();
+    if (!is_retry) unconfirmed_batch_.swap(batch);
+    auto offset = co_await client_->append(unconfirmed_batch_, {source_.leader_epoch(), sequence_});
     if (!offset) {
       if (offset.error().code == ErrorCode::out_of_order_sequence_number) client_.reset();  // the journal lost entries
       co_return offset;
     }
-    sequence_ = protocol::advance_sequence(sequence_, protocol::read_batch_header(unconfirmed_).count);
-    unconfirmed_ = Bytes();
+    sequence_ = protocol::advance_sequence(sequence_, protocol::read_batch_header(unconfirmed_batch_).count);
+    unconfirmed_batch_ = Bytes();
     if (!is_retry) co_return offset;
   }
 }
@@ -106,12 +107,12 @@ AsyncResult<int64_t> Journal::append(Bytes batch) {
 AsyncResult<> Journal::write_head() {
   head_.metadata_offset = context_.shard.image->offset.value();
   MOLDAU_CO_CHECK(co_await append(make_batch(head_part_, encode(head_))));
-  co_return result<void, Failure>();
+  co_return result<void, ScheduleError>();
 }
 
 void Journal::begin_part() {
-  parts_bytes_ += head_.done.encoded().size();
-  head_.earlier_count += static_cast<uint64_t>(std::exchange(head_.done, {}).count());
+  parts_bytes_ += head_.done_offsets.encoded().size();
+  head_.preceding_offset_count += static_cast<uint64_t>(std::exchange(head_.done_offsets, {}).count());
   ++head_part_;
 }
 
@@ -123,9 +124,9 @@ AsyncResult<> Journal::write_snapshot() {
   JournalValue value{.metadata_offset = context_.shard.image->offset.value(),
                      .epoch_start = source_.epoch_start(),
                      .first_part = INT64_MAX};
-  for (OffsetSet::Cursor range = done_.ranges();; ++part) {
-    value.earlier_count += static_cast<uint64_t>(std::exchange(value.done, {}).count());
-    for (size_t count = 0; range && count < max_part_ranges; ++count, range.next()) value.done.add(*range);
+  for (OffsetSet::Cursor range = done_offsets_.ranges();; ++part) {
+    value.preceding_offset_count += static_cast<uint64_t>(std::exchange(value.done_offsets, {}).count());
+    for (size_t count = 0; range && count < max_part_ranges; ++count, range.next()) value.done_offsets.add(*range);
     if (!range) break;
     MOLDAU_CO_CHECK(co_await append(make_batch(part, encode(value))));
   }
@@ -135,12 +136,12 @@ AsyncResult<> Journal::write_snapshot() {
   head_part_ = part;  // a failed append may still take effect, so a retry must not overwrite these parts
   MOLDAU_CO_CHECK(co_await append(make_batch(part, encode(value))));
   for (auto old = written_parts_.begin(); *old < first_part; old = written_parts_.erase(old))
-    obsolete_.insert({source_.topic_id(), source_.index(), *old});
+    obsolete_keys_.insert({source_.topic_id(), source_.index(), *old});
   head_ = std::move(value);
-  snapshot_bytes_ = done_.encoded().size();
+  snapshot_bytes_ = done_offsets_.encoded().size();
   parts_bytes_ = 0;
   needs_snapshot_ = false;
-  co_return result<void, Failure>();
+  co_return result<void, ScheduleError>();
 }
 
 AsyncResult<> Journal::commit() {
@@ -150,14 +151,14 @@ AsyncResult<> Journal::commit() {
     client_.reset();
     has_changes_ = true;
   }
-  if (!has_changes_) co_return result<void, Failure>();
+  if (!has_changes_) co_return result<void, ScheduleError>();
   MOLDAU_CO_CHECK(co_await connect());
-  if (parts_bytes_ > 2 * snapshot_bytes_ + 16 * max_head_bytes || head_.done.encoded().size() > max_part_bytes)
+  if (parts_bytes_ > 2 * snapshot_bytes_ + 16 * max_head_bytes || head_.done_offsets.encoded().size() > max_part_bytes)
     needs_snapshot_ = true;
   MOLDAU_CO_CHECK(co_await (needs_snapshot_ ? write_snapshot() : write_head()));
-  if (head_.done.encoded().size() > max_head_bytes) begin_part();
-  has_changes_ = !obsolete_.empty();
-  co_return result<void, Failure>();
+  if (head_.done_offsets.encoded().size() > max_head_bytes) begin_part();
+  has_changes_ = !obsolete_keys_.empty();
+  co_return result<void, ScheduleError>();
 }
 
 // --- reading ---
@@ -168,9 +169,9 @@ void Journal::track_orphaned_entry(const JournalKey& key, const protocol::Record
   if (image.find_topic(key.topic_id) != nullptr) return;
   const auto value = record.value ? delivery::decode_journal_value(*record.value) : std::nullopt;
   if (!value)
-    obsolete_.erase(key);
-  else if (value->metadata_offset <= image.offset.value() && obsolete_.size() < max_tombstones)
-    obsolete_.insert(key);
+    obsolete_keys_.erase(key);
+  else if (value->metadata_offset <= image.offset.value() && obsolete_keys_.size() < max_tombstones)
+    obsolete_keys_.insert(key);
 }
 
 // Appends a claim record and reads the journal up to that record. The claim carries our producer epoch and so fences
@@ -197,14 +198,14 @@ AsyncResult<> Journal::read(EntryCallback on_entry) {
   };
   MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.is_stopped(), on_batch));
   if (!is_supported)
-    co_return fail(
-        Failure{fmt::format("{} contains entries written by a newer release. Upgrade this broker", client_->name())});
-  co_return result<void, Failure>();
+    co_return fail(ScheduleError{
+        fmt::format("{} contains entries written by a newer release. Upgrade this broker", client_->name())});
+  co_return result<void, ScheduleError>();
 }
 
 AsyncResult<> Journal::load() {
   struct Part {
-    OffsetSet done;
+    OffsetSet done_offsets;
     int32_t leader_epoch;
   };
   std::map<int64_t, Part> parts;
@@ -214,7 +215,7 @@ AsyncResult<> Journal::load() {
     parts.erase(part);
     if (!value) return;
     source_.record_previous_epoch(leader_epoch, value->epoch_start);
-    parts[part] = {std::exchange(value->done, {}), leader_epoch};
+    parts[part] = {std::exchange(value->done_offsets, {}), leader_epoch};
     if (value->first_part > part) return;  // not the last part of a snapshot
     head = std::move(*value);
     head_part = part;
@@ -222,47 +223,47 @@ AsyncResult<> Journal::load() {
   MOLDAU_CO_CHECK(co_await read(on_entry));
   const metadata::MetadataImage& image = *context_.shard.image;
   if (image.find_topic(head.target.topic_id) == nullptr && image.offset.value() < head.metadata_offset)
-    co_return fail(Failure{"this broker's metadata is older than the previous leader's"});
-  uint64_t earlier_count = 0;
+    co_return fail(ScheduleError{"this broker's metadata is older than the previous leader's"});
+  uint64_t preceding_offset_count = 0;
   head_part_ = parts.empty() ? claim_part : parts.rbegin()->first;
   for (const auto& [part, entry] : parts) {
     written_parts_.insert(part);
     if (part < head.first_part || part > head_part) continue;
-    done_.add(source_.surviving_offsets(entry.done, entry.leader_epoch));
-    if (part < head_part) earlier_count += static_cast<uint64_t>(entry.done.count());
+    done_offsets_.add(source_.untruncated_offsets(entry.done_offsets, entry.leader_epoch));
+    if (part < head_part) preceding_offset_count += static_cast<uint64_t>(entry.done_offsets.count());
   }
   head_.target = std::move(head.target);
   // If the newest entry of a part is corrupt, we have read an older entry instead. Detect this by comparing the number
   // of offsets read with the number recorded in the newest part.
   const bool is_complete =
-      earlier_count == head.earlier_count && (head_part == claim_part || parts.contains(head_part));
+      preceding_offset_count == head.preceding_offset_count && (head_part == claim_part || parts.contains(head_part));
   if (!is_complete && !MOLDAU_MUTANT("missing-journal-part-unnoticed")) {
     log_warning("{}: entries of {} are missing; reading the target to find out which records were delivered",
                 source_.name(), client_->name());
     head_.target = {.topic_id = head_.target.topic_id};
   }
   is_loaded_ = true;
-  co_return result<void, Failure>();
+  co_return result<void, ScheduleError>();
 }
 
 AsyncResult<int64_t> Journal::roll_back(std::function<bool(const TargetProgress&)> is_lost) {
   MOLDAU_CO_CHECK(co_await commit());
   OffsetSet lost;
   TargetProgress previous;
-  int64_t known_end = 0;
+  int64_t scan_start_offset = 0;
   const auto on_entry = [&](int64_t, std::optional<JournalValue> value, int32_t) {
     if (!value || value->target.topic_id != head_.target.topic_id) return;
     if (!is_lost(value->target)) {
       lost = {};
-      known_end = value->target.delivered_end;
-    } else if (previous.furthest_position() == value->target.position) {
-      lost.add(source_.surviving_offsets(previous.intent, previous.intent_leader_epoch));
+      scan_start_offset = value->target.delivered_end_offset;
+    } else if (previous.position_after_intent() == value->target.position) {
+      lost.add(source_.untruncated_offsets(previous.intent_offsets, previous.intent_leader_epoch));
     }
     previous = std::move(value->target);
   };
   MOLDAU_CO_CHECK(co_await read(on_entry));
-  done_ = done_.without(lost);
-  mutable_target() = {.topic_id = head_.target.topic_id, .known_end = known_end};
+  done_offsets_ = done_offsets_.without(lost);
+  mutable_target_progress() = {.topic_id = head_.target.topic_id, .scan_start_offset = scan_start_offset};
   needs_snapshot_ = true;
   co_return lost.count();
 }

@@ -15,17 +15,17 @@ namespace moldau::schedules {
 
 class Journal {
  public:
-  Journal(Context& context, Source& source) : context_(context), source_(source) {}
+  Journal(ScheduleContext& context, SourcePartition& source) : context_(context), source_(source) {}
 
   // Fences previous leaders and reads their entries. If some entries are missing, the progress in target() is reset.
   [[nodiscard]] AsyncResult<> load();
   [[nodiscard]] bool is_loaded() const { return is_loaded_; }
 
   // The offsets that no longer need to be delivered.
-  [[nodiscard]] const delivery::OffsetSet& done() const { return done_; }
+  [[nodiscard]] const delivery::OffsetSet& done_offsets() const { return done_offsets_; }
   void add_done(const delivery::OffsetSet& offsets);
-  [[nodiscard]] const delivery::TargetProgress& target() const { return head_.target; }
-  [[nodiscard]] delivery::TargetProgress& mutable_target();
+  [[nodiscard]] const delivery::TargetProgress& target_progress() const { return head_.target; }
+  [[nodiscard]] delivery::TargetProgress& mutable_target_progress();
 
   [[nodiscard]] bool has_changes() const { return has_changes_; }
   // Writes all changes and returns once they are committed. A successful write also proves that no newer leader had
@@ -50,17 +50,17 @@ class Journal {
   [[nodiscard]] Bytes make_batch(int64_t part, std::optional<ByteView> value);
   [[nodiscard]] AsyncResult<int64_t> append(Bytes batch);
 
-  Context& context_;
-  Source& source_;
+  ScheduleContext& context_;
+  SourcePartition& source_;
   std::optional<PartitionClient> client_;
   int32_t sequence_ = 0;
-  Bytes unconfirmed_;  // the batch at sequence_, if its append failed
+  Bytes unconfirmed_batch_;  // the batch at sequence_, if its append failed
 
-  delivery::OffsetSet done_;
+  delivery::OffsetSet done_offsets_;
   delivery::JournalValue head_;  // value of the newest journal part
   int64_t head_part_ = 0;
   std::set<int64_t> written_parts_;
-  std::set<delivery::JournalKey> obsolete_;  // keys that need tombstones
+  std::set<delivery::JournalKey> obsolete_keys_;  // keys that need tombstones
   size_t snapshot_bytes_ = 0;
   size_t parts_bytes_ = 0;  // size of the parts written since the last snapshot
   bool needs_snapshot_ = true;

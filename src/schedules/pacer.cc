@@ -9,18 +9,19 @@ namespace moldau::schedules {
 
 using protocol::ErrorCode;
 
-Pacer::Pacer(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end)
+Pacer::Pacer(ScheduleContext& context, const metadata::ScheduleConfig& config, int32_t partition,
+             int64_t delivered_end_offset)
     : context_(context),
       config_(config),
       partition_(partition),
-      uncommitted_({std::max<int64_t>(delivered_end - config.max_ahead_records, 0), delivered_end}) {}
+      uncommitted_({std::max<int64_t>(delivered_end_offset - config.max_ahead_records, 0), delivered_end_offset}) {}
 
 int64_t Pacer::cached_capacity() const {
   return std::clamp<int64_t>(config_.max_ahead_records - uncommitted_.count() + acknowledged_, 0,
                              config_.max_ahead_records);
 }
 
-Failure Pacer::failure(std::string_view reason) const {
+ScheduleError Pacer::offset_fetch_error(std::string_view reason) const {
   return {fmt::format("cannot fetch the offsets of group {}: {}", config_.group, reason)};
 }
 
@@ -30,7 +31,7 @@ AsyncResult<int64_t> Pacer::committed_offset(Uuid topic_id) const {
   const metadata::MetadataImagePtr image = context_.shard.image;
   if (image->find_topic(protocol::offsets_topic) == nullptr) co_return -1;
   const metadata::Broker* coordinator = coordinators::coordinator_of(*image, protocol::offsets_topic, config_.group);
-  if (coordinator == nullptr) co_return fail(failure("the group coordinator is not available"));
+  if (coordinator == nullptr) co_return fail(offset_fetch_error("the group coordinator is not available"));
   protocol::OffsetFetchRequest request;
   auto& group = request.groups.emplace_back();
   group.group_id = config_.group;
@@ -41,12 +42,12 @@ AsyncResult<int64_t> Pacer::committed_offset(Uuid topic_id) const {
     offsets = response ? std::get<Offsets>(std::move(*response)) : Offsets{.error_code = response.error()};
   } else {
     auto response = co_await context_.peers.send<protocol::OffsetFetchResponse>(coordinator->id, std::move(request));
-    if (!response) co_return fail(failure(response.error()));
+    if (!response) co_return fail(offset_fetch_error(response.error()));
     if (!response->groups.empty()) offsets = std::move(response->groups.front());
     context_.peers.record_result(coordinator->id, offsets.error_code);
   }
   if (offsets.error_code != ErrorCode::none && offsets.error_code != ErrorCode::group_id_not_found)
-    co_return fail(failure(protocol::error_name(offsets.error_code)));
+    co_return fail(offset_fetch_error(protocol::error_name(offsets.error_code)));
   const bool has_offset = !offsets.topics.empty() && !offsets.topics[0].partitions.empty();
   co_return has_offset ? offsets.topics[0].partitions[0].committed_offset : -1;
 }
@@ -57,8 +58,8 @@ AsyncResult<int64_t> Pacer::capacity(const PartitionClient& target) {
   int64_t acknowledged = 0;
   if (committed < 0 && context_.shard.image->find_topic(protocol::share_group_state_topic) != nullptr) {
     const share::StateResult summary =
-        co_await context_.shares.send(share::SummarizeState{{config_.group, target.topic_id(), partition_}});
-    if (summary.error != ErrorCode::none) co_return fail(failure(protocol::error_name(summary.error)));
+        co_await context_.shares.send(share::ReadStateSummary{{config_.group, target.topic_id(), partition_}});
+    if (summary.error != ErrorCode::none) co_return fail(offset_fetch_error(protocol::error_name(summary.error)));
     committed = summary.state.start_offset;
     acknowledged = std::max(summary.state.delivery_complete_count, 0);
   }

@@ -14,7 +14,8 @@ class Pacer {
  public:
   // `delivered_end_offset` is the end offset of the last delivered batch in the target. The records before that offset
   // are assumed to have been delivered by this schedule too.
-  Pacer(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end);
+  Pacer(ScheduleContext& context, const metadata::ScheduleConfig& config, int32_t partition,
+        int64_t delivered_end_offset);
 
   // Records a delivery. `offsets` are offsets in the target partition.
   void add_delivered(delivery::OffsetRange offsets) { uncommitted_.add(offsets); }
@@ -27,9 +28,9 @@ class Pacer {
  private:
   [[nodiscard]] int64_t cached_capacity() const;
   [[nodiscard]] AsyncResult<int64_t> committed_offset(Uuid topic_id) const;
-  [[nodiscard]] Failure failure(std::string_view reason) const;
+  [[nodiscard]] ScheduleError offset_fetch_error(std::string_view reason) const;
 
-  Context& context_;
+  ScheduleContext& context_;
   const metadata::ScheduleConfig config_;
   const int32_t partition_;
   delivery::OffsetSet uncommitted_;

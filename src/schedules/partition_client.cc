@@ -40,15 +40,15 @@ bool is_record_error(ErrorCode code) {
 
 std::string PartitionClient::name() const { return fmt::format("{}-{}", topic_, partition_); }
 
-Failure PartitionClient::failure(ErrorCode code, std::string_view detail) const {
+ScheduleError PartitionClient::make_error(ErrorCode code, std::string_view detail) const {
   const bool is_denied = code == ErrorCode::topic_authorization_failed;
   if (is_denied) detail = "allow the brokers' principal to read and write this topic";
   if (detail.empty()) detail = protocol::error_message(code);
   if (detail.ends_with('.')) detail.remove_suffix(1);
   return {.message = fmt::format("{}: {} ({})", name(), protocol::error_name(code), detail),
           .code = code,
-          .is_in_doubt = !is_record_error(code) && !is_denied && code != ErrorCode::not_enough_replicas &&
-                         code != ErrorCode::invalid_timestamp};
+          .is_outcome_unknown = !is_record_error(code) && !is_denied && code != ErrorCode::not_enough_replicas &&
+                                code != ErrorCode::invalid_timestamp};
 }
 
 int32_t PartitionClient::leader() const {
@@ -65,20 +65,20 @@ AsyncResult<Value> PartitionClient::on_local_leader(Work work) const {
     Partition* const partition = owner.find(topic_id_, partition_);
     if (partition != nullptr && partition->may_serve_as_leader() && !partition->log().is_offline())
       return work(*partition);
-    return runtime::ready(result<Value, Failure>(fail(Failure{name() + " is not online on this broker"})));
+    return runtime::ready(result<Value, ScheduleError>(fail(ScheduleError{name() + " is not online on this broker"})));
   });
 }
 
 AsyncResult<int64_t> PartitionClient::append_locally(Partition& partition, MutableByteView batch) const {
   const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{append_timeout_ms} * 1000;
   const auto appended = co_await partition.append(batch, {.produce_version = 12, .deadline_us = deadline_us});
-  if (appended.error != ErrorCode::none) co_return fail(failure(appended.error, appended.message));
+  if (appended.error != ErrorCode::none) co_return fail(make_error(appended.error, appended.message));
   co_return appended.base_offset;
 }
 
 AsyncResult<int64_t> PartitionClient::list_offset_locally(Partition& partition, int64_t timestamp) const {
   if (timestamp == storage::earliest_timestamp) co_return partition.log().log_start_offset().value();
-  if (!partition.knows_high_watermark()) co_return fail(failure(ErrorCode::offset_not_available));
+  if (!partition.is_high_watermark_current()) co_return fail(make_error(ErrorCode::offset_not_available));
   co_return partition.log().high_watermark().value();
 }
 
@@ -87,10 +87,10 @@ AsyncResult<PartitionClient::FetchedRecords> PartitionClient::fetch_locally(Part
   const std::shared_ptr<Partition> keep_alive = partition.shared_from_this();
   const int64_t high_watermark = partition.log().high_watermark().value();
   const auto read = co_await partition.read(Offset(offset), {.max_bytes = fetch_bytes, .min_one_batch = true});
-  if (read.error != ErrorCode::none) co_return fail(failure(partition.error_for_consumer(read.error)));
+  if (read.error != ErrorCode::none) co_return fail(make_error(partition.error_for_consumer(read.error)));
   FetchedRecords fetched{Bytes(read.size_bytes), high_watermark};
   if (read.size_bytes > 0 && (co_await read.file->read_at(read.position, fetched.records)) != read.size_bytes)
-    co_return fail(failure(ErrorCode::kafka_storage_error));
+    co_return fail(make_error(ErrorCode::kafka_storage_error));
   co_return fetched;
 }
 
@@ -100,15 +100,15 @@ template <class Response, class Select>
 AsyncResult<client::DecodedResponse<Response>> PartitionClient::request(client::AnyRequest message,
                                                                         Select select) const {
   const int32_t broker = leader();
-  if (broker == metadata::no_leader) co_return fail(Failure{fmt::format("{} has no leader", name())});
+  if (broker == metadata::no_leader) co_return fail(ScheduleError{fmt::format("{} has no leader", name())});
   const auto connection = co_await context_->peers.connect(broker);
   if (!connection)
-    co_return fail(Failure{fmt::format("cannot connect to the leader of {}: {}", name(), connection.error())});
+    co_return fail(ScheduleError{fmt::format("cannot connect to the leader of {}: {}", name(), connection.error())});
   auto wire_response = co_await (*connection)->template call<Response>(std::move(message));
-  if (!wire_response) co_return fail(failure(ErrorCode::network_exception, wire_response.error().message));
+  if (!wire_response) co_return fail(make_error(ErrorCode::network_exception, wire_response.error().message));
   const auto* entry = select(wire_response->message);
   if (entry == nullptr)
-    co_return fail(failure(ErrorCode::unknown_server_error, "the partition is missing from the response"));
+    co_return fail(make_error(ErrorCode::unknown_server_error, "the partition is missing from the response"));
   // Followers also serve DescribeProducers and Fetch, so their success does not prove that we are connected to the
   // right broker.
   if (entry->error_code != ErrorCode::none ||
@@ -116,9 +116,9 @@ AsyncResult<client::DecodedResponse<Response>> PartitionClient::request(client::
     context_->peers.record_result(broker, entry->error_code);
   if (entry->error_code == ErrorCode::none) co_return std::move(*wire_response);
   if constexpr (requires { entry->error_message; })
-    co_return fail(failure(entry->error_code, entry->error_message.value_or("")));
+    co_return fail(make_error(entry->error_code, entry->error_message.value_or("")));
   else
-    co_return fail(failure(entry->error_code));
+    co_return fail(make_error(entry->error_code));
 }
 
 AsyncResult<int64_t> PartitionClient::append(Bytes batch, ProducerPosition producer_position) const {
@@ -155,7 +155,7 @@ AsyncResult<std::optional<ProducerPosition>> PartitionClient::position() const {
       for (auto it = producer_states.lower_bound(producer_.id(0));
            it != producer_states.end() && it->first < producer_.id(INT32_MAX); ++it)
         update_latest(it->first, it->second.epoch, it->second.last_sequence());
-      return runtime::ready(result<void, Failure>());
+      return runtime::ready(result<void, ScheduleError>());
     };
     MOLDAU_CO_CHECK(co_await on_local_leader<void>(describe));
     co_return latest;
@@ -203,19 +203,19 @@ AsyncResult<PartitionClient::FetchedRecords> PartitionClient::fetch(int64_t offs
   MOLDAU_CO_TRY(const auto wire_response, co_await request<Response>(std::move(fetch), select));
   const ByteView records = select(wire_response.message)->records.bytes;
   if (records.empty() && wire_response.message.throttle_time_ms > 0)
-    co_return fail(failure(ErrorCode::throttling_quota_exceeded));
+    co_return fail(make_error(ErrorCode::throttling_quota_exceeded));
   co_return FetchedRecords{Bytes(records.begin(), records.end()), select(wire_response.message)->high_watermark};
 }
 
 AsyncResult<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stopped, BatchCallback on_batch) const {
   MOLDAU_CO_TRY(const int64_t log_start, co_await log_start_offset());
   for (from = std::max(from, log_start); from < end; co_await runtime::yield()) {
-    co_await context_->transfers.wait_for_capacity();
-    if (is_stopped) co_return fail(failure(ErrorCode::not_leader_or_follower));
-    const TransferBudget::Charge charge(context_->transfers, fetch_bytes);
+    co_await context_->transfer_budget.wait_for_capacity();
+    if (is_stopped) co_return fail(make_error(ErrorCode::not_leader_or_follower));
+    const TransferBudget::Reservation reservation(context_->transfer_budget, fetch_bytes);
     const auto fetched = co_await fetch(from);
-    if (!fetched && fetched.error().code != ErrorCode::corrupt_message) co_return fail(Failure(fetched.error()));
-    if (fetched && fetched->high_watermark < end) co_return fail(failure(ErrorCode::offset_not_available));
+    if (!fetched && fetched.error().code != ErrorCode::corrupt_message) co_return fail(ScheduleError(fetched.error()));
+    if (fetched && fetched->high_watermark < end) co_return fail(make_error(ErrorCode::offset_not_available));
     ++from;  // make progress even if this offset is corrupt or was compacted away
     if (!fetched) continue;
     protocol::BatchCursor batches(fetched->records);
@@ -228,9 +228,9 @@ AsyncResult<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_st
     }
     // The leader served a corrupt batch, so it has not yet detected the corruption or attempted a repair. Fail instead
     // of skipping the batch.
-    if (!batch || *batch) co_return fail(failure(ErrorCode::corrupt_message));
+    if (!batch || *batch) co_return fail(make_error(ErrorCode::corrupt_message));
   }
-  co_return result<void, Failure>();
+  co_return result<void, ScheduleError>();
 }
 
 }  // namespace moldau::schedules

@@ -13,7 +13,7 @@ namespace moldau::schedules {
 
 class PartitionClient {
  public:
-  PartitionClient(Context& context, delivery::ScheduleProducer producer, const metadata::Topic& topic,
+  PartitionClient(ScheduleContext& context, delivery::ScheduleProducer producer, const metadata::Topic& topic,
                   int32_t partition)
       : context_(&context), producer_(producer), topic_(topic.name), topic_id_(topic.id), partition_(partition) {}
 
@@ -54,9 +54,9 @@ class PartitionClient {
   [[nodiscard]] AsyncResult<FetchedRecords> fetch_locally(replicas::Partition& partition, int64_t offset) const;
   template <class Response, class Select>
   [[nodiscard]] AsyncResult<client::DecodedResponse<Response>> request(client::AnyRequest message, Select select) const;
-  [[nodiscard]] Failure failure(protocol::ErrorCode code, std::string_view detail = "") const;
+  [[nodiscard]] ScheduleError make_error(protocol::ErrorCode code, std::string_view detail = "") const;
 
-  Context* context_;
+  ScheduleContext* context_;
   delivery::ScheduleProducer producer_;
   std::string topic_;
   Uuid topic_id_;

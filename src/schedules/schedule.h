@@ -17,7 +17,7 @@ using ScheduleStatus = protocol::DescribeProducersResponse::Schedule;
 
 class Schedule {
  public:
-  Schedule(Context& context, std::shared_ptr<replicas::Partition> partition)
+  Schedule(ScheduleContext& context, std::shared_ptr<replicas::Partition> partition)
       : context_(context), source_(std::move(partition)), journal_(context, source_) {}
 
   // Runs the delivery loop. Returns after stop(), once the last in-flight request has completed.
@@ -50,14 +50,14 @@ class Schedule {
   [[nodiscard]] const Settings& latest_settings();
   void apply_settings();
 
-  [[nodiscard]] AsyncResult<> step();
+  [[nodiscard]] AsyncResult<> run_delivery_round();
   [[nodiscard]] AsyncResult<> load();
   [[nodiscard]] AsyncResult<> catch_up();
   [[nodiscard]] AsyncResult<> deliver_due();
   [[nodiscard]] AsyncResult<> deliver(delivery::DueBatch& batch);
-  void complete_intent(int64_t base_offset);
-  void drop_intent();
-  void report(const result<void, Failure>& outcome);
+  void complete_intent_record(int64_t base_offset);
+  void drop_intent_record();
+  void update_stall_status(const result<void, ScheduleError>& outcome);
   [[nodiscard]] int64_t next_step_us() const;
   [[nodiscard]] int64_t now_us() const { return context_.shard.shard.now_us(); }
 
@@ -66,14 +66,14 @@ class Schedule {
   [[nodiscard]] AsyncResult<> reconcile(const PartitionClient& target);
   [[nodiscard]] AsyncResult<> redeliver_lost(const PartitionClient& target,
                                              std::function<bool(const delivery::TargetProgress&)> is_lost);
-  [[nodiscard]] AsyncResult<> read_target(const PartitionClient& target, int64_t end,
+  [[nodiscard]] AsyncResult<> scan_target(const PartitionClient& target, int64_t end,
                                           std::optional<delivery::ProducerPosition> position);
-  [[nodiscard]] bool has_inherited_records() const;
+  [[nodiscard]] bool has_pending_from_previous_leader() const;
   [[nodiscard]] runtime::task<void> record_delivery(ByteView batch, int32_t leader_epoch);
-  [[nodiscard]] AsyncResult<> retry_intent(const PartitionClient& target, bool is_appended);
+  [[nodiscard]] AsyncResult<> resend_intent_batch(const PartitionClient& target, bool was_appended);
 
-  Context& context_;
-  Source source_;
+  ScheduleContext& context_;
+  SourcePartition source_;
   Journal journal_;
   runtime::Mutex step_mutex_;  // guards changes to the journal, the backlog and settings_
   Settings settings_;
@@ -81,17 +81,17 @@ class Schedule {
   Offset latest_settings_offset_{-1};  // metadata log offset at which latest_settings_ was computed
   std::optional<Backlog> backlog_;     // null if the backlog must be reloaded
   std::optional<Pacer> pacer_;
-  int64_t max_round_records_ = INT32_MAX;  // lowered to isolate a record that the target rejects
+  int64_t max_records_per_round_ = INT32_MAX;  // lowered to isolate a record that the target rejects
 
   bool has_recovered_ = false;
   std::optional<int64_t> target_behind_since_us_;
-  int64_t min_target_end_ = INT64_MAX;  // the target's lowest high watermark since target_behind_since_us_
+  int64_t min_target_end_offset_ = INT64_MAX;  // the target's lowest high watermark since target_behind_since_us_
   std::optional<int64_t> target_ahead_since_us_;
   int64_t next_recovery_us_ = 0;  // 0: recovery must run before the next delivery
   int64_t next_commit_us_ = 0;
-  int64_t next_release_us_ = 0;
+  int64_t next_retention_update_us_ = 0;
   int64_t next_retry_us_ = 0;  // next retry of undeliverable records
-  size_t corrupt_ranges_ = 0;
+  size_t corrupt_range_count_ = 0;
 
   int64_t taken_count_ = 0;  // records taken from the backlog, but not yet in an intent record
   int64_t delivered_count_ = 0;

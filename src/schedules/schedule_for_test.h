@@ -22,7 +22,7 @@ using testing::IsEmpty;
 using Pairs = std::vector<std::pair<std::string, std::string>>;
 using Values = std::vector<std::string>;
 
-inline const std::vector<std::string> durable_node = {
+inline const std::vector<std::string> durable_node_configs = {
     "log.dirs=/a", "moldau.durable.acks=true", "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=1000"};
 
@@ -34,7 +34,7 @@ inline task<void> create_topics(TestBroker& broker, Pairs schedule_configs = {},
   co_await sleep_ms(2'000);  // wait for the journal topic
 }
 
-inline Pairs after(int64_t delay_ms) { return {{"moldau.deliver.after", std::to_string(delay_ms)}}; }
+inline Pairs deliver_after(int64_t delay_ms) { return {{"moldau.deliver.after", std::to_string(delay_ms)}}; }
 
 // Produces one batch whose records have a very old timestamp.
 inline task<ErrorCode> write_batch(TestBroker& broker, std::vector<std::pair<std::string, Pairs>> records,
@@ -59,7 +59,7 @@ inline task<void> write(TestBroker& broker, std::string value, Pairs headers = {
   EXPECT_EQ(error, ErrorCode::none);
 }
 
-inline task<void> set(TestBroker& broker, std::string topic, std::string key, std::string value) {
+inline task<void> set_topic_config(TestBroker& broker, std::string topic, std::string key, std::string value) {
   protocol::IncrementalAlterConfigsRequest request;
   request.resources.push_back({.resource_type = 2, .resource_name = topic, .configs = {{.name = key, .value = value}}});
   const auto response = co_await broker.send<protocol::IncrementalAlterConfigsResponse>(request);

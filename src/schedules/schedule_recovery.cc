@@ -19,68 +19,69 @@ static delivery::ProducerPosition position_after(ByteView batch, int32_t leader_
 
 // On success, no intent record is outstanding and the journal refers to the configured target.
 AsyncResult<> Schedule::recover() {
-  if (now_us() < next_recovery_us_) co_return result<void, Failure>();
+  if (now_us() < next_recovery_us_) co_return result<void, ScheduleError>();
   next_recovery_us_ = 0;
-  const TargetProgress& progress = journal_.target();
+  const TargetProgress& progress = journal_.target_progress();
   const bool is_same_target = settings_.target && settings_.target->topic_id() == progress.topic_id;
-  if (!is_same_target && !progress.intent.empty()) {
+  if (!is_same_target && !progress.intent_offsets.empty()) {
     if (const metadata::Topic* previous_target = context_.shard.image->find_topic(progress.topic_id))
       MOLDAU_CO_CHECK(
           co_await reconcile(PartitionClient(context_, source_.producer(), *previous_target, source_.index())));
     else
-      drop_intent();
+      drop_intent_record();
   }
-  if (!settings_.target) co_return fail(Failure{settings_.target_error});
+  if (!settings_.target) co_return fail(ScheduleError{settings_.target_error});
   // An empty journal means either a new schedule topic or a lost journal, so the target may have to be scanned from
   // offset 0. If the target has merely changed, there is nothing to scan.
   if (!is_same_target)
-    journal_.mutable_target() = {.topic_id = settings_.target->topic_id(),
-                                 .known_end = progress.topic_id.is_zero() ? 0 : INT64_MAX};
+    journal_.mutable_target_progress() = {.topic_id = settings_.target->topic_id(),
+                                          .scan_start_offset = progress.topic_id.is_zero() ? 0 : INT64_MAX};
   MOLDAU_CO_CHECK(co_await reconcile(*settings_.target));
   has_recovered_ = true;
   next_recovery_us_ = now_us() + recovery_interval_us;
-  co_return result<void, Failure>();
+  co_return result<void, ScheduleError>();
 }
 
 AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
   // Update the journal once other producers have appended this many records to the target, because the next leader may
   // have to scan them.
   constexpr int64_t max_unjournaled_records = 10'000;
-  const TargetProgress& progress = journal_.target();
+  const TargetProgress& progress = journal_.target_progress();
   MOLDAU_CO_TRY(const auto position, co_await target.position());
   MOLDAU_CO_TRY(const int64_t end, co_await target.high_watermark());
   if (position && position->leader_epoch > source_.leader_epoch())
-    co_return fail(Failure{fmt::format("{} contains records from a newer leader epoch", target.name())});
+    co_return fail(ScheduleError{fmt::format("{} contains records from a newer leader epoch", target.name())});
 
   // Track the lowest high watermark seen, because other producers may refill a truncated target and hide the loss.
-  min_target_end_ = target_behind_since_us_ ? std::min(min_target_end_, end) : end;
+  min_target_end_offset_ = target_behind_since_us_ ? std::min(min_target_end_offset_, end) : end;
   const auto is_lost = [&](const TargetProgress& after) {
-    return position ? position->is_before(after.position) : min_target_end_ < after.delivered_end;
+    return position ? position->is_before(after.position) : min_target_end_offset_ < after.delivered_end_offset;
   };
   if (is_lost(progress)) MOLDAU_CO_CHECK(co_await redeliver_lost(target, is_lost));
   target_behind_since_us_.reset();
 
-  const bool is_ahead = position && progress.furthest_position().is_before(*position);
-  const bool may_be_ahead = !position && (!progress.intent.empty() || (!has_recovered_ && has_inherited_records()));
+  const bool is_ahead = position && progress.position_after_intent().is_before(*position);
+  const bool may_be_ahead =
+      !position && (!progress.intent_offsets.empty() || (!has_recovered_ && has_pending_from_previous_leader()));
   if ((is_ahead || may_be_ahead) && !MOLDAU_MUTANT("target-not-read-after-loss"))
-    MOLDAU_CO_CHECK(co_await read_target(target, end, position));
+    MOLDAU_CO_CHECK(co_await scan_target(target, end, position));
   target_ahead_since_us_.reset();
   if (is_ahead) {
-    drop_intent();
-    journal_.mutable_target().position = *position;
+    drop_intent_record();
+    journal_.mutable_target_progress().position = *position;
   }
-  if (!progress.intent.empty()) {
-    const auto retried = co_await retry_intent(target, position == progress.furthest_position());
+  if (!progress.intent_offsets.empty()) {
+    const auto retried = co_await resend_intent_batch(target, position == progress.position_after_intent());
     // The batch in the intent record was superseded by other batches, whose journal entries were lost. Drop the intent
     // record, so that the next attempt finds that the target is ahead of the journal.
     if (!retried && retried.error().code == protocol::ErrorCode::out_of_order_sequence_number && position &&
         progress.position.is_before(*position) && !MOLDAU_MUTANT("replaced-intent-kept"))
-      drop_intent();
+      drop_intent_record();
     co_return retried;
   }
-  if (progress.known_end > end || end - progress.known_end > max_unjournaled_records)
-    journal_.mutable_target().known_end = end;
-  co_return result<void, Failure>();
+  if (progress.scan_start_offset > end || end - progress.scan_start_offset > max_unjournaled_records)
+    journal_.mutable_target_progress().scan_start_offset = end;
+  co_return result<void, ScheduleError>();
 }
 
 AsyncResult<> Schedule::redeliver_lost(const PartitionClient& target,
@@ -90,8 +91,8 @@ AsyncResult<> Schedule::redeliver_lost(const PartitionClient& target,
   constexpr int64_t grace_period_us = 5'000'000;
   if (!target_behind_since_us_) target_behind_since_us_ = now_us();
   if (now_us() - *target_behind_since_us_ < grace_period_us)
-    co_return fail(Failure{fmt::format("{} is missing acknowledged records", target.name())});
-  if (!source_.is_stopped()) source_.log().release_before(Offset(0));
+    co_return fail(ScheduleError{fmt::format("{} is missing acknowledged records", target.name())});
+  if (!source_.is_stopped()) source_.log().allow_retention_before(Offset(0));
   MOLDAU_CO_TRY(const int64_t count, co_await journal_.roll_back(std::move(is_lost)));
   backlog_.reset();
   pacer_.reset();
@@ -99,14 +100,14 @@ AsyncResult<> Schedule::redeliver_lost(const PartitionClient& target,
       "{}: {} has lost acknowledged records because of an unclean leader election, a power loss or corruption. "
       "Delivering the last {} records again; earlier records may be missing",
       source_.name(), target.name(), count);
-  co_return result<void, Failure>();
+  co_return result<void, ScheduleError>();
 }
 
 // Scans the target for deliveries made since the last journal entry. `position` is the producer's position in the
 // target.
-AsyncResult<> Schedule::read_target(const PartitionClient& target, int64_t end,
+AsyncResult<> Schedule::scan_target(const PartitionClient& target, int64_t end,
                                     std::optional<delivery::ProducerPosition> position) {
-  const int64_t from = journal_.target().known_end;
+  const int64_t from = journal_.target_progress().scan_start_offset;
   bool is_complete = !position || from == INT64_MAX;
   const auto on_batch = [&](ByteView batch, int32_t leader_epoch) {
     is_complete = is_complete || (leader_epoch >= 0 && position == position_after(batch, leader_epoch));
@@ -121,57 +122,58 @@ AsyncResult<> Schedule::read_target(const PartitionClient& target, int64_t end,
   if (!target_ahead_since_us_) target_ahead_since_us_ = now_us();
   if (!is_complete && target_partition != nullptr && target_partition->replicas.size() > 1 &&
       now_us() - *target_ahead_since_us_ < grace_period_us)
-    co_return fail(Failure{fmt::format("the last delivery to {} may not be committed yet", target.name())});
-  co_return result<void, Failure>();
+    co_return fail(ScheduleError{fmt::format("the last delivery to {} may not be committed yet", target.name())});
+  co_return result<void, ScheduleError>();
 }
 
 // Whether a previous leader may have delivered a record that is not marked as done.
-bool Schedule::has_inherited_records() const {
+bool Schedule::has_pending_from_previous_leader() const {
   const OffsetSet all({source_.log().log_start_offset().value(), source_.log().log_end_offset().value()});
   return source_.leader_epoch() > 0 &&
-         !source_.surviving_offsets(all, source_.leader_epoch() - 1).without(journal_.done()).empty();
+         !source_.untruncated_offsets(all, source_.leader_epoch() - 1).without(journal_.done_offsets()).empty();
 }
 
 runtime::task<void> Schedule::record_delivery(ByteView batch, int32_t leader_epoch) {
   if (leader_epoch < 0) co_return;
   const protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
   OffsetSet offsets;
-  co_await context_.run(header.codec() != protocol::Codec::none,
-                        [&] { offsets = delivery::source_offsets(batch, settings_.options.batch_memory_bytes); });
+  co_await context_.run_maybe_off_shard(header.codec() != protocol::Codec::none, [&] {
+    offsets = delivery::source_offsets(batch, settings_.options.batch_memory_bytes);
+  });
   backlog_.reset();
   // Match the batch to the intent record by sequence range, which compaction preserves even if it has removed some of
   // the batch's records.
-  const TargetProgress& progress = journal_.target();
-  if (!progress.intent.empty() && position_after(batch, leader_epoch) == progress.furthest_position() &&
-      offsets.without(progress.intent).empty())
-    complete_intent(-1);
-  else if (progress.intent.without(offsets).count() < progress.intent.count())
-    drop_intent();  // the intended batch was rejected, and its records were sent in other batches
-  journal_.add_done(source_.surviving_offsets(offsets, leader_epoch).below(source_.log().high_watermark().value()));
-  journal_.mutable_target().delivered_end = header.next_offset().value();
+  const TargetProgress& progress = journal_.target_progress();
+  if (!progress.intent_offsets.empty() && position_after(batch, leader_epoch) == progress.position_after_intent() &&
+      offsets.without(progress.intent_offsets).empty())
+    complete_intent_record(-1);
+  else if (progress.intent_offsets.without(offsets).count() < progress.intent_offsets.count())
+    drop_intent_record();  // the intended batch was rejected, and its records were sent in other batches
+  journal_.add_done(source_.untruncated_offsets(offsets, leader_epoch).below(source_.log().high_watermark().value()));
+  journal_.mutable_target_progress().delivered_end_offset = header.next_offset().value();
 }
 
 // Resends the batch in the intent record with its original producer epoch and sequence, so that the target deduplicates
 // it. The batch is resent even if `was_appended`, because the response confirms that the batch is committed.
-AsyncResult<> Schedule::retry_intent(const PartitionClient& target, bool is_appended) {
-  const TargetProgress& progress = journal_.target();
+AsyncResult<> Schedule::resend_intent_batch(const PartitionClient& target, bool was_appended) {
+  const TargetProgress& progress = journal_.target_progress();
   if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);
-  const OffsetSet offsets = source_.surviving_offsets(progress.intent, progress.intent_leader_epoch);
-  MOLDAU_CO_TRY(Backlog::Batches batches, co_await backlog_->rebuild(offsets));
-  if (batches.all.size() == 1 && batches.all[0].offsets.count() == progress.intent.count() &&
+  const OffsetSet offsets = source_.untruncated_offsets(progress.intent_offsets, progress.intent_leader_epoch);
+  MOLDAU_CO_TRY(Backlog::DueBatches batches, co_await backlog_->rebuild(offsets));
+  if (batches.all.size() == 1 && batches.all[0].offsets.count() == progress.intent_offsets.count() &&
       !MOLDAU_MUTANT("intent-not-repeated")) {
     auto offset = co_await target.append(std::move(batches.all[0].bytes), progress.intent_position());
     if (offset) {
-      complete_intent(*offset);
-      co_return result<void, Failure>();
+      complete_intent_record(*offset);
+      co_return result<void, ScheduleError>();
     }
     if (!is_record_error(offset.error().code)) co_return fail(std::move(offset.error()));
   }
-  if (is_appended && !MOLDAU_MUTANT("intent-not-repeated"))
-    complete_intent(-1);
+  if (was_appended && !MOLDAU_MUTANT("intent-not-repeated"))
+    complete_intent_record(-1);
   else
-    drop_intent();
-  co_return result<void, Failure>();
+    drop_intent_record();
+  co_return result<void, ScheduleError>();
 }
 
 }  // namespace moldau::schedules

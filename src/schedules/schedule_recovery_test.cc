@@ -13,10 +13,10 @@ struct CrashingMachine : replicas::Machine {
   void run_until_crash(const server::Scenario& scenario) {
     bool has_ended = false;
     run_and_crash([&](TestBroker& broker) { return run_scenario(broker, scenario, has_ended); }, has_ended,
-                  durable_node);
+                  durable_node_configs);
   }
   void expect_target(Values expected, int64_t from = 0) {
-    run([&](TestBroker& broker) { return compare(broker, expected, from); }, durable_node);
+    run([&](TestBroker& broker) { return compare(broker, expected, from); }, durable_node_configs);
   }
 
  private:
@@ -41,7 +41,7 @@ replicas::Partition& journal_of(TestBroker& broker) {
 // Delivers "a", "b" and "c" one by one, and leaves "late" pending.
 task<void> deliver_three(TestBroker& broker) {
   co_await create_topics(broker);
-  co_await write(broker, "late", after(60'000));
+  co_await write(broker, "late", deliver_after(60'000));
   for (const char* value : {"a", "b", "c"}) {
     co_await write(broker, value);
     co_await sleep_ms(500);
@@ -53,7 +53,7 @@ task<void> write_alternating(TestBroker& broker, int count, int steps) {
   co_await create_topics(broker);
   std::vector<std::pair<std::string, Pairs>> records;
   for (int i = 0; i < count; ++i)
-    records.emplace_back(std::to_string(i), after(i % 2 == 0 ? i * steps / count * (10'000 / steps) : 60'000));
+    records.emplace_back(std::to_string(i), deliver_after(i % 2 == 0 ? i * steps / count * (10'000 / steps) : 60'000));
   EXPECT_EQ(co_await write_batch(broker, std::move(records), {.codec = protocol::Codec::lz4}), ErrorCode::none);
   co_await sleep_ms(11'000);
 }
@@ -67,7 +67,7 @@ Values even_then_odd(int count) {
 
 task<void> deliver_for(TestBroker& broker, int64_t duration_ms) {
   co_await create_topics(broker, {}, {{"max.message.bytes", "200"}});
-  (void)co_await write_batch(broker, {{"c", after(15)}, {"a", {}}, {"b", {}}, {"d", after(15)}});
+  (void)co_await write_batch(broker, {{"c", deliver_after(15)}, {"a", {}}, {"b", {}}, {"d", deliver_after(15)}});
   co_await sleep_ms(duration_ms);
 }
 
@@ -83,7 +83,7 @@ TEST(ScheduleRecovery, last_batch_is_not_redelivered_after_target_deletes_it) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker);
-    (void)co_await write_batch(broker, {{"deleted", {}}, {"late", after(60'000)}});
+    (void)co_await write_batch(broker, {{"deleted", {}}, {"late", deliver_after(60'000)}});
     storage::Log& target = log_of(broker, "t");
     while (target.high_watermark() == Offset(0)) co_await sleep_ms(1);
     const Offset intent_end = journal_of(broker).log().log_end_offset();
@@ -143,7 +143,7 @@ TEST(ScheduleRecovery, recovers_corrupt_journal_part_from_target) {
     path = journal_of(broker).log().directory() + "/00000000000000000000.log";
     size_bytes = journal_of(broker).log().size_bytes();
   };
-  machine.run(scenario, durable_node);
+  machine.run(scenario, durable_node_configs);
   machine.node.disk.flip_bit(path, size_bytes - 1'000, 0);
   machine.expect_target(even_then_odd(3'000));
 }
@@ -179,7 +179,7 @@ TEST(ScheduleRecovery, new_records_at_truncated_offsets_are_delivered) {
     co_await deliver_three(broker);
     EXPECT_TRUE(co_await log_of(broker, "s").truncate_to(Offset(2)));
   });
-  machine.run_until_crash([](TestBroker& broker) { return write(broker, "new", after(30'000)); });
+  machine.run_until_crash([](TestBroker& broker) { return write(broker, "new", deliver_after(30'000)); });
   machine.expect_target({"a", "b", "c", "new", "late"});
 }
 
@@ -187,8 +187,8 @@ TEST(ScheduleRecovery, corrupt_record_is_not_delivered_and_does_not_block_others
   CrashingMachine machine;
   machine.run_until_crash([&machine](TestBroker& broker) -> task<void> {
     co_await create_topics(broker);
-    co_await write(broker, std::string(100, 'x'), after(500));
-    co_await write(broker, "sound", after(500));
+    co_await write(broker, std::string(100, 'x'), deliver_after(500));
+    co_await write(broker, "sound", deliver_after(500));
     co_await sleep_ms(100);
     machine.node.disk.flip_bit("/a/s-0/00000000000000000000.log", 100, 0);
     EXPECT_THAT(co_await Consumer{broker}.read(3'000), ElementsAre("sound"));
@@ -206,7 +206,7 @@ TEST(ScheduleRecovery, failed_batches_release_transfer_budget) {
         co_await replicas::create(broker, topic, 1,
                                   {{"moldau.schedule.target", "t"}, {"moldau.schedule.delay.ms", "60000"}});
         for (int i = 0; i < 4; ++i) (void)co_await replicas::produce(broker, topic, 0, std::string(750'000, 'x'));
-        co_await set(broker, topic, "moldau.schedule.delay.ms", "0");
+        co_await set_topic_config(broker, topic, "moldau.schedule.delay.ms", "0");
       }
       co_await sleep_ms(3'000);
       co_await replicas::delete_topic(broker, "t");
@@ -219,14 +219,14 @@ TEST(ScheduleRecovery, failed_batches_release_transfer_budget) {
 
 TEST(ScheduleRecovery, offsets_from_divergent_leader_epoch_are_not_treated_as_delivered) {
   CrashingMachine machine;
-  machine.run(deliver_three, durable_node);
+  machine.run(deliver_three, durable_node_configs);
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await sleep_ms(1'000);
-    Source source(replicas::find(broker, "s", 0)->shared_from_this());
+    SourcePartition source(replicas::find(broker, "s", 0)->shared_from_this());
     source.record_previous_epoch(0, 0);
     source.record_previous_epoch(1, 3);
-    EXPECT_EQ(source.surviving_offsets(delivery::OffsetSet({0, 9}), 0).count(), 4);
-    EXPECT_EQ(source.surviving_offsets(delivery::OffsetSet({0, 9}), 1).count(), 3);
+    EXPECT_EQ(source.untruncated_offsets(delivery::OffsetSet({0, 9}), 0).count(), 4);
+    EXPECT_EQ(source.untruncated_offsets(delivery::OffsetSet({0, 9}), 1).count(), 3);
   });
 }
 
@@ -235,10 +235,10 @@ TEST(ScheduleRecovery, drops_intent_record_superseded_by_smaller_batches) {
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {}, {{"max.decompressed.message.bytes", "1000"}});
     const Offset intent_offset = journal_of(broker).log().log_end_offset();
-    (void)co_await write_batch(broker, {{"a", {}}, {std::string(2'000, 'x'), {}}, {"late", after(30'000)}},
+    (void)co_await write_batch(broker, {{"a", {}}, {std::string(2'000, 'x'), {}}, {"late", deliver_after(30'000)}},
                                {.codec = protocol::Codec::gzip});
     co_await sleep_ms(1'000);
-    co_await set(broker, "t", "max.decompressed.message.bytes", "3000");
+    co_await set_topic_config(broker, "t", "max.decompressed.message.bytes", "3000");
     co_await sleep_ms(3'000);
     EXPECT_TRUE(co_await journal_of(broker).log().truncate_to(intent_offset + 1));
   });
@@ -250,7 +250,7 @@ TEST(ScheduleRecovery, detects_loss_even_if_other_producers_refill_target) {
   machine.run_until_crash([](TestBroker& broker) { return truncate_target(broker, 0); });
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await sleep_ms(2'000);
-    co_await set(broker, "t", "retention.ms", "-1");  // the following records have old timestamps
+    co_await set_topic_config(broker, "t", "retention.ms", "-1");  // the following records have old timestamps
     for (int i = 0; i < 3; ++i) (void)co_await replicas::produce(broker, "t", 0, "x");
     EXPECT_THAT(co_await Consumer{broker}.read(10'000), ElementsAre("x", "x", "x", "a", "b", "c"));
   });

@@ -11,7 +11,7 @@
 namespace moldau::schedules {
 namespace {
 
-void on_node(const server::Scenario& scenario) { replicas::Machine().run(scenario, durable_node); }
+void on_node(const server::Scenario& scenario) { replicas::Machine().run(scenario, durable_node_configs); }
 
 task<void> start_coordinator(TestBroker& broker, int8_t key_type) {
   (void)co_await broker.send<protocol::FindCoordinatorResponse>(
@@ -46,7 +46,7 @@ task<int64_t> cancel(TestBroker& broker, int64_t from, int64_t end) {
 TEST(Schedule, delivers_each_record_once_when_it_is_due) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker);
-    (void)co_await write_batch(broker, {{"late", after(1'500)}, {"early", after(1'000)}, {"now", {}}});
+    (void)co_await write_batch(broker, {{"late", deliver_after(1'500)}, {"early", deliver_after(1'000)}, {"now", {}}});
     Consumer consumer{broker};
     EXPECT_THAT(co_await consumer.read(900), ElementsAre("now"));
     EXPECT_EQ((co_await status(broker)).waiting_count, 2);
@@ -70,10 +70,10 @@ TEST(Schedule, delivers_overdue_records_in_due_order_and_counts_expired_ones) {
 TEST(Schedule, changed_delay_applies_to_pending_records) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"moldau.schedule.delay.ms", "60000"}});
-    (void)co_await write_batch(broker, {{"patient", {}}, {"now", after(0)}});
+    (void)co_await write_batch(broker, {{"patient", {}}, {"now", deliver_after(0)}});
     Consumer consumer{broker};
     EXPECT_THAT(co_await consumer.read(2'000), ElementsAre("now"));
-    co_await set(broker, "s", "moldau.schedule.delay.ms", "100");
+    co_await set_topic_config(broker, "s", "moldau.schedule.delay.ms", "100");
     EXPECT_THAT(co_await consumer.read(500), ElementsAre("patient"));
   });
 }
@@ -116,7 +116,8 @@ TEST(Schedule, group_commits_pace_delivery_by_priority) {
 TEST(Schedule, only_cancellation_removes_a_pending_record) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"retention.ms", "1000"}});
-    (void)co_await write_batch(broker, {{"done", {}}, {"cancelled", after(60'000)}, {"kept", after(60'000)}});
+    (void)co_await write_batch(broker,
+                               {{"done", {}}, {"cancelled", deliver_after(60'000)}, {"kept", deliver_after(60'000)}});
     co_await sleep_ms(40'000);
     co_await replicas::delete_records(broker, "s", 0, -1);
     EXPECT_EQ(log_of(broker, "s").log_start_offset(), Offset(1));
@@ -129,12 +130,12 @@ TEST(Schedule, only_cancellation_removes_a_pending_record) {
 TEST(Schedule, rejects_undeliverable_records_at_produce_time) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {}, {{"max.message.bytes", "1000"}});
-    EXPECT_EQ(co_await write_batch(broker, {{"x", after(-1)}}), ErrorCode::invalid_record);
+    EXPECT_EQ(co_await write_batch(broker, {{"x", deliver_after(-1)}}), ErrorCode::invalid_record);
     size_t size = 1'000;
     while (co_await write_batch(broker, {{std::string(size, 'x'), {}}}) == ErrorCode::message_too_large) --size;
     EXPECT_THAT(co_await Consumer{broker}.read(500), ElementsAre(std::string(size, 'x')));
     EXPECT_EQ(log_of(broker, "t").size_bytes(), 1'000);
-    co_await set(broker, "t", "cleanup.policy", "compact");
+    co_await set_topic_config(broker, "t", "cleanup.policy", "compact");
     EXPECT_EQ(co_await write_batch(broker, {{"without a key", {}}}), ErrorCode::invalid_record);
   });
 }
@@ -147,7 +148,7 @@ TEST(Schedule, record_rejected_by_target_is_retained_and_does_not_block_others) 
     Consumer consumer{broker};
     EXPECT_THAT(co_await consumer.read(1'000), ElementsAre("a", "b"));
     EXPECT_THAT((co_await status(broker)).first_undeliverable, HasSubstr("offset 1: t-0"));
-    co_await set(broker, "t", "max.decompressed.message.bytes", "3000");
+    co_await set_topic_config(broker, "t", "max.decompressed.message.bytes", "3000");
     EXPECT_THAT(co_await consumer.read(2'000), ElementsAre(large));
   });
 }
@@ -155,7 +156,7 @@ TEST(Schedule, record_rejected_by_target_is_retained_and_does_not_block_others) 
 TEST(Schedule, delivery_stalls_until_deleted_target_is_recreated) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker);
-    (void)co_await write_batch(broker, {{"before", {}}, {"meanwhile", after(2'000)}});
+    (void)co_await write_batch(broker, {{"before", {}}, {"meanwhile", deliver_after(2'000)}});
     co_await sleep_ms(1'000);
     co_await replicas::delete_topic(broker, "t");
     co_await sleep_ms(5'000);
@@ -171,19 +172,19 @@ TEST(Schedule, cancellation_survives_journal_deletion_and_retention) {
   const server::Scenario before = [](TestBroker& broker) -> task<void> {
     const std::string journal(protocol::schedule_state_topic);
     co_await create_topics(broker);
-    (void)co_await write_batch(broker, {{"kept", after(60'000)}, {"cancelled", after(60'000)}});
+    (void)co_await write_batch(broker, {{"kept", deliver_after(60'000)}, {"cancelled", deliver_after(60'000)}});
     EXPECT_EQ(co_await cancel(broker, 1, 2), 1);
     co_await replicas::delete_topic(broker, journal);
     co_await sleep_ms(4'000);
-    co_await set(broker, journal, "cleanup.policy", "delete");
-    co_await set(broker, journal, "retention.ms", "1");
+    co_await set_topic_config(broker, journal, "cleanup.policy", "delete");
+    co_await set_topic_config(broker, journal, "retention.ms", "1");
     co_await sleep_ms(40'000);
   };
   const server::Scenario afterwards = [](TestBroker& broker) -> task<void> {
     EXPECT_THAT(co_await Consumer{broker}.read(30'000), ElementsAre("kept"));
   };
-  machine.run(before, durable_node);
-  machine.run(afterwards, durable_node);
+  machine.run(before, durable_node_configs);
+  machine.run(afterwards, durable_node_configs);
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ using replicas::ReplicaShard;
 using runtime::task;
 
 struct Schedules::ShardState {
-  Context context;
+  ScheduleContext context;
   std::unordered_map<replicas::PartitionKey, std::shared_ptr<Schedule>, replicas::PartitionKeyHash> schedules{};
   // The delivery loops, including those of stopped schedules with a request still in flight. A metadata change does not
   // join these loops, because it must not wait for other brokers.
@@ -29,7 +29,7 @@ Schedules::Schedules(replicas::Replicas& replicas, coordinators::GroupCoordinato
                         .security = replicas.inter_broker_security}),
       shards_(replicas.environment.shards(), [&](const runtime::Shard& shard) {
         return std::unique_ptr<ShardState>(
-            new ShardState{{replicas.shards.of(shard), peers_, groups, shares, create_topic_, waiting_bytes_}});
+            new ShardState{{replicas.shards.of(shard), peers_, groups, shares, create_topic_, pending_bytes_}});
       }) {}
 
 Schedules::~Schedules() = default;
@@ -45,7 +45,7 @@ task<void> Schedules::became_leader(ReplicaShard& shard, Partition& partition) {
 
 task<void> Schedules::reconfigured(ReplicaShard& shard, Partition& partition) {
   ShardState& state = shards_.of(shard.shard);
-  if (state.is_stopped || !partition.log().config().is_schedule || partition.log().is_offline())
+  if (state.is_stopped || !partition.log().config().is_schedule_topic || partition.log().is_offline())
     return resigned(shard, partition);
   std::shared_ptr<Schedule>& schedule = state.schedules[{partition.topic_id(), partition.index()}];
   if (!schedule) {

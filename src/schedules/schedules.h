@@ -38,7 +38,7 @@ class Schedules final : public replicas::Subscriber {
 
   coordinators::CreateTopic create_topic_;
   coordinators::PeerConnections peers_;
-  std::atomic<size_t> waiting_bytes_{0};
+  std::atomic<size_t> pending_bytes_{0};
   runtime::PerShard<ShardState> shards_;
 };
 

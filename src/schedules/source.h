@@ -12,9 +12,9 @@
 
 namespace moldau::schedules {
 
-class Source {
+class SourcePartition {
  public:
-  explicit Source(std::shared_ptr<replicas::Partition> partition)
+  explicit SourcePartition(std::shared_ptr<replicas::Partition> partition)
       : partition_(std::move(partition)),
         leader_epoch_(partition_->leader_epoch()),
         epoch_start_(partition_->leader_state()->epoch_start().value()) {}
@@ -22,7 +22,7 @@ class Source {
   // Returns once the log's files are no longer in use. Later reads fail.
   [[nodiscard]] runtime::task<void> stop();
   [[nodiscard]] const bool& is_stopped() const { return is_stopped_; }
-  [[nodiscard]] bool may_lead() const {
+  [[nodiscard]] bool may_serve_as_leader() const {
     return !is_stopped_ && partition_->is_leader_in(LeaderEpoch(leader_epoch_)) && partition_->may_serve_as_leader();
   }
 
@@ -41,10 +41,10 @@ class Source {
   // Returns the subset of `offsets` at which this log still has the same records that the leader of `leader_epoch` had
   // (KIP-101). Offsets past the divergence point were truncated and may now hold different records, which must not be
   // treated as delivered.
-  [[nodiscard]] delivery::OffsetSet surviving_offsets(const delivery::OffsetSet& offsets, int32_t leader_epoch) const;
+  [[nodiscard]] delivery::OffsetSet untruncated_offsets(const delivery::OffsetSet& offsets, int32_t leader_epoch) const;
   // Returns the first offset of this producer's earliest transaction whose marker is not yet committed, or INT64_MAX if
   // there is none.
-  [[nodiscard]] int64_t first_undecided_offset(ProducerId producer) const;
+  [[nodiscard]] int64_t first_unstable_offset(ProducerId producer) const;
 
   // Each offset that was read falls into exactly one of these categories.
   struct Chunk {
@@ -53,7 +53,7 @@ class Source {
     bool is_expensive = false;                 // needs decompression
     delivery::OffsetSet skipped;               // deleted, aborted, or transaction markers
     delivery::OffsetRange corrupt;             // corrupt offsets that cannot be repaired
-    std::vector<std::pair<ProducerId, delivery::OffsetRange>> undecided;
+    std::vector<std::pair<ProducerId, delivery::OffsetRange>> in_open_transaction;
   };
   // Reads the next chunk of offsets from `cursor` and advances the cursor past them. The offsets must be below the high
   // watermark.
@@ -61,17 +61,17 @@ class Source {
 
  private:
   [[nodiscard]] AsyncResult<> slice(Chunk& chunk, delivery::OffsetSet::Cursor& cursor);
-  [[nodiscard]] AsyncResult<> keep_committed(Chunk& chunk) const;
-  [[nodiscard]] Failure read_failure(int64_t offset, protocol::ErrorCode code) const;
+  [[nodiscard]] AsyncResult<> filter_committed(Chunk& chunk) const;
+  [[nodiscard]] ScheduleError read_error(int64_t offset, protocol::ErrorCode code) const;
 
   const std::shared_ptr<replicas::Partition> partition_;
   const int32_t leader_epoch_;
   const int64_t epoch_start_;
   std::map<int32_t, int64_t> previous_epoch_starts_;
   delivery::OffsetRange last_read_;
-  uint64_t read_bytes_ = 0;
+  uint64_t readahead_bytes_ = 0;
   bool is_stopped_ = false;
-  runtime::Mutex in_use_;
+  runtime::Mutex mutex_;
 };
 
 }  // namespace moldau::schedules

@@ -48,13 +48,13 @@ struct Check {
 };
 
 // The authorization checks of one API: one line of schema/access.table.
-struct AccessLine {
+struct ApiAccessChecks {
   protocol::ApiKey api;
   std::span<const Check> checks;  // empty if the API requires no authorization
 };
 
 // Returns the operations that a resource type supports, as a bit field indexed by operation code (KIP-430).
-[[nodiscard]] constexpr int32_t operations_of(ResourceType type) {
+[[nodiscard]] constexpr int32_t supported_operations(ResourceType type) {
   constexpr auto bits = [](auto... operations) { return (0 | ... | (1 << static_cast<int>(operations))); };
   using enum Operation;
   switch (type) {

@@ -7,7 +7,7 @@ namespace {
 class AllowAll final : public Authorizer {
  public:
   [[nodiscard]] bool may(const Caller&, const Action&) const override { return true; }
-  [[nodiscard]] bool may_for_any(const Caller&, Operation, ResourceType) const override { return true; }
+  [[nodiscard]] bool authorize_by_resource_type(const Caller&, Operation, ResourceType) const override { return true; }
 };
 
 }  // namespace

@@ -34,7 +34,8 @@ class Authorizer {
   virtual ~Authorizer() = default;
   [[nodiscard]] virtual bool may(const Caller& caller, const Action& action) const = 0;
   // Whether the caller may perform the operation on at least one resource of this type, existing or not (KIP-679).
-  [[nodiscard]] virtual bool may_for_any(const Caller& caller, Operation operation, ResourceType type) const = 0;
+  [[nodiscard]] virtual bool authorize_by_resource_type(const Caller& caller, Operation operation,
+                                                        ResourceType type) const = 0;
   // Replaces the ACLs.
   virtual void set_acls(std::shared_ptr<const AclIndex> /*acls*/) {}
 };

@@ -52,7 +52,7 @@ struct Resource {
 // The result of filtering a request's resources by authorization.
 template <class T>
 struct Filtered {
-  Authorized kept;        // covers all items that passed the filter
+  Authorized authorized;  // covers all items that passed the filter
   std::vector<T> denied;  // the unauthorized items, in request order
 };
 
@@ -64,7 +64,7 @@ class Gate {
   }
 
   // Whether schema/access.table lists this check for the API.
-  [[nodiscard]] static constexpr bool lists_check(Operation operation, ResourceType type) {
+  [[nodiscard]] static constexpr bool is_check_declared(Operation operation, ResourceType type) {
     return std::ranges::any_of(AccessOf<api>::checks, [=](const Check& check) {
       return check.operation == operation && check.resource == type;
     });
@@ -72,7 +72,7 @@ class Gate {
 
   template <Operation operation, ResourceType type>
   [[nodiscard]] std::optional<Authorized> may(std::string_view name, bool log_if_denied = true) const {
-    static_assert(lists_check(operation, type), "schema/access.table does not list this check for this API");
+    static_assert(is_check_declared(operation, type), "schema/access.table does not list this check for this API");
     if (!authorizer_->may(caller_, {operation, type, name, log_if_denied})) return std::nullopt;
     return Authorized(operation, type, name);
   }
@@ -83,9 +83,9 @@ class Gate {
   }
 
   template <Operation operation, ResourceType type>
-  [[nodiscard]] bool may_for_any() const {
-    static_assert(lists_check(operation, type), "schema/access.table does not list this check for this API");
-    return authorizer_->may_for_any(caller_, operation, type);
+  [[nodiscard]] bool authorize_by_resource_type() const {
+    static_assert(is_check_declared(operation, type), "schema/access.table does not list this check for this API");
+    return authorizer_->authorize_by_resource_type(caller_, operation, type);
   }
 
   // Removes from `items` everything that the caller is not authorized for. `resource_of` returns an item's Resource, or
@@ -96,7 +96,7 @@ class Gate {
     auto kept_end = items.begin();
     for (auto it = items.begin(); it != items.end(); ++it) {
       const std::optional<Resource> resource = resource_of(std::as_const(*it));
-      MOLDAU_ASSERT(!resource || lists_check(operation, resource->type));
+      MOLDAU_ASSERT(!resource || is_check_declared(operation, resource->type));
       if (resource && !authorizer_->may(caller_, {operation, resource->type, resource->name, true})) {
         filtered.denied.push_back(std::move(*it));
         continue;
@@ -109,17 +109,17 @@ class Gate {
   }
 
   // The operations on the resource that the caller is authorized for, as a bit field (KIP-430).
-  [[nodiscard]] int32_t operations_on(ResourceType type, std::string_view name) const {
+  [[nodiscard]] int32_t authorized_operations(ResourceType type, std::string_view name) const {
     int32_t allowed = 0;
     for (int bit = 0; bit < 31; ++bit) {
-      if ((operations_of(type) & 1 << bit) == 0) continue;
+      if ((supported_operations(type) & 1 << bit) == 0) continue;
       if (authorizer_->may(caller_, {static_cast<Operation>(bit), type, name, false})) allowed |= 1 << bit;
     }
     return allowed;
   }
 
   // Called by handlers that perform no authorization check. Does not compile if the API requires a check.
-  void is_open() const {
+  void assert_no_checks_required() const {
     static_assert(AccessOf<api>::checks.empty(), "schema/access.table requires a check for this API");
   }
 

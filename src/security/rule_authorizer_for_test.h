@@ -24,9 +24,9 @@ class RuleAuthorizer final : public Authorizer {
     return rules_.contains({action.operation, action.resource, std::string(action.name)}) ||
            rules_.contains({action.operation, action.resource, "*"});
   }
-  [[nodiscard]] bool may_for_any(const Caller&, Operation operation, ResourceType type) const override {
-    const auto at = rules_.lower_bound({operation, type, ""});
-    return at != rules_.end() && std::get<0>(*at) == operation && std::get<1>(*at) == type;
+  [[nodiscard]] bool authorize_by_resource_type(const Caller&, Operation operation, ResourceType type) const override {
+    const auto it = rules_.lower_bound({operation, type, ""});
+    return it != rules_.end() && std::get<0>(*it) == operation && std::get<1>(*it) == type;
   }
 
  private:

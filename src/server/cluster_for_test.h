@@ -29,13 +29,13 @@ class TestCluster {
   // - every_broker: all nodes run in combined mode and form a static quorum.
   // - first_broker: node 1 starts as the sole voter and is the bootstrap server. The other nodes also have the
   //   controller role, but start as observers (KIP-853).
-  enum class Controllers : uint8_t { one, every_broker, first_broker };
+  enum class Controllers : uint8_t { dedicated, every_broker, first_broker };
 
   // Boots all nodes. `properties` is appended to the brokers' server.properties.
   explicit TestCluster(int brokers, uint64_t seed = 1, std::string properties = {},
-                       Controllers controllers = Controllers::one)
+                       Controllers controllers = Controllers::dedicated)
       : world(seed), properties_(std::move(properties)), controllers_(controllers) {
-    if (controllers == Controllers::one) {
+    if (controllers == Controllers::dedicated) {
       controller_ = std::make_unique<Member>(Member{&world.add_node(host_of(controller_id))});
       start_controller();
     }

@@ -10,7 +10,7 @@ namespace moldau::server {
 using runtime::task;
 
 raft::SnapshotPolicy snapshot_policy(const metadata::QuorumConfig& config) {
-  return {.max_bytes_between = config.metadata_log_max_record_bytes_between_snapshots,
+  return {.max_bytes_between_snapshots = config.metadata_log_max_record_bytes_between_snapshots,
           .max_interval_ms = config.metadata_log_max_snapshot_interval_ms};
 }
 
@@ -34,10 +34,11 @@ raft::QuorumOptions quorum_options(runtime::Environment& environment, const meta
   for (const metadata::ListenerEndpoint& listener : config.network.advertised_controller_listeners)
     options.endpoints.push_back({listener.name, listener.host, listener.port});
   options.static_voters = static_voters(config);
-  options.may_observe = !config.quorum.other_bootstrap_servers.empty();
+  options.can_be_observer = !config.quorum.other_bootstrap_servers.empty();
   // A directory that predates KIP-853 has no voter set. If no other controllers are configured, this node is the sole
   // voter.
-  if (options.static_voters.empty() && !options.may_observe) options.static_voters = {{config.node_id.value(), {}, {}}};
+  if (options.static_voters.empty() && !options.can_be_observer)
+    options.static_voters = {{config.node_id.value(), {}, {}}};
   return options;
 }
 
@@ -64,7 +65,7 @@ controller::ControllerOptions controller_options(runtime::Environment& environme
     return static_cast<int32_t>(metadata::node_integer(config.static_config, key));
   };
   options.mutation_quota_window = {.samples = number("controller.quota.window.num"),
-                                   .sample_s = number("controller.quota.window.size.seconds")};
+                                   .sample_duration_s = number("controller.quota.window.size.seconds")};
   options.config = {.node_id = node.node_id.value(), .static_config = &config.static_config, .is_controller = true};
   options.random_uuid = [&environment] { return runtime::random_uuid(environment); };
   options.random = [&environment] { return environment.random(); };

@@ -27,7 +27,7 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       quorum_(environment, config_, replicas_, controller_, security_.to_controllers(),
               [this](const std::string& reason) { on_fatal_error(reason); }),
       lifecycle_(replicas_, controller_),
-      isr_updates_(replicas_, controller_),
+      alter_partition_manager_(replicas_, controller_),
       fetchers_(replicas_),
       cordoned_directories_(replicas_, lifecycle_),
       assignments_(replicas_, controller_),
@@ -97,7 +97,7 @@ task<Outcome> Node::start() {
   MOLDAU_CO_CHECK(co_await open_directories());
   replicas::DirectorySet& directories = *replicas_.directories;
   co_await directories.remove_stale_run_files();
-  directory_failures_.attach();
+  directory_failures_.subscribe();
   clock_monitor_ =
       std::make_unique<replicas::ClockMonitor>(environment_, replicas_.clock, directories.metadata_directory().path());
   co_await clock_monitor_->start();
@@ -168,7 +168,7 @@ task<Outcome> Node::start_broker() {
   are_logs_unverified_ = is_in_cluster && !directories.was_sealed();
   MOLDAU_CO_CHECK(co_await check_replicas());
   MOLDAU_CO_CHECK(co_await lifecycle_.unfence());
-  co_await isr_updates_.start();
+  co_await alter_partition_manager_.start();
   maintenance_ = std::make_unique<replicas::Maintenance>(replicas_, *clock_monitor_);
   co_await maintenance_->start();
   co_await cleaner_.start();
@@ -176,7 +176,7 @@ task<Outcome> Node::start_broker() {
   co_await repairer_.start();
   co_await withdrawals_.start();
   co_await mover_.start();
-  co_await directory_failures_.watch();
+  co_await directory_failures_.start();
   cordoned_directories_.start();
   link_monitor_.start();
   check_min_insync_replicas(config_.static_config, *replicas_.first_shard().image);
@@ -233,7 +233,7 @@ Outcome Node::bind() {
 
 task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
   const metadata::EffectiveConfig effective = replicas_.effective_config(image);
-  replicas_.clock.set_bound_ms(metadata::node_integer(effective, "moldau.retention.clock.jump.max.ms"));
+  replicas_.clock.set_max_jump_ms(metadata::node_integer(effective, "moldau.retention.clock.jump.max.ms"));
   // Update the listeners in the background. Reading a certificate from a hung mount would otherwise block metadata
   // updates.
   background_.spawn(listeners_.update(effective, image.client_quotas));
@@ -256,7 +256,7 @@ std::vector<std::string> Node::problems() const {
   if (std::string problem = quorum_.problem(); !problem.empty()) all.push_back(std::move(problem));
   if (const AlarmLevel level = environment_.memory_alarm(); level != AlarmLevel::none)
     all.push_back(fmt::format("memory alarm: {} are rejected; delete unused groups, or raise the memory limit",
-                              rejected_at(level)));
+                              describe_rejected_operations(level)));
   for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
   if (std::string problem = link_monitor_.problem(); !problem.empty()) all.push_back(std::move(problem));
   for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})
@@ -268,13 +268,13 @@ std::vector<std::string> Node::problems() const {
   return all;
 }
 
-static void visit_next(const std::vector<runtime::Shard*>& shards, size_t next, std::function<void()> callback) {
+static void ping_next_shard(const std::vector<runtime::Shard*>& shards, size_t next, std::function<void()> callback) {
   if (next == shards.size()) return callback();
-  shards[next]->post([&shards, next, callback = std::move(callback)] { visit_next(shards, next + 1, callback); });
+  shards[next]->post([&shards, next, callback = std::move(callback)] { ping_next_shard(shards, next + 1, callback); });
 }
 
-void Node::visit_shards(std::function<void()> callback) const {
-  visit_next(environment_.shards(), 0, std::move(callback));
+void Node::ping_shards(std::function<void()> callback) const {
+  ping_next_shard(environment_.shards(), 0, std::move(callback));
 }
 
 // --- metrics ---
@@ -300,12 +300,12 @@ task<void> Node::collect_measurements(MeasureCallback callback) {
     all.insert(all.end(), std::make_move_iterator(families.begin()), std::make_move_iterator(families.end()));
   };
   add(broker_.telemetry.collect(replicas_.first_shard().shard.now_ms()));
-  add(co_await cleaner_.describe());
-  add(co_await scrubber_.describe());
-  add(co_await mover_.describe());
+  add(co_await cleaner_.collect_metrics());
+  add(co_await scrubber_.collect_metrics());
+  add(co_await mover_.collect_metrics());
   add(co_await share_readers_.collect_metrics());
   add(co_await schedules_.collect_metrics());
-  add({security_.describe()});
+  add({security_.collect_metrics()});
   callback(std::move(measurements));
 }
 
@@ -328,7 +328,7 @@ task<void> Node::stop() {
   if (maintenance_) co_await maintenance_->stop();
   // Keep serving followers and clients until controlled shutdown has moved leadership to other brokers.
   co_await lifecycle_.controlled_shutdown();
-  co_await isr_updates_.stop();
+  co_await alter_partition_manager_.stop();
   co_await fetchers_.stop();
   co_await quorum_.resign();
   co_await listeners_.join();  // after leadership has moved: a certificate read may hang
@@ -358,7 +358,7 @@ task<void> Node::stop() {
     co_return;
   }
   co_await replicas::close_logs(replicas_, !are_logs_unverified_);
-  if (!replicas_.directories->metadata_directory().files->is_offline()) co_await clock_monitor_->write();
+  if (!replicas_.directories->metadata_directory().files->is_offline()) co_await clock_monitor_->persist();
   if (!are_logs_unverified_) co_await replicas_.directories->mark_clean_shutdown(replicas_.broker_epoch);
 }
 

@@ -75,7 +75,7 @@ class Node final : private replicas::Subscriber {
 
   // Liveness check: calls `callback` after every shard's event loop has run a posted task, which shows that no shard is
   // hung. Thread-safe.
-  void visit_shards(std::function<void()> callback) const;
+  void ping_shards(std::function<void()> callback) const;
 
   // Returns the counters, gauges and histograms that the shards update as events occur. Thread-safe.
   [[nodiscard]] std::vector<MetricFamily> recorded_metrics() const;
@@ -107,7 +107,7 @@ class Node final : private replicas::Subscriber {
   quorum::ControllerChannel controller_;
   NodeQuorum quorum_;
   replicas::Lifecycle lifecycle_;
-  replicas::IsrUpdates isr_updates_;
+  replicas::AlterPartitionManager alter_partition_manager_;
   replicas::ReplicaFetchers fetchers_;
   replicas::LinkMonitor link_monitor_{replicas_, fetchers_, lifecycle_};
   replicas::CordonedDirectories cordoned_directories_;

@@ -32,7 +32,7 @@ class NodeMetrics final : public http::MetricsSource {
     ticker_ = std::jthread([this](const std::stop_token& stop) { tick_until(stop); });
   }
 
-  std::vector<MetricFamily> collect(http::Detail detail) override {
+  std::vector<MetricFamily> collect(http::MetricsGranularity detail) override {
     std::vector<MetricFamily> all = node_.recorded_metrics();
     const size_t hung = watch_.hung_shards().size();
     all.push_back({"moldau_hung_shards",
@@ -41,9 +41,10 @@ class NodeMetrics final : public http::MetricsSource {
                    {MetricSample{.value = static_cast<double>(hung)}}});
     std::optional<Node::Measurements> measurements = hung == 0 ? collect_from_shards() : std::nullopt;
     const auto partitions = measurements ? std::ranges::distance(broker::all_logs(measurements->broker)) : 0;
-    if (detail == http::Detail::automatic)
-      detail = partitions > max_partitions_in_detail ? http::Detail::topics : http::Detail::partitions;
-    const bool is_by_topic = detail == http::Detail::topics;
+    if (detail == http::MetricsGranularity::automatic)
+      detail = partitions > max_partitions_in_detail ? http::MetricsGranularity::topics
+                                                     : http::MetricsGranularity::partitions;
+    const bool is_by_topic = detail == http::MetricsGranularity::topics;
     if (measurements) {
       merge_metrics(all, std::move(measurements->others));
       merge_metrics(all,
@@ -66,28 +67,29 @@ class NodeMetrics final : public http::MetricsSource {
  private:
   void tick_until(const std::stop_token& stop) {
     std::mutex mutex;
-    std::condition_variable_any never;
+    std::condition_variable_any stop_signal;
     std::unique_lock lock(mutex);
     while (!stop.stop_requested()) {
       watch_.tick();
-      never.wait_for(lock, stop, http::ShardWatch::tick_interval, [] { return false; });
+      stop_signal.wait_for(lock, stop, http::ShardWatchdog::tick_interval, [] { return false; });
     }
   }
 
   // Returns null if the shards do not respond in time.
   std::optional<Node::Measurements> collect_from_shards() {
-    using Measured = std::optional<Node::Measurements>;
+    using OptionalMeasurements = std::optional<Node::Measurements>;
     if (!node_.is_ready()) return std::nullopt;
-    std::promise<Measured> promise;
-    std::future<Measured> future = promise.get_future();
-    node_.measure(
-        [promise = std::move(promise)](Measured measurements) mutable { promise.set_value(std::move(measurements)); });
+    std::promise<OptionalMeasurements> promise;
+    std::future<OptionalMeasurements> future = promise.get_future();
+    node_.measure([promise = std::move(promise)](OptionalMeasurements measurements) mutable {
+      promise.set_value(std::move(measurements));
+    });
     if (future.wait_for(std::chrono::seconds(2)) != std::future_status::ready) return std::nullopt;
     return future.get();
   }
 
   Node& node_;
-  http::ShardWatch watch_;
+  http::ShardWatchdog watch_;
   std::jthread ticker_;
 };
 

@@ -20,15 +20,15 @@ using Status = result<void, std::string>;
 
 static constexpr int64_t maintenance_interval_ms = 30'000;
 static constexpr int64_t broker_watch_interval_ms = 200;
-static constexpr int64_t find_retry_ms = 500;
-static constexpr int64_t agree_retry_ms = 50;
+static constexpr int64_t discovery_retry_ms = 500;
+static constexpr int64_t cluster_id_retry_ms = 50;
 static constexpr int64_t slow_write_report_ms = 60'000;
-static constexpr int64_t find_warning_ms = 10'000;
-static constexpr int64_t wait_step_us = 200'000;
+static constexpr int64_t discovery_warning_interval_ms = 10'000;
+static constexpr int64_t poll_interval_us = 200'000;
 static constexpr int8_t controllers_endpoint = 2;  // EndpointType in DescribeCluster (KIP-919)
 
 // The other controllers listed in the configuration.
-static std::vector<raft::Server> controllers_of(const metadata::NodeConfig& config) {
+static std::vector<raft::Server> other_controllers(const metadata::NodeConfig& config) {
   std::vector<raft::Server> servers;
   for (const metadata::QuorumVoter& voter : config.quorum.voters)
     if (voter.id != config.node_id) servers.push_back({voter.id.value(), voter.host, voter.port});
@@ -66,50 +66,50 @@ task<ClusterProbe> probe_cluster_id(runtime::Environment& environment, const raf
   const auto connection = co_await client::BrokerConnection::open(
       environment, reader, {server.host, server.port},
       {.connect_timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms, .security = std::move(security)});
-  ClusterProbe found;
+  ClusterProbe probe;
   if (connection) {
     protocol::DescribeClusterRequest request;
     request.endpoint_type = controllers_endpoint;
     const auto response = co_await (*connection)->call<protocol::DescribeClusterResponse>(std::move(request));
     (*connection)->close();
     if (!response) {
-      found.problem = response.error().message;
+      probe.problem = response.error().message;
     } else if (response->message.error_code == protocol::ErrorCode::mismatched_endpoint_type) {
-      found.problem = fmt::format("{}:{} is a broker listener, not a controller listener", server.host, server.port);
-      found.is_retriable = false;
+      probe.problem = fmt::format("{}:{} is a broker listener, not a controller listener", server.host, server.port);
+      probe.is_retriable = false;
     } else if (response->message.error_code != protocol::ErrorCode::none && response->message.cluster_id.empty()) {
-      found.problem = std::string(protocol::error_message(response->message.error_code));
+      probe.problem = std::string(protocol::error_message(response->message.error_code));
     } else if (response->message.cluster_id.empty() && server.id >= 0 && response->message.controller_id != server.id &&
                !MOLDAU_MUTANT("any-unformatted-node-counts-as-the-voter")) {
       // An unformatted node reports its own node ID, so verify that the expected voter responded. With stale addresses,
       // this node may have reached another node, or even itself.
-      found.problem = fmt::format("{}:{} responded with unexpected node ID {}", server.host, server.port,
+      probe.problem = fmt::format("{}:{} responded with unexpected node ID {}", server.host, server.port,
                                   response->message.controller_id);
     } else {
-      found.cluster_id = response->message.cluster_id;
+      probe.cluster_id = response->message.cluster_id;
     }
   } else {
-    found.problem = connection.error().message;
+    probe.problem = connection.error().message;
   }
   co_await reader.join();
-  co_return found;
+  co_return probe;
 }
 
 }  // namespace
 
-task<result<std::string, std::string>> NodeQuorum::find_cluster() {
+task<result<std::string, std::string>> NodeQuorum::discover_cluster_id() {
   const runtime::Shard& shard = runtime::Shard::current();
-  const std::vector<raft::Server> servers = controllers_of(config_.node);
+  const std::vector<raft::Server> servers = other_controllers(config_.node);
   const int64_t deadline_us = registration_deadline_us();
-  int64_t next_warning_us = shard.now_us() + find_warning_ms * 1000;
+  int64_t next_warning_us = shard.now_us() + discovery_warning_interval_ms * 1000;
   while (true) {
     std::string problem;
     for (const raft::Server& server : servers) {
-      const ClusterProbe found =
+      const ClusterProbe probe =
           co_await probe_cluster_id(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
-      if (!found.cluster_id.empty()) co_return found.cluster_id;
-      problem = found.problem;
-      if (!found.is_retriable) co_return fail("controller.quorum.bootstrap.servers: " + problem);
+      if (!probe.cluster_id.empty()) co_return probe.cluster_id;
+      problem = probe.problem;
+      if (!probe.is_retriable) co_return fail("controller.quorum.bootstrap.servers: " + problem);
     }
     if (shard.now_us() >= deadline_us || replicas_.is_stopping)
       co_return fail(
@@ -121,32 +121,32 @@ task<result<std::string, std::string>> NodeQuorum::find_cluster() {
                                                  : ""));
     if (shard.now_us() >= next_warning_us) {
       log_warning("still waiting for a controller at {}: {}", format_addresses(servers), problem);
-      next_warning_us += find_warning_ms * 1000;
+      next_warning_us += discovery_warning_interval_ms * 1000;
     }
-    co_await runtime::sleep_ms(find_retry_ms);
+    co_await runtime::sleep_ms(discovery_retry_ms);
   }
 }
 
 // The cluster ID is not derived from the configuration, because all installations with the same host names would then
 // have the same cluster ID.
 task<result<std::string, std::string>> NodeQuorum::agree_on_cluster_id() {
-  const std::vector<raft::Server> others = controllers_of(config_.node);
-  const bool is_first =
+  const std::vector<raft::Server> others = other_controllers(config_.node);
+  const bool has_lowest_id =
       std::ranges::all_of(others, [this](const auto& other) { return other.id > config_.node.node_id.value(); });
   while (!replicas_.is_stopping) {
     std::vector<raft::Server> unresponsive;
     for (const raft::Server& server : others) {
-      const ClusterProbe found =
+      const ClusterProbe probe =
           co_await probe_cluster_id(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
-      if (!found.cluster_id.empty()) co_return found.cluster_id;
-      if (!found.problem.empty()) unresponsive.push_back(server);
+      if (!probe.cluster_id.empty()) co_return probe.cluster_id;
+      if (!probe.problem.empty()) unresponsive.push_back(server);
     }
-    if (unresponsive.empty() && is_first) co_return std::string();
+    if (unresponsive.empty() && has_lowest_id) co_return std::string();
     set_problem(unresponsive.empty()
                     ? ""
                     : fmt::format("the first startup of a cluster needs all voters, and {} did not respond",
                                   format_addresses(unresponsive)));
-    co_await runtime::sleep_ms(agree_retry_ms);
+    co_await runtime::sleep_ms(cluster_id_retry_ms);
   }
   co_return fail(std::string("startup was interrupted by a shutdown request"));
 }
@@ -174,7 +174,7 @@ static quorum::MetadataRetention retention_of(const metadata::QuorumConfig& conf
   return {.bytes = config.metadata_max_retention_bytes, .ms = config.metadata_max_retention_ms};
 }
 
-quorum::MetadataPublisher::Steps NodeQuorum::steps() const {
+quorum::MetadataPublisher::Steps NodeQuorum::publisher_callbacks() const {
   using Published = std::shared_ptr<const metadata::PublishedMetadata>;
   return {.make_visible =
               [this](Published published) { return replicas::expose_metadata(replicas_, std::move(published)); },
@@ -191,11 +191,11 @@ task<Status> NodeQuorum::read_on_shard(std::string cluster_id) {
   options.log = log_options();
   options.retention = retention_of(config_.node.quorum);
   options.snapshots = snapshot_policy(config_.node.quorum);
-  options.steps = steps();
+  options.steps = publisher_callbacks();
   if (config_.node.is_controller) options.controller = controller_options(environment_, config_, cluster_id);
-  options.has_peers = !controllers_of(config_.node).empty();
+  options.has_peers = !other_controllers(config_.node).empty();
   options.cluster_id = cluster_id;
-  options.has_partitions = !replicas_.directories->any_partition_found().empty();
+  options.has_partitions = !replicas_.directories->any_partition_path().empty();
   auto opened = co_await quorum::MetadataState::open(options);
   if (!opened && options.has_peers) {
     MOLDAU_CO_CHECK(co_await move_corrupt_log_aside(cluster_id, opened.error()));
@@ -217,18 +217,21 @@ task<Status> NodeQuorum::read_on_shard(std::string cluster_id) {
 
 // Probes the other controllers with Fetch requests. Only the quorum leader responds to a fetch without an error.
 task<bool> NodeQuorum::peers_have_leader(std::string cluster_id) {
-  const std::vector<raft::Server> servers = controllers_of(config_.node);
+  const std::vector<raft::Server> servers = other_controllers(config_.node);
   const int64_t timeout_ms = config_.node.quorum.fetch_timeout_ms;
-  raft::Observer observer(
-      {.node_id = -1, .directory_id = {}, .cluster_id = std::move(cluster_id), .bootstrap = servers, .max_wait_ms = 0},
-      LeaderEpoch(0));
+  raft::Observer observer({.node_id = -1,
+                           .directory_id = {},
+                           .cluster_id = std::move(cluster_id),
+                           .bootstrap_servers = servers,
+                           .max_wait_ms = 0},
+                          LeaderEpoch(0));
   quorum::ControllerConnection channel(
       environment_, {.connect_timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms, .security = to_controllers_});
   bool has_leader = false;
   for (size_t tries = 0; tries < 2 * servers.size() && !has_leader; ++tries) {
     std::optional<raft::Observer::Step> step;
     if (const auto connection = co_await channel.connect_to(observer.server()))
-      if (const auto response = co_await (*connection)->call<protocol::FetchResponse>(observer.fetch({})))
+      if (const auto response = co_await (*connection)->call<protocol::FetchResponse>(observer.make_fetch_request({})))
         step = observer.on_fetch_response(response->message);
     if (!step || std::holds_alternative<raft::Observer::WrongCluster>(*step))
       observer.on_request_failed();
@@ -252,7 +255,7 @@ task<Status> NodeQuorum::move_corrupt_log_aside(std::string cluster_id, std::str
   const int64_t deadline_us = registration_deadline_us();
   while (!co_await peers_have_leader(cluster_id)) {
     if (replicas_.is_stopping || runtime::Shard::current().now_us() >= deadline_us) co_return fail(message);
-    co_await runtime::sleep_ms(find_retry_ms);
+    co_await runtime::sleep_ms(discovery_retry_ms);
   }
   const replicas::LogDir& directory = replicas_.directories->metadata_directory();
   const std::string stray = directory.path() + "/" +
@@ -266,8 +269,9 @@ task<Status> NodeQuorum::move_corrupt_log_aside(std::string cluster_id, std::str
 }
 
 void NodeQuorum::update_problem() {
-  const quorum::MetadataLog::WriteTimes times = state_->log().write_times();
-  const int64_t write_ms = std::max(times.pending_ms, times.since_last_ms < slow_write_report_ms ? times.last_ms : 0);
+  const quorum::MetadataLog::AppendLatency times = state_->log().append_latency();
+  const int64_t write_ms =
+      std::max(times.pending_ms, times.since_last_append_ms < slow_write_report_ms ? times.last_duration_ms : 0);
   std::string problem;
   if (write_ms > config_.node.quorum.fetch_timeout_ms)
     problem = fmt::format("a write to the metadata log in {} took {} s: check that disk", log_options().directory,
@@ -314,7 +318,7 @@ task<Status> NodeQuorum::open_controller(const std::string& cluster_id) {
           .retry_backoff_ms = std::max(config.retry_backoff_ms, 1),
           .security = to_controllers_,
           .auto_join = config.auto_join_enable,
-          .servers = controllers_of(config_.node),
+          .servers = other_controllers(config_.node),
           .on_up_to_date = [this](int64_t contact_ms) { replicas_.metadata_caught_up_us = contact_ms * 1000; }});
   channel_.connect(*controller_, *voter_);
   co_return Status{};
@@ -324,7 +328,7 @@ task<Status> NodeQuorum::open_controller(const std::string& cluster_id) {
 // existing partition into a stray partition. Every metadata log starts with feature records, so a log without features
 // is empty.
 Status NodeQuorum::check_sole_voter_log() const {
-  const std::string partition = replicas_.directories->any_partition_found();
+  const std::string partition = replicas_.directories->any_partition_path();
   if (!state_->image()->features.empty() || partition.empty()) return {};
   return fail(
       fmt::format("the metadata log in {} is empty, but partition {} exists. Restore the metadata log from a backup, "
@@ -344,7 +348,7 @@ void NodeQuorum::open_replica(const std::string& cluster_id) {
   options.observer = {.node_id = config_.node.node_id.value(),
                       .directory_id = replicas_.directories->metadata_directory().id,
                       .cluster_id = cluster_id,
-                      .bootstrap = voter_ != nullptr ? voter_->servers() : controllers_of(config_.node)};
+                      .bootstrap_servers = voter_ != nullptr ? voter_->servers() : other_controllers(config_.node)};
   if (!config.controller_listener_names.empty()) options.controller_listener = config.controller_listener_names.front();
   options.security = to_controllers_;
   options.fetch_timeout_ms = config.fetch_timeout_ms;
@@ -353,7 +357,7 @@ void NodeQuorum::open_replica(const std::string& cluster_id) {
   options.on_fatal_error = [this](const std::string& reason) {
     replicas_.first_shard().shard.post([this, reason] { on_fatal_(reason); });
   };
-  options.watch = voter_.get();
+  options.fetch_listener = voter_.get();
   replica_ = std::make_unique<quorum::MetadataReplica>(environment_, *state_, std::move(options));
   remote_ = std::make_unique<quorum::RemoteController>(
       environment_,
@@ -368,10 +372,10 @@ void NodeQuorum::open_replica(const std::string& cluster_id) {
 // --- running ---
 
 // Polls `wait(until_us)` until it returns true. Returns false at the deadline or on shutdown.
-task<bool> NodeQuorum::wait_in_steps(std::function<task<bool>(int64_t)> wait, int64_t deadline_us) {
+task<bool> NodeQuorum::poll_until(std::function<task<bool>(int64_t)> wait, int64_t deadline_us) {
   const runtime::Shard& shard = runtime::Shard::current();
   while (!replicas_.is_stopping && shard.now_us() < deadline_us)
-    if (co_await wait(std::min(shard.now_us() + wait_step_us, deadline_us))) co_return true;
+    if (co_await wait(std::min(shard.now_us() + poll_interval_us, deadline_us))) co_return true;
   co_return false;
 }
 
@@ -389,19 +393,19 @@ task<Status> NodeQuorum::start_on_shard() {
     replica_->start();
     MOLDAU_CO_CHECK(co_await catch_up());
   }
-  work_ = std::make_unique<runtime::PeriodicWork>();
-  work_->every(maintenance_interval_ms, [this] { return state_->maintain(); });
+  periodic_tasks_ = std::make_unique<runtime::PeriodicWork>();
+  periodic_tasks_->every(maintenance_interval_ms, [this] { return state_->run_maintenance(); });
   update_problem();
-  work_->every(find_retry_ms, [this] {
+  periodic_tasks_->every(discovery_retry_ms, [this] {
     update_problem();
     return runtime::ready();
   });
   // Connect to the brokers now, without waiting for the first periodic run. This node may become the active controller
   // after a broker crashes, and can detect that crash only if it was able to reach the broker earlier.
-  if (controller_ != nullptr) controller_->watch_brokers_of(*state_->image());
+  if (controller_ != nullptr) controller_->monitor_brokers(*state_->image());
   if (controller_ != nullptr)
-    work_->every(broker_watch_interval_ms, [this] {
-      controller_->watch_brokers_of(*state_->image());
+    periodic_tasks_->every(broker_watch_interval_ms, [this] {
+      controller_->monitor_brokers(*state_->image());
       return runtime::ready();
     });
   co_return Status{};
@@ -445,7 +449,7 @@ task<Status> NodeQuorum::take_over_if_requested() {
 task<Status> NodeQuorum::catch_up() {
   // A controller waits indefinitely, because the other controllers may start much later.
   const int64_t deadline_us = config_.node.is_controller ? INT64_MAX : registration_deadline_us();
-  const bool is_caught_up = co_await wait_in_steps(
+  const bool is_caught_up = co_await poll_until(
       // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
       [this](int64_t until_us) -> task<bool> {
         update_problem();
@@ -456,7 +460,7 @@ task<Status> NodeQuorum::catch_up() {
   if (is_caught_up) co_return Status{};
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
   co_return fail(fmt::format("cannot fetch the cluster metadata: no active controller found at {}",
-                             format_addresses(controllers_of(config_.node))));
+                             format_addresses(other_controllers(config_.node))));
 }
 
 task<metadata::MetadataImagePtr> NodeQuorum::image() {
@@ -465,8 +469,8 @@ task<metadata::MetadataImagePtr> NodeQuorum::image() {
 
 task<bool> NodeQuorum::wait_for_offset(Offset offset) {
   return runtime::call_on(environment_.quorum_shard(), [this, offset] {
-    return wait_in_steps([this, offset](int64_t until_us) { return state_->wait_for_offset(offset, until_us); },
-                         registration_deadline_us());
+    return poll_until([this, offset](int64_t until_us) { return state_->wait_for_offset(offset, until_us); },
+                      registration_deadline_us());
   });
 }
 
@@ -481,7 +485,7 @@ task<void> NodeQuorum::resign() {
 }
 
 task<void> NodeQuorum::stop_on_shard() {
-  if (work_) co_await work_->stop();
+  if (periodic_tasks_) co_await periodic_tasks_->stop();
   if (remote_) co_await remote_->stop();
   if (voter_) co_await voter_->stop();
   if (replica_) co_await replica_->stop();

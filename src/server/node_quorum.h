@@ -35,7 +35,7 @@ class NodeQuorum {
 
   // Queries the controllers for the cluster ID, for a node that joins an existing quorum. Waits up to
   // initial.broker.registration.timeout.ms. The error includes advice for the operator.
-  [[nodiscard]] runtime::task<result<std::string, std::string>> find_cluster();
+  [[nodiscard]] runtime::task<result<std::string, std::string>> discover_cluster_id();
   // For a static voter with an empty disk: waits for another voter to report a cluster ID. If all other voters respond
   // that they have no cluster ID, this function returns an empty string on the voter with the lowest node ID, which
   // must then generate the cluster ID. Fails on shutdown.
@@ -67,7 +67,7 @@ class NodeQuorum {
  private:
   using Status = result<void, std::string>;
   [[nodiscard]] storage::LogOptions log_options() const;
-  [[nodiscard]] quorum::MetadataPublisher::Steps steps() const;
+  [[nodiscard]] quorum::MetadataPublisher::Steps publisher_callbacks() const;
   [[nodiscard]] runtime::task<Status> read_on_shard(std::string cluster_id);
   [[nodiscard]] runtime::task<Status> move_corrupt_log_aside(std::string cluster_id, std::string corruption);
   [[nodiscard]] runtime::task<bool> peers_have_leader(std::string cluster_id);
@@ -81,8 +81,7 @@ class NodeQuorum {
   [[nodiscard]] runtime::task<Status> catch_up();
   [[nodiscard]] runtime::task<void> stop_on_shard();
   [[nodiscard]] int64_t registration_deadline_us() const;
-  [[nodiscard]] runtime::task<bool> wait_in_steps(std::function<runtime::task<bool>(int64_t)> wait,
-                                                  int64_t deadline_us);
+  [[nodiscard]] runtime::task<bool> poll_until(std::function<runtime::task<bool>(int64_t)> wait, int64_t deadline_us);
   [[nodiscard]] std::optional<raft::Server> leader() const;
 
   runtime::Environment& environment_;
@@ -100,7 +99,7 @@ class NodeQuorum {
   std::unique_ptr<quorum::Voter> voter_;
   std::unique_ptr<quorum::MetadataReplica> replica_;  // replica_ and remote_ are null on a standalone node
   std::unique_ptr<quorum::RemoteController> remote_;
-  std::unique_ptr<runtime::PeriodicWork> work_;
+  std::unique_ptr<runtime::PeriodicWork> periodic_tasks_;
   std::optional<int64_t> problem_since_ms_;
 };
 

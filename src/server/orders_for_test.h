@@ -35,8 +35,8 @@ inline task<int32_t> leader_of(Cluster& cluster) {
   }
 }
 
-inline task<void> make_topic(Cluster& cluster, int16_t replicas, int32_t partitions = 1,
-                             std::vector<std::pair<std::string, std::string>> configs = {}) {
+inline task<void> create_orders_topic(Cluster& cluster, int16_t replicas, int32_t partitions = 1,
+                                      std::vector<std::pair<std::string, std::string>> configs = {}) {
   const auto created = co_await client::create_topic(
       cluster,
       {.name = topic, .partitions = partitions, .replication_factor = replicas, .configs = std::move(configs)});
@@ -45,18 +45,19 @@ inline task<void> make_topic(Cluster& cluster, int16_t replicas, int32_t partiti
 }
 
 // Sends records sequentially, with acks=all.
-inline task<void> produce(Cluster& cluster, int from, int count, ProduceResults& sent, int64_t delay_ms = 0,
+inline task<void> produce(Cluster& cluster, int from, int count, ProduceResults& results, int64_t delay_ms = 0,
                           int32_t partition = 0) {
   client::Producer producer(cluster, {.linger_ms = 0, .allow_auto_create = false});
   for (int i = from; i < from + count; ++i) {
     const std::string value = fmt::format("value-{}", i);
-    const auto queued = co_await producer.send({.topic = topic, .partition = partition, .value = to_bytes(value)},
-                                               [&sent, value](const client::client_result<client::Delivery>& delivery) {
-                                                 if (delivery)
-                                                   sent.acknowledged[delivery->offset] = value;
-                                                 else
-                                                   ++sent.failures;
-                                               });
+    const auto queued =
+        co_await producer.send({.topic = topic, .partition = partition, .value = to_bytes(value)},
+                               [&results, value](const client::client_result<client::RecordMetadata>& delivery) {
+                                 if (delivery)
+                                   results.acknowledged[delivery->offset] = value;
+                                 else
+                                   ++results.failures;
+                               });
     EXPECT_TRUE(queued) << queued.error().to_string();
     co_await producer.flush();
     if (delay_ms > 0) co_await runtime::sleep_ms(delay_ms);

@@ -25,11 +25,13 @@ inline void add(std::vector<AcquiredRange>& ranges, AcquiredRange range) {
 // A poison record often causes the records delivered with it to fail too. Records that have used half of their delivery
 // attempts are therefore delivered in ever smaller ranges, and finally one at a time. `limit` is
 // share.delivery.count.limit.
-inline bool is_poison_suspect(int16_t deliveries, int32_t limit) { return deliveries >= std::max(2, (limit + 1) / 2); }
-inline int64_t max_redelivery_size(int64_t length, int16_t deliveries, int32_t limit) {
-  if (!is_poison_suspect(deliveries, limit)) return length;
-  if (deliveries >= limit - 1) return 1;
-  return std::max<int64_t>(1, length >> std::min(deliveries - std::max(2, (limit + 1) / 2) + 1, 62));
+inline bool is_poison_suspect(int16_t delivery_count, int32_t limit) {
+  return delivery_count >= std::max(2, (limit + 1) / 2);
+}
+inline int64_t max_redelivery_size(int64_t length, int16_t delivery_count, int32_t limit) {
+  if (!is_poison_suspect(delivery_count, limit)) return length;
+  if (delivery_count >= limit - 1) return 1;
+  return std::max<int64_t>(1, length >> std::min(delivery_count - std::max(2, (limit + 1) / 2) + 1, 62));
 }
 
 }  // namespace moldau::share

@@ -15,7 +15,7 @@ using protocol::ShareSnapshotValue;
 using protocol::ShareUpdateKey;
 using protocol::ShareUpdateValue;
 
-std::string StateKey::to_string() const { return fmt::format("{}:{}:{}", group, topic_id, partition); }
+std::string SharePartitionKey::to_string() const { return fmt::format("{}:{}:{}", group, topic_id, partition); }
 
 // `newer` must be sorted and non-overlapping.
 static std::vector<StateBatch> overlay(std::vector<StateBatch> older, std::span<const StateBatch> newer) {
@@ -50,18 +50,18 @@ std::vector<StateBatch> combine(std::vector<StateBatch> older, std::span<const S
   return older;
 }
 
-void apply(GroupState& state, const StateUpdate& update) {
+void apply(SharePartitionState& state, const StateUpdate& update) {
   state.leader_epoch = std::max(state.leader_epoch, update.leader_epoch);
   if (update.start_offset >= state.start_offset) state.delivery_complete_count = update.delivery_complete_count;
   state.start_offset = std::max(state.start_offset, update.start_offset);
   state.batches = combine(std::move(state.batches), update.batches, state.start_offset);
-  ++state.updates;
+  ++state.updates_since_snapshot;
 }
 
 // --- records ---
 
 template <class Key>
-static Bytes key_bytes(const StateKey& key) {
+static Bytes key_bytes(const SharePartitionKey& key) {
   return protocol::with_prefix(Key::record_type,
                                Key{.group_id = key.group, .topic_id = key.topic_id, .partition = key.partition}, 0);
 }
@@ -69,7 +69,7 @@ static Bytes key_bytes(const StateKey& key) {
 // An unknown delivery state from a newer release is treated as available, so the records are redelivered.
 template <class Value>
 static std::vector<StateBatch> batches_of(const Value& value) {
-  std::vector<StateBatch> batches = batches_in(value);
+  std::vector<StateBatch> batches = read_state_batches(value);
   for (StateBatch& batch : batches)
     if (batch.state < RecordState::available || batch.state > RecordState::archived)
       batch.state = RecordState::available;
@@ -77,7 +77,7 @@ static std::vector<StateBatch> batches_of(const Value& value) {
   return batches;
 }
 
-StateRecord snapshot_record(const StateKey& key, const GroupState& state) {
+StateRecord snapshot_record(const SharePartitionKey& key, const SharePartitionState& state) {
   ShareSnapshotValue value;
   value.snapshot_epoch = state.snapshot_epoch;
   value.state_epoch = state.state_epoch;
@@ -86,21 +86,21 @@ StateRecord snapshot_record(const StateKey& key, const GroupState& state) {
   value.delivery_complete_count = state.delivery_complete_count;
   value.create_timestamp = state.created_ms;
   value.write_timestamp = state.written_ms;
-  put_batches(value, state.batches);
+  write_state_batches(value, state.batches);
   return {key_bytes<ShareSnapshotKey>(key), protocol::with_prefix(0, value, 0)};
 }
 
-StateRecord update_record(const StateKey& key, int32_t snapshot_epoch, const StateUpdate& update) {
+StateRecord update_record(const SharePartitionKey& key, int32_t snapshot_epoch, const StateUpdate& update) {
   ShareUpdateValue value;
   value.snapshot_epoch = snapshot_epoch;
   value.leader_epoch = update.leader_epoch;
   value.start_offset = update.start_offset;
   value.delivery_complete_count = update.delivery_complete_count;
-  put_batches(value, update.batches);
+  write_state_batches(value, update.batches);
   return {key_bytes<ShareUpdateKey>(key), protocol::with_prefix(0, value, 0)};
 }
 
-StateRecord tombstone(const StateKey& key) { return {key_bytes<ShareSnapshotKey>(key), std::nullopt}; }
+StateRecord tombstone(const SharePartitionKey& key) { return {key_bytes<ShareSnapshotKey>(key), std::nullopt}; }
 
 result<std::optional<ParsedState>, std::string> parse_state_record(ByteView key, std::optional<ByteView> value) {
   protocol::Reader reader(key);
@@ -119,7 +119,7 @@ result<std::optional<ParsedState>, std::string> parse_state_record(ByteView key,
     return std::optional(std::move(parsed));
   }
   MOLDAU_TRY(const ShareSnapshotValue snapshot, protocol::decode_value<ShareSnapshotValue>(*value));
-  GroupState state;
+  SharePartitionState state;
   state.state_epoch = snapshot.state_epoch;
   state.start_offset = snapshot.start_offset;
   state.batches = batches_of(snapshot);

@@ -17,21 +17,21 @@
 
 namespace moldau::share {
 
-struct StateKey {
+struct SharePartitionKey {
   std::string group;
   Uuid topic_id;
   int32_t partition = 0;
-  friend auto operator<=>(const StateKey&, const StateKey&) = default;
+  friend auto operator<=>(const SharePartitionKey&, const SharePartitionKey&) = default;
 
   // The coordinator key, used to find the share coordinator as a group id is used to find the group coordinator.
   [[nodiscard]] std::string to_string() const;
 };
 
-struct GroupState : StoredState {
+struct SharePartitionState : StoredState {
   int32_t leader_epoch = -1;  // epoch of the partition leader that last read the state
   int32_t delivery_complete_count = -1;
-  int32_t snapshot_epoch = 0;  // incremented with each snapshot
-  int32_t updates = 0;         // update records since the last snapshot
+  int32_t snapshot_epoch = 0;          // incremented with each snapshot
+  int32_t updates_since_snapshot = 0;  // update records since the last snapshot
   int64_t created_ms = 0;
   int64_t written_ms = 0;
 };
@@ -51,15 +51,16 @@ struct StateUpdate {
   int32_t delivery_complete_count = -1;
   std::vector<StateBatch> batches;
 };
-void apply(GroupState& state, const StateUpdate& update);
+void apply(SharePartitionState& state, const StateUpdate& update);
 
-[[nodiscard]] StateRecord snapshot_record(const StateKey& key, const GroupState& state);
-[[nodiscard]] StateRecord update_record(const StateKey& key, int32_t snapshot_epoch, const StateUpdate& update);
-[[nodiscard]] StateRecord tombstone(const StateKey& key);
+[[nodiscard]] StateRecord snapshot_record(const SharePartitionKey& key, const SharePartitionState& state);
+[[nodiscard]] StateRecord update_record(const SharePartitionKey& key, int32_t snapshot_epoch,
+                                        const StateUpdate& update);
+[[nodiscard]] StateRecord tombstone(const SharePartitionKey& key);
 
 struct ParsedState {
-  StateKey key;
-  std::variant<std::monostate, GroupState, StateUpdate> value;  // monostate for a tombstone
+  SharePartitionKey key;
+  std::variant<std::monostate, SharePartitionState, StateUpdate> value;  // monostate for a tombstone
 };
 // Returns null for an unknown record type. For a malformed record, returns an error message to log.
 [[nodiscard]] result<std::optional<ParsedState>, std::string> parse_state_record(ByteView key,

@@ -7,10 +7,10 @@
 
 namespace moldau::share {
 
-struct Holder {
+struct LockHolder {
   std::string member;
   uint64_t connection = 0;
 };
-using HolderPtr = std::shared_ptr<const Holder>;
+using LockHolderPtr = std::shared_ptr<const LockHolder>;
 
 }  // namespace moldau::share

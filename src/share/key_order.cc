@@ -10,7 +10,7 @@ bool KeyOrder::enqueue(uint64_t key, int64_t offset) {
   Queue& queue = keys_[key];
   MOLDAU_ASSERT(queue.offsets.empty() || queue.offsets.back() < offset);
   queue.offsets.push_back(offset);
-  ++records_;
+  ++record_count_;
   return queue.offsets.size() - queue.head == 1;
 }
 
@@ -19,10 +19,10 @@ void KeyOrder::remove(uint64_t key, int64_t offset) {
   if (found == keys_.end()) return;
   auto& [offsets, head] = found->second;
   const auto first = offsets.begin() + static_cast<std::ptrdiff_t>(head);
-  const auto at = std::lower_bound(first, offsets.end(), offset);
-  if (at == offsets.end() || *at != offset) return;
-  --records_;
-  std::move_backward(first, at, at + 1);
+  const auto it = std::lower_bound(first, offsets.end(), offset);
+  if (it == offsets.end() || *it != offset) return;
+  --record_count_;
+  std::move_backward(first, it, it + 1);
   if (++head == offsets.size()) {
     keys_.erase(found);
   } else if (head > 16 && head > offsets.size() / 2) {

@@ -19,10 +19,10 @@ class KeyOrder {
 
   // The key's offsets, in ascending order.
   [[nodiscard]] std::span<const int64_t> offsets_of(uint64_t key) const;
-  [[nodiscard]] bool is_busy(uint64_t key) const { return keys_.contains(key); }
+  [[nodiscard]] bool has_incomplete_records(uint64_t key) const { return keys_.contains(key); }
   [[nodiscard]] bool is_first(uint64_t key, int64_t offset) const;
   // The number of records blocked by an earlier record with the same key.
-  [[nodiscard]] int64_t blocked_count() const { return records_ - static_cast<int64_t>(keys_.size()); }
+  [[nodiscard]] int64_t blocked_count() const { return record_count_ - static_cast<int64_t>(keys_.size()); }
 
  private:
   struct Queue {
@@ -30,7 +30,7 @@ class KeyOrder {
     size_t head = 0;  // index of the first live offset
   };
   std::unordered_map<uint64_t, Queue> keys_;
-  int64_t records_ = 0;
+  int64_t record_count_ = 0;
 };
 
 }  // namespace moldau::share

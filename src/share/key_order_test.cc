@@ -22,7 +22,7 @@ uint64_t hash_of(int key) { return key == 0 ? 0 : no_key + static_cast<uint64_t>
 // A share-partition with persisted state, over a log with the given keys in batches of five. A key of -1 marks a
 // missing record.
 struct KeyOrderWorld {
-  explicit KeyOrderWorld(std::vector<int> record_keys) : keys(std::move(record_keys)) { limits.in_key_order = true; }
+  explicit KeyOrderWorld(std::vector<int> record_keys) : keys(std::move(record_keys)) { limits.is_key_ordered = true; }
 
   [[nodiscard]] std::vector<ReadBatch> read(int64_t from) const {
     std::vector<ReadBatch> batches;
@@ -39,7 +39,7 @@ struct KeyOrderWorld {
   // Returns the acquired offsets.
   std::vector<int64_t> fetch(const std::string& member, int32_t max_records = 500) {
     std::vector<AcquiredRange> acquired;
-    const auto holder = std::make_shared<const Holder>(Holder{member, 1});
+    const auto holder = std::make_shared<const LockHolder>(LockHolder{member, 1});
     const AcquireOptions options{.max_records = max_records};
     int64_t min_offset = 0;
     while (true) {
@@ -64,7 +64,7 @@ struct KeyOrderWorld {
   // Fetches and accepts records until none remain, and returns their offsets.
   std::vector<int64_t> accept_all() {
     std::vector<int64_t> accepted;
-    for (int empty_fetches = 0; empty_fetches < 2; store()) {  // a fetch may merely discover a deleted record
+    for (int empty_fetches = 0; empty_fetches < 2; persist()) {  // a fetch may merely discover a deleted record
       const std::vector<int64_t> fetched = fetch("z");
       empty_fetches = fetched.empty() ? empty_fetches + 1 : 0;
       for (const int64_t offset : fetched) EXPECT_TRUE(acknowledge("z", offset, ack_accept));
@@ -73,10 +73,10 @@ struct KeyOrderWorld {
     return accepted;
   }
   // Returns whether all changes were persisted. A failed write may or may not have reached the coordinator.
-  bool store(bool succeeds = true, bool reaches_coordinator = true) {
+  bool persist(bool succeeds = true, bool reaches_coordinator = true) {
     while (auto write = partition.take_write()) {
       if (!stores_keys)
-        for (StateBatch& batch : write->batches) batch.key = unknown_key;
+        for (StateBatch& batch : write->batches) batch.key_hash = unknown_key;
       if (succeeds || reaches_coordinator)
         apply(stored, {.start_offset = write->start_offset,
                        .delivery_complete_count = write->delivery_complete_count,
@@ -87,7 +87,7 @@ struct KeyOrderWorld {
     return true;
   }
   // Whether a new leader would consider the record complete, given the persisted state.
-  [[nodiscard]] bool is_stored_as_done(int64_t offset) const {
+  [[nodiscard]] bool is_persisted_as_complete(int64_t offset) const {
     if (offset < stored.start_offset) return true;
     const auto find = [this](int64_t at) {
       for (const StateBatch& batch : stored.batches)
@@ -96,14 +96,15 @@ struct KeyOrderWorld {
     };
     const StateBatch batch = find(offset);
     if (batch.state != RecordState::available) return true;
-    if (batch.delivery_count != known_by_key) return false;
+    if (batch.delivery_count != complete_or_blocked_sentinel) return false;
     const int key = keys[static_cast<size_t>(offset)];
     for (int64_t before = stored.start_offset; before < offset; ++before) {
       const StateBatch other = find(before);
       const int other_key = keys[static_cast<size_t>(before)];
-      const bool may_be_same =
-          other.key != unknown_key ? other.key == hash_of(key) : other_key == -1 || (key > 0 && other_key == key);
-      if (may_be_same && other.state == RecordState::available && other.delivery_count != known_by_key) return false;
+      const bool may_be_same = other.key_hash != unknown_key ? other.key_hash == hash_of(key)
+                                                             : other_key == -1 || (key > 0 && other_key == key);
+      if (may_be_same && other.state == RecordState::available && other.delivery_count != complete_or_blocked_sentinel)
+        return false;
     }
     return true;
   }
@@ -120,29 +121,29 @@ struct KeyOrderWorld {
   std::vector<int> keys;
   int64_t log_start = 0;
   bool stores_keys = true;  // Apache Kafka's share coordinator does not persist key hashes
-  GroupState stored = [] {
-    GroupState state;
+  SharePartitionState stored = [] {
+    SharePartitionState state;
     state.start_offset = 0;
     return state;
   }();
   SharePartition partition{stored};
-  Limits limits;
+  DeliveryLimits limits;
   int64_t now_ms = 1'000'000;
 };
 
 // Until a new leader has recovered the keys, it cannot distinguish blocked records from complete records.
 TEST(KeyOrder, new_leader_corrects_the_delivery_complete_count) {
   KeyOrderWorld world({1, 1, 1, 1, 0, 0});
-  world.limits.has_dead_letters = true;
+  world.limits.has_dead_letter_topic = true;
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 4, 5));
   EXPECT_TRUE(world.acknowledge("a", 4, ack_reject));
   EXPECT_TRUE(world.acknowledge("a", 5, ack_accept));
-  world.store();
+  world.persist();
   world.restart();
   world.partition.mark_dead_lettered(4, 4);
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch("a"), ElementsAre(0));
-  world.store();
+  world.persist();
   EXPECT_EQ(world.stored.delivery_complete_count, 2);
 }
 
@@ -152,11 +153,11 @@ TEST(KeyOrder, delivers_one_record_per_key_at_a_time) {
   EXPECT_THAT(world.fetch("b"), ElementsAre(3));
   EXPECT_TRUE(world.acknowledge("a", 0, ack_accept));
   EXPECT_THAT(world.fetch("b"), IsEmpty()) << "the acknowledgement is not persisted yet";
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch("b"), ElementsAre(2));
   EXPECT_TRUE(world.acknowledge("a", 1, ack_reject));
   EXPECT_TRUE(world.acknowledge("b", 2, ack_release));
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch("a"), ElementsAre(2, 5))
       << "a released record is redelivered before later records with its key";
 }
@@ -167,7 +168,7 @@ TEST(KeyOrder, retry_backoff_blocks_the_key) {
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
   EXPECT_TRUE(world.acknowledge("a", 0, ack_release));
   EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch("a"), ElementsAre(3));
   world.partition.tick(world.limits, world.now_ms + 1'000);
   EXPECT_THAT(world.fetch("a"), ElementsAre(0));
@@ -194,16 +195,16 @@ TEST(KeyOrder, stuck_key_does_not_block_other_keys) {
     if (fetched.empty()) break;
     delivered += fetched.size();
     for (const int64_t offset : fetched) ASSERT_TRUE(world.acknowledge("b", offset, ack_accept));
-    world.store();
+    world.persist();
     ASSERT_LE(world.stored.batches.size(), 3u);
   }
   EXPECT_EQ(delivered, 100'000u);
-  EXPECT_EQ(world.partition.in_flight(), 100'000);
+  EXPECT_EQ(world.partition.in_flight_count(), 100'000);
   EXPECT_EQ(world.stored.delivery_complete_count, 100'000);
   world.restart();
   EXPECT_THAT(world.fetch("c"), ElementsAre(0)) << "accepted records are complete, and the rest are blocked";
   ASSERT_TRUE(world.acknowledge("c", 0, ack_accept));
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch("c"), ElementsAre(2));
 }
 
@@ -213,13 +214,13 @@ TEST(KeyOrder, deleted_record_no_longer_blocks_its_key) {
     EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1, 2));
     EXPECT_TRUE(world.acknowledge("a", 2, ack_accept));
     EXPECT_TRUE(world.acknowledge("a", 1, ack_release));
-    world.store();
+    world.persist();
     EXPECT_THAT(world.fetch("a", 1), ElementsAre(1));
     if (restarts) world.restart();
     world.remove_before(1);  // deleted by retention
     world.keys[1] = -1;      // deleted by compaction
     if (!restarts) world.partition.release_member("a", world.limits);
-    world.store();
+    world.persist();
     EXPECT_THAT(world.accept_all(), testing::UnorderedElementsAre(3, 4, 5, 6, 7, 8));
   }
 }
@@ -234,12 +235,12 @@ TEST(KeyOrder, accepted_records_are_not_redelivered_after_an_earlier_record_is_d
         (void)world.fetch("a");
         EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
         EXPECT_TRUE(world.acknowledge("a", 3, ack_accept));
-        world.store();
+        world.persist();
         world.restart();
         world.keys[0] = -1;
         if (!is_compacted) world.remove_before(1);
         if (fetches_between) (void)world.fetch("b");
-        world.store();
+        world.persist();
         world.restart();
         EXPECT_THAT(world.accept_all(), ElementsAre(2, 4));
       }
@@ -251,9 +252,9 @@ TEST(KeyOrder, persists_keys_again_after_a_failed_write) {
   KeyOrderWorld world({1, 2});
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
   EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
-  EXPECT_FALSE(world.store(false, false));
+  EXPECT_FALSE(world.persist(false, false));
   EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
-  world.store();
+  world.persist();
   world.keys[0] = -1;
   world.restart();
   EXPECT_THAT(world.accept_all(), IsEmpty());
@@ -268,16 +269,16 @@ TEST(KeyOrder, loses_no_record_on_leader_change_after_a_deletion) {
       world.stores_keys = false;
       EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
       EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
-      world.store();
+      world.persist();
       world.restart();
       world.keys[0] = -1;
       if (!is_compacted) world.partition.advance_log_start(1);
       EXPECT_THAT(world.fetch("b"), ElementsAre(1, 2));
       if (fails_first) {
-        world.store(false, false);
+        world.persist(false, false);
         EXPECT_TRUE(world.acknowledge("b", 1, ack_release));
       }
-      world.store();
+      world.persist();
       world.restart();
       EXPECT_THAT(world.fetch("c"), ElementsAre(1, 2));
     }
@@ -291,10 +292,10 @@ TEST(KeyOrder, retries_persisting_the_next_record_of_a_key) {
   ASSERT_TRUE(world.partition.take_write());
   EXPECT_THAT(world.fetch("a"), IsEmpty());
   world.partition.complete_write(true, world.now_ms);
-  EXPECT_FALSE(world.store(false, false));
+  EXPECT_FALSE(world.persist(false, false));
   EXPECT_EQ(world.partition.next_deadline(), world.now_ms + 1'000);
   world.partition.tick(world.limits, world.now_ms + 1'000);
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch("a"), ElementsAre(1));
 }
 
@@ -302,34 +303,35 @@ TEST(KeyOrder, skips_no_record_if_capacity_frees_up_during_a_scan) {
   KeyOrderWorld world({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
   world.limits.max_record_locks = 2;
   EXPECT_THAT(world.fetch("a", 1), ElementsAre(0));
-  const auto holder = std::make_shared<const Holder>(Holder{"b", 1});
+  const auto holder = std::make_shared<const LockHolder>(LockHolder{"b", 1});
   std::vector<AcquiredRange> acquired;
   const std::vector<ReadBatch> batches = world.read(1);
   EXPECT_TRUE(world.partition.acquire_in_order(holder, 1, {batches.data(), 1}, {}, world.limits, 0, acquired));
   EXPECT_THAT(acquired, ElementsAre(AcquiredRange{1, 1, 1}));
   EXPECT_TRUE(world.acknowledge("a", 0, ack_accept));
-  world.store();
+  world.persist();
   EXPECT_EQ(world.partition.next_offset(world.limits, 5), std::nullopt);
   EXPECT_EQ(world.partition.next_offset(world.limits), 2);
 }
 
 TEST(KeyOrder, can_be_turned_on_and_off_while_records_are_in_flight) {
   KeyOrderWorld world({1, 1, 2, 1, 2, 2});
-  world.limits.in_key_order = false;
+  world.limits.is_key_ordered = false;
   const std::vector<ReadBatch> first{{.first_offset = 0, .last_offset = 1, .records = {}}};
-  ASSERT_EQ(world.partition.acquire(std::make_shared<const Holder>(Holder{"a", 1}), first, {}, world.limits, 0).size(),
+  ASSERT_EQ(world.partition.acquire(std::make_shared<const LockHolder>(LockHolder{"a", 1}), first, {}, world.limits, 0)
+                .size(),
             1u);
-  world.limits.in_key_order = true;
+  world.limits.is_key_ordered = true;
   EXPECT_THAT(world.fetch("b"), ElementsAre(2));
   EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
-  world.store();
+  world.persist();
   world.restart();
   EXPECT_THAT(world.fetch("b"), ElementsAre(0, 2));
-  world.limits.in_key_order = false;
+  world.limits.is_key_ordered = false;
   EXPECT_THAT(world.fetch("c"), IsEmpty()) << "blocked records keep their order";
   EXPECT_TRUE(world.acknowledge("b", 0, ack_accept));
   EXPECT_TRUE(world.acknowledge("b", 2, ack_accept));
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch("c"), ElementsAre(3, 4));
 }
 
@@ -346,7 +348,7 @@ TEST(KeyOrder, key_order_is_preserved_under_random_faults) {
     for (int i = 0; i < records; ++i) keys.push_back(pick(12) == 0 ? -1 : pick(distinct_keys));
     KeyOrderWorld world(keys);
     world.limits.max_record_locks = 1 + pick(30);
-    world.limits.has_dead_letters = pick(2) == 0;
+    world.limits.has_dead_letter_topic = pick(2) == 0;
     const bool removes = seed % 2 == 1;
     world.stores_keys = seed % 8 < 6;
     const bool may_redeliver = removes && !world.stores_keys;
@@ -400,7 +402,7 @@ TEST(KeyOrder, key_order_is_preserved_under_random_faults) {
           if (pick(5) != 0) break;
           for (int64_t offset = 0; offset < records; ++offset) {
             if (world.keys[static_cast<size_t>(offset)] == -1) continue;
-            const bool is_done = world.is_stored_as_done(offset);
+            const bool is_done = world.is_persisted_as_complete(offset);
             ASSERT_TRUE(is_done || may_redeliver || !done.contains(offset)) << offset << " would be redelivered";
             ASSERT_TRUE(!is_done || maybe_completed.contains(offset)) << offset << " would be lost";
             if (is_done) done.insert(offset);
@@ -412,7 +414,7 @@ TEST(KeyOrder, key_order_is_preserved_under_random_faults) {
         default:
           if (pick(3) != 0) break;
           for (const auto& [offset, holder] : completing) maybe_completed.insert(offset);
-          if (world.store(pick(5) != 0, pick(3) != 0))
+          if (world.persist(pick(5) != 0, pick(3) != 0))
             for (const auto& [offset, holder] : completing) done.insert(offset);
           else
             holders.merge(completing);  // the failed write restores the members' acquisition locks

@@ -15,12 +15,13 @@ enum class RecordState : int8_t {
   archived = 4,
   // Key-ordered delivery only: the record is blocked if an earlier record with its key is incomplete, and complete
   // otherwise (see SharePartition). Persisted as available, with the delivery count `complete_or_blocked_sentinel`.
-  by_key = 5,
+  complete_or_blocked = 5,
 };
-inline constexpr int16_t known_by_key = -1;
+inline constexpr int16_t complete_or_blocked_sentinel = -1;
 
 [[nodiscard]] constexpr bool is_final(RecordState state) {
-  return state == RecordState::acknowledged || state == RecordState::archived || state == RecordState::by_key;
+  return state == RecordState::acknowledged || state == RecordState::archived ||
+         state == RecordState::complete_or_blocked;
 }
 
 // Sentinel values for a persisted key hash.
@@ -32,7 +33,7 @@ struct StateBatch {
   int64_t last_offset = 0;
   RecordState state = RecordState::available;
   int16_t delivery_count = 0;
-  uint64_t key = unknown_key;  // key hash; set only for available records with key-ordered delivery
+  uint64_t key_hash = unknown_key;  // key hash; set only for available records with key-ordered delivery
   friend bool operator==(const StateBatch&, const StateBatch&) = default;
 };
 
@@ -44,7 +45,7 @@ struct StateBatch {
 inline void append_batch(std::vector<StateBatch>& batches, const StateBatch& batch) {
   StateBatch* const last = batches.empty() ? nullptr : &batches.back();
   if (last != nullptr && last->last_offset + 1 == batch.first_offset && last->state == batch.state &&
-      last->delivery_count == batch.delivery_count && last->key == batch.key)
+      last->delivery_count == batch.delivery_count && last->key_hash == batch.key_hash)
     last->last_offset = batch.last_offset;
   else
     batches.push_back(batch);
@@ -52,18 +53,18 @@ inline void append_batch(std::vector<StateBatch>& batches, const StateBatch& bat
 
 // Conversions to and from the `state_batches` field of a message or record.
 template <class Message>
-void put_batches(Message& message, const std::vector<StateBatch>& batches) {
+void write_state_batches(Message& message, const std::vector<StateBatch>& batches) {
   for (const StateBatch& batch : batches) {
     auto& written = message.state_batches.emplace_back();
     written.first_offset = batch.first_offset;
     written.last_offset = batch.last_offset;
     written.delivery_state = static_cast<int8_t>(batch.state);
     written.delivery_count = batch.delivery_count;
-    written.key_hash = static_cast<int64_t>(batch.key);
+    written.key_hash = static_cast<int64_t>(batch.key_hash);
   }
 }
 template <class Message>
-[[nodiscard]] std::vector<StateBatch> batches_in(const Message& message) {
+[[nodiscard]] std::vector<StateBatch> read_state_batches(const Message& message) {
   std::vector<StateBatch> batches;
   for (const auto& batch : message.state_batches)
     batches.push_back({batch.first_offset, batch.last_offset, static_cast<RecordState>(batch.delivery_state),

@@ -43,19 +43,19 @@ namespace moldau::share {
 using WriteId = uint64_t;  // sequential; 0 means none
 
 // The group's configs, with Kafka's defaults.
-struct Limits {
-  int32_t max_delivery_count = 5;     // share.delivery.count.limit
-  int32_t lock_duration_ms = 30'000;  // share.record.lock.duration.ms
-  int32_t max_record_locks = 2'000;   // share.partition.max.record.locks
-  bool may_renew = true;              // share.renew.acknowledge.enable
-  bool has_dead_letters = false;      // errors.deadletterqueue.topic.name is set
-  bool in_key_order = false;          // moldau.share.order=key
-  int64_t retry_backoff_ms = 0;       // moldau.share.retry.backoff.ms
-  int64_t retry_backoff_max_ms = 0;   // moldau.share.retry.backoff.max.ms
+struct DeliveryLimits {
+  int32_t max_delivery_count = 5;      // share.delivery.count.limit
+  int32_t lock_duration_ms = 30'000;   // share.record.lock.duration.ms
+  int32_t max_record_locks = 2'000;    // share.partition.max.record.locks
+  bool may_renew = true;               // share.renew.acknowledge.enable
+  bool has_dead_letter_topic = false;  // errors.deadletterqueue.topic.name is set
+  bool is_key_ordered = false;         // moldau.share.order=key
+  int64_t retry_backoff_ms = 0;        // moldau.share.retry.backoff.ms
+  int64_t retry_backoff_max_ms = 0;    // moldau.share.retry.backoff.max.ms
 
   // The redelivery backoff after `delivery_count` failed deliveries.
-  [[nodiscard]] int64_t backoff_ms(int16_t deliveries) const {
-    const int doublings = std::clamp(deliveries - 1, 0, 30);
+  [[nodiscard]] int64_t backoff_ms(int16_t delivery_count) const {
+    const int doublings = std::clamp(delivery_count - 1, 0, 30);
     return retry_backoff_ms > retry_backoff_max_ms >> doublings ? retry_backoff_max_ms : retry_backoff_ms << doublings;
   }
 };
@@ -69,8 +69,8 @@ struct ReadRecord {
 struct ReadBatch {
   int64_t first_offset = 0;
   int64_t last_offset = 0;
-  bool is_unreadable = false;  // the records are aborted or expired, and must not be delivered
-  uint64_t position = 0;       // file position
+  bool is_undeliverable = false;  // the records are aborted or expired, and must not be delivered
+  uint64_t position = 0;          // file position
   uint64_t end_position = 0;
   std::vector<ReadRecord> records;  // the deliverable records; set only if the partition needs keys
 };
@@ -106,41 +106,42 @@ class SharePartition {
   explicit SharePartition(const StoredState& stored);
 
   // Whether acquire_in_order() must be used.
-  [[nodiscard]] bool needs_keys(const Limits& limits) const;
+  [[nodiscard]] bool needs_keys(const DeliveryLimits& limits) const;
   // The first offset at or above `min_offset` that is acquirable or whose key is still unknown. Null if the group has
   // reached its in-flight limit.
-  [[nodiscard]] std::optional<int64_t> next_offset(const Limits& limits, int64_t min_offset = 0) const;
+  [[nodiscard]] std::optional<int64_t> next_offset(const DeliveryLimits& limits, int64_t min_offset = 0) const;
   // Archives the offsets missing from `batches`, which were read starting at `from`. Those records were compacted away
   // and can no longer be delivered.
   void skip_missing(int64_t from, std::span<const ReadBatch> batches);
   // Acquires records from `batches`, which were read starting at next_offset(), for a member.
-  [[nodiscard]] std::vector<AcquiredRange> acquire(const HolderPtr& holder, std::span<const ReadBatch> batches,
-                                                   const AcquireOptions& options, const Limits& limits, int64_t now_ms);
+  [[nodiscard]] std::vector<AcquiredRange> acquire(const LockHolderPtr& holder, std::span<const ReadBatch> batches,
+                                                   const AcquireOptions& options, const DeliveryLimits& limits,
+                                                   int64_t now_ms);
   // Like acquire(), for use when needs_keys() is true. `batches` were read starting at `from`, the result of
   // next_offset(). Appends to `acquired` and returns whether the member can acquire more.
-  [[nodiscard]] bool acquire_in_order(const HolderPtr& holder, int64_t from, std::span<const ReadBatch> batches,
-                                      const AcquireOptions& options, const Limits& limits, int64_t now_ms,
+  [[nodiscard]] bool acquire_in_order(const LockHolderPtr& holder, int64_t from, std::span<const ReadBatch> batches,
+                                      const AcquireOptions& options, const DeliveryLimits& limits, int64_t now_ms,
                                       std::vector<AcquiredRange>& acquired);
   // Applies all acknowledgements or none. Returns the id of the state write that must succeed for them to take effect,
   // or 0 if no write is needed. Fails with INVALID_REQUEST for malformed batches or undelivered offsets, and with
   // INVALID_RECORD_STATE if the member does not hold the acquisition lock or may not renew it.
   [[nodiscard]] result<WriteId, ShareError> acknowledge(std::string_view member,
-                                                        std::span<const Acknowledgement> batches, const Limits& limits,
-                                                        int64_t now_ms);
+                                                        std::span<const Acknowledgement> batches,
+                                                        const DeliveryLimits& limits, int64_t now_ms);
   // Releases the acquisition locks of a member.
-  void release_member(std::string_view member, const Limits& limits);
+  void release_member(std::string_view member, const DeliveryLimits& limits);
   // Releases the locks of a connection. If `was_sent` is false, the member never received the records, and the delivery
   // is not counted.
-  void release_connection(uint64_t connection, const Limits& limits, bool was_sent = true);
+  void release_connection(uint64_t connection, const DeliveryLimits& limits, bool was_sent = true);
 
   // The next state update to persist. take_write() returns null if nothing has changed or a write is in flight.
-  struct Write {
+  struct StateWrite {
     WriteId id = 0;
     int64_t start_offset = 0;
     int32_t delivery_complete_count = 0;  // complete records after `start_offset`
     std::vector<StateBatch> batches;      // changed ranges only
   };
-  [[nodiscard]] std::optional<Write> take_write();
+  [[nodiscard]] std::optional<StateWrite> take_write();
   // Completes the in-flight write. On failure, its changes are rolled back, and lock expirations are retried later.
   void complete_write(bool is_persisted, int64_t now_ms);
 
@@ -155,17 +156,17 @@ class SharePartition {
   // When to call tick() next; null if no lock, backoff or write retry is pending.
   [[nodiscard]] std::optional<int64_t> next_deadline() const { return next_deadline_ms_; }
   // Expires locks and backoffs.
-  void tick(const Limits& limits, int64_t now_ms);
+  void tick(const DeliveryLimits& limits, int64_t now_ms);
   // Call after loading. Restarts the backoff of previously delivered records, because backoffs are not persisted. After
   // a reload on the same leader, `previous` supplies the remaining backoffs.
-  void restore_backoffs(const Limits& limits, int64_t now_ms, const SharePartition* previous);
+  void restore_backoffs(const DeliveryLimits& limits, int64_t now_ms, const SharePartition* previous);
 
-  [[nodiscard]] int64_t start_offset() const { return start_; }
-  [[nodiscard]] int64_t end_offset() const { return end_; }
+  [[nodiscard]] int64_t start_offset() const { return start_offset_; }
+  [[nodiscard]] int64_t end_offset() const { return end_offset_; }
   // The number of records that are acquired, awaiting redelivery, blocked by their key, or pending a dead-letter write.
-  [[nodiscard]] int64_t in_flight() const { return incomplete_count() + keys_.blocked_count(); }
+  [[nodiscard]] int64_t in_flight_count() const { return incomplete_count() + keys_.blocked_count(); }
   // The number of in-flight records that are blocked by earlier records with the same key.
-  [[nodiscard]] int64_t waiting_for_key() const { return keys_.blocked_count(); }
+  [[nodiscard]] int64_t blocked_count() const { return keys_.blocked_count(); }
   // The in-flight records that are not blocked by their key, as up to `max_ranges` ascending ranges.
   [[nodiscard]] std::vector<InFlightRange> in_flight_ranges(size_t max_ranges) const;
   // Whether all changes are persisted and no record is acquired, so that the state can safely be reloaded.
@@ -174,64 +175,64 @@ class SharePartition {
   [[nodiscard]] std::vector<StateBatch> runs() const;
 
  private:
-  struct Run {
-    int64_t last = 0;
+  struct RecordRun {
+    int64_t last_offset = 0;
     RecordState state = RecordState::available;
-    int16_t deliveries = 0;
-    int64_t first_length = 0;     // number of records acquired together on the first delivery; 0 if unknown
-    HolderPtr holder;             // set while the records are acquired
-    int64_t locked_until_ms = 0;  // lock expiry if acquired; backoff expiry, or 0, if available
-    int64_t backoff_ms = 0;       // retry backoff, which starts when the pending write completes
-    WriteId write = 0;            // the state write that applies `next_state`; 0 if none is pending
-    RecordState next = RecordState::available;
-    uint64_t key = 0;                   // key hash; set only for a single record that is queued in `keys_`
-    uint64_t stored_key = unknown_key;  // the key hash as loaded or last written
-    bool is_in_doubt = false;           // a failed write may have persisted the record as complete
+    int16_t delivery_count = 0;
+    int64_t first_delivery_size = 0;  // number of records acquired together on the first delivery; 0 if unknown
+    LockHolderPtr holder;             // set while the records are acquired
+    int64_t locked_until_ms = 0;      // lock expiry if acquired; backoff expiry, or 0, if available
+    int64_t backoff_ms = 0;           // retry backoff, which starts when the pending write completes
+    WriteId pending_write = 0;        // the state write that applies `next_state`; 0 if none is pending
+    RecordState next_state = RecordState::available;
+    uint64_t key = 0;                           // key hash; set only for a single record that is queued in `keys_`
+    uint64_t persisted_key_hash = unknown_key;  // the key hash as loaded or last written
+    bool maybe_persisted_complete = false;      // a failed write may have persisted the record as complete
   };
-  using Runs = std::map<int64_t, Run>;  // keyed by first offset; contiguous
+  using RecordRuns = std::map<int64_t, RecordRun>;  // keyed by first offset; contiguous
 
-  [[nodiscard]] Runs::iterator split(int64_t offset);
-  [[nodiscard]] Runs::iterator isolate(int64_t offset);
-  [[nodiscard]] Runs::const_iterator run_of(int64_t offset) const;
-  [[nodiscard]] bool is_ready(const Runs::value_type& run) const;
-  [[nodiscard]] int64_t incomplete_count() const { return end_ - start_ - completed_; }
-  [[nodiscard]] int64_t remaining_capacity(const Limits& limits) const;
+  [[nodiscard]] RecordRuns::iterator split(int64_t offset);
+  [[nodiscard]] RecordRuns::iterator isolate(int64_t offset);
+  [[nodiscard]] RecordRuns::const_iterator run_of(int64_t offset) const;
+  [[nodiscard]] bool is_acquirable(const RecordRuns::value_type& run) const;
+  [[nodiscard]] int64_t incomplete_count() const { return end_offset_ - start_offset_ - completed_count_; }
+  [[nodiscard]] int64_t remaining_capacity(const DeliveryLimits& limits) const;
   void recount_backoffs();
-  [[nodiscard]] static bool may_be_complete(const Run& run);
+  [[nodiscard]] static bool may_be_complete(const RecordRun& run);
   void compact_runs();
-  void transition(Runs::iterator run, RecordState next);
-  void finish(Runs::iterator run, RecordState next);
-  void release_run(Runs::iterator run, const Limits& limits);
-  void archive_run(Runs::iterator run, const Limits& limits);
+  void transition(RecordRuns::iterator run, RecordState next);
+  void finish(RecordRuns::iterator run, RecordState next);
+  void release_run(RecordRuns::iterator run, const DeliveryLimits& limits);
+  void archive_run(RecordRuns::iterator run, const DeliveryLimits& limits);
   template <class Predicate>
-  void release_runs_if(const Limits& limits, Predicate predicate);
-  void lock(Run& run, const HolderPtr& holder, const Limits& limits, int64_t now_ms);
+  void release_runs_if(const DeliveryLimits& limits, Predicate predicate);
+  void lock(RecordRun& run, const LockHolderPtr& holder, const DeliveryLimits& limits, int64_t now_ms);
   void skip(int64_t first, int64_t last);
 
   // Key-ordered delivery.
-  [[nodiscard]] Runs::iterator scan_record(const ReadRecord& record, const Limits& limits);
+  [[nodiscard]] RecordRuns::iterator scan_record(const ReadRecord& record, const DeliveryLimits& limits);
   void skip_undeliverable(int64_t first, int64_t last);
-  void append_by_key(int64_t first, int64_t last);
+  void append_complete_or_blocked(int64_t first, int64_t last);
   [[nodiscard]] int64_t key_recovery_end() const;
   void abort_key_recovery();
-  [[nodiscard]] uint64_t key_to_store(const Run& run) const;
-  void promote(uint64_t key, int64_t offset);
-  void promote_next(uint64_t key);
+  [[nodiscard]] uint64_t key_hash_to_persist(const RecordRun& run) const;
+  void unblock(uint64_t key, int64_t offset);
+  void unblock_next(uint64_t key);
 
-  int64_t start_;
-  int64_t end_;
-  int64_t completed_ = 0;  // records in a final state, persisted or not
-  Runs runs_;
-  int64_t in_backoff_ = 0;  // records in retry backoff
+  int64_t start_offset_;
+  int64_t end_offset_;
+  int64_t completed_count_ = 0;  // records in a final state, persisted or not
+  RecordRuns runs_;
+  int64_t in_backoff_count_ = 0;  // records in retry backoff
   KeyOrder keys_;
-  int64_t scanned_end_;  // the keys of all records below this offset are known
-  WriteId next_write_ = 1;
+  int64_t scanned_end_offset_;  // the keys of all records below this offset are known
+  WriteId next_write_id_ = 1;
   WriteId in_flight_write_ = 0;
   bool has_changed_ = false;
   bool must_retry_ = false;  // a write has failed
   // Whether the next state write must include every run of records, not only changed runs. Set by abort_key_recovery(),
   // because advancing the persisted start offset alone would make blocked records look complete.
-  bool must_store_all_ = false;
+  bool must_persist_all_ = false;
   // Set if the in-flight write has changes that a rollback does not undo, such as new key hashes. If that write fails,
   // the next write must include the full state.
   bool must_repeat_write_ = false;

@@ -16,15 +16,15 @@ using enum RecordState;
 
 constexpr int8_t accept = 1, release = 2, reject = 3, renew = 4;
 
-HolderPtr member(const std::string& id, uint64_t connection = 1) {
-  return std::make_shared<const Holder>(Holder{id, connection});
+LockHolderPtr member(const std::string& id, uint64_t connection = 1) {
+  return std::make_shared<const LockHolder>(LockHolder{id, connection});
 }
 
 // A share-partition over a log with ten records per batch.
 struct World {
   explicit World(const StoredState& stored = {.start_offset = 0}) : partition(stored) {}
 
-  std::vector<AcquiredRange> fetch(const HolderPtr& holder, int32_t max_records = 500, int64_t log_end = 1'000,
+  std::vector<AcquiredRange> fetch(const LockHolderPtr& holder, int32_t max_records = 500, int64_t log_end = 1'000,
                                    bool is_strict = false) {
     const auto from = partition.next_offset(limits);
     if (!from || *from >= log_end) return {};
@@ -37,7 +37,7 @@ struct World {
     const auto outcome = partition.acknowledge(id, {&batch, 1}, limits, now_ms);
     return outcome ? ErrorCode::none : outcome.error().error;
   }
-  void store(bool succeeds = true) {
+  void persist(bool succeeds = true) {
     while (const auto write = partition.take_write()) {
       last_write = *write;
       partition.complete_write(succeeds, now_ms);
@@ -46,16 +46,16 @@ struct World {
   }
 
   SharePartition partition;
-  Limits limits;
+  DeliveryLimits limits;
   int64_t now_ms = 1'000'000;
-  SharePartition::Write last_write;
+  SharePartition::StateWrite last_write;
 };
 
 TEST(SharePartition, each_record_is_acquired_by_one_member) {
   World world;
   EXPECT_THAT(world.fetch(member("a"), 20), ElementsAre(AcquiredRange{0, 19, 1}));
   EXPECT_THAT(world.fetch(member("b"), 20), ElementsAre(AcquiredRange{20, 39, 1}));
-  EXPECT_EQ(world.partition.in_flight(), 40);
+  EXPECT_EQ(world.partition.in_flight_count(), 40);
 }
 
 TEST(SharePartition, splits_a_record_batch_only_in_strict_mode) {
@@ -70,7 +70,7 @@ TEST(SharePartition, acknowledgement_takes_effect_once_persisted) {
   (void)world.fetch(member("a"), 20);
   EXPECT_EQ(world.acknowledge("a", 0, 9, {accept}), ErrorCode::none);
   EXPECT_EQ(world.partition.start_offset(), 0);
-  world.store();
+  world.persist();
   EXPECT_EQ(world.partition.start_offset(), 10);
   EXPECT_EQ(world.last_write.start_offset, 10);
   EXPECT_THAT(world.last_write.batches, IsEmpty());
@@ -80,11 +80,11 @@ TEST(SharePartition, failed_write_rolls_back_the_acknowledgement) {
   World world;
   (void)world.fetch(member("a"), 10);
   EXPECT_EQ(world.acknowledge("a", 0, 9, {accept}), ErrorCode::none);
-  world.store(false);
+  world.persist(false);
   EXPECT_THAT(world.partition.runs(), ElementsAre(StateBatch{0, 9, acquired, 1}));
   EXPECT_EQ(world.acknowledge("a", 0, 9, {accept}), ErrorCode::none);
-  world.store();
-  EXPECT_EQ(world.partition.in_flight(), 0);
+  world.persist();
+  EXPECT_EQ(world.partition.in_flight_count(), 0);
 }
 
 TEST(SharePartition, changes_during_a_write_are_batched_into_the_next) {
@@ -109,11 +109,11 @@ TEST(SharePartition, archives_records_removed_by_compaction) {
   World world;
   (void)world.fetch(member("a"), 40);
   world.partition.release_member("a", world.limits);
-  world.store();
+  world.persist();
   ASSERT_EQ(world.partition.next_offset(world.limits), 0);
   const std::vector<ReadBatch> remaining{{10, 19}, {30, 39}, {60, 69}};
   world.partition.skip_missing(0, remaining);
-  world.store();
+  world.persist();
   EXPECT_THAT(world.partition.runs(), ElementsAre(StateBatch{10, 19, available, 1}, StateBatch{20, 29, archived, 1},
                                                   StateBatch{30, 39, available, 1}));
   EXPECT_EQ(world.partition.next_offset(world.limits), 10);
@@ -125,7 +125,7 @@ TEST(SharePartition, state_stays_small_after_an_incomplete_record) {
   StoredState stored{.start_offset = 0};
   for (int64_t at = 1; at < 999; at += 2) {
     EXPECT_EQ(world.acknowledge("a", at, at + 1, {accept, reject}), ErrorCode::none);
-    world.store();
+    world.persist();
     stored.batches = combine(stored.batches, world.last_write.batches, 0);
   }
   EXPECT_THAT(stored.batches, ElementsAre(StateBatch{1, 998, archived, 0}));
@@ -161,7 +161,7 @@ TEST(SharePartition, lock_expiry_makes_records_available) {
   EXPECT_EQ(world.acknowledge("a", 5, 9, {renew}), ErrorCode::none);
   world.now_ms += 1;
   world.partition.tick(world.limits, world.now_ms);
-  world.store();
+  world.persist();
   EXPECT_THAT(world.last_write.batches, ElementsAre(StateBatch{0, 4, available, 1}));
   EXPECT_THAT(world.fetch(member("b"), 5), ElementsAre(AcquiredRange{0, 4, 2}));
   EXPECT_EQ(world.acknowledge("a", 0, 4, {accept}), ErrorCode::invalid_record_state);
@@ -172,20 +172,20 @@ TEST(SharePartition, disconnect_releases_only_that_connections_locks) {
   (void)world.fetch(member("a", 1), 10);
   (void)world.fetch(member("a", 2), 10);
   world.partition.release_connection(1, world.limits);
-  world.store();
+  world.persist();
   EXPECT_THAT(world.partition.runs(), ElementsAre(StateBatch{0, 9, available, 1}, StateBatch{10, 19, acquired, 1}));
   world.partition.release_member("a", world.limits);
-  world.store();
+  world.persist();
   EXPECT_THAT(world.partition.runs(), ElementsAre(StateBatch{0, 19, available, 1}));
 }
 
 TEST(SharePartition, enforces_the_delivery_count_limit) {
   World world;
-  const HolderPtr reader = member("a");
+  const LockHolderPtr reader = member("a");
   for (int16_t attempt = 1; attempt <= 5; ++attempt) {
     EXPECT_THAT(world.fetch(reader, 1, 1, true), ElementsAre(AcquiredRange{0, 0, attempt}));
     (void)world.acknowledge("a", 0, 0, {release});
-    world.store();
+    world.persist();
   }
   EXPECT_EQ(world.partition.start_offset(), 1);
   EXPECT_THAT(world.fetch(reader, 1, 1), IsEmpty());
@@ -193,13 +193,13 @@ TEST(SharePartition, enforces_the_delivery_count_limit) {
 
 TEST(SharePartition, suspected_poison_records_are_delivered_in_smaller_ranges) {
   World world;
-  const HolderPtr reader = member("a");
+  const LockHolderPtr reader = member("a");
   std::vector<int64_t> sizes;
   for (int attempt = 0; attempt < 5; ++attempt) {
     const auto ranges = world.fetch(reader, 500, 80);
     sizes.push_back(ranges.back().last_offset - ranges.front().first_offset + 1);
     (void)world.acknowledge("a", ranges.front().first_offset, ranges.back().last_offset, {release});
-    world.store();
+    world.persist();
   }
   EXPECT_THAT(sizes, ElementsAre(80, 80, 80, 40, 1));
 }
@@ -207,30 +207,30 @@ TEST(SharePartition, suspected_poison_records_are_delivered_in_smaller_ranges) {
 TEST(SharePartition, suspected_poison_range_is_halved_per_delivery) {
   World world;
   world.limits.max_delivery_count = 10;
-  const HolderPtr reader = member("a");
+  const LockHolderPtr reader = member("a");
   std::vector<int64_t> sizes;
   for (int attempt = 0; attempt < 10; ++attempt) {
     const auto ranges = world.fetch(reader, 500, 160);
     sizes.push_back(ranges.back().last_offset - ranges.front().first_offset + 1);
     (void)world.acknowledge("a", ranges.front().first_offset, ranges.back().last_offset, {release});
-    world.store();
+    world.persist();
   }
   EXPECT_THAT(sizes, ElementsAre(160, 160, 160, 160, 160, 80, 40, 20, 10, 1));
 }
 
 TEST(SharePartition, rejected_records_stay_in_flight_until_dead_lettered) {
   World world;
-  world.limits.has_dead_letters = true;
+  world.limits.has_dead_letter_topic = true;
   (void)world.fetch(member("a"), 10);
   (void)world.acknowledge("a", 0, 9, {accept, accept, reject, accept, accept, accept, accept, accept, accept, accept});
   EXPECT_THAT(world.partition.dead_letters(), IsEmpty());
-  world.store();
+  world.persist();
   EXPECT_THAT(world.partition.dead_letters(), ElementsAre(StateBatch{2, 2, archiving, 1}));
   EXPECT_EQ(world.partition.start_offset(), 2);
   world.partition.mark_dead_lettered(2, 2);
-  world.store();
+  world.persist();
   EXPECT_EQ(world.partition.start_offset(), 10);
-  EXPECT_EQ(world.partition.in_flight(), 0);
+  EXPECT_EQ(world.partition.in_flight_count(), 0);
 }
 
 TEST(SharePartition, enforces_max_record_locks) {
@@ -239,7 +239,7 @@ TEST(SharePartition, enforces_max_record_locks) {
   (void)world.fetch(member("a"), 25);
   EXPECT_EQ(world.partition.next_offset(world.limits), std::nullopt);
   (void)world.acknowledge("a", 10, 19, {accept});
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch(member("b"), 100), ElementsAre(AcquiredRange{30, 39, 1}));
 }
 
@@ -249,7 +249,7 @@ TEST(SharePartition, resumes_from_persisted_state) {
   EXPECT_THAT(world.partition.runs(), ElementsAre(StateBatch{5, 6, available, 0}, StateBatch{7, 8, acknowledged, 1},
                                                   StateBatch{9, 9, available, 0}, StateBatch{10, 10, available, 3},
                                                   StateBatch{11, 11, available, 0}, StateBatch{12, 14, archiving, 5}));
-  EXPECT_EQ(world.partition.in_flight(), 8);
+  EXPECT_EQ(world.partition.in_flight_count(), 8);
   EXPECT_EQ(world.partition.next_offset(world.limits), 5);
   EXPECT_THAT(world.partition.dead_letters(), ElementsAre(StateBatch{12, 14, archiving, 5}));
 }
@@ -260,11 +260,11 @@ TEST(SharePartition, drops_records_below_the_log_start_offset) {
   (void)world.acknowledge("a", 20, 24, {accept});
   world.partition.advance_log_start(22);
   EXPECT_EQ(world.acknowledge("a", 0, 19, {accept}), ErrorCode::none);
-  world.store();
+  world.persist();
   EXPECT_EQ(world.partition.start_offset(), 25);
-  EXPECT_EQ(world.partition.in_flight(), 5);
+  EXPECT_EQ(world.partition.in_flight_count(), 5);
   world.partition.advance_log_start(100);
-  EXPECT_EQ(world.partition.in_flight(), 0);
+  EXPECT_EQ(world.partition.in_flight_count(), 0);
   EXPECT_EQ(world.partition.next_offset(world.limits), 100);
 }
 
@@ -282,7 +282,7 @@ TEST(SharePartition, backoff_grows_with_each_delivery) {
   for (const int64_t backoff_ms : {1'000, 2'000, 3'000}) {
     EXPECT_EQ(world.fetch(member("a"), 1, 1).size(), 1u);
     EXPECT_EQ(world.acknowledge("a", 0, 0, {release}), ErrorCode::none);
-    world.store();
+    world.persist();
     EXPECT_EQ(world.partition.next_deadline(), world.now_ms + backoff_ms);
     world.now_ms += backoff_ms - 1;
     world.partition.tick(world.limits, world.now_ms);
@@ -310,7 +310,7 @@ TEST(SharePartition, records_in_backoff_do_not_count_toward_max_record_locks) {
   for (int64_t at = 0; at < 100; at += 20) {
     EXPECT_THAT(world.fetch(member("a"), 20), ElementsAre(AcquiredRange{at, at + 19, 1}));
     EXPECT_EQ(world.acknowledge("a", at, at + 19, {release}), ErrorCode::none);
-    world.store();
+    world.persist();
   }
 }
 
@@ -318,7 +318,7 @@ TEST(SharePartition, unsent_delivery_is_not_counted) {
   World world;
   (void)world.fetch(member("a"), 10);
   world.partition.release_connection(1, world.limits, false);
-  world.store();
+  world.persist();
   EXPECT_THAT(world.fetch(member("b"), 10), ElementsAre(AcquiredRange{0, 9, 1}));
 }
 

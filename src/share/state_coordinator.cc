@@ -31,7 +31,7 @@ bool has_archiving_batch(const std::vector<StateBatch>& batches) {
 
 // The group coordinator retries initialization after a lost response or a failover. A retry must not reset the group's
 // progress.
-bool is_retry(const InitializeState& request, const GroupState& state) {
+bool is_retry(const InitializeState& request, const SharePartitionState& state) {
   if (request.state_epoch != state.state_epoch) return false;
   if (request.start_offset == no_start_offset) return true;
   const bool is_for_added_partition = request.state_epoch == 0 && request.start_offset == 0;
@@ -39,7 +39,7 @@ bool is_retry(const InitializeState& request, const GroupState& state) {
          !MOLDAU_MUTANT("added-share-partition-begins-twice");
 }
 
-StateResult uninitialized(const StateKey& key) {
+StateResult uninitialized_error(const SharePartitionKey& key) {
   return {.error = ErrorCode::invalid_request,
           .message = fmt::format("The share group {} has no state for partition {} of topic {}.", key.group,
                                  key.partition, key.topic_id)};
@@ -59,7 +59,7 @@ struct StateCoordinator::StepContext {
 StateCoordinator::StateCoordinator(int32_t updates_per_snapshot, std::function<int64_t()> log_end)
     : updates_per_snapshot_(updates_per_snapshot), log_end_(std::move(log_end)) {}
 
-std::shared_ptr<const GroupState> StateCoordinator::find(const StateKey& key) const {
+std::shared_ptr<const SharePartitionState> StateCoordinator::find(const SharePartitionKey& key) const {
   const auto* state = states_.find(key);
   return state == nullptr ? nullptr : *state;
 }
@@ -67,23 +67,23 @@ std::shared_ptr<const GroupState> StateCoordinator::find(const StateKey& key) co
 // --- loading ---
 
 bool StateCoordinator::replay(ByteView key, std::optional<ByteView> value, int64_t) {
-  ++records_;
+  ++record_count_;
   auto parsed = parse_state_record(key, value);
   if (!parsed) {
     log_warning("__share_group_state: skipping an invalid record: {}", parsed.error());
     return false;
   }
   if (!*parsed) return true;
-  const StateKey& state_key = (*parsed)->key;
-  if (auto* snapshot = std::get_if<GroupState>(&(*parsed)->value)) {
+  const SharePartitionKey& state_key = (*parsed)->key;
+  if (auto* snapshot = std::get_if<SharePartitionState>(&(*parsed)->value)) {
     may_have_dead_letters_ |= has_archiving_batch(snapshot->batches);
-    states_.insert_or_assign(state_key, std::make_shared<const GroupState>(std::move(*snapshot)));
+    states_.insert_or_assign(state_key, std::make_shared<const SharePartitionState>(std::move(*snapshot)));
   } else if (const auto* change = std::get_if<StateUpdate>(&(*parsed)->value)) {
     may_have_dead_letters_ |= has_archiving_batch(change->batches);
     const auto previous = find(state_key);
-    GroupState state = previous == nullptr ? GroupState{} : *previous;
+    SharePartitionState state = previous == nullptr ? SharePartitionState{} : *previous;
     apply(state, *change);
-    states_.insert_or_assign(state_key, std::make_shared<const GroupState>(std::move(state)));
+    states_.insert_or_assign(state_key, std::make_shared<const SharePartitionState>(std::move(state)));
   } else {
     states_.erase(state_key);
   }
@@ -91,13 +91,13 @@ bool StateCoordinator::replay(ByteView key, std::optional<ByteView> value, int64
 }
 
 AppendId StateCoordinator::begin_uncommitted() {
-  in_flight_.push_back({.id = ++last_append_, .previous = states_, .replies = {}});
-  return last_append_;
+  in_flight_.push_back({.id = ++last_append_id_, .previous = states_, .replies = {}});
+  return last_append_id_;
 }
 
 StateCoordinator::Output StateCoordinator::finish_loading(int64_t now_ms) {
   status_ = Status::running;
-  next_check_ms_ = now_ms + dead_letter_check_delay_ms;
+  next_dead_letter_check_ms_ = now_ms + dead_letter_check_delay_ms;
   StepContext context{0, now_ms};
   rewrite_if_due(context);
   return std::move(context.output);
@@ -137,18 +137,18 @@ void StateCoordinator::handle(StepContext& context, const InitializeState& reque
   if (previous != nullptr && previous->state_epoch > request.state_epoch)
     return context.respond({.error = ErrorCode::fenced_state_epoch, .message = {}, .state = {}});
   if (previous != nullptr && is_retry(request, *previous)) return respond_when_committed(context, {});
-  GroupState state;
+  SharePartitionState state;
   state.state_epoch = request.state_epoch;
   state.start_offset = request.start_offset;
   state.snapshot_epoch = previous == nullptr ? 0 : previous->snapshot_epoch + 1;
   state.leader_epoch = previous == nullptr ? -1 : previous->leader_epoch;
   state.created_ms = context.now_ms;
-  put(context, request.key, std::move(state), {});
+  append_snapshot(context, request.key, std::move(state), {});
 }
 
 void StateCoordinator::handle(StepContext& context, const ReadState& request) {
   const auto state = find(request.key);
-  if (state == nullptr) return context.respond(uninitialized(request.key));
+  if (state == nullptr) return context.respond(uninitialized_error(request.key));
   if (request.leader_epoch < state->leader_epoch)
     return context.respond({.error = ErrorCode::fenced_leader_epoch, .message = {}, .state = {}});
   StateResult response;
@@ -166,7 +166,7 @@ void StateCoordinator::handle(StepContext& context, const ReadState& request) {
 
 void StateCoordinator::handle(StepContext& context, const WriteState& request) {
   const auto state = find(request.key);
-  if (state == nullptr) return context.respond(uninitialized(request.key));
+  if (state == nullptr) return context.respond(uninitialized_error(request.key));
   if (request.update.leader_epoch < state->leader_epoch && !MOLDAU_MUTANT("old-leader-writes-share-state"))
     return context.respond({.error = ErrorCode::fenced_leader_epoch, .message = {}, .state = {}});
   if (request.state_epoch < state->state_epoch)
@@ -178,7 +178,7 @@ void StateCoordinator::handle(StepContext& context, const WriteState& request) {
          .state = {}});
   if (!may_have_dead_letters_ && has_archiving_batch(request.update.batches)) {
     may_have_dead_letters_ = true;
-    next_check_ms_ = context.now_ms + dead_letter_check_interval_ms;
+    next_dead_letter_check_ms_ = context.now_ms + dead_letter_check_interval_ms;
   }
   update(context, request.key, *state, request.update, {});
 }
@@ -190,7 +190,7 @@ void StateCoordinator::handle(StepContext& context, const DeleteState& request) 
   pending.replies.push_back({context.token, {}});
 }
 
-void StateCoordinator::handle(StepContext& context, const SummarizeState& request) {
+void StateCoordinator::handle(StepContext& context, const ReadStateSummary& request) {
   StateResult response;
   if (const auto state = find(request.key)) response.state = *state;
   respond_when_committed(context, std::move(response));
@@ -199,39 +199,40 @@ void StateCoordinator::handle(StepContext& context, const SummarizeState& reques
 StateCoordinator::Output StateCoordinator::tick(int64_t now_ms) {
   Output output;
   for (const auto& [key, state] : states_)
-    if (has_archiving_batch(state->batches)) output.with_dead_letters.push_back(key);
-  may_have_dead_letters_ = !output.with_dead_letters.empty();
-  next_check_ms_ = now_ms + dead_letter_check_interval_ms;
+    if (has_archiving_batch(state->batches)) output.pending_dead_letter_keys.push_back(key);
+  may_have_dead_letters_ = !output.pending_dead_letter_keys.empty();
+  next_dead_letter_check_ms_ = now_ms + dead_letter_check_interval_ms;
   return output;
 }
 
 // --- records ---
 
 StateCoordinator::PendingAppend& StateCoordinator::append(StepContext& context, std::vector<StateRecord> records) {
-  records_ += records.size();
-  in_flight_.push_back({.id = ++last_append_, .previous = states_, .replies = {}});
-  context.output.appends.push_back({last_append_, std::move(records)});
+  record_count_ += records.size();
+  in_flight_.push_back({.id = ++last_append_id_, .previous = states_, .replies = {}});
+  context.output.appends.push_back({last_append_id_, std::move(records)});
   return in_flight_.back();
 }
 
-void StateCoordinator::put(StepContext& context, const StateKey& key, GroupState state, StateResult response) {
-  state.updates = 0;
+void StateCoordinator::append_snapshot(StepContext& context, const SharePartitionKey& key, SharePartitionState state,
+                                       StateResult response) {
+  state.updates_since_snapshot = 0;
   state.written_ms = context.now_ms;
   PendingAppend& pending = append(context, {snapshot_record(key, state)});
-  states_.insert_or_assign(key, std::make_shared<const GroupState>(std::move(state)));
+  states_.insert_or_assign(key, std::make_shared<const SharePartitionState>(std::move(state)));
   pending.replies.push_back({context.token, std::move(response)});
 }
 
-void StateCoordinator::update(StepContext& context, const StateKey& key, const GroupState& previous,
+void StateCoordinator::update(StepContext& context, const SharePartitionKey& key, const SharePartitionState& previous,
                               const StateUpdate& change, StateResult response) {
-  GroupState state = previous;
+  SharePartitionState state = previous;
   apply(state, change);
-  if (state.updates > updates_per_snapshot_) {
+  if (state.updates_since_snapshot > updates_per_snapshot_) {
     ++state.snapshot_epoch;
-    return put(context, key, std::move(state), std::move(response));
+    return append_snapshot(context, key, std::move(state), std::move(response));
   }
   PendingAppend& pending = append(context, {update_record(key, state.snapshot_epoch, change)});
-  states_.insert_or_assign(key, std::make_shared<const GroupState>(std::move(state)));
+  states_.insert_or_assign(key, std::make_shared<const SharePartitionState>(std::move(state)));
   pending.replies.push_back({context.token, std::move(response)});
 }
 
@@ -246,8 +247,8 @@ void StateCoordinator::respond_when_committed(StepContext& context, StateResult 
 // older records can be pruned.
 void StateCoordinator::rewrite_if_due(StepContext& context) {
   if (rewrite_ || status_ != Status::running || !deletion_.topics.empty() || states_.empty()) return;
-  if (records_ < std::max(min_records_to_rewrite, 4 * states_.size())) return;
-  records_ = 0;
+  if (record_count_ < std::max(min_records_to_rewrite, 4 * states_.size())) return;
+  record_count_ = 0;
   rewrite_ = {.from_offset = log_end_(), .next = states_.begin()->first};
   continue_rewrite(context);
 }
@@ -273,11 +274,11 @@ void StateCoordinator::continue_rewrite(StepContext& context) {
 }
 
 StateCoordinator::Output StateCoordinator::on_committed(AppendId id, int64_t now_ms) {
-  const auto at = std::ranges::find(in_flight_, id, &PendingAppend::id);
-  if (at == in_flight_.end()) return {};
+  const auto it = std::ranges::find(in_flight_, id, &PendingAppend::id);
+  if (it == in_flight_.end()) return {};
   StepContext context{0, now_ms};
-  context.output.replies = std::move(at->replies);
-  in_flight_.erase(at);
+  context.output.replies = std::move(it->replies);
+  in_flight_.erase(it);
   if (rewrite_ && rewrite_->in_flight == id) continue_rewrite(context);
   if (deletion_.in_flight == id) deletion_.in_flight = 0;
   continue_deletion(context);
@@ -286,13 +287,13 @@ StateCoordinator::Output StateCoordinator::on_committed(AppendId id, int64_t now
 
 StateCoordinator::Output StateCoordinator::on_append_failed(AppendId first, ErrorCode error, int64_t) {
   Output output;
-  const auto at = std::ranges::find(in_flight_, first, &PendingAppend::id);
-  if (at == in_flight_.end()) return output;
-  states_ = at->previous;
-  for (auto failed = at; failed != in_flight_.end(); ++failed)
+  const auto it = std::ranges::find(in_flight_, first, &PendingAppend::id);
+  if (it == in_flight_.end()) return output;
+  states_ = it->previous;
+  for (auto failed = it; failed != in_flight_.end(); ++failed)
     for (const Reply& reply : failed->replies)
       output.replies.push_back({reply.token, {.error = map_append_error(error), .message = {}, .state = {}}});
-  in_flight_.erase(at, in_flight_.end());
+  in_flight_.erase(it, in_flight_.end());
   if (rewrite_ && rewrite_->in_flight >= first) rewrite_.reset();
   if (deletion_.in_flight >= first) deletion_ = {.topics = std::move(deletion_.topics)};
   return output;
@@ -302,10 +303,10 @@ StateCoordinator::Output StateCoordinator::on_append_failed(AppendId first, Erro
 // committed.
 StateCoordinator::Output StateCoordinator::on_commit_timed_out(AppendId id, int64_t) {
   Output output;
-  const auto at = std::ranges::find(in_flight_, id, &PendingAppend::id);
-  if (at == in_flight_.end()) return output;
-  at->has_timed_out = true;
-  for (const Reply& reply : std::exchange(at->replies, {}))
+  const auto it = std::ranges::find(in_flight_, id, &PendingAppend::id);
+  if (it == in_flight_.end()) return output;
+  it->has_timed_out = true;
+  for (const Reply& reply : std::exchange(it->replies, {}))
     output.replies.push_back(
         {reply.token, {.error = ErrorCode::coordinator_not_available, .message = {}, .state = {}}});
   return output;
@@ -322,7 +323,7 @@ StateCoordinator::Output StateCoordinator::on_topics_deleted(const std::set<Uuid
 void StateCoordinator::continue_deletion(StepContext& context) {
   if (deletion_.topics.empty() || deletion_.in_flight != 0) return;
   constexpr size_t max_bytes = 64 << 10;
-  std::vector<StateKey> keys;
+  std::vector<SharePartitionKey> keys;
   std::vector<StateRecord> records;
   auto next = deletion_.from ? states_.lower_bound(*deletion_.from) : states_.begin();
   for (size_t bytes = 0; next != states_.end() && bytes < max_bytes; ++next) {
@@ -333,7 +334,7 @@ void StateCoordinator::continue_deletion(StepContext& context) {
   if (keys.empty()) return deletion_.topics.clear();
   deletion_.from = keys.back();
   deletion_.in_flight = append(context, std::move(records)).id;
-  for (const StateKey& key : keys) states_.erase(key);
+  for (const SharePartitionKey& key : keys) states_.erase(key);
 }
 
 }  // namespace moldau::share

@@ -29,33 +29,33 @@ using AppendId = uint64_t;  // sequential; 0 means none
 
 // Sets the start offset. With no_start_offset, share.auto.offset.reset applies.
 struct InitializeState {
-  StateKey key;
+  SharePartitionKey key;
   int32_t state_epoch = 0;
   int64_t start_offset = no_start_offset;
 };
 // Sent by the partition leader, which then owns the state. Fences leaders of earlier epochs.
 struct ReadState {
-  StateKey key;
+  SharePartitionKey key;
   int32_t leader_epoch = 0;
 };
 struct WriteState {
-  StateKey key;
+  SharePartitionKey key;
   int32_t state_epoch = 0;
   StateUpdate update;
 };
 struct DeleteState {
-  StateKey key;
+  SharePartitionKey key;
 };
 // A read-only query, without fencing.
-struct SummarizeState {
-  StateKey key;
+struct ReadStateSummary {
+  SharePartitionKey key;
 };
-using StateRequest = std::variant<InitializeState, ReadState, WriteState, DeleteState, SummarizeState>;
+using StateRequest = std::variant<InitializeState, ReadState, WriteState, DeleteState, ReadStateSummary>;
 
 struct StateResult {
   ErrorCode error = ErrorCode::none;
   std::string message;
-  GroupState state;  // set for ReadState and SummarizeState
+  SharePartitionState state;  // set for ReadState and ReadStateSummary
 };
 
 class StateCoordinator {
@@ -79,7 +79,7 @@ class StateCoordinator {
     std::vector<Reply> replies;
     std::optional<int64_t> delete_before;  // the log below this offset is redundant
     // Share-partitions with pending dead letters, whose leaders may not have loaded the state yet.
-    std::vector<StateKey> with_dead_letters;
+    std::vector<SharePartitionKey> pending_dead_letter_keys;
   };
 
   // `updates_per_snapshot`: share.coordinator.snapshot.update.records.per.snapshot. `log_end` returns the end offset of
@@ -99,17 +99,18 @@ class StateCoordinator {
   Output on_topics_deleted(const std::set<Uuid>& topics, int64_t now_ms);
 
   [[nodiscard]] std::optional<int64_t> next_deadline() const {
-    return may_have_dead_letters_ && status_ == Status::running ? std::optional(next_check_ms_) : std::nullopt;
+    return may_have_dead_letters_ && status_ == Status::running ? std::optional(next_dead_letter_check_ms_)
+                                                                : std::nullopt;
   }
   // Checks for pending dead letters.
   [[nodiscard]] Output tick(int64_t now_ms);
 
   // Returns the share-partition's state, or null if it is uninitialized.
-  [[nodiscard]] std::shared_ptr<const GroupState> find(const StateKey& key) const;
+  [[nodiscard]] std::shared_ptr<const SharePartitionState> find(const SharePartitionKey& key) const;
   [[nodiscard]] size_t size() const { return states_.size(); }
 
  private:
-  using States = PersistentMap<StateKey, std::shared_ptr<const GroupState>>;
+  using States = PersistentMap<SharePartitionKey, std::shared_ptr<const SharePartitionState>>;
   enum class Status : uint8_t { loading, running, unloaded };
   struct PendingAppend {
     AppendId id = 0;
@@ -123,12 +124,13 @@ class StateCoordinator {
   void handle(StepContext& context, const ReadState& request);
   void handle(StepContext& context, const WriteState& request);
   void handle(StepContext& context, const DeleteState& request);
-  void handle(StepContext& context, const SummarizeState& request);
+  void handle(StepContext& context, const ReadStateSummary& request);
 
   PendingAppend& append(StepContext& context, std::vector<StateRecord> records);
-  void update(StepContext& context, const StateKey& key, const GroupState& previous, const StateUpdate& change,
-              StateResult response);
-  void put(StepContext& context, const StateKey& key, GroupState state, StateResult response);
+  void update(StepContext& context, const SharePartitionKey& key, const SharePartitionState& previous,
+              const StateUpdate& change, StateResult response);
+  void append_snapshot(StepContext& context, const SharePartitionKey& key, SharePartitionState state,
+                       StateResult response);
   void respond_when_committed(StepContext& context, StateResult response);
   void rewrite_if_due(StepContext& context);
   void continue_rewrite(StepContext& context);
@@ -139,11 +141,12 @@ class StateCoordinator {
   Status status_ = Status::loading;
   States states_;  // including the effects of in-flight appends
   std::deque<PendingAppend> in_flight_;
-  AppendId last_append_ = 0;
-  size_t records_ = 0;  // records in the log since the last rewrite
+  AppendId last_append_id_ = 0;
+  size_t record_count_ = 0;  // records in the log since the last rewrite
   struct Rewrite {
     int64_t from_offset = 0;
-    std::optional<StateKey> next;  // the next share-partition to snapshot; null once all snapshots have been appended
+    std::optional<SharePartitionKey>
+        next;  // the next share-partition to snapshot; null once all snapshots have been appended
     AppendId in_flight = 0;
   };
   std::optional<Rewrite> rewrite_;
@@ -151,11 +154,11 @@ class StateCoordinator {
   // the state that it deletes.
   struct Deletion {
     std::set<Uuid> topics;
-    std::optional<StateKey> from;
+    std::optional<SharePartitionKey> from;
     AppendId in_flight = 0;
   } deletion_;
   bool may_have_dead_letters_ = false;
-  int64_t next_check_ms_ = 0;
+  int64_t next_dead_letter_check_ms_ = 0;
 };
 
 }  // namespace moldau::share

@@ -14,34 +14,34 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using enum RecordState;
 
-const StateKey orders{"workers", Uuid{1, 2}, 0};
+const SharePartitionKey orders{"workers", Uuid{1, 2}, 0};
 
-// A coordinator whose appends are committed immediately unless `is_holding` is set.
+// A coordinator whose appends are committed immediately unless `defers_commits` is set.
 struct CoordinatorWorld {
   explicit CoordinatorWorld(int32_t updates_per_snapshot = 500) : updates(updates_per_snapshot) { restart(); }
 
   void restart() {
     set_log_level(LogLevel::off);
-    machine.emplace(updates, [this] { return static_cast<int64_t>(log.size()); });
-    for (size_t i = deleted; i < log.size(); ++i)
-      machine->replay(log[i].key, log[i].value ? std::optional<ByteView>(*log[i].value) : std::nullopt);
-    process_output(machine->finish_loading(0));
+    coordinator.emplace(updates, [this] { return static_cast<int64_t>(log.size()); });
+    for (size_t i = log_start_offset; i < log.size(); ++i)
+      coordinator->replay(log[i].key, log[i].value ? std::optional<ByteView>(*log[i].value) : std::nullopt);
+    process_output(coordinator->finish_loading(0));
   }
   void process_output(StateCoordinator::Output output) {
     for (auto& reply : output.replies) responses[reply.token] = std::move(reply.response);
-    if (output.delete_before) deleted = static_cast<size_t>(*output.delete_before);
+    if (output.delete_before) log_start_offset = static_cast<size_t>(*output.delete_before);
     for (auto& append : output.appends) {
-      if (is_holding) {
-        held.push_back(std::move(append));
+      if (defers_commits) {
+        deferred_appends.push_back(std::move(append));
         continue;
       }
       for (auto& record : append.records) log.push_back(std::move(record));
-      process_output(machine->on_committed(append.id, 0));
+      process_output(coordinator->on_committed(append.id, 0));
     }
   }
   StateResult submit(const StateRequest& request) {
     const ReplyToken token = ++last_token;
-    process_output(machine->step({token}, request, 0));
+    process_output(coordinator->step({token}, request, 0));
     const auto at = responses.find(token);
     return at == responses.end() ? StateResult{.error = ErrorCode::request_timed_out, .message = {}, .state = {}}
                                  : at->second;
@@ -55,12 +55,12 @@ struct CoordinatorWorld {
 
   int32_t updates;
   std::vector<StateRecord> log;
-  size_t deleted = 0;
-  bool is_holding = false;
-  std::vector<StateCoordinator::Append> held;
+  size_t log_start_offset = 0;
+  bool defers_commits = false;
+  std::vector<StateCoordinator::Append> deferred_appends;
   std::map<ReplyToken, StateResult> responses;
   ReplyToken last_token = 0;
-  std::optional<StateCoordinator> machine;
+  std::optional<StateCoordinator> coordinator;
 };
 
 TEST(StateCoordinator, persists_leader_writes) {
@@ -79,7 +79,7 @@ TEST(StateCoordinator, persists_leader_writes) {
   }
   EXPECT_EQ(world.submit(DeleteState{orders}).error, ErrorCode::none);
   world.restart();
-  EXPECT_EQ(world.machine->size(), 0U);
+  EXPECT_EQ(world.coordinator->size(), 0U);
 }
 
 TEST(StateCoordinator, persists_record_keys) {
@@ -111,22 +111,23 @@ TEST(StateCoordinator, fences_stale_leader_and_state_epochs) {
   EXPECT_EQ(world.submit(ReadState{orders, 4}).error, ErrorCode::fenced_leader_epoch);
   EXPECT_EQ(world.submit(InitializeState{orders, 2, 100}).error, ErrorCode::none);
   EXPECT_EQ(world.write(1, {}, 5, 1), ErrorCode::fenced_state_epoch);
-  EXPECT_EQ(world.submit(SummarizeState{orders}).state.start_offset, 100);
+  EXPECT_EQ(world.submit(ReadStateSummary{orders}).state.start_offset, 100);
   EXPECT_EQ(world.submit(InitializeState{orders, 1, 0}).error, ErrorCode::fenced_state_epoch);
 }
 
 TEST(StateCoordinator, rolls_back_failed_appends) {
   CoordinatorWorld world;
   (void)world.submit(InitializeState{orders, 0, 0});
-  world.is_holding = true;
+  world.defers_commits = true;
   (void)world.write(5, {});
   const ReplyToken first = world.last_token;
   (void)world.write(9, {});
   EXPECT_FALSE(world.responses.contains(first));
-  world.process_output(world.machine->on_append_failed(world.held.front().id, ErrorCode::not_enough_replicas, 0));
+  world.process_output(
+      world.coordinator->on_append_failed(world.deferred_appends.front().id, ErrorCode::not_enough_replicas, 0));
   EXPECT_EQ(world.responses.at(first).error, ErrorCode::coordinator_not_available);
-  EXPECT_EQ(world.machine->find(orders)->start_offset, 0);
-  world.is_holding = false;
+  EXPECT_EQ(world.coordinator->find(orders)->start_offset, 0);
+  world.defers_commits = false;
   EXPECT_EQ(world.write(7, {}), ErrorCode::none);
 }
 
@@ -135,49 +136,49 @@ TEST(StateCoordinator, prunes_its_log) {
   (void)world.submit(InitializeState{orders, 0, 0});
   (void)world.submit(InitializeState{{"others", Uuid{1, 2}, 3}, 0, 77});
   for (int64_t i = 1; i <= 30'000; ++i) ASSERT_EQ(world.write(i, {{i + 1, i + 1, acknowledged, 1}}), ErrorCode::none);
-  EXPECT_GE(world.deleted, 20'000U);
-  EXPECT_LE(world.log.size() - world.deleted, 10'010U);
+  EXPECT_GE(world.log_start_offset, 20'000U);
+  EXPECT_LE(world.log.size() - world.log_start_offset, 10'010U);
   world.restart();
-  EXPECT_EQ(world.machine->find(orders)->start_offset, 30'000);
-  EXPECT_EQ(world.machine->find({"others", Uuid{1, 2}, 3})->start_offset, 77);
+  EXPECT_EQ(world.coordinator->find(orders)->start_offset, 30'000);
+  EXPECT_EQ(world.coordinator->find({"others", Uuid{1, 2}, 3})->start_offset, 77);
 }
 
 TEST(StateCoordinator, rewrites_its_log_one_batch_at_a_time) {
   constexpr int32_t partitions = 2000;
   for (const bool fails : {false, true}) {
     CoordinatorWorld world;
-    const StateKey last{"workers", Uuid{1, 2}, partitions - 1};
+    const SharePartitionKey last{"workers", Uuid{1, 2}, partitions - 1};
     for (int32_t partition = 0; partition < partitions; ++partition)
       (void)world.submit(InitializeState{{"workers", Uuid{1, 2}, partition}, 0, 5});
     while (world.log.size() < 9'999) (void)world.write(6, {});
-    world.is_holding = true;
+    world.defers_commits = true;
     (void)world.write(7, {});
-    ASSERT_EQ(world.held.size(), 2U) << "expected the state write and the first batch of snapshots";
+    ASSERT_EQ(world.deferred_appends.size(), 2U) << "expected the state write and the first batch of snapshots";
     (void)world.submit(WriteState{last, 0, {.leader_epoch = 0, .start_offset = 8, .batches = {}}});
-    for (size_t i = 0; i < world.held.size(); ++i) {
-      EXPECT_EQ(world.deleted, 0U);
-      const StateCoordinator::Append append = world.held[i];
+    for (size_t i = 0; i < world.deferred_appends.size(); ++i) {
+      EXPECT_EQ(world.log_start_offset, 0U);
+      const StateCoordinator::Append append = world.deferred_appends[i];
       if (fails && i == 4) {
-        world.process_output(world.machine->on_append_failed(append.id, ErrorCode::not_enough_replicas, 0));
+        world.process_output(world.coordinator->on_append_failed(append.id, ErrorCode::not_enough_replicas, 0));
         break;
       }
       world.log.insert(world.log.end(), append.records.begin(), append.records.end());
-      world.process_output(world.machine->on_committed(append.id, 0));
+      world.process_output(world.coordinator->on_committed(append.id, 0));
     }
-    EXPECT_EQ(world.deleted, fails ? 0U : 9'999U);
+    EXPECT_EQ(world.log_start_offset, fails ? 0U : 9'999U);
     world.restart();
-    EXPECT_EQ(world.machine->size(), size_t{partitions});
-    EXPECT_EQ(world.machine->find(orders)->start_offset, 7);
-    EXPECT_EQ(world.machine->find(last)->start_offset, 8);
+    EXPECT_EQ(world.coordinator->size(), size_t{partitions});
+    EXPECT_EQ(world.coordinator->find(orders)->start_offset, 7);
+    EXPECT_EQ(world.coordinator->find(last)->start_offset, 8);
   }
 }
 
 TEST(StateCoordinator, requests_do_not_wait_for_a_timed_out_append) {
   CoordinatorWorld world;
-  world.is_holding = true;
+  world.defers_commits = true;
   (void)world.submit(InitializeState{orders, 0, 0});
-  world.process_output(world.machine->on_commit_timed_out(world.held.at(0).id, 0));
-  EXPECT_EQ(world.submit(SummarizeState{orders}).error, ErrorCode::coordinator_not_available);
+  world.process_output(world.coordinator->on_commit_timed_out(world.deferred_appends.at(0).id, 0));
+  EXPECT_EQ(world.submit(ReadStateSummary{orders}).error, ErrorCode::coordinator_not_available);
 }
 
 TEST(StateCoordinator, tracks_pending_dead_letters) {
@@ -185,12 +186,12 @@ TEST(StateCoordinator, tracks_pending_dead_letters) {
   EXPECT_EQ(world.submit(InitializeState{orders, 0, 0}).error, ErrorCode::none);
   EXPECT_EQ(world.write(0, {{3, 3, archiving, 1}}), ErrorCode::none);
   world.restart();
-  const auto check_ms = world.machine->next_deadline();
+  const auto check_ms = world.coordinator->next_deadline();
   ASSERT_TRUE(check_ms);
-  EXPECT_THAT(world.machine->tick(*check_ms).with_dead_letters, ElementsAre(orders));
+  EXPECT_THAT(world.coordinator->tick(*check_ms).pending_dead_letter_keys, ElementsAre(orders));
   EXPECT_EQ(world.write(0, {{3, 3, archived, 1}}), ErrorCode::none);
-  EXPECT_THAT(world.machine->tick(*world.machine->next_deadline()).with_dead_letters, IsEmpty());
-  EXPECT_FALSE(world.machine->next_deadline());
+  EXPECT_THAT(world.coordinator->tick(*world.coordinator->next_deadline()).pending_dead_letter_keys, IsEmpty());
+  EXPECT_FALSE(world.coordinator->next_deadline());
 }
 
 TEST(StateCoordinator, rejects_invalid_offsets) {
@@ -214,28 +215,28 @@ TEST(StateCoordinator, removes_the_state_of_deleted_topics) {
   CoordinatorWorld world;
   (void)world.submit(InitializeState{orders, 0, 0});
   (void)world.submit(InitializeState{{"workers", Uuid{3, 4}, 0}, 0, 0});
-  world.process_output(world.machine->on_topics_deleted({Uuid{1, 2}}, 0));
+  world.process_output(world.coordinator->on_topics_deleted({Uuid{1, 2}}, 0));
   world.restart();
-  EXPECT_EQ(world.machine->size(), 1U);
-  EXPECT_EQ(world.machine->find(orders), nullptr);
+  EXPECT_EQ(world.coordinator->size(), 1U);
+  EXPECT_EQ(world.coordinator->find(orders), nullptr);
 }
 
 TEST(StateCoordinator, removes_a_large_topic_in_batches_and_retries_after_a_failure) {
   CoordinatorWorld world;
   for (int32_t partition = 0; partition < 3000; ++partition)
     (void)world.submit(InitializeState{{"workers", Uuid{3, 4}, partition}, 0, 0});
-  const auto output = world.machine->on_topics_deleted({Uuid{3, 4}}, 0);
+  const auto output = world.coordinator->on_topics_deleted({Uuid{3, 4}}, 0);
   ASSERT_EQ(output.appends.size(), 1U);
-  world.process_output(world.machine->on_append_failed(output.appends[0].id, ErrorCode::not_enough_replicas, 0));
+  world.process_output(world.coordinator->on_append_failed(output.appends[0].id, ErrorCode::not_enough_replicas, 0));
   (void)world.submit(InitializeState{orders, 0, 0});
   world.restart();
-  EXPECT_EQ(world.machine->size(), 1U);
+  EXPECT_EQ(world.coordinator->size(), 1U);
 }
 
 TEST(StateCoordinator, adds_no_state_during_a_memory_alarm) {
   CoordinatorWorld world;
-  world.process_output(world.machine->step({1, AlarmLevel::no_new_members}, InitializeState{orders, 0, 0}, 0));
-  EXPECT_EQ(world.machine->size(), 0U);
+  world.process_output(world.coordinator->step({1, AlarmLevel::no_new_members}, InitializeState{orders, 0, 0}, 0));
+  EXPECT_EQ(world.coordinator->size(), 0U);
 }
 
 TEST(Combine, gives_each_offset_its_latest_state) {

@@ -21,55 +21,55 @@ constexpr size_t legacy_crc_range_start = 16;  // position of the magic byte
 constexpr size_t legacy_crc_position = 12;
 }  // namespace
 
-BatchCheck::BatchCheck(const Bounds& bounds, Visitor visit)
+BatchVerifier::BatchVerifier(const Bounds& bounds, Visitor visit)
     : bounds_(bounds),
       visit_(std::move(visit)),
-      consumed_end_(bounds.begin),
-      batch_position_(bounds.begin),
-      next_(bounds.min_offset) {}
+      consumed_end_(bounds.start_position),
+      batch_position_(bounds.start_position),
+      next_offset_(bounds.min_offset) {}
 
-bool BatchCheck::mark_corrupt(std::string reason) {
+bool BatchVerifier::mark_corrupt(std::string reason) {
   corruption_ = std::move(reason);
   return false;
 }
 
-void BatchCheck::add_to_crc(ByteView bytes) {
+void BatchVerifier::add_to_crc(ByteView bytes) {
   if (header_.magic >= 2)
     crc_ = crc32c(bytes, crc_);
   else
     crc_ = static_cast<uint32_t>(crc32_z(crc_, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
 }
 
-bool BatchCheck::consume(ByteView bytes) {
+bool BatchVerifier::consume(ByteView bytes) {
   if (is_corrupt()) return false;
   while (!bytes.empty()) {
     if (!has_header_) {
       if (needed_bytes_ == 0)
-        needed_bytes_ = std::min<uint64_t>(protocol::record_batch_header_bytes, bounds_.size - batch_position_);
-      const size_t part = std::min(needed_bytes_ - buffered_bytes_, bytes.size());
-      std::copy_n(bytes.data(), part, header_buffer_.data() + buffered_bytes_);
-      buffered_bytes_ += part;
-      consumed_end_ += part;
-      bytes = bytes.subspan(part);
+        needed_bytes_ = std::min<uint64_t>(protocol::record_batch_header_bytes, bounds_.file_size - batch_position_);
+      const size_t chunk_bytes = std::min(needed_bytes_ - buffered_bytes_, bytes.size());
+      std::copy_n(bytes.data(), chunk_bytes, header_buffer_.data() + buffered_bytes_);
+      buffered_bytes_ += chunk_bytes;
+      consumed_end_ += chunk_bytes;
+      bytes = bytes.subspan(chunk_bytes);
       if (buffered_bytes_ < needed_bytes_) return true;
       if (!parse_header()) return false;
-      if (batch_position_ >= bounds_.stop) return false;
+      if (batch_position_ >= bounds_.stop_position) return false;
     } else {
-      const auto part = static_cast<size_t>(std::min<uint64_t>(remaining_bytes_, bytes.size()));
-      add_to_crc(bytes.first(part));
-      remaining_bytes_ -= part;
-      consumed_end_ += part;
-      bytes = bytes.subspan(part);
+      const auto chunk_bytes = static_cast<size_t>(std::min<uint64_t>(remaining_bytes_, bytes.size()));
+      add_to_crc(bytes.first(chunk_bytes));
+      remaining_bytes_ -= chunk_bytes;
+      consumed_end_ += chunk_bytes;
+      bytes = bytes.subspan(chunk_bytes);
     }
     if (has_header_ && remaining_bytes_ == 0 && !finish_batch()) return false;
   }
-  return batch_position_ < bounds_.size;
+  return batch_position_ < bounds_.file_size;
 }
 
-bool BatchCheck::parse_header() {
+bool BatchVerifier::parse_header() {
   corrupt_header_.reset();
   const ByteView buffered(header_buffer_.data(), buffered_bytes_);
-  const uint64_t bytes_left = bounds_.size - batch_position_;
+  const uint64_t bytes_left = bounds_.file_size - batch_position_;
   if (buffered_bytes_ <= protocol::batch_up_to_magic_bytes)
     return mark_corrupt(fmt::format("a partial batch header of {} bytes", bytes_left));
   const auto length = load_be<int32_t>(buffered.data() + 8);
@@ -85,40 +85,42 @@ bool BatchCheck::parse_header() {
     return mark_corrupt(fmt::format("a batch of {} bytes with only {} bytes left in the file", size, bytes_left));
   header_ = protocol::read_header_any_magic(buffered);
   corrupt_header_ = header_;
-  const Offset last = header_.last_offset();
-  if (header_.base_offset < next_) {
+  const Offset last_offset = header_.last_offset();
+  if (header_.base_offset < next_offset_) {
     // The CRC does not cover the base offset, so either batch may be at fault. Blame the previous batch if it follows
     // an offset gap and this batch would be in order without that gap.
-    const bool fits = previous_ && previous_->base_offset > previous_min_offset_ &&
-                      header_.base_offset >= previous_min_offset_ + previous_->last_offset_delta + 1;
+    const bool is_previous_at_fault =
+        previous_header_ && previous_header_->base_offset > previous_min_offset_ &&
+        header_.base_offset >= previous_min_offset_ + previous_header_->last_offset_delta + 1;
     std::string reason =
-        fmt::format("a batch with offset {} instead of expected offset {}", header_.base_offset, next_);
-    if (fits) {
-      reason = fmt::format("a batch with offset {} before a batch with offset {}", previous_->base_offset,
+        fmt::format("a batch with offset {} instead of expected offset {}", header_.base_offset, next_offset_);
+    if (is_previous_at_fault) {
+      reason = fmt::format("a batch with offset {} before a batch with offset {}", previous_header_->base_offset,
                            header_.base_offset);
-      corrupt_header_ = previous_;
+      corrupt_header_ = previous_header_;
       batch_position_ = previous_position_;
-      next_ = previous_min_offset_;
+      next_offset_ = previous_min_offset_;
     }
     return mark_corrupt(std::move(reason));
   }
-  if (header_.last_offset_delta < 0 || last < header_.base_offset || last >= bounds_.limit)
+  if (header_.last_offset_delta < 0 || last_offset < header_.base_offset || last_offset >= bounds_.offset_limit)
     return mark_corrupt(fmt::format("a batch with invalid offsets {} to {} (must be below {})", header_.base_offset,
-                                    last, bounds_.limit));
+                                    last_offset, bounds_.offset_limit));
   if (bounds_.epochs != nullptr && !MOLDAU_MUTANT("header-fields-believed")) {
-    if ((previous_ || bounds_.is_min_offset_exact) && header_.base_offset != next_)
+    if ((previous_header_ || bounds_.is_min_offset_exact) && header_.base_offset != next_offset_)
       return mark_corrupt(
-          fmt::format("a batch with offset {} instead of expected offset {}", header_.base_offset, next_));
-    if (batch_position_ + size == bounds_.size && bounds_.end != no_offset && !previous_ &&
-        !bounds_.is_min_offset_exact && header_.next_offset() != bounds_.end)
-      return mark_corrupt(fmt::format("a final batch that ends at offset {} instead of {}", last, bounds_.end - 1));
-    if (const auto epoch = bounds_.epochs->epoch_of(last); epoch && magic == 2 && *epoch != header_.leader_epoch)
+          fmt::format("a batch with offset {} instead of expected offset {}", header_.base_offset, next_offset_));
+    if (batch_position_ + size == bounds_.file_size && bounds_.end_offset != no_offset && !previous_header_ &&
+        !bounds_.is_min_offset_exact && header_.next_offset() != bounds_.end_offset)
+      return mark_corrupt(
+          fmt::format("a final batch that ends at offset {} instead of {}", last_offset, bounds_.end_offset - 1));
+    if (const auto epoch = bounds_.epochs->epoch_of(last_offset); epoch && magic == 2 && *epoch != header_.leader_epoch)
       return mark_corrupt(fmt::format("a batch with leader epoch {} instead of {}", header_.leader_epoch, *epoch));
   }
-  if (previous_ && is_first_ && !bounds_.is_min_offset_exact && header_.base_offset != next_)
-    return mark_corrupt(
-        fmt::format("a batch with offset {} after a batch that ends at offset {}", header_.base_offset, next_ - 1));
-  if (previous_) is_first_ = false;
+  if (previous_header_ && is_first_pair_ && !bounds_.is_min_offset_exact && header_.base_offset != next_offset_)
+    return mark_corrupt(fmt::format("a batch with offset {} after a batch that ends at offset {}", header_.base_offset,
+                                    next_offset_ - 1));
+  if (previous_header_) is_first_pair_ = false;
   crc_ = 0;
   add_to_crc(buffered.subspan(
       magic == 2 ? crc_range_start : legacy_crc_range_start,
@@ -128,7 +130,7 @@ bool BatchCheck::parse_header() {
   return true;
 }
 
-bool BatchCheck::finish_batch() {
+bool BatchVerifier::finish_batch() {
   const uint32_t stored_crc =
       header_.magic >= 2 ? header_.crc : load_be<uint32_t>(header_buffer_.data() + legacy_crc_position);
   if (crc_ != stored_crc)
@@ -136,28 +138,28 @@ bool BatchCheck::finish_batch() {
         fmt::format("a checksum mismatch in the batch at offset {} (computed CRC {:08x}, stored CRC {:08x})",
                     header_.base_offset, crc_, stored_crc));
   if (visit_) visit_(header_, batch_position_);
-  previous_ = header_;
+  previous_header_ = header_;
   previous_position_ = batch_position_;
-  previous_min_offset_ = next_;
-  next_ = header_.next_offset();
+  previous_min_offset_ = next_offset_;
+  next_offset_ = header_.next_offset();
   batch_position_ += header_.size_bytes();
   // A small v0 or v1 message can be shorter than the buffered header; the excess bytes belong to the next batch.
   const size_t used_bytes = std::min<size_t>(header_.size_bytes(), buffered_bytes_);
   std::copy(header_buffer_.begin() + static_cast<ptrdiff_t>(used_bytes),
             header_buffer_.begin() + static_cast<ptrdiff_t>(buffered_bytes_), header_buffer_.begin());
   buffered_bytes_ -= used_bytes;
-  needed_bytes_ = batch_position_ < bounds_.size
-                      ? std::min<uint64_t>(protocol::record_batch_header_bytes, bounds_.size - batch_position_)
+  needed_bytes_ = batch_position_ < bounds_.file_size
+                      ? std::min<uint64_t>(protocol::record_batch_header_bytes, bounds_.file_size - batch_position_)
                       : 0;
   has_header_ = false;
   corrupt_header_.reset();
   if (needed_bytes_ == 0 || buffered_bytes_ < needed_bytes_) return true;
-  if (!parse_header() || batch_position_ >= bounds_.stop) return false;
+  if (!parse_header() || batch_position_ >= bounds_.stop_position) return false;
   return remaining_bytes_ > 0 || finish_batch();
 }
 
-void BatchCheck::finish() {
-  if (is_corrupt() || batch_position_ >= bounds_.stop || batch_position_ >= bounds_.size) return;
+void BatchVerifier::finish() {
+  if (is_corrupt() || batch_position_ >= bounds_.stop_position || batch_position_ >= bounds_.file_size) return;
   (void)mark_corrupt(
       fmt::format("an incomplete batch of only {} bytes at the end of the file", consumed_end_ - batch_position_));
 }

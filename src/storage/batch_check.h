@@ -14,14 +14,14 @@
 
 namespace moldau::storage {
 
-class BatchCheck {
+class BatchVerifier {
  public:
   struct Bounds {
-    uint64_t begin = 0;  // file position of the first batch
-    uint64_t stop = 0;   // verification stops after the first batch header at or past this position
-    uint64_t size = 0;   // file size; a batch that extends past it is incomplete
-    Offset min_offset;   // lower bound of the offsets, inclusive
-    Offset limit;        // upper bound of the offsets, exclusive
+    uint64_t start_position = 0;  // file position of the first batch
+    uint64_t stop_position = 0;   // verification stops after the first batch header at or past this position
+    uint64_t file_size = 0;       // file size; a batch that extends past it is incomplete
+    Offset min_offset;            // lower bound of the offsets, inclusive
+    Offset offset_limit;          // upper bound of the offsets, exclusive
     // Whether `min_offset` is exactly the expected first offset. If not, an offset gap after the first batch counts as
     // corruption, because that batch's base offset may be wrong.
     bool is_min_offset_exact = true;
@@ -29,12 +29,12 @@ class BatchCheck {
     // If set, any offset gap is corruption, and so is a batch whose leader epoch contradicts the history. Must outlive
     // the verifier.
     const LeaderEpochs* epochs = nullptr;
-    Offset end = no_offset;  // offset after the file's last batch, if known
+    Offset end_offset = no_offset;  // offset after the file's last batch, if known
   };
   // Called for each valid batch, in order.
   using Visitor = std::function<void(const protocol::RecordBatchHeader&, uint64_t position)>;
 
-  explicit BatchCheck(const Bounds& bounds, Visitor visit = {});
+  explicit BatchVerifier(const Bounds& bounds, Visitor visit = {});
 
   // Consumes the next bytes of the file. Returns false if no more input is needed; see is_corrupt().
   bool consume(ByteView bytes);
@@ -54,7 +54,7 @@ class BatchCheck {
   // All bytes before this position are valid. Corruption, if any, starts here.
   [[nodiscard]] uint64_t valid_end() const { return batch_position_; }
   // The lowest offset that a batch at valid_end() may have.
-  [[nodiscard]] Offset next_offset() const { return next_; }
+  [[nodiscard]] Offset next_offset() const { return next_offset_; }
   // The header of the corrupt batch, if it could be parsed. Its fields are unverified.
   [[nodiscard]] const std::optional<protocol::RecordBatchHeader>& corrupt_header() const { return corrupt_header_; }
 
@@ -68,7 +68,7 @@ class BatchCheck {
   Visitor visit_;
   uint64_t consumed_end_;
   uint64_t batch_position_;  // start position of the current batch
-  Offset next_;
+  Offset next_offset_;
   std::array<std::byte, protocol::record_batch_header_bytes> header_buffer_{};
   size_t buffered_bytes_ = 0;
   size_t needed_bytes_ = 0;
@@ -77,10 +77,10 @@ class BatchCheck {
   uint64_t remaining_bytes_ = 0;  // unconsumed bytes of the current batch
   uint32_t crc_ = 0;
   // The previous batch's header, kept in case the current batch reveals that the previous base offset was wrong.
-  std::optional<protocol::RecordBatchHeader> previous_;
+  std::optional<protocol::RecordBatchHeader> previous_header_;
   uint64_t previous_position_ = 0;
   Offset previous_min_offset_;
-  bool is_first_ = true;
+  bool is_first_pair_ = true;
   std::optional<protocol::RecordBatchHeader> corrupt_header_;
   std::string corruption_;
 };

@@ -19,22 +19,22 @@ BatchScanner::BatchScanner(runtime::FilePtr file, uint64_t position, uint64_t en
 ScanStep BatchScanner::next() {
   const uint64_t bytes_left = end_ > position_ ? end_ - position_ : 0;
   if (bytes_left < protocol::batch_up_to_magic_bytes) return ScanStep::end;
-  const uint64_t head = std::min<uint64_t>(bytes_left, protocol::record_batch_header_bytes);
-  if (!is_buffered(position_, head)) {
-    needed_bytes_ = head;
+  const uint64_t header_bytes = std::min<uint64_t>(bytes_left, protocol::record_batch_header_bytes);
+  if (!is_buffered(position_, header_bytes)) {
+    needed_bytes_ = header_bytes;
     return ScanStep::need_bytes;
   }
-  const std::byte* at = buffer_.data() + (position_ - buffer_position_);
-  const auto length = load_be<int32_t>(at + 8);
+  const std::byte* batch_start = buffer_.data() + (position_ - buffer_position_);
+  const auto length = load_be<int32_t>(batch_start + 8);
   if (length < min_batch_length) {
     corruption_ = fmt::format("invalid batch length {} at position {}", length, position_);
     return ScanStep::corrupt;
   }
   const uint64_t size = uint64_t{protocol::batch_overhead_bytes} + static_cast<uint32_t>(length);
   if (size > bytes_left) return ScanStep::end;
-  const auto magic = load_be<int8_t>(at + 16);
-  if (magic > max_supported_magic && magic <= max_plausible_magic && load_be<int64_t>(at) >= 0) {
-    newer_ = {.position = position_, .offset = Offset(load_be<int64_t>(at)), .magic = magic};
+  const auto magic = load_be<int8_t>(batch_start + 16);
+  if (magic > max_supported_magic && magic <= max_plausible_magic && load_be<int64_t>(batch_start) >= 0) {
+    newer_batch_ = {.position = position_, .offset = Offset(load_be<int64_t>(batch_start)), .magic = magic};
     corruption_ = fmt::format("a batch at position {} with {}", position_, describe_newer_magic(magic));
     return ScanStep::corrupt;
   }
@@ -47,7 +47,7 @@ ScanStep BatchScanner::next() {
     needed_bytes_ = size;
     return ScanStep::need_bytes;
   }
-  header_ = protocol::read_header_any_magic(ByteView(at, head));
+  header_ = protocol::read_header_any_magic(ByteView(batch_start, header_bytes));
   // Reject negative offsets, so that the difference of two offsets cannot overflow.
   if (std::min(header_.base_offset, header_.last_offset()) < Offset(0)) {
     corruption_ =
@@ -60,8 +60,8 @@ ScanStep BatchScanner::next() {
 }
 
 runtime::task<log_result<>> BatchScanner::fill() {
-  const uint64_t block = depth_ == ScanDepth::headers ? header_read_ahead_bytes : batch_read_ahead_bytes;
-  const uint64_t size = std::min(end_ - position_, std::max(needed_bytes_, block));
+  const uint64_t read_ahead_bytes = depth_ == ScanDepth::headers ? header_read_ahead_bytes : batch_read_ahead_bytes;
+  const uint64_t size = std::min(end_ - position_, std::max(needed_bytes_, read_ahead_bytes));
   buffer_.resize(size);
   buffer_position_ = position_;
   MOLDAU_CO_TRY(const size_t bytes_read, co_await file_->read_at(position_, buffer_));

@@ -45,7 +45,7 @@ class BatchScanner {
   // After ScanStep::corrupt, returns the offending batch if it appears to be in a newer format: it is correctly framed,
   // has a newer magic, and its offset is at least `min_offset`. Otherwise returns null.
   [[nodiscard]] const NewerBatch* newer_batch(Offset min_offset) const {
-    return newer_ && newer_->offset >= min_offset ? &*newer_ : nullptr;
+    return newer_batch_ && newer_batch_->offset >= min_offset ? &*newer_batch_ : nullptr;
   }
 
  private:
@@ -63,7 +63,7 @@ class BatchScanner {
   protocol::RecordBatchHeader header_;
   uint64_t batch_position_ = 0;
   std::string corruption_;
-  std::optional<NewerBatch> newer_;
+  std::optional<NewerBatch> newer_batch_;
 };
 
 }  // namespace moldau::storage

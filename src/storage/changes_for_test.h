@@ -11,11 +11,11 @@ namespace moldau::storage::test {
 inline bool run_until_changed(runtime::simulated::World& world, runtime::simulated::Node& node, int changes,
                               const bool& is_done) {
   node.disk_faults.deferred = 1;
-  int seen = 0;
-  world.set_trace_sink([&seen](const std::string& line) {
-    if (line.contains("/data/t-0") && !line.contains(" open ")) ++seen;
+  int change_count = 0;
+  world.set_trace_sink([&change_count](const std::string& line) {
+    if (line.contains("/data/t-0") && !line.contains(" open ")) ++change_count;
   });
-  while (seen < changes && !is_done) world.step();
+  while (change_count < changes && !is_done) world.step();
   world.set_trace_sink(nullptr);
   return !is_done;
 }

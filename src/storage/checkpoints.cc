@@ -28,13 +28,13 @@ std::optional<std::string_view> next_line(std::string_view& rest) {
 }
 
 std::vector<std::string_view> split_fields(std::string_view line) {
-  std::vector<std::string_view> found;
+  std::vector<std::string_view> fields;
   while (true) {
     const size_t begin = line.find_first_not_of(" \t");
-    if (begin == std::string_view::npos) return found;
+    if (begin == std::string_view::npos) return fields;
     line.remove_prefix(begin);
     const size_t end = line.find_first_of(" \t");
-    found.push_back(line.substr(0, end));
+    fields.push_back(line.substr(0, end));
     line.remove_prefix(end == std::string_view::npos ? line.size() : end);
   }
 }
@@ -51,14 +51,14 @@ result<void, CheckpointError> decode_entries(ByteView text, ParseEntry parse_ent
   const auto count_line = next_line(rest);
   const auto count = count_line ? parse_number<int32_t>(*count_line) : std::nullopt;
   if (!count || *count < 0) return fail(CheckpointError("invalid entry count on line 2"));
-  int32_t found = 0;
+  int32_t entry_count = 0;
   while (const auto line = next_line(rest)) {
     if (line->empty() && rest.empty()) break;
     if (!parse_entry(split_fields(*line)))
-      return fail(fmt::format("malformed entry on line {}: '{}'", found + 3, *line));
-    ++found;
+      return fail(fmt::format("malformed entry on line {}: '{}'", entry_count + 3, *line));
+    ++entry_count;
   }
-  if (found != *count) return fail(fmt::format("expected {} entries but found {}", *count, found));
+  if (entry_count != *count) return fail(fmt::format("expected {} entries but found {}", *count, entry_count));
   return {};
 }
 

@@ -20,13 +20,13 @@ void Durability::on_flush(Offset end, int64_t now_ms) {
   durable_end_ = std::max(durable_end_, end);
   // Startup derives the log end offset from the last record. A recovery point in the offset gap left by a mid-batch
   // truncation would then exceed the log end offset and be mistaken for data loss.
-  recovery_point_ = end == gap_.to ? gap_.from : end;
+  recovery_point_ = end == truncation_gap_.to ? truncation_gap_.from : end;
   last_flush_ms_ = now_ms;
 }
 
 void Durability::on_truncation(Offset end, Offset records_end) {
   MOLDAU_ASSERT(records_end <= end);
-  gap_ = {records_end, end};
+  truncation_gap_ = {records_end, end};
   recovery_point_ = std::min(recovery_point_, records_end);
   durable_end_ = std::min(durable_end_, records_end);
 }

@@ -39,7 +39,7 @@ class Durability {
 
  private:
   // The unused offsets at the end of a log that was truncated mid-batch.
-  struct Gap {
+  struct OffsetGap {
     Offset from = no_offset;
     Offset to = no_offset;
   };
@@ -47,7 +47,7 @@ class Durability {
   Offset recovery_point_{0};
   Offset durable_end_{0};
   Offset removed_below_{0};
-  Gap gap_;
+  OffsetGap truncation_gap_;
   int64_t last_flush_ms_ = 0;
 };
 

@@ -13,7 +13,7 @@ namespace {
 constexpr size_t offset_digits = 20;
 constexpr std::array kinds{FileKind::log, FileKind::offset_index, FileKind::time_index, FileKind::transaction_index,
                            FileKind::producer_snapshot};
-constexpr std::array later_stages{FileStage::deleted, FileStage::cleaned, FileStage::swap};
+constexpr std::array suffixed_stages{FileStage::deleted, FileStage::cleaned, FileStage::swap};
 
 }  // namespace
 
@@ -63,7 +63,7 @@ std::optional<SegmentFileName> parse_file_name(std::string_view name) {
   if (error != std::errc{} || end != name.data() + offset_digits || base < 0) return std::nullopt;
   parsed.base_offset = Offset(base);
   std::string_view rest = name.substr(offset_digits);
-  for (const FileStage stage : later_stages) {
+  for (const FileStage stage : suffixed_stages) {
     if (rest.ends_with(suffix(stage))) {
       parsed.stage = stage;
       rest.remove_suffix(suffix(stage).size());

@@ -39,10 +39,10 @@ struct LogConfig {
   int64_t max_compaction_lag_ms = INT64_MAX;  // max.compaction.lag.ms
   double min_cleanable_dirty_ratio = 0.5;     // min.cleanable.dirty.ratio
   int64_t delete_retention_ms = 86'400'000;   // delete.retention.ms
-  bool is_schedule = false;                   // true for a schedule topic; see Log::release_before
+  bool is_schedule_topic = false;             // true for a schedule topic; see Log::allow_retention_before
 
   // The compression level; null for a codec without levels.
-  [[nodiscard]] std::optional<int> level_of(protocol::Codec type) const {
+  [[nodiscard]] std::optional<int> compression_level(protocol::Codec type) const {
     switch (type) {
       case protocol::Codec::gzip:
         return gzip_level;

@@ -82,20 +82,20 @@ class MemoryFileSystem : public runtime::FileSystem {
   int fail_syncs_with = 0;        // an errno value
   std::function<void()> on_sync;  // called during each sync
   int fail_writes_with = 0;
-  std::map<std::string, std::pair<uint64_t, uint64_t>> unreadable;  // by path: reads of [first, second) get EIO
-  int renames_left = INT32_MAX;                                     // renames fail with EIO once this reaches 0
+  std::map<std::string, std::pair<uint64_t, uint64_t>> unreadable_ranges;  // by path: reads of [first, second) get EIO
+  int renames_left = INT32_MAX;                                            // renames fail with EIO once this reaches 0
   int64_t clock_ms = 0;
-  size_t descriptors = SIZE_MAX;  // limit on open file descriptors
+  size_t max_descriptors = SIZE_MAX;  // limit on open file descriptors
   size_t descriptors_used = 0;
-  uint64_t opens = 0;
-  uint64_t writes = 0;
-  uint64_t syncs = 0;
-  std::set<std::string> synced;
-  uint64_t file_system_syncs = 0;
+  uint64_t open_count = 0;
+  uint64_t write_count = 0;
+  uint64_t sync_count = 0;
+  std::set<std::string> synced_paths;
+  uint64_t file_system_sync_count = 0;
 
   runtime::task<runtime::io_result<runtime::FilePtr>> open(std::string path, runtime::OpenMode mode) override {
-    ++opens;
-    if (descriptors_used >= descriptors) return error<runtime::FilePtr>(EMFILE, "open", path);
+    ++open_count;
+    if (descriptors_used >= max_descriptors) return error<runtime::FilePtr>(EMFILE, "open", path);
     auto found = files.find(path);
     if (found == files.end()) {
       if (mode == runtime::OpenMode::read || mode == runtime::OpenMode::read_write)
@@ -142,9 +142,9 @@ class MemoryFileSystem : public runtime::FileSystem {
   runtime::task<runtime::io_result<std::vector<runtime::DirectoryEntry>>> list(std::string path) override {
     if (!directories.contains(path)) return error<std::vector<runtime::DirectoryEntry>>(ENOENT, "list", path);
     std::map<std::string, bool> names;
-    const auto add = [&](const std::string& inner, bool is_directory) {
-      if (!inner.starts_with(path + "/")) return;
-      const std::string rest = inner.substr(path.size() + 1);
+    const auto add = [&](const std::string& child_path, bool is_directory) {
+      if (!child_path.starts_with(path + "/")) return;
+      const std::string rest = child_path.substr(path.size() + 1);
       if (rest.find('/') == std::string::npos) names[rest] = is_directory;
     };
     for (const auto& [name, node] : files) add(name, false);
@@ -204,8 +204,9 @@ class MemoryFileSystem : public runtime::FileSystem {
       return runtime::ready(read_blocking(position, into));
     }
     runtime::io_result<size_t> read_blocking(uint64_t position, MutableByteView into) override {
-      if (const auto bad = owner_.unreadable.find(path_);
-          bad != owner_.unreadable.end() && position < bad->second.second && position + into.size() > bad->second.first)
+      if (const auto bad_range = owner_.unreadable_ranges.find(path_); bad_range != owner_.unreadable_ranges.end() &&
+                                                                       position < bad_range->second.second &&
+                                                                       position + into.size() > bad_range->second.first)
         return fail(runtime::IoError{EIO, "read", path_});
       const size_t size = position < node_->bytes.size() ? std::min(into.size(), node_->bytes.size() - position) : 0;
       if (size > 0) std::memcpy(into.data(), node_->bytes.data() + position, size);
@@ -218,14 +219,14 @@ class MemoryFileSystem : public runtime::FileSystem {
       return write_now(position, {&bytes, 1});
     }
     runtime::task<runtime::io_result<>> sync() override {
-      ++owner_.syncs;
-      owner_.synced.insert(path_);
+      ++owner_.sync_count;
+      owner_.synced_paths.insert(path_);
       if (owner_.on_sync) owner_.on_sync();
       if (owner_.fail_syncs_with != 0) return error<void>(owner_.fail_syncs_with, "fdatasync", path_);
       return done();
     }
     runtime::task<runtime::io_result<>> sync_file_system() override {
-      ++owner_.file_system_syncs;
+      ++owner_.file_system_sync_count;
       if (owner_.fail_syncs_with != 0) return error<void>(owner_.fail_syncs_with, "syncfs", path_);
       return done();
     }
@@ -239,7 +240,7 @@ class MemoryFileSystem : public runtime::FileSystem {
 
    private:
     runtime::io_result<> write_now(uint64_t position, std::span<const ByteView> parts) {
-      ++owner_.writes;
+      ++owner_.write_count;
       if (owner_.fail_writes_with != 0) return fail(runtime::IoError{owner_.fail_writes_with, "write", path_});
       for (const ByteView part : parts) {
         size_t size = part.size();
@@ -261,9 +262,9 @@ class MemoryFileSystem : public runtime::FileSystem {
   };
 
   template <class T>
-  static runtime::task<runtime::io_result<T>> error(int number, const char* operation, std::string subject) {
+  static runtime::task<runtime::io_result<T>> error(int error_number, const char* operation, std::string path) {
     return runtime::ready(
-        runtime::io_result<T>(std::unexpected(runtime::IoError{number, operation, std::move(subject)})));
+        runtime::io_result<T>(std::unexpected(runtime::IoError{error_number, operation, std::move(path)})));
   }
   static runtime::task<runtime::io_result<>> done() { return runtime::ready(runtime::io_result<>()); }
 
@@ -275,13 +276,13 @@ class MemoryEnvironment : public runtime::Environment {
   MemoryFileSystem disk;
   static constexpr int64_t first_clock_ms = 1'750'000'000'000;
   int64_t clock_ms = first_clock_ms;
-  int64_t lag_ms = 0;  // elapsed time not reflected in the wall clock; negative after a forward jump
-  std::string boot = "boot-1";
+  int64_t wall_clock_lag_ms = 0;  // elapsed time not reflected in the wall clock; negative after a forward jump
+  std::string current_boot_id = "boot-1";
 
-  void advance_ms(int64_t by) { disk.clock_ms = clock_ms += by; }
-  void jump_ms(int64_t by) {
-    advance_ms(by);
-    lag_ms -= by;
+  void advance_ms(int64_t delta_ms) { disk.clock_ms = clock_ms += delta_ms; }
+  void jump_ms(int64_t delta_ms) {
+    advance_ms(delta_ms);
+    wall_clock_lag_ms -= delta_ms;
   }
 
   [[nodiscard]] const std::vector<runtime::Shard*>& shards() const override { return shards_; }
@@ -289,22 +290,22 @@ class MemoryEnvironment : public runtime::Environment {
   [[nodiscard]] runtime::FileSystem& files() override { return disk; }
   [[nodiscard]] runtime::Network& network() override { MOLDAU_UNREACHABLE("a log needs no network"); }
   [[nodiscard]] int64_t wall_clock_ms() const override { return clock_ms; }
-  [[nodiscard]] int64_t uptime_ms() const override { return clock_ms - first_clock_ms + lag_ms; }
-  [[nodiscard]] std::string boot_id() const override { return boot; }
+  [[nodiscard]] int64_t uptime_ms() const override { return clock_ms - first_clock_ms + wall_clock_lag_ms; }
+  [[nodiscard]] std::string boot_id() const override { return current_boot_id; }
   [[nodiscard]] uint64_t random() override {
     return random_ = random_ * 6364136223846793005ULL + 1442695040888963407ULL;
   }
   // If set, off-shard jobs wait for finish_off_shard_work(). Otherwise they run immediately.
-  bool holds_off_shard_work = false;
+  bool defers_off_shard_work = false;
   int off_shard_job_count = 0;
   void finish_off_shard_work() {
-    holds_off_shard_work = false;
+    defers_off_shard_work = false;
     off_shard_released_.notify_all();
     shard_.drain();
   }
   runtime::task<void> run_off_shard(runtime::Job work) override {
     ++off_shard_job_count;
-    while (holds_off_shard_work) co_await off_shard_released_.wait();
+    while (defers_off_shard_work) co_await off_shard_released_.wait();
     work();
   }
 

@@ -24,14 +24,14 @@ Bytes newer_batch(Offset offset, int8_t magic = 3) {
 }
 
 // Writes eight records, of which the first four are flushed, followed by the raw bytes `tail`.
-void write(LogWorld& world, const Bytes& more) {
+void write(LogWorld& world, const Bytes& tail) {
   world.open();
   for (int i = 0; i < 4; ++i) {
     ASSERT_TRUE(append(world, batch_of(2)));
     if (i == 1) ASSERT_TRUE(now(world.log->flush()));
   }
   world.crash();
-  add(world.environment.disk.bytes_of(world.path(log_name)), more);
+  append_bytes(world.environment.disk.bytes_of(world.path(log_name)), tail);
 }
 
 enum class ShutdownKind : uint8_t { clean, killed, power_loss, power_loss_after_flush };
@@ -77,11 +77,11 @@ TEST_P(NewerFormat, fails_open_without_truncating_log) {
 
 TEST_P(NewerFormat, is_reported_when_followed_by_known_format) {
   LogWorld world;
-  Bytes more = newer_batch(Offset(8), 7);
-  Bytes known = batch_of(1);
-  protocol::patch_base_offset(known, Offset(11));
-  add(more, known);
-  write(world, more);
+  Bytes tail = newer_batch(Offset(8), 7);
+  Bytes known_format_batch = batch_of(1);
+  protocol::patch_base_offset(known_format_batch, Offset(11));
+  append_bytes(tail, known_format_batch);
+  write(world, tail);
   const Bytes original = world.environment.disk.bytes_of(world.path(log_name));
   const auto opened = reopen(world, GetParam());
   ASSERT_FALSE(opened);
@@ -107,9 +107,9 @@ TEST_P(NewerFormat, torn_tail_is_not_mistaken_for_newer_format) {
 TEST(NewerFormatInMetadataLog, fails_startup_without_suggesting_truncation) {
   LogWorld world;
   write(world, newer_batch(Offset(8)));
-  const auto checked = now(check_for_corruption(world.environment.disk, "/data/t-0"));
-  ASSERT_FALSE(checked);
-  EXPECT_THAT(checked.error().message,
+  const auto check_result = now(check_for_corruption(world.environment.disk, "/data/t-0"));
+  ASSERT_FALSE(check_result);
+  EXPECT_THAT(check_result.error().message,
               AllOf(HasSubstr(world.path(log_name)), HasSubstr("magic 3"), Not(HasSubstr("truncate"))));
 }
 

@@ -12,9 +12,9 @@ using runtime::task;
 
 OpenFiles::OpenFiles(runtime::FileSystem& files, size_t limit) : files_(files) {
   MOLDAU_ASSERT_MSG(limit >= 4, "one segment needs its log and three indexes");
-  const size_t indexes = std::max<size_t>(limit / 8, 1);
-  lists_[static_cast<size_t>(FileUse::index)].limit = indexes;
-  lists_[static_cast<size_t>(FileUse::records)].limit = limit - indexes;
+  const size_t index_limit = std::max<size_t>(limit / 8, 1);
+  lists_[static_cast<size_t>(FileUse::index)].limit = index_limit;
+  lists_[static_cast<size_t>(FileUse::records)].limit = limit - index_limit;
 }
 
 OpenFiles::~OpenFiles() { MOLDAU_ASSERT_MSG(open_count() == 0, "a log outlived its file cache"); }
@@ -47,16 +47,17 @@ void OpenFiles::touch(CachedFile& slot) {
   insert(slot);
 }
 
-bool OpenFiles::close_idle() {
-  const size_t before = open_count();
+bool OpenFiles::evict_lru_half() {
+  const size_t previous_count = open_count();
   for (LruList& list : lists_)
     for (size_t left = (list.count + 1) / 2; left > 0; --left) list.oldest->close();
-  return before > 0;
+  return previous_count > 0;
 }
 
 task<io_result<FilePtr>> OpenFiles::open(std::string path, runtime::OpenMode mode) {
   auto opened = co_await files_.open(path, mode);
-  while (!opened && opened.error().is_resource_exhausted() && close_idle()) opened = co_await files_.open(path, mode);
+  while (!opened && opened.error().is_resource_exhausted() && evict_lru_half())
+    opened = co_await files_.open(path, mode);
   co_return opened;
 }
 
@@ -69,7 +70,7 @@ task<io_result<FilePtr>> CachedFile::open(std::string path, runtime::OpenMode mo
   co_return opened;
 }
 
-void CachedFile::keep_open() {
+void CachedFile::pin() {
   if (file_ == nullptr || is_pinned_) return;
   cache_->remove(*this);
   is_pinned_ = true;

@@ -50,7 +50,7 @@ class OpenFiles {
   void insert(CachedFile& slot);
   void remove(CachedFile& slot);
   // Closes the least recently used half of the files. Returns false if none was open.
-  bool close_idle();
+  bool evict_lru_half();
 
   runtime::FileSystem& files_;
   LruList lists_[2];  // by FileUse
@@ -64,7 +64,7 @@ class CachedFile {
   ~CachedFile() { close(); }
 
   // Returns null if the file is not currently open.
-  [[nodiscard]] runtime::FilePtr if_open() {
+  [[nodiscard]] runtime::FilePtr get_if_open() {
     if (file_ != nullptr && !is_pinned_) cache_->touch(*this);
     return file_;
   }
@@ -73,7 +73,7 @@ class CachedFile {
   runtime::task<runtime::io_result<runtime::FilePtr>> open(std::string path, runtime::OpenMode mode);
   // Pins the file until close(): it is neither evicted nor counted toward the limit. Used for a file that is about to
   // be renamed or unlinked while it may still have readers.
-  void keep_open();
+  void pin();
   // Drops the cached handle. Called before the file is renamed or removed, and on destruction.
   void close();
   [[nodiscard]] runtime::FileSystem& files() { return cache_->files(); }

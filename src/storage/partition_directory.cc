@@ -34,9 +34,9 @@ std::string partition_directory_name(std::string_view topic, int32_t partition) 
 
 std::string partition_directory_name(std::string_view topic, int32_t partition, PartitionDirectoryKind kind,
                                      std::string_view unique) {
-  const std::string end = fmt::format("-{}.{}{}", partition, unique, suffix_of(kind));
-  if (kind != PartitionDirectoryKind::future) topic = topic.substr(0, name_max_bytes - end.size());
-  return std::string(topic) + end;
+  const std::string name_suffix = fmt::format("-{}.{}{}", partition, unique, suffix_of(kind));
+  if (kind != PartitionDirectoryKind::future) topic = topic.substr(0, name_max_bytes - name_suffix.size());
+  return std::string(topic) + name_suffix;
 }
 
 std::optional<PartitionDirectory> parse_partition_directory(std::string_view name) {

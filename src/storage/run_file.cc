@@ -56,27 +56,27 @@ task<io_result<>> write_in_place(FilePtr file, std::string text) {
 }  // namespace
 
 task<io_result<LastRun>> read_run_file(runtime::Environment& environment, std::string log_dir) {
-  LastRun last;
+  LastRun last_run;
   const std::string path = run_file_path_of(log_dir);
-  const auto read = co_await runtime::read_file(environment.files(), path, 4096);
-  if (!read && read.error().error_number == ENOENT) co_return last;
-  if (!read) co_return fail(read.error());
+  const auto contents = co_await runtime::read_file(environment.files(), path, 4096);
+  if (!contents && contents.error().error_number == ENOENT) co_return last_run;
+  if (!contents) co_return fail(contents.error());
   MOLDAU_CO_TRY(const runtime::FileStatus status, co_await environment.files().status(path));
-  const std::string_view text = as_text(*read);
+  const std::string_view text = as_text(*contents);
   const std::string_view boot_id = value_of(text, "boot.id=");
-  const std::string this_boot = environment.boot_id();
-  const bool may_be_same_boot = boot_id.empty() || this_boot.empty() || boot_id == this_boot;
-  last.is_different_boot = !may_be_same_boot;
-  const std::string_view flush = value_of(text, "flush=");
-  last.had_failed_flush = may_be_same_boot && !flush.empty() && !flush.starts_with("ok ");
+  const std::string current_boot_id = environment.boot_id();
+  const bool may_be_same_boot = boot_id.empty() || current_boot_id.empty() || boot_id == current_boot_id;
+  last_run.is_different_boot = !may_be_same_boot;
+  const std::string_view flush_state = value_of(text, "flush=");
+  last_run.had_failed_flush = may_be_same_boot && !flush_state.empty() && !flush_state.starts_with("ok ");
   const int64_t written_ms = parse_number_or(value_of(text, "written.ms="), -1);
   const bool is_original = std::abs(status.changed_ms - written_ms) <= max_ctime_skew_ms;
   const bool is_intact =
-      flush.starts_with("ok ") && without_checksum(text.substr(std::min(text.size(), flush_line_bytes)));
-  last.is_same_boot = is_intact && !this_boot.empty() && boot_id == this_boot && is_original;
-  if (MOLDAU_MUTANT("power-cut-taken-for-kill")) last.is_same_boot = true;
-  last.broker_epoch = parse_number_or(value_of(text, "broker.epoch="), -1);
-  co_return last;
+      flush_state.starts_with("ok ") && without_checksum(text.substr(std::min(text.size(), flush_line_bytes)));
+  last_run.is_same_boot = is_intact && !current_boot_id.empty() && boot_id == current_boot_id && is_original;
+  if (MOLDAU_MUTANT("power-cut-taken-for-kill")) last_run.is_same_boot = true;
+  last_run.broker_epoch = parse_number_or(value_of(text, "broker.epoch="), -1);
+  co_return last_run;
 }
 
 task<io_result<>> write_run_file(runtime::Environment& environment, std::string log_dir, int64_t broker_epoch) {

@@ -25,15 +25,16 @@ void SegmentLayout::add(const protocol::RecordBatchHeader& batch) {
 }
 
 const SealEntry* DirectorySeal::find(std::string_view topic, int32_t partition) const {
-  const auto name_of = [](const SealEntry& entry) { return std::pair(std::string_view(entry.topic), entry.partition); };
-  const auto found = std::ranges::lower_bound(entries, std::pair(topic, partition), {}, name_of);
-  return found != entries.end() && name_of(*found) == std::pair(topic, partition) ? &*found : nullptr;
+  const auto key_of = [](const SealEntry& entry) { return std::pair(std::string_view(entry.topic), entry.partition); };
+  const auto found = std::ranges::lower_bound(entries, std::pair(topic, partition), {}, key_of);
+  return found != entries.end() && key_of(*found) == std::pair(topic, partition) ? &*found : nullptr;
 }
 
 static void write_segment_summary(fmt::memory_buffer& text, const SegmentSummary& summary) {
   fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {}\n"), summary.base_offset.value(),
                  summary.size_bytes, summary.layout.end_offset.value(), int{summary.layout.is_dense},
-                 summary.layout.header_crc, summary.max_timestamp_ms, summary.aborted.count, summary.aborted.crc);
+                 summary.layout.header_crc, summary.max_timestamp_ms, summary.transaction_index.count,
+                 summary.transaction_index.crc);
 }
 
 static SegmentSummary read_segment_summary(TokenReader& tokens) {
@@ -41,7 +42,7 @@ static SegmentSummary read_segment_summary(TokenReader& tokens) {
           .size_bytes = tokens.number<uint32_t>(),
           .layout = {Offset(tokens.number()), tokens.number() != 0, tokens.number<uint32_t>()},
           .max_timestamp_ms = tokens.number(),
-          .aborted = {tokens.number<uint32_t>(), tokens.number<uint32_t>()}};
+          .transaction_index = {tokens.number<uint32_t>(), tokens.number<uint32_t>()}};
 }
 
 std::string encode_manifest(const std::vector<SegmentSummary>& segments) {
@@ -67,10 +68,10 @@ std::string encode_seal(const DirectorySeal& seal) {
   for (const auto& [topic, partition, topic_id, cleaner_offset, log] : seal.entries) {
     fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {} {} {} {} {} {} {} {} "), topic, partition,
                    topic_id.to_string(), cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
-                   log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.caught_up.at_ms,
-                   log.caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
-                   log.corruption.from.value(), int{log.corruption.is_incomplete});
-    write_segment_summary(text, log.active);
+                   log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.last_caught_up.at_ms,
+                   log.last_caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
+                   log.corruption.truncation_offset.value(), int{log.corruption.is_incomplete});
+    write_segment_summary(text, log.active_segment);
   }
   return with_checksum(fmt::to_string(text));
 }
@@ -94,17 +95,17 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
                                     .high_watermark = Offset(tokens.number()),
                                     .committed_epoch = LeaderEpoch(tokens.number<int32_t>()),
                                     .epochs_crc = tokens.number<uint32_t>(),
-                                    .caught_up = {tokens.number(), tokens.number()},
+                                    .last_caught_up = {tokens.number(), tokens.number()},
                                     .snapshot = {Offset(tokens.number()), tokens.number<uint32_t>()},
                                     .corruption = {Offset(tokens.number()), tokens.number() != 0},
-                                    .active = read_segment_summary(tokens)}});
+                                    .active_segment = read_segment_summary(tokens)}});
   if (tokens.failed()) return std::nullopt;
   return seal;
 }
 
-std::string encode_end(Offset end) { return with_checksum(fmt::format("{:020}\n", end.value())); }
+std::string encode_end_offset(Offset end) { return with_checksum(fmt::format("{:020}\n", end.value())); }
 
-std::optional<Offset> decode_end(std::string_view file) {
+std::optional<Offset> decode_end_offset(std::string_view file) {
   TokenReader tokens(without_checksum(file).value_or(""));
   const Offset end(tokens.number());
   return tokens.failed() ? std::nullopt : std::optional(end);

@@ -21,7 +21,7 @@ namespace moldau::storage {
 
 inline constexpr std::string_view manifest_file = "moldau.manifest";
 inline constexpr std::string_view seal_file = ".moldau_seal";
-inline constexpr std::string_view end_file = "moldau.end";
+inline constexpr std::string_view end_offset_file = "moldau.end";
 
 // Summarizes the base offsets and leader epochs of a segment's batches. A default-constructed layout means unknown, as
 // for a segment written by Apache Kafka.
@@ -32,17 +32,17 @@ struct SegmentLayout {
   bool is_dense = false;
   uint32_t header_crc = 0;  // covers each batch's base offset, leader epoch and CRC; 0 if unknown
 
-  [[nodiscard]] static SegmentLayout of_empty(Offset base_offset) { return {base_offset, true, 1}; }
+  [[nodiscard]] static SegmentLayout for_empty_segment(Offset base_offset) { return {base_offset, true, 1}; }
   void add(const protocol::RecordBatchHeader& batch);
 
   friend bool operator==(const SegmentLayout&, const SegmentLayout&) = default;
 };
 
 // Entry count and CRC of a transaction index.
-struct AbortedDigest {
+struct TransactionIndexDigest {
   uint32_t count = 0;
   uint32_t crc = 0;
-  friend bool operator==(const AbortedDigest&, const AbortedDigest&) = default;
+  friend bool operator==(const TransactionIndexDigest&, const TransactionIndexDigest&) = default;
 };
 
 struct SegmentSummary {
@@ -52,17 +52,17 @@ struct SegmentSummary {
   uint32_t size_bytes = 0;
   SegmentLayout layout;
   int64_t max_timestamp_ms = unknown_timestamp;
-  AbortedDigest aborted;
+  TransactionIndexDigest transaction_index;
   friend bool operator==(const SegmentSummary&, const SegmentSummary&) = default;
 };
 
 // Corruption that makes a replica untrustworthy. Excludes quarantined ranges (corrupt byte ranges that are withheld
 // from readers), which are repaired in place.
 struct LogCorruption {
-  Offset from = no_offset;     // offset at which to truncate the log and resume replication
-  bool is_incomplete = false;  // the log tail has lost records that may have been committed
+  Offset truncation_offset = no_offset;  // offset at which to truncate the log and resume replication
+  bool is_incomplete = false;            // the log tail has lost records that may have been committed
 
-  [[nodiscard]] bool needs_truncation() const { return from != no_offset; }
+  [[nodiscard]] bool needs_truncation() const { return truncation_offset != no_offset; }
   [[nodiscard]] bool is_corrupt() const { return needs_truncation() || is_incomplete; }
   friend bool operator==(const LogCorruption&, const LogCorruption&) = default;
 };
@@ -88,10 +88,10 @@ struct LogSeal {
   Offset high_watermark{0};
   LeaderEpoch committed_epoch = no_leader_epoch;  // leader epoch of the last committed record
   uint32_t epochs_crc = 0;
-  LastCaughtUp caught_up;
+  LastCaughtUp last_caught_up;
   SnapshotDigest snapshot;  // latest producer snapshot
   LogCorruption corruption;
-  SegmentSummary active;
+  SegmentSummary active_segment;
   friend bool operator==(const LogSeal&, const LogSeal&) = default;
 };
 
@@ -119,7 +119,7 @@ struct DirectorySeal {
 [[nodiscard]] std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file);
 [[nodiscard]] std::string encode_seal(const DirectorySeal& seal);
 [[nodiscard]] std::optional<DirectorySeal> decode_seal(std::string_view file);
-[[nodiscard]] std::string encode_end(Offset end);  // fixed length, so it can be overwritten in place
-[[nodiscard]] std::optional<Offset> decode_end(std::string_view file);
+[[nodiscard]] std::string encode_end_offset(Offset end);  // fixed length, so it can be overwritten in place
+[[nodiscard]] std::optional<Offset> decode_end_offset(std::string_view file);
 
 }  // namespace moldau::storage

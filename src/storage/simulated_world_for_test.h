@@ -23,7 +23,7 @@ inline LogOptions simulated_log_options() {
 struct SimulatedLogWorld {
   using Process = std::function<runtime::task<void>(runtime::Environment&)>;
   using Scenario = std::function<runtime::task<void>(Log&)>;
-  static constexpr int64_t limit_us = 600'000'000;
+  static constexpr int64_t timeout_us = 600'000'000;
 
   runtime::simulated::World world;
   runtime::simulated::Node& node;
@@ -37,7 +37,7 @@ struct SimulatedLogWorld {
   // Runs a process until it exits. Its log is abandoned without being flushed or closed.
   void run(Process process) {
     world.boot(node, std::move(process));
-    EXPECT_TRUE(world.run_until([this] { return !node.is_running(); }, limit_us)) << "the scenario did not finish";
+    EXPECT_TRUE(world.run_until([this] { return !node.is_running(); }, timeout_us)) << "the scenario did not finish";
   }
   void run(Scenario scenario) {
     run([this, body = std::move(scenario)](runtime::Environment& environment) {
@@ -61,20 +61,20 @@ struct SimulatedLogWorld {
   template <class Body>
   void run_until_idle(Body body) {
     start(std::move(body));
-    EXPECT_TRUE(world.run_until([this] { return is_finished; }, limit_us)) << "the scenario did not finish";
+    EXPECT_TRUE(world.run_until([this] { return is_finished; }, timeout_us)) << "the scenario did not finish";
   }
 
   void kill() { world.kill(node); }
-  void cut_power() { world.crash(node); }
+  void simulate_power_loss() { world.crash(node); }
 
  private:
   runtime::task<void> run_then_idle(runtime::Environment& environment, Process process) {
     co_await process(environment);
     is_finished = true;
-    co_await runtime::sleep_ms(limit_us);
+    co_await runtime::sleep_ms(timeout_us);
   }
 
-  runtime::task<void> with_log(runtime::Environment& environment, Scenario scenario, bool waits) {
+  runtime::task<void> with_log(runtime::Environment& environment, Scenario scenario, bool idles_afterward) {
     EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
     EXPECT_TRUE(co_await environment.files().sync_directory("/data"));  // as in LogDirectory::begin_run
     OpenFiles open_files(environment.files(), max_open_files);
@@ -89,7 +89,7 @@ struct SimulatedLogWorld {
     const std::unique_ptr<Log> log = std::move(*opened);
     co_await scenario(*log);
     is_finished = true;
-    if (waits) co_await runtime::sleep_ms(limit_us);
+    if (idles_afterward) co_await runtime::sleep_ms(timeout_us);
     co_await log->abandon();
   }
 };

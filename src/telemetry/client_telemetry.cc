@@ -20,12 +20,12 @@ bool has_elapsed(const std::optional<int64_t>& last_ms, int32_t interval_ms, int
 }
 
 // Replaces non-ASCII bytes with '?', because Prometheus rejects invalid UTF-8.
-std::string ascii(std::string text) {
+std::string sanitize_to_ascii(std::string text) {
   std::ranges::replace_if(text, [](char c) { return static_cast<unsigned char>(c) >= 0x80; }, '?');
   return text;
 }
 
-MetricFamily total(std::string name, std::string help, uint64_t value) {
+MetricFamily counter_family(std::string name, std::string help, uint64_t value) {
   MetricFamily family{.name = std::move(name), .help = std::move(help), .kind = MetricKind::counter, .samples = {}};
   family.samples.push_back({.value = static_cast<double>(value)});
   return family;
@@ -39,7 +39,7 @@ size_t exposed_bytes(const Client& client, const ReportedMetric& metric) {
 
 }  // namespace
 
-Limits Limits::of(size_t memory_limit_bytes, int32_t max_push_bytes) {
+Limits Limits::for_memory_limit(size_t memory_limit_bytes, int32_t max_push_bytes) {
   constexpr size_t client_bytes = 1024;
   Limits limits{.max_push_bytes = max_push_bytes};
   limits.max_clients = std::clamp<size_t>(memory_limit_bytes / 64 / client_bytes, 1, limits.max_clients);
@@ -47,12 +47,12 @@ Limits Limits::of(size_t memory_limit_bytes, int32_t max_push_bytes) {
   return limits;
 }
 
-void ClientTelemetry::clear_metrics(Instance& instance) {
+void ClientTelemetry::clear_metrics(ClientInstance& instance) {
   metric_count_ -= std::exchange(instance.metrics, {}).size();
   metrics_bytes_ -= std::exchange(instance.metrics_bytes, 0);
 }
 
-void ClientTelemetry::evict(Instances::iterator instance) {
+void ClientTelemetry::evict(ClientInstances::iterator instance) {
   clear_metrics(*instance);
   by_id_.erase(instance->client.instance_id);
   instances_.erase(instance);
@@ -69,8 +69,9 @@ void ClientTelemetry::evict_idle(int64_t now_ms) {
   }
 }
 
-ClientTelemetry::Instance& ClientTelemetry::instance_of(const Client& client, const metadata::MetadataImage& image,
-                                                        int64_t now_ms) {
+ClientTelemetry::ClientInstance& ClientTelemetry::get_or_create_instance(const Client& client,
+                                                                         const metadata::MetadataImage& image,
+                                                                         int64_t now_ms) {
   const auto found = by_id_.find(client.instance_id);
   if (found == by_id_.end()) {
     if (instances_.size() >= limits_.max_clients) evict(std::prev(instances_.end()));
@@ -79,10 +80,10 @@ ClientTelemetry::Instance& ClientTelemetry::instance_of(const Client& client, co
   } else {
     instances_.splice(instances_.begin(), instances_, found->second);
   }
-  Instance& instance = instances_.front();
+  ClientInstance& instance = instances_.front();
   const Subscription subscription = subscription_of(instance.client, image);
   if (std::exchange(instance.subscription_id, subscription.id) != subscription.id) {
-    instance.last_get_ms.reset();
+    instance.last_subscription_request_ms.reset();
     instance.last_push_ms.reset();
   }
   instance.push_interval_ms = subscription.push_interval_ms;
@@ -94,17 +95,17 @@ protocol::GetTelemetrySubscriptionsResponse ClientTelemetry::get_subscriptions(c
                                                                                const metadata::MetadataImage& image,
                                                                                int64_t now_ms) {
   protocol::GetTelemetrySubscriptionsResponse response;
-  Instance& instance = instance_of(client, image, now_ms);
+  ClientInstance& instance = get_or_create_instance(client, image, now_ms);
   const int32_t interval_ms = instance.push_interval_ms;
-  const bool is_due =
-      has_elapsed(instance.last_get_ms, interval_ms, now_ms) && has_elapsed(instance.last_push_ms, interval_ms, now_ms);
+  const bool is_due = has_elapsed(instance.last_subscription_request_ms, interval_ms, now_ms) &&
+                      has_elapsed(instance.last_push_ms, interval_ms, now_ms);
   const bool must_resubscribe = instance.last_error == ErrorCode::unknown_subscription_id ||
                                 instance.last_error == ErrorCode::unsupported_compression_type;
   if (!is_due && !must_resubscribe) {
     response.error_code = ErrorCode::throttling_quota_exceeded;
     return response;
   }
-  instance.last_get_ms = now_ms;
+  instance.last_subscription_request_ms = now_ms;
   instance.last_error = ErrorCode::none;
   response.client_instance_id = client.instance_id;
   response.subscription_id = instance.subscription_id;
@@ -118,14 +119,15 @@ protocol::GetTelemetrySubscriptionsResponse ClientTelemetry::get_subscriptions(c
   return response;
 }
 
-ErrorCode ClientTelemetry::admit(const Client& client, const Push& push, const metadata::MetadataImage& image,
-                                 int64_t now_ms) {
-  Instance& instance = instance_of(client, image, now_ms);
+ErrorCode ClientTelemetry::validate_push(const Client& client, const PushRequestInfo& push,
+                                         const metadata::MetadataImage& image, int64_t now_ms) {
+  ClientInstance& instance = get_or_create_instance(client, image, now_ms);
   const auto reject = [&instance](ErrorCode error) { return instance.last_error = error; };
   if (instance.has_terminated) return reject(ErrorCode::invalid_request);
   // The first push after GetTelemetrySubscriptions may be early, because clients add jitter to the interval.
   const bool is_first_push =
-      instance.last_get_ms && (!instance.last_push_ms || *instance.last_get_ms > *instance.last_push_ms);
+      instance.last_subscription_request_ms &&
+      (!instance.last_push_ms || *instance.last_subscription_request_ms > *instance.last_push_ms);
   const bool is_due = is_first_push || has_elapsed(instance.last_push_ms, instance.push_interval_ms, now_ms);
   if (!is_due && !push.is_terminating) return reject(ErrorCode::throttling_quota_exceeded);
   instance.last_push_ms = now_ms;
@@ -135,14 +137,14 @@ ErrorCode ClientTelemetry::admit(const Client& client, const Push& push, const m
   if (push.size_bytes > static_cast<size_t>(limits_.max_push_bytes)) return reject(ErrorCode::telemetry_too_large);
   instance.has_terminated = push.is_terminating;
   instance.last_error = ErrorCode::none;
-  ++pushes_;
+  ++push_count_;
   return ErrorCode::none;
 }
 
 void ClientTelemetry::store(const Uuid& instance_id, Report report) {
   const auto found = by_id_.find(instance_id);
   if (found == by_id_.end()) return;
-  Instance& instance = *found->second;
+  ClientInstance& instance = *found->second;
   clear_metrics(instance);
   for (ReportedMetric& metric : report.metrics) {
     const size_t bytes = exposed_bytes(instance.client, metric);
@@ -152,13 +154,13 @@ void ClientTelemetry::store(const Uuid& instance_id, Report report) {
     instance.metrics_bytes += bytes;
     instance.metrics.push_back(std::move(metric));
   }
-  dropped_ += report.dropped + report.metrics.size() - instance.metrics.size();
+  dropped_metric_count_ += report.dropped + report.metrics.size() - instance.metrics.size();
 }
 
 std::vector<MetricFamily> ClientTelemetry::collect(int64_t now_ms) {
   evict_idle(now_ms);
   std::map<std::string_view, MetricFamily> families;
-  for (const Instance& instance : instances_) {
+  for (const ClientInstance& instance : instances_) {
     for (const ReportedMetric& metric : instance.metrics) {
       MetricFamily& family = families[metric.name];
       if (family.name.empty()) {
@@ -168,19 +170,22 @@ std::vector<MetricFamily> ClientTelemetry::collect(int64_t now_ms) {
       }
       if (family.kind != metric.kind) continue;
       MetricSample& sample = family.samples.emplace_back(
-          MetricSample{.labels = {{"client_id", ascii(instance.client.client_id)},
+          MetricSample{.labels = {{"client_id", sanitize_to_ascii(instance.client.client_id)},
                                   {"client_instance_id", instance.client.instance_id.to_string()}},
                        .value = metric.value});
       for (const auto& [name, value] : metric.labels)
-        if (name != "client_id" && name != "client_instance_id") sample.labels.emplace_back(name, ascii(value));
+        if (name != "client_id" && name != "client_instance_id")
+          sample.labels.emplace_back(name, sanitize_to_ascii(value));
     }
   }
-  std::vector<MetricFamily> all;
-  all.push_back(total("moldau_client_metrics_pushes_total", "PushTelemetry requests accepted.", pushes_));
-  all.push_back(total("moldau_client_metrics_dropped_total",
-                      "Client metrics dropped because of a limit or an unsupported type.", dropped_));
-  for (auto& [name, family] : families) all.push_back(std::move(family));
-  return all;
+  std::vector<MetricFamily> all_families;
+  all_families.push_back(
+      counter_family("moldau_client_metrics_pushes_total", "PushTelemetry requests accepted.", push_count_));
+  all_families.push_back(counter_family("moldau_client_metrics_dropped_total",
+                                        "Client metrics dropped because of a limit or an unsupported type.",
+                                        dropped_metric_count_));
+  for (auto& [name, family] : families) all_families.push_back(std::move(family));
+  return all_families;
 }
 
 }  // namespace moldau::telemetry

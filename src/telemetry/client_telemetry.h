@@ -26,12 +26,12 @@ struct Limits {
   size_t max_metrics_bytes = 32 << 20;  // across all clients, as returned by collect()
 
   // Returns limits scaled to the node's memory limit.
-  [[nodiscard]] static Limits of(size_t memory_limit_bytes, int32_t max_push_bytes);
+  [[nodiscard]] static Limits for_memory_limit(size_t memory_limit_bytes, int32_t max_push_bytes);
 };
 inline constexpr size_t max_metrics_per_client = 1'000;
 
 // The fields of a PushTelemetry request, without the metrics payload.
-struct Push {
+struct PushRequestInfo {
   int32_t subscription_id = 0;
   int8_t compression_type = 0;
   size_t size_bytes = 0;
@@ -51,8 +51,8 @@ class ClientTelemetry {
   // Validates a push. Errors: INVALID_REQUEST after a terminating push; THROTTLING_QUOTA_EXCEEDED before the interval
   // has elapsed; UNKNOWN_SUBSCRIPTION_ID if the subscription is stale; UNSUPPORTED_COMPRESSION_TYPE;
   // TELEMETRY_TOO_LARGE.
-  [[nodiscard]] protocol::ErrorCode admit(const Client& client, const Push& push, const metadata::MetadataImage& image,
-                                          int64_t now_ms);
+  [[nodiscard]] protocol::ErrorCode validate_push(const Client& client, const PushRequestInfo& push,
+                                                  const metadata::MetadataImage& image, int64_t now_ms);
   // Replaces the client's metrics.
   void store(const Uuid& instance_id, Report report);
 
@@ -60,11 +60,11 @@ class ClientTelemetry {
   [[nodiscard]] std::vector<MetricFamily> collect(int64_t now_ms);
 
  private:
-  struct Instance {
+  struct ClientInstance {
     Client client;
     int32_t subscription_id = 0;
     int32_t push_interval_ms = 0;
-    std::optional<int64_t> last_get_ms;
+    std::optional<int64_t> last_subscription_request_ms;
     std::optional<int64_t> last_push_ms;
     int64_t last_seen_ms = 0;
     protocol::ErrorCode last_error = protocol::ErrorCode::none;
@@ -72,20 +72,21 @@ class ClientTelemetry {
     std::vector<ReportedMetric> metrics;
     size_t metrics_bytes = 0;
   };
-  using Instances = std::list<Instance>;
+  using ClientInstances = std::list<ClientInstance>;
 
-  [[nodiscard]] Instance& instance_of(const Client& client, const metadata::MetadataImage& image, int64_t now_ms);
-  void clear_metrics(Instance& instance);
+  [[nodiscard]] ClientInstance& get_or_create_instance(const Client& client, const metadata::MetadataImage& image,
+                                                       int64_t now_ms);
+  void clear_metrics(ClientInstance& instance);
   void evict_idle(int64_t now_ms);
-  void evict(Instances::iterator instance);
+  void evict(ClientInstances::iterator instance);
 
   Limits limits_;
-  Instances instances_;  // most recently seen first
-  std::map<Uuid, Instances::iterator> by_id_;
+  ClientInstances instances_;  // most recently seen first
+  std::map<Uuid, ClientInstances::iterator> by_id_;
   size_t metric_count_ = 0;
   size_t metrics_bytes_ = 0;
-  uint64_t pushes_ = 0;
-  uint64_t dropped_ = 0;
+  uint64_t push_count_ = 0;
+  uint64_t dropped_metric_count_ = 0;
 };
 
 }  // namespace moldau::telemetry

@@ -17,7 +17,7 @@ using ::testing::IsEmpty;
 constexpr auto client_metrics = metadata::ResourceType::client_metrics;
 constexpr int32_t interval_ms = 1000;
 
-metadata::MetadataImagePtr subscribed(const std::string& metrics = "*", const std::string& match = "") {
+metadata::MetadataImagePtr image_with_subscription(const std::string& metrics = "*", const std::string& match = "") {
   return metadata::image_with({config_record(client_metrics, "s", "metrics", metrics),
                                config_record(client_metrics, "s", "interval.ms", std::to_string(interval_ms)),
                                config_record(client_metrics, "s", "match", match)});
@@ -32,7 +32,7 @@ Client client(int64_t number = 1) {
           .port = 1234};
 }
 
-Report one_metric(double value = 1) {
+Report single_metric_report(double value = 1) {
   Report report;
   report.metrics.push_back({.name = "kafka_client_x", .kind = MetricKind::gauge, .labels = {}, .value = value});
   return report;
@@ -40,13 +40,13 @@ Report one_metric(double value = 1) {
 
 // A client that fetched its subscription at 0 ms.
 struct Subscriber {
-  metadata::MetadataImagePtr image = subscribed();
+  metadata::MetadataImagePtr image = image_with_subscription();
   ClientTelemetry telemetry{Limits{.max_push_bytes = 100}};
   int32_t subscription_id = telemetry.get_subscriptions(client(), *image, 0).subscription_id;
 
-  ErrorCode push(int64_t now_ms, Push push = {}) {
+  ErrorCode push(int64_t now_ms, PushRequestInfo push = {}) {
     if (push.subscription_id == 0) push.subscription_id = subscription_id;
-    return telemetry.admit(client(), push, *image, now_ms);
+    return telemetry.validate_push(client(), push, *image, now_ms);
   }
 };
 
@@ -68,8 +68,8 @@ TEST(Subscription, merges_all_matching_resources) {
   EXPECT_THAT(subscription.metrics, ElementsAre("org.apache.kafka.consumer.", "org.apache.kafka.producer."));
   EXPECT_EQ(subscription.push_interval_ms, 5000);
   EXPECT_NE(subscription.id, subscription_of(client(2), *image).id);
-  EXPECT_THAT(subscription_of(client(), *subscribed("a,*")).metrics, ElementsAre("*"));
-  EXPECT_THAT(subscription_of(client(), *subscribed("*", "client_id=sh")).metrics, IsEmpty())
+  EXPECT_THAT(subscription_of(client(), *image_with_subscription("a,*")).metrics, ElementsAre("*"));
+  EXPECT_THAT(subscription_of(client(), *image_with_subscription("*", "client_id=sh")).metrics, IsEmpty())
       << "the pattern must match the whole id";
   EXPECT_THAT(subscription_of(client(), metadata::MetadataImage{}).metrics, IsEmpty());
   EXPECT_TRUE(has_subscriptions(*image));
@@ -80,7 +80,7 @@ TEST(Subscription, merges_all_matching_resources) {
 
 TEST(ClientTelemetry, returns_the_subscription) {
   ClientTelemetry telemetry({});
-  const auto response = telemetry.get_subscriptions(client(), *subscribed(), 0);
+  const auto response = telemetry.get_subscriptions(client(), *image_with_subscription(), 0);
   EXPECT_EQ(response.error_code, ErrorCode::none);
   EXPECT_EQ(response.client_instance_id, id_of(1));
   EXPECT_THAT(response.requested_metrics, ElementsAre("*"));
@@ -96,8 +96,9 @@ TEST(ClientTelemetry, throttles_requests_within_the_push_interval) {
   EXPECT_EQ(subscriber.push(20), ErrorCode::none) << "the first push may come early";
   EXPECT_EQ(subscriber.push(interval_ms), ErrorCode::throttling_quota_exceeded);
   EXPECT_EQ(subscriber.push(20 + interval_ms), ErrorCode::none);
-  EXPECT_EQ(subscriber.telemetry.get_subscriptions(client(), *subscribed("other"), 30 + interval_ms).error_code,
-            ErrorCode::none)
+  EXPECT_EQ(
+      subscriber.telemetry.get_subscriptions(client(), *image_with_subscription("other"), 30 + interval_ms).error_code,
+      ErrorCode::none)
       << "a changed subscription is not throttled";
 }
 
@@ -124,8 +125,8 @@ TEST(ClientTelemetry, terminating_push_is_unthrottled_and_final) {
 TEST(ClientTelemetry, exposes_latest_metrics_until_the_client_expires) {
   Subscriber subscriber;
   ASSERT_EQ(subscriber.push(1), ErrorCode::none);
-  subscriber.telemetry.store(id_of(1), one_metric(5));
-  subscriber.telemetry.store(id_of(1), one_metric(6));
+  subscriber.telemetry.store(id_of(1), single_metric_report(5));
+  subscriber.telemetry.store(id_of(1), single_metric_report(6));
   const auto families = subscriber.telemetry.collect(60'000);
   const MetricFamily* family = find(families, "kafka_client_x");
   ASSERT_NE(family, nullptr);
@@ -137,16 +138,16 @@ TEST(ClientTelemetry, exposes_latest_metrics_until_the_client_expires) {
 }
 
 TEST(ClientTelemetry, client_and_metric_counts_are_bounded) {
-  const metadata::MetadataImagePtr image = subscribed();
+  const metadata::MetadataImagePtr image = image_with_subscription();
   ClientTelemetry telemetry({.max_clients = 3, .max_metrics = 2});
   for (int64_t number = 1; number <= 4; ++number) {
     (void)telemetry.get_subscriptions(client(number), *image, number);
-    telemetry.store(id_of(number), one_metric());
+    telemetry.store(id_of(number), single_metric_report());
   }
   const auto families = telemetry.collect(10);
   EXPECT_EQ(find(families, "kafka_client_x")->samples.size(), 2U);
   EXPECT_EQ(find(families, "moldau_client_metrics_dropped_total")->samples[0].value, 1);
-  telemetry.store(id_of(1), one_metric());
+  telemetry.store(id_of(1), single_metric_report());
   EXPECT_EQ(find(telemetry.collect(10), "kafka_client_x")->samples.size(), 2U) << "the first client was evicted";
 }
 

@@ -32,7 +32,7 @@ std::string string_field(pbf_reader message, protozero::pbf_tag_type tag) {
 }
 
 // Replaces everything except letters and digits with underscores.
-std::string identifier(std::string_view text) {
+std::string prometheus_identifier(std::string_view text) {
   std::string name(text);
   for (char& c : name)
     if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9'))) c = '_';
@@ -42,7 +42,7 @@ std::string identifier(std::string_view text) {
 std::string metric_name(std::string_view name, MetricKind kind) {
   constexpr std::string_view kafka_prefix = "org.apache.kafka.";
   if (name.starts_with(kafka_prefix)) name.remove_prefix(kafka_prefix.size());
-  std::string converted = "kafka_client_" + identifier(name);
+  std::string converted = "kafka_client_" + prometheus_identifier(name);
   if (kind == MetricKind::counter && !converted.ends_with("_total")) converted += "_total";
   return converted;
 }
@@ -73,7 +73,7 @@ std::string value_to_string(pbf_reader value) {
 
 void add_label(pbf_reader attribute, MetricLabels& labels) {
   if (labels.size() > max_labels) return;  // add_point() will drop the metric anyway
-  std::string name = identifier(string_field(attribute, 1));
+  std::string name = prometheus_identifier(string_field(attribute, 1));
   if (name.empty()) return;
   if (name.front() >= '0' && name.front() <= '9') name.insert(0, "_");
   if (std::ranges::find(labels, name, &MetricLabels::value_type::first) != labels.end()) return;
@@ -181,8 +181,8 @@ result<Report, std::string> decode_otlp(ByteView bytes, size_t limit) {
         for_each_message(scope_metrics, 2, [&](pbf_reader metric) { decoder.add(metric); });
       });
     });
-  } catch (const protozero::exception& malformed) {
-    return fail(std::string(malformed.what()));
+  } catch (const protozero::exception& error) {
+    return fail(std::string(error.what()));
   }
   return std::move(decoder.report);
 }

@@ -23,17 +23,17 @@ task<client_result<>> DeadLetterReader::begin(bool from_beginning) {
   MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, queries, client::Isolation::read_committed));
   for (size_t i = 0; i < found.size(); ++i) {
     if (found[i].error) co_return fail(*found[i].error);
-    (i % 2 == 0 ? positions_ : ends_)[found[i].partition] = found[i].offset;
+    (i % 2 == 0 ? positions_ : end_offsets_)[found[i].partition] = found[i].offset;
   }
   if (!from_beginning) {
-    MOLDAU_CO_TRY(const auto resent,
-                  co_await client::committed_offsets(cluster_, std::string(client::resending_group)));
-    for (const client::CommittedOffset& entry : resent)
+    MOLDAU_CO_TRY(const auto resend_offsets,
+                  co_await client::committed_offsets(cluster_, std::string(client::resend_group_id)));
+    for (const client::CommittedOffset& entry : resend_offsets)
       if (const auto it = positions_.find(entry.partition); it != positions_.end())
         it->second = std::max(it->second, entry.offset);
   }
   for (const auto& [partition, offset] : positions_)
-    if (offset < ends_[partition]) fetcher_.assign(partition, offset);
+    if (offset < end_offsets_[partition]) fetcher_.assign(partition, offset);
   co_return client_result<>{};
 }
 
@@ -42,13 +42,13 @@ task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read(int64_t dead
   while (dead_letters.empty() && !fetcher_.positions().empty()) {
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher_.poll(500));
     for (const client::FetchedPartition& entry : fetched) {
-      const int64_t end = ends_[entry.partition];
+      const int64_t end = end_offsets_[entry.partition];
       for (const client::FetchedRecord& record : entry.records) {
         if (record.offset >= end) break;
         auto dead_letter = client::read_dead_letter(entry.partition, record);
         if (dead_letter)
           dead_letters.push_back(*std::move(dead_letter));
-        else if (!co_await may_skip_strays())
+        else if (!co_await may_skip_invalid_records())
           co_return fail(std::move(dead_letter).error());
       }
       if (entry.error && !client::should_retry(*entry.error)) co_return fail(*entry.error);
@@ -60,9 +60,9 @@ task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read(int64_t dead
   co_return dead_letters;
 }
 
-int64_t DeadLetterReader::unread() const {
+int64_t DeadLetterReader::remaining_offsets() const {
   int64_t count = 0;
-  for (const auto& [partition, offset] : positions_) count += std::max<int64_t>(ends_.at(partition) - offset, 0);
+  for (const auto& [partition, offset] : positions_) count += std::max<int64_t>(end_offsets_.at(partition) - offset, 0);
   return count;
 }
 
@@ -70,7 +70,7 @@ int64_t DeadLetterReader::unread() const {
 // such a record must not block the dead letters after it. In a regular topic, however, the record means that the user
 // specified the wrong topic, which is an error. If the topic config cannot be read (for example, without
 // DescribeConfigs permission), the topic is classified by its name prefix.
-task<bool> DeadLetterReader::may_skip_strays() {
+task<bool> DeadLetterReader::may_skip_invalid_records() {
   if (!is_dead_letter_topic_) {
     const std::string name(client::dead_letter_enable_config);
     auto configs = co_await client::describe_topic_configs(cluster_, {topic_}, {name});
@@ -86,7 +86,7 @@ boost::json::object dead_letter_json(const DeadLetter& dead_letter) {
                            {"timestamp", dead_letter.timestamp_ms},
                            {"group", dead_letter.group},
                            {"reason", dead_letter.reason},
-                           {"deliveries", dead_letter.deliveries},
+                           {"deliveries", dead_letter.delivery_count},
                            {"source",
                             {{"topic", dead_letter.source.topic},
                              {"partition", dead_letter.source.partition},

@@ -15,7 +15,7 @@ class DeadLetterReader {
  public:
   // `options` limit the fetch size; the isolation level is always read_committed.
   DeadLetterReader(client::Cluster& cluster, std::string topic, client::FetchOptions options)
-      : cluster_(cluster), topic_(std::move(topic)), fetcher_(cluster, committed_only(options)) {}
+      : cluster_(cluster), topic_(std::move(topic)), fetcher_(cluster, with_read_committed(options)) {}
 
   // Looks up the offsets to read; call this before read(). Starts after the dead letters that were already resent,
   // unless `from_beginning` is set.
@@ -24,20 +24,20 @@ class DeadLetterReader {
   // environment's uptime reached `deadline_ms`.
   client::task<client::client_result<std::vector<client::DeadLetter>>> read(int64_t deadline_ms = INT64_MAX);
   // The number of offsets that remain to be read.
-  [[nodiscard]] int64_t unread() const;
+  [[nodiscard]] int64_t remaining_offsets() const;
 
  private:
-  static client::FetchOptions committed_only(client::FetchOptions options) {
+  static client::FetchOptions with_read_committed(client::FetchOptions options) {
     options.isolation = client::Isolation::read_committed;
     return options;
   }
-  client::task<bool> may_skip_strays();
+  client::task<bool> may_skip_invalid_records();
 
   client::Cluster& cluster_;
   std::string topic_;
   client::Fetcher fetcher_;
   std::map<client::TopicPartition, int64_t> positions_;
-  std::map<client::TopicPartition, int64_t> ends_;
+  std::map<client::TopicPartition, int64_t> end_offsets_;
   bool is_dead_letter_topic_ = false;  // cached from the topic config
 };
 

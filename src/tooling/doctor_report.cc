@@ -34,12 +34,12 @@ boost::json::array to_json(const std::vector<std::string>& lines) {
 }
 
 // The offset of the first record that the finding's group has not consumed.
-std::optional<int64_t> unread_offset(const ClusterSnapshot& snapshot, const doctor::Subject& subject) {
+std::optional<int64_t> first_unconsumed_offset(const ClusterSnapshot& snapshot, const doctor::Subject& subject) {
   const auto group = snapshot.groups.find(subject.group);
   if (group == snapshot.groups.end()) return std::nullopt;
   const auto position = group->second.positions.find({subject.topic, subject.partition});
-  if (position == group->second.positions.end() || !position->second.next) return std::nullopt;
-  return position->second.next->offset;
+  if (position == group->second.positions.end() || !position->second.next_record) return std::nullopt;
+  return position->second.next_record->offset;
 }
 
 boost::json::object to_json(const ClusterSnapshot& snapshot, const Finding& finding) {
@@ -47,7 +47,7 @@ boost::json::object to_json(const ClusterSnapshot& snapshot, const Finding& find
   if (!finding.subject.topic.empty()) json["topic"] = finding.subject.topic;
   if (finding.subject.partition >= 0) json["partition"] = finding.subject.partition;
   if (!finding.subject.group.empty()) json["group"] = finding.subject.group;
-  if (const auto offset = unread_offset(snapshot, finding.subject)) json["offset"] = *offset;
+  if (const auto offset = first_unconsumed_offset(snapshot, finding.subject)) json["offset"] = *offset;
   json["summary"] = finding.summary;
   json["evidence"] = to_json(finding.evidence);
   json["cure"] = to_json(finding.remedies);
@@ -86,11 +86,11 @@ std::string doctor_report(const ClusterSnapshot& snapshot, const Findings& findi
     if (count > max_findings_per_kind)
       text += fmt::format("{} of {} findings about {} are shown; --json lists all.\n\n", max_findings_per_kind,
                           format_count(static_cast<int64_t>(count)), pitfall);
-  const std::string_view scope = snapshot.not_examined.empty() ? "" : ", as far as could be checked";
+  const std::string_view caveat = snapshot.not_examined.empty() ? "" : ", as far as could be checked";
   if (findings.empty())
-    text += fmt::format("Healthy{}: nothing found.\n", scope);
+    text += fmt::format("Healthy{}: nothing found.\n", caveat);
   else if (doctor::is_healthy(findings))
-    text += fmt::format("Healthy{}, apart from notices.\n", scope);
+    text += fmt::format("Healthy{}, apart from notices.\n", caveat);
   for (const auto& [name, pending] : pending_by_topic(snapshot))
     if (pending.count > 0)
       text +=
@@ -103,14 +103,14 @@ std::string doctor_report(const ClusterSnapshot& snapshot, const Findings& findi
                       pluralize(static_cast<size_t>(snapshot.sampled_records), "record"),
                       format_size(static_cast<uint64_t>(snapshot.sampled_bytes)), format_duration(snapshot.window_ms));
   for (const auto& [reason, names] : snapshot.not_examined)
-    text +=
-        printable(fmt::format("Not examined: {}: {}", doctor::list_of({names.begin(), names.end()}), reason)) + "\n";
+    text += printable(fmt::format("Not examined: {}: {}", doctor::format_list({names.begin(), names.end()}), reason)) +
+            "\n";
   return text;
 }
 
 boost::json::object doctor_json(const ClusterSnapshot& snapshot, const Findings& findings) {
-  boost::json::array found;
-  for (const Finding& finding : findings) found.push_back(to_json(snapshot, finding));
+  boost::json::array findings_json;
+  for (const Finding& finding : findings) findings_json.push_back(to_json(snapshot, finding));
   boost::json::array skipped;
   for (const auto& [reason, names] : snapshot.not_examined)
     skipped.push_back(boost::json::object{{"reason", reason}, {"names", to_json({names.begin(), names.end()})}});
@@ -122,7 +122,7 @@ boost::json::object doctor_json(const ClusterSnapshot& snapshot, const Findings&
                             {"due", pending.due_count},
                             {"next_due_ms", pending.next_due_ms ? boost::json::value(*pending.next_due_ms) : nullptr}});
   return {{"healthy", doctor::is_healthy(findings)},
-          {"findings", std::move(found)},
+          {"findings", std::move(findings_json)},
           {"schedules", std::move(schedules)},
           {"not_examined", std::move(skipped)},
           {"examined", boost::json::object{{"brokers", snapshot.brokers.size()},

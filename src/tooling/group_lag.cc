@@ -12,26 +12,26 @@ using client::task;
 
 namespace {
 
-constexpr int fetch_rounds = 20;
+constexpr int max_fetch_attempts = 20;
 
 // Sets age_ms of each partition from the timestamp of the record at the committed offset.
-task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
+task<client_result<>> fetch_time_lags(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
   // A 1-byte limit fetches just one batch: the broker returns the first batch even if it exceeds the limit (KIP-74).
   client::Fetcher fetcher(cluster, client::for_preview({.partition_max_bytes = 1, .first_record_only = true}, 0));
   std::map<client::TopicPartition, PartitionLag*> pending;
   for (PartitionLag& lag : lags) {
-    if (lag.records() == 0) lag.age_ms = 0;
-    if (lag.records() <= 0) continue;
+    if (lag.lag_records() == 0) lag.age_ms = 0;
+    if (lag.lag_records() <= 0) continue;
     pending[lag.partition] = &lag;
-    fetcher.assign(lag.partition, std::max(lag.committed, lag.start));
+    fetcher.assign(lag.partition, std::max(lag.committed_offset, lag.log_start_offset));
   }
   const int64_t now_ms = cluster.environment().wall_clock_ms();
-  for (int round = 0; round < fetch_rounds && !pending.empty(); round += fetcher.has_buffered_records() ? 0 : 1) {
+  for (int round = 0; round < max_fetch_attempts && !pending.empty(); round += fetcher.has_buffered_records() ? 0 : 1) {
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(500));
     for (const auto& entry : fetched) {
       const auto it = pending.find(entry.partition);
       if (it == pending.end()) continue;
-      const bool is_at_end = entry.next_offset >= it->second->end;
+      const bool is_at_end = entry.next_offset >= it->second->end_offset;
       if (entry.records.empty() && !entry.error && !is_at_end) continue;  // no data records fetched yet
       if (!entry.records.empty() && entry.records.front().timestamp_ms >= 0)
         it->second->age_ms = std::max<int64_t>(0, now_ms - entry.records.front().timestamp_ms);
@@ -44,8 +44,8 @@ task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionL
   co_return client_result<>{};
 }
 
-task<void> find_in_flight(client::Cluster& cluster, const client::GroupDescription& group,
-                          std::vector<PartitionLag>& lags) {
+task<void> fetch_in_flight_records(client::Cluster& cluster, const client::GroupDescription& group,
+                                   std::vector<PartitionLag>& lags) {
   std::vector<client::TopicPartition> partitions;
   for (const PartitionLag& lag : lags)
     if (!lag.error) partitions.push_back(lag.partition);
@@ -56,8 +56,9 @@ task<void> find_in_flight(client::Cluster& cluster, const client::GroupDescripti
     // The partition leader learns of an offset reset only when a member next fetches. Until then, it reports stale
     // in-flight records, which are ignored here.
     const auto& ranges = it->second.ranges;
-    const bool is_stale = group.members.empty() && !ranges.empty() && ranges.front().first_offset != lag.committed;
-    lag.in_flight = is_stale ? client::InFlight{} : std::move(it->second);
+    const bool is_stale =
+        group.members.empty() && !ranges.empty() && ranges.front().first_offset != lag.committed_offset;
+    lag.in_flight = is_stale ? client::InFlightRecords{} : std::move(it->second);
   }
 }
 
@@ -68,7 +69,7 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
   const bool is_share_group = group.type == client::share_group_type;
   MOLDAU_CO_TRY(const auto committed, co_await client::offsets_of(cluster, group.id, group.type));
   for (const auto& offset : committed) {
-    by_partition[offset.partition].committed = offset.offset;
+    by_partition[offset.partition].committed_offset = offset.offset;
     by_partition[offset.partition].share_lag = offset.lag;
   }
   for (const auto& member : group.members) {
@@ -77,7 +78,7 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
       continue;
     }
     for (const auto& partition : member.assignment) by_partition[partition].member_id = member.id;
-    for (const auto& partition : member.target) by_partition[partition].target_member_id = member.id;
+    for (const auto& partition : member.target_assignment) by_partition[partition].target_member_id = member.id;
   }
   std::vector<PartitionLag> lags;
   std::vector<client::OffsetQuery> queries;
@@ -91,14 +92,14 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
   for (size_t i = 0; i < lags.size(); ++i) {
     const auto& start = found[2 * i];
     const auto& end = found[2 * i + 1];
-    if (!start.error) lags[i].start = start.offset;
+    if (!start.error) lags[i].log_start_offset = start.offset;
     if (end.error)
       lags[i].error = end.error;
     else
-      lags[i].end = end.offset;
+      lags[i].end_offset = end.offset;
   }
-  if (is_share_group) co_await find_in_flight(cluster, group, lags);
-  MOLDAU_CO_CHECK(co_await find_ages(cluster, lags));
+  if (is_share_group) co_await fetch_in_flight_records(cluster, group, lags);
+  MOLDAU_CO_CHECK(co_await fetch_time_lags(cluster, lags));
   co_return lags;
 }
 

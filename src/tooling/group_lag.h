@@ -12,22 +12,22 @@ namespace moldau::tooling {
 
 struct PartitionLag {
   client::TopicPartition partition;
-  int64_t committed = -1;            // -1 if none; for share groups, the share-partition start offset
+  int64_t committed_offset = -1;     // -1 if none; for share groups, the share-partition start offset
   std::optional<int64_t> share_lag;  // share groups only: number of unprocessed records; -1: unknown
-  int64_t start = -1;
-  int64_t end = -1;
-  int64_t age_ms = -1;                        // age of the first unconsumed record; -1 if unknown, 0 if caught up
-  std::string member_id;                      // current owner; empty if unassigned
-  std::string target_member_id;               // owner in the target assignment; differs during a rebalance
-  std::optional<client::InFlight> in_flight;  // share groups only, if reported by the leader
+  int64_t log_start_offset = -1;
+  int64_t end_offset = -1;
+  int64_t age_ms = -1;           // age of the first unconsumed record; -1 if unknown, 0 if caught up
+  std::string member_id;         // current owner; empty if unassigned
+  std::string target_member_id;  // owner in the target assignment; differs during a rebalance
+  std::optional<client::InFlightRecords> in_flight;  // share groups only, if reported by the leader
   std::optional<client::Error> error;
 
   // Returns the number of unconsumed records (for a share group, unprocessed records), or -1 if unknown. Records below
   // the log start offset do not count.
-  [[nodiscard]] int64_t records() const {
+  [[nodiscard]] int64_t lag_records() const {
     if (share_lag) return *share_lag;
-    if (committed < 0 || end < 0) return -1;
-    return std::max<int64_t>(0, end - std::max(committed, start));
+    if (committed_offset < 0 || end_offset < 0) return -1;
+    return std::max<int64_t>(0, end_offset - std::max(committed_offset, log_start_offset));
   }
 };
 

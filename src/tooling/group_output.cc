@@ -17,7 +17,7 @@ namespace {
 
 using client::GroupDescription;
 using client::GroupMember;
-using client::InFlight;
+using client::InFlightRecords;
 using enum Table::Align;
 
 boost::json::value json_or_null(int64_t number) {
@@ -39,7 +39,7 @@ boost::json::object member_json(const GroupMember& member, const std::string& gr
   boost::json::object json{{"member", member.id},
                            {"client", member.client_id},
                            {"host", member.host},
-                           {"protocol", member.has_classic_protocol ? "classic" : group_type},
+                           {"protocol", member.uses_classic_protocol ? "classic" : group_type},
                            {"topics", boost::json::array(member.topics.begin(), member.topics.end())},
                            {"partitions", member.assignment.size()},
                            {"assignment", partitions_json(member.assignment)}};
@@ -48,20 +48,20 @@ boost::json::object member_json(const GroupMember& member, const std::string& gr
   if (member.epoch == client::static_leave_epoch) json["away"] = true;
   if (member.epoch >= 0) {
     json["epoch"] = member.epoch;
-    json["target"] = partitions_json(member.target);
+    json["target"] = partitions_json(member.target_assignment);
   }
   return json;
 }
 
-std::string_view state_name(const InFlight::Range& range) {
-  if (range.state == InFlight::Range::State::acquired) return "locked";
-  if (range.state == InFlight::Range::State::archiving) return "given up";
+std::string_view state_name(const InFlightRecords::Range& range) {
+  if (range.state == InFlightRecords::Range::State::acquired) return "locked";
+  if (range.state == InFlightRecords::Range::State::archiving) return "given up";
   return range.remaining_ms > 0 ? "backing off" : "available";
 }
 
-boost::json::object in_flight_json(const InFlight& records) {
+boost::json::object in_flight_json(const InFlightRecords& records) {
   boost::json::array ranges;
-  for (const InFlight::Range& range : records.ranges) {
+  for (const InFlightRecords::Range& range : records.ranges) {
     boost::json::object json{{"first", range.first_offset},
                              {"last", range.last_offset},
                              {"state", state_name(range)},
@@ -70,17 +70,17 @@ boost::json::object in_flight_json(const InFlight& records) {
     if (!range.member_id.empty()) json["member"] = range.member_id;
     ranges.push_back(std::move(json));
   }
-  return {{"records", records.count}, {"waiting_for_key", records.waiting_for_key}, {"ranges", std::move(ranges)}};
+  return {{"records", records.count}, {"waiting_for_key", records.blocked_by_key_count}, {"ranges", std::move(ranges)}};
 }
 
 boost::json::object lag_json(const PartitionLag& lag) {
   boost::json::object json{
       {"topic", lag.partition.topic},
       {"partition", lag.partition.partition},
-      {"committed", json_or_null(lag.committed)},
-      {"start", json_or_null(lag.start)},
-      {"end", json_or_null(lag.end)},
-      {"lag", json_or_null(lag.records())},
+      {"committed", json_or_null(lag.committed_offset)},
+      {"start", json_or_null(lag.log_start_offset)},
+      {"end", json_or_null(lag.end_offset)},
+      {"lag", json_or_null(lag.lag_records())},
       {"lag_seconds",
        lag.age_ms < 0 ? boost::json::value(nullptr) : boost::json::value(static_cast<double>(lag.age_ms) / 1000)}};
   if (!lag.member_id.empty()) json["member"] = lag.member_id;
@@ -111,15 +111,16 @@ std::string summary_text(const GroupDescription& group) {
   std::string text = fmt::format("Group {}\n  state        {}\n  type         {}{}\n", printable(group.id), group.state,
                                  group.type, group.protocol.empty() ? "" : ", assignor " + printable(group.protocol));
   if (group.epoch >= 0)
-    text += fmt::format("  epoch        {}, target assignment {}\n", group.epoch, group.target_epoch);
+    text += fmt::format("  epoch        {}, target assignment {}\n", group.epoch, group.assignment_epoch);
   text += fmt::format("  coordinator  {}\n  members      {}", group.coordinator, group.members.size());
-  const auto classic = std::ranges::count_if(group.members, &GroupMember::has_classic_protocol);
-  if (group.type != "classic" && classic > 0) text += fmt::format(", {} with the classic protocol", classic);
+  const auto classic_member_count = std::ranges::count_if(group.members, &GroupMember::uses_classic_protocol);
+  if (group.type != "classic" && classic_member_count > 0)
+    text += fmt::format(", {} with the classic protocol", classic_member_count);
   return text + "\n";
 }
 
-std::string range_state_text(const InFlight::Range& range) {
-  if (range.state == InFlight::Range::State::archiving) return "pending dead-letter topic write";
+std::string range_state_text(const InFlightRecords::Range& range) {
+  if (range.state == InFlightRecords::Range::State::archiving) return "pending dead-letter topic write";
   if (range.remaining_ms == 0) return std::string(state_name(range));
   return fmt::format("{}, {} left", state_name(range), format_duration(range.remaining_ms));
 }
@@ -127,24 +128,24 @@ std::string range_state_text(const InFlight::Range& range) {
 // Lists each partition's lowest-offset in-flight records, because those keep the share-partition start offset from
 // advancing.
 std::string in_flight_text(const std::vector<PartitionLag>& lags) {
-  constexpr size_t ranges_per_partition = 5;
+  constexpr size_t max_ranges_per_partition = 5;
   Table table({{"IN FLIGHT"}, {"DELIVERIES", right}, {"STATE"}, {"MEMBER"}});
   int64_t waiting_for_key = 0;
-  int64_t not_listed = 0;
+  int64_t omitted_count = 0;
   for (const PartitionLag& lag : lags) {
     if (!lag.in_flight) continue;
-    waiting_for_key += lag.in_flight->waiting_for_key;
-    not_listed += lag.in_flight->count - lag.in_flight->waiting_for_key;
-    for (const InFlight::Range& range : lag.in_flight->ranges | std::views::take(ranges_per_partition)) {
+    waiting_for_key += lag.in_flight->blocked_by_key_count;
+    omitted_count += lag.in_flight->count - lag.in_flight->blocked_by_key_count;
+    for (const InFlightRecords::Range& range : lag.in_flight->ranges | std::views::take(max_ranges_per_partition)) {
       std::string position = fmt::format("{}-{}@{}", lag.partition.topic, lag.partition.partition, range.first_offset);
       if (range.last_offset > range.first_offset) position += fmt::format("..{}", range.last_offset);
       table.add({position, std::to_string(range.delivery_count), range_state_text(range), or_dash(range.member_id)});
-      not_listed -= range.last_offset - range.first_offset + 1;
+      omitted_count -= range.last_offset - range.first_offset + 1;
     }
   }
   if (table.is_empty()) return "";
   std::string text = "\n" + table.to_string();
-  if (not_listed > 0) text += fmt::format("In flight, but not listed: {}\n", format_count(not_listed));
+  if (omitted_count > 0) text += fmt::format("In flight, but not listed: {}\n", format_count(omitted_count));
   if (waiting_for_key > 0)
     text += fmt::format("Waiting for an earlier record with the same key: {}\n", format_count(waiting_for_key));
   return text;
@@ -161,19 +162,20 @@ std::string share_group_lags_text(const std::vector<PartitionLag>& lags) {
                {"IN FLIGHT", right},
                {"OLDEST", right}});
   int64_t total = 0;
-  size_t unknown = 0;
+  size_t unknown_lag_count = 0;
   for (const PartitionLag& lag : lags) {
-    const int64_t remaining = lag.records();
-    if (remaining < 0) ++unknown;
+    const int64_t remaining = lag.lag_records();
+    if (remaining < 0) ++unknown_lag_count;
     total += std::max<int64_t>(0, remaining);
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
-               lag.committed < 0 ? "-" : format_count(lag.committed), lag.end < 0 ? "?" : format_count(lag.end),
-               remaining < 0 ? "-" : format_count(remaining), lag.in_flight ? format_count(lag.in_flight->count) : "-",
+               lag.committed_offset < 0 ? "-" : format_count(lag.committed_offset),
+               lag.end_offset < 0 ? "?" : format_count(lag.end_offset), remaining < 0 ? "-" : format_count(remaining),
+               lag.in_flight ? format_count(lag.in_flight->count) : "-",
                lag.age_ms < 0 ? "-" : format_duration(lag.age_ms)});
   }
   return table.to_string() +
          fmt::format("Unprocessed records: {}{}\n", format_count(total),
-                     unknown > 0 ? ", and unknown for " + pluralize(unknown, "partition") : "") +
+                     unknown_lag_count > 0 ? ", and unknown for " + pluralize(unknown_lag_count, "partition") : "") +
          in_flight_text(lags);
 }
 
@@ -187,20 +189,20 @@ std::string lags_text(const std::vector<PartitionLag>& lags) {
                {"BEHIND", right},
                {"MEMBER"}});
   int64_t total = 0;
-  int64_t unknown = 0;  // partitions without a committed offset
+  int64_t unknown_lag_count = 0;  // partitions without a committed offset
   for (const PartitionLag& lag : lags) {
-    const int64_t records = lag.records();
+    const int64_t records = lag.lag_records();
     if (records > 0) total += records;
-    if (records < 0) ++unknown;
+    if (records < 0) ++unknown_lag_count;
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
-               lag.committed < 0 ? "-" : format_count(lag.committed), lag.end < 0 ? "?" : format_count(lag.end),
-               records < 0 ? "-" : format_count(records), lag.age_ms < 0 ? "-" : format_duration(lag.age_ms),
-               change_text(lag.member_id, lag.target_member_id)});
+               lag.committed_offset < 0 ? "-" : format_count(lag.committed_offset),
+               lag.end_offset < 0 ? "?" : format_count(lag.end_offset), records < 0 ? "-" : format_count(records),
+               lag.age_ms < 0 ? "-" : format_duration(lag.age_ms), change_text(lag.member_id, lag.target_member_id)});
   }
   std::string text = fmt::format("Total lag: {} record{}", format_count(total), total == 1 ? "" : "s");
-  if (unknown > 0)
-    text +=
-        fmt::format(", and unknown for {} partition{} without a committed offset", unknown, unknown == 1 ? "" : "s");
+  if (unknown_lag_count > 0)
+    text += fmt::format(", and unknown for {} partition{} without a committed offset", unknown_lag_count,
+                        unknown_lag_count == 1 ? "" : "s");
   return table.to_string() + text + "\n";
 }
 
@@ -209,7 +211,7 @@ std::string members_text(const std::vector<GroupMember>& members) {
       {{"MEMBER"}, {"INSTANCE"}, {"CLIENT"}, {"HOST"}, {"EPOCH", right}, {"PARTITIONS", right}, {"SUBSCRIPTION"}});
   for (const GroupMember& member : members) {
     table.add({member.id, member.instance_id.value_or("-"), member.client_id, member.host, epoch_text(member),
-               change_text(std::to_string(member.assignment.size()), std::to_string(member.target.size())),
+               change_text(std::to_string(member.assignment.size()), std::to_string(member.target_assignment.size())),
                subscription_text(member)});
   }
   return table.to_string();
@@ -247,7 +249,7 @@ boost::json::object group_json(const GroupDescription& group, const std::vector<
                            {"partitions", std::move(partitions)}};
   if (group.epoch >= 0) {
     json["epoch"] = group.epoch;
-    json["target_epoch"] = group.target_epoch;
+    json["target_epoch"] = group.assignment_epoch;
   }
   return json;
 }

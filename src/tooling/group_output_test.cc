@@ -14,36 +14,37 @@ client::GroupDescription reconciling_group() {
                                  .type = "consumer",
                                  .protocol = "uniform",
                                  .epoch = 7,
-                                 .target_epoch = 7,
+                                 .assignment_epoch = 7,
                                  .coordinator = "127.0.0.1:9092"};
   group.members = {{.id = "a",
                     .client_id = "one",
                     .host = "/10.0.0.1",
                     .topics = {"orders"},
                     .assignment = {{"orders", 0}, {"orders", 1}},
-                    .target = {{"orders", 0}},
+                    .target_assignment = {{"orders", 0}},
                     .epoch = 6,
-                    .has_classic_protocol = false},
+                    .uses_classic_protocol = false},
                    {.id = "b",
                     .instance_id = "static",
                     .client_id = "two",
                     .host = "/10.0.0.2",
                     .topics = {"payments"},
                     .topic_regex = "ord.*",
-                    .target = {{"orders", 1}},
+                    .target_assignment = {{"orders", 1}},
                     .epoch = 7}};
   return group;
 }
 
 std::vector<PartitionLag> lags() {
-  return {{.partition = {"orders", 0},
-           .committed = 1200,
-           .start = 0,
-           .end = 1500,
-           .age_ms = 4000,
-           .member_id = "a",
-           .target_member_id = "a"},
-          {.partition = {"orders", 1}, .start = 0, .end = 20, .member_id = "a", .target_member_id = "b"}};
+  return {
+      {.partition = {"orders", 0},
+       .committed_offset = 1200,
+       .log_start_offset = 0,
+       .end_offset = 1500,
+       .age_ms = 4000,
+       .member_id = "a",
+       .target_member_id = "a"},
+      {.partition = {"orders", 1}, .log_start_offset = 0, .end_offset = 20, .member_id = "a", .target_member_id = "b"}};
 }
 
 TEST(GroupOutput, shows_current_and_target_owners) {
@@ -84,9 +85,13 @@ TEST(GroupOutput, json_includes_current_and_target_assignments) {
 
 TEST(GroupOutput, shows_share_group_lag) {
   client::GroupDescription group{.id = "workers", .state = "Stable", .type = "share", .coordinator = "127.0.0.1:9092"};
-  group.members = {{.id = "a", .has_classic_protocol = false}};
-  const std::vector<PartitionLag> lags{
-      {.partition = {"jobs", 0}, .committed = 1200, .share_lag = 3, .start = 0, .end = 1500, .age_ms = 4000}};
+  group.members = {{.id = "a", .uses_classic_protocol = false}};
+  const std::vector<PartitionLag> lags{{.partition = {"jobs", 0},
+                                        .committed_offset = 1200,
+                                        .share_lag = 3,
+                                        .log_start_offset = 0,
+                                        .end_offset = 1500,
+                                        .age_ms = 4000}};
   EXPECT_THAT(group_text(group, lags), ::testing::HasSubstr("TOPIC  PARTITION  START    END  LAG  IN FLIGHT  OLDEST\n"
                                                             "jobs           0  1,200  1,500    3          -   4.0 s\n"
                                                             "Unprocessed records: 3\n"));
@@ -96,16 +101,16 @@ TEST(GroupOutput, shows_share_group_lag) {
 }
 
 TEST(GroupOutput, lists_in_flight_records_and_counts_the_rest) {
-  using enum client::InFlight::Range::State;
+  using enum client::InFlightRecords::Range::State;
   const client::GroupDescription group{.id = "workers", .state = "Stable", .type = "share"};
-  const client::InFlight records{.count = 50,
-                                 .waiting_for_key = 30,
-                                 .ranges = {{7, 7, archiving, 5, "", 0},
-                                            {8, 8, available, 2, "", 4'000},
-                                            {9, 9, available, 1, "", 0},
-                                            {10, 19, acquired, 1, "a", 27'000}}};
+  const client::InFlightRecords records{.count = 50,
+                                        .blocked_by_key_count = 30,
+                                        .ranges = {{7, 7, archiving, 5, "", 0},
+                                                   {8, 8, available, 2, "", 4'000},
+                                                   {9, 9, available, 1, "", 0},
+                                                   {10, 19, acquired, 1, "a", 27'000}}};
   const std::vector<PartitionLag> lags{
-      {.partition = {"jobs", 0}, .committed = 7, .share_lag = 60, .in_flight = records}};
+      {.partition = {"jobs", 0}, .committed_offset = 7, .share_lag = 60, .in_flight = records}};
   EXPECT_THAT(group_text(group, lags),
               ::testing::HasSubstr("IN FLIGHT      DELIVERIES  STATE                            MEMBER\n"
                                    "jobs-0@7                5  pending dead-letter topic write  -\n"
@@ -120,7 +125,7 @@ TEST(GroupOutput, lists_in_flight_records_and_counts_the_rest) {
 TEST(GroupOutput, shows_only_group_level_overrides) {
   using enum client::ConfigEntry::Source;
   const client::ConfigEntries settings{{"a", {.name = "a", .value = "1", .source = group}},
-                                       {"b", {.name = "b", .value = "2", .source = fallback}},
+                                       {"b", {.name = "b", .value = "2", .source = default_config}},
                                        {"c", {.name = "c", .value = "3", .source = group}}};
   EXPECT_THAT(group_text(reconciling_group(), lags(), settings),
               ::testing::HasSubstr("  settings     a=1\n               c=3\n\n"));

@@ -13,8 +13,9 @@ TEST(PartitionList, parses_a_topic_and_its_partitions) {
 }
 
 TEST(PartitionList, rejects_invalid_lists) {
-  for (const char* wrong : {"", ":1", "t:", "t:a", "t:1,", "t:-1", "t:3-1", "t:1-", "t:99999999999", "t:0-999999999"})
-    EXPECT_FALSE(parse_partition_list(wrong)) << wrong;
+  for (const char* invalid_input :
+       {"", ":1", "t:", "t:a", "t:1,", "t:-1", "t:3-1", "t:1-", "t:99999999999", "t:0-999999999"})
+    EXPECT_FALSE(parse_partition_list(invalid_input)) << invalid_input;
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace moldau::tooling {
 
 namespace {
 
-constexpr std::string_view field_letters = "tpoTIkvhKV";
+constexpr std::string_view placeholder_codes = "tpoTIkvhKV";
 
 std::string_view text_of(const std::optional<Bytes>& bytes) { return bytes ? as_text(*bytes) : std::string_view{}; }
 
@@ -65,7 +65,7 @@ std::optional<RecordFormat> RecordFormat::parse(std::string_view text) {
   if (text == "full") text = "%I  %t-%p@%o  %k  %v  %h\\n";
   if (text.find('%') == std::string_view::npos) return std::nullopt;
   std::string literal;
-  bool has_line_end = false;
+  bool has_terminator = false;
   for (size_t i = 0; i < text.size(); ++i) {
     const char next = i + 1 < text.size() ? text[i + 1] : '\0';
     if (text[i] == '\\' && next != '\0') {
@@ -73,14 +73,14 @@ std::optional<RecordFormat> RecordFormat::parse(std::string_view text) {
       switch (next) {
         case 'n':
           literal += '\n';
-          has_line_end = true;
+          has_terminator = true;
           break;
         case 't':
           literal += '\t';
           break;
         case '0':
           literal += '\0';
-          has_line_end = true;
+          has_terminator = true;
           break;
         case '\\':
           literal += '\\';
@@ -92,17 +92,17 @@ std::optional<RecordFormat> RecordFormat::parse(std::string_view text) {
       ++i;
       if (next == '%') {
         literal += '%';
-      } else if (next != '\0' && field_letters.find(next) != std::string_view::npos) {
+      } else if (next != '\0' && placeholder_codes.find(next) != std::string_view::npos) {
         format.parts_.emplace_back(std::exchange(literal, {}), next);
       } else {
         return std::nullopt;
       }
     } else {
-      if (text[i] == '\n') has_line_end = true;
+      if (text[i] == '\n') has_terminator = true;
       literal += text[i];
     }
   }
-  if (!has_line_end) literal += '\n';
+  if (!has_terminator) literal += '\n';
   format.parts_.emplace_back(std::move(literal), '\0');
   return format;
 }

@@ -29,7 +29,8 @@ TEST(RecordFormat, template_expands_its_fields) {
   client::FetchedRecord tombstone = record();
   tombstone.value.reset();
   EXPECT_EQ((*RecordFormat::parse("%k=%v (%V)"))(partition, tombstone), "k= (-1)\n");
-  for (const char* wrong : {"", "values", "%", "%x", "%v\\x"}) EXPECT_FALSE(RecordFormat::parse(wrong)) << wrong;
+  for (const char* invalid_input : {"", "values", "%", "%x", "%v\\x"})
+    EXPECT_FALSE(RecordFormat::parse(invalid_input)) << invalid_input;
 }
 
 TEST(RecordFormat, json_distinguishes_null_text_and_binary_values) {

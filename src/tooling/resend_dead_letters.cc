@@ -20,12 +20,12 @@ using client::Error;
 using client::OutgoingRecord;
 using client::task;
 
-constexpr int record_fetch_rounds = 20;
-constexpr int64_t records_per_transaction = 500;
+constexpr int max_record_fetch_attempts = 20;
+constexpr int64_t max_records_per_transaction = 500;
 
 // Returns fetch options that reject oversized fields instead of truncating them, so that a truncated record is never
 // resent.
-client::FetchOptions for_whole_records(client::FetchOptions options, size_t field_max_bytes) {
+client::FetchOptions untruncated_fetch_options(client::FetchOptions options, size_t field_max_bytes) {
   options = client::for_preview(options, field_max_bytes);
   options.truncate_fields = false;
   return options;
@@ -33,14 +33,15 @@ client::FetchOptions for_whole_records(client::FetchOptions options, size_t fiel
 
 // Fetches the source record for a dead letter that does not contain a copy of it. Returns nullopt if the source record
 // has been deleted or has expired.
-task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& cluster, const DeadLetter& dead_letter,
-                                                               size_t field_max_bytes) {
+task<client_result<std::optional<OutgoingRecord>>> fetch_source_record(client::Cluster& cluster,
+                                                                       const DeadLetter& dead_letter,
+                                                                       size_t field_max_bytes) {
   std::optional<OutgoingRecord> none;
   // A 1-byte limit fetches just one batch: the broker returns the first batch even if it exceeds the limit (KIP-74).
-  client::Fetcher fetcher(cluster,
-                          for_whole_records({.partition_max_bytes = 1, .first_record_only = true}, field_max_bytes));
+  client::Fetcher fetcher(
+      cluster, untruncated_fetch_options({.partition_max_bytes = 1, .first_record_only = true}, field_max_bytes));
   fetcher.assign(dead_letter.source, dead_letter.source_offset);
-  for (int round = 0; round < record_fetch_rounds; ++round) {
+  for (int round = 0; round < max_record_fetch_attempts; ++round) {
     MOLDAU_CO_TRY(auto fetched, co_await fetcher.poll(500));
     for (client::FetchedPartition& entry : fetched) {
       if (entry.error && entry.error->code == protocol::ErrorCode::offset_out_of_range) co_return none;
@@ -88,9 +89,9 @@ task<client_result<ResendTarget>> look_up_topic(client::Cluster& cluster, std::s
     co_return fail(std::move(found).error());
   }
   topic.metadata = *std::move(found);
-  const std::string limit = "max.message.bytes";
-  if (auto configs = co_await client::describe_topic_configs(cluster, {name}, {limit}))
-    topic.max_message_bytes = client::config_as_number((*configs)[name], limit).value_or(INT64_MAX);
+  const std::string config_name = "max.message.bytes";
+  if (auto configs = co_await client::describe_topic_configs(cluster, {name}, {config_name}))
+    topic.max_message_bytes = client::config_as_number((*configs)[name], config_name).value_or(INT64_MAX);
   co_return topic;
 }
 
@@ -100,15 +101,15 @@ class Resender {
       : cluster_(cluster),
         topic_(std::move(topic)),
         options_(std::move(options)),
-        producer_(cluster, {.transactional_id = fmt::format("{}.{}", client::resending_group, topic_),
-                            .records = {.buffer_max_bytes = 2 << 20, .allow_auto_create = false}}) {}
+        producer_(cluster, {.transactional_id = fmt::format("{}.{}", client::resend_group_id, topic_),
+                            .producer_options = {.buffer_max_bytes = 2 << 20, .allow_auto_create = false}}) {}
 
   task<ResendResult> run() {
     const auto status = co_await send_all();
-    if (!status) committed_.error = status.error();
+    if (!status) committed_totals_.error = status.error();
     if (!status && producer_.is_open()) (void)co_await producer_.abort();
     co_await producer_.close();
-    co_return committed_;
+    co_return committed_totals_;
   }
 
  private:
@@ -118,19 +119,19 @@ class Resender {
     // Initialize the producer before reading the committed offsets. InitProducerId fences any concurrent resend and
     // completes its transaction; otherwise, the offsets could be stale and records would be resent twice.
     MOLDAU_CO_CHECK(co_await producer_.init());
-    DeadLetterReader reader(cluster_, topic_, for_whole_records({}, options_.field_max_bytes));
+    DeadLetterReader reader(cluster_, topic_, untruncated_fetch_options({}, options_.field_max_bytes));
     MOLDAU_CO_CHECK(co_await reader.begin(false));
     while (true) {
       MOLDAU_CO_TRY(auto dead_letters, co_await reader.read(deadline_ms));
       if (dead_letters.empty()) {
         MOLDAU_CO_CHECK(co_await commit());
-        committed_.has_more = reader.unread() > 0;
+        committed_totals_.has_more = reader.remaining_offsets() > 0;
         co_return client_result<>{};
       }
       for (DeadLetter& dead_letter : dead_letters) {
         const bool is_past_deadline = cluster_.environment().uptime_ms() >= deadline_ms;
-        if (is_past_deadline || uncommitted_count_ == records_per_transaction) MOLDAU_CO_CHECK(co_await commit());
-        committed_.has_more = is_past_deadline;
+        if (is_past_deadline || uncommitted_count_ == max_records_per_transaction) MOLDAU_CO_CHECK(co_await commit());
+        committed_totals_.has_more = is_past_deadline;
         if (is_past_deadline) co_return client_result<>{};
         MOLDAU_CO_CHECK(co_await resend_one(dead_letter));
       }
@@ -150,13 +151,13 @@ class Resender {
     if (topic.metadata->is_internal) co_return co_await handle_undeliverable(dead_letter, "that topic is internal");
 
     std::optional<OutgoingRecord> record;
-    if (dead_letter.has_copy()) {
+    if (dead_letter.has_record_copy()) {
       record = std::move(dead_letter.record);
     } else if (dead_letter.source_topic_id.empty() || dead_letter.source_topic_id == topic.metadata->id.to_string()) {
-      MOLDAU_CO_TRY(record, co_await find_record(cluster_, dead_letter, options_.field_max_bytes));
+      MOLDAU_CO_TRY(record, co_await fetch_source_record(cluster_, dead_letter, options_.field_max_bytes));
     }
     if (!record) {
-      ++totals_.deleted;
+      ++totals_.source_deleted_count;
       skip(dead_letter, "the dead letter has no copy, and the source record has been deleted or has expired");
       co_return client_result<>{};
     }
@@ -171,7 +172,7 @@ class Resender {
       unflushed_bytes_ = 0;
     }
     unflushed_bytes_ += bytes;
-    ++totals_.records;
+    ++totals_.resent_count;
     mark_resent(dead_letter);
     co_return co_await producer_.send(*std::move(record));
   }
@@ -190,7 +191,7 @@ class Resender {
   // stays pending, unless `skip_undeliverable` is set.
   task<client_result<>> handle_undeliverable(const DeadLetter& dead_letter, std::string reason) {
     if (options_.skip_undeliverable) {
-      ++totals_.undeliverable;
+      ++totals_.undeliverable_count;
       skip(dead_letter, reason);
       co_return client_result<>{};
     }
@@ -213,9 +214,9 @@ class Resender {
     std::vector<client::CommittedOffset> offsets;
     for (const auto& [partition, offset] : std::exchange(next_offsets_, {}))
       offsets.push_back({.partition = partition, .offset = offset});
-    MOLDAU_CO_CHECK(co_await producer_.commit_offsets(std::string(client::resending_group), std::move(offsets)));
+    MOLDAU_CO_CHECK(co_await producer_.commit_offsets(std::string(client::resend_group_id), std::move(offsets)));
     MOLDAU_CO_CHECK(co_await producer_.commit());
-    committed_ = totals_;
+    committed_totals_ = totals_;
     uncommitted_count_ = unflushed_bytes_ = 0;
     co_return client_result<>{};
   }
@@ -225,7 +226,7 @@ class Resender {
   const ResendOptions options_;
   client::TransactionalProducer producer_;
   std::map<std::string, ResendTarget> topics_;
-  ResendResult committed_;
+  ResendResult committed_totals_;
   ResendResult totals_;  // like committed_totals_, but includes the open transaction
   // State of the open transaction:
   std::map<client::TopicPartition, int64_t> next_offsets_;

@@ -24,10 +24,10 @@ struct ResendOptions {
 
 // The outcome of a resend. The counts cover committed transactions only.
 struct ResendResult {
-  int64_t records = 0;
-  int64_t deleted = 0;        // skipped: the source record was not copied and has since been deleted
-  int64_t undeliverable = 0;  // skipped because of `skip_undeliverable`
-  bool has_more = false;      // the time limit was reached with dead letters remaining
+  int64_t resent_count = 0;
+  int64_t source_deleted_count = 0;  // skipped: the source record was not copied and has since been deleted
+  int64_t undeliverable_count = 0;   // skipped because of `skip_undeliverable`
+  bool has_more = false;             // the time limit was reached with dead letters remaining
   std::optional<client::Error> error;
 };
 

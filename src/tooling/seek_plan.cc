@@ -18,75 +18,77 @@ using client::TopicPartition;
 
 namespace {
 
-task<client_result<std::vector<OffsetChange>>> partitions_to_move(client::Cluster& cluster, const std::string& group,
-                                                                  std::vector<PartitionList> lists) {
+task<client_result<std::vector<OffsetChange>>> partitions_to_reset(client::Cluster& cluster, const std::string& group,
+                                                                   std::vector<PartitionList> partition_lists) {
   const auto description = co_await client::describe_group(cluster, group);
   MOLDAU_CO_TRY(const auto committed,
                 co_await client::offsets_of(cluster, group, description ? description->type : ""));
-  std::map<TopicPartition, int64_t> before;
-  for (const auto& offset : committed) before[offset.partition] = offset.offset;
-  std::vector<OffsetChange> moves;
-  if (lists.empty()) {
-    for (const auto& [partition, offset] : before) moves.push_back({partition, offset});
-    if (moves.empty()) {
+  std::map<TopicPartition, int64_t> old_offsets;
+  for (const auto& offset : committed) old_offsets[offset.partition] = offset.offset;
+  std::vector<OffsetChange> changes;
+  if (partition_lists.empty()) {
+    for (const auto& [partition, offset] : old_offsets) changes.push_back({partition, offset});
+    if (changes.empty()) {
       co_return fail(Error{.kind = Error::Kind::invalid,
                            .message = fmt::format("group {} has no committed offsets", group),
                            .advice = "Specify the partitions: --topic orders, or --topic orders:0,2"});
     }
-    co_return moves;
+    co_return changes;
   }
-  for (PartitionList& list : lists) {
+  for (PartitionList& list : partition_lists) {
     MOLDAU_CO_TRY(const auto topic, co_await cluster.topic(list.topic));
     if (list.partitions.empty()) {
       for (size_t i = 0; i < topic->partitions.size(); ++i) list.partitions.push_back(static_cast<int32_t>(i));
     }
     for (const int32_t index : list.partitions) {
       const TopicPartition partition{list.topic, index};
-      const auto it = before.find(partition);
-      moves.push_back({partition, it == before.end() ? -1 : it->second});
+      const auto it = old_offsets.find(partition);
+      changes.push_back({partition, it == old_offsets.end() ? -1 : it->second});
       // The list may name up to a million nonexistent partitions. Stop at the first, which is enough to make the offset
       // lookup fail.
       if (std::cmp_greater_equal(index, topic->partitions.size())) break;
     }
   }
-  co_return moves;
+  co_return changes;
 }
 
-task<client_result<>> find_targets(client::Cluster& cluster, SeekTarget target, std::vector<OffsetChange>& moves) {
+task<client_result<>> resolve_new_offsets(client::Cluster& cluster, SeekTarget target,
+                                          std::vector<OffsetChange>& changes) {
   std::vector<client::OffsetQuery> queries;
-  for (const OffsetChange& move : moves) {
-    queries.push_back({move.partition, client::earliest_offset});
-    queries.push_back({move.partition, client::latest_offset});
-    if (target.kind == SeekTarget::Kind::time) queries.push_back({move.partition, target.number});
+  for (const OffsetChange& change : changes) {
+    queries.push_back({change.partition, client::earliest_offset});
+    queries.push_back({change.partition, client::latest_offset});
+    if (target.kind == SeekTarget::Kind::time) queries.push_back({change.partition, target.value});
   }
   MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries));
-  const size_t step = target.kind == SeekTarget::Kind::time ? 3 : 2;
-  for (size_t i = 0; i < moves.size(); ++i) {
-    for (size_t j = 0; j < step; ++j) {
-      if (found[step * i + j].error) co_return fail(*found[step * i + j].error);
+  const size_t queries_per_partition = target.kind == SeekTarget::Kind::time ? 3 : 2;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    for (size_t j = 0; j < queries_per_partition; ++j) {
+      if (found[queries_per_partition * i + j].error) co_return fail(*found[queries_per_partition * i + j].error);
     }
-    const int64_t start = found[step * i].offset;
-    const int64_t end = found[step * i + 1].offset;
-    OffsetChange& move = moves[i];
+    const int64_t start = found[queries_per_partition * i].offset;
+    const int64_t end = found[queries_per_partition * i + 1].offset;
+    OffsetChange& change = changes[i];
     switch (target.kind) {
       case SeekTarget::Kind::earliest:
-        move.after = start;
+        change.new_offset = start;
         break;
       case SeekTarget::Kind::latest:
-        move.after = end;
+        change.new_offset = end;
         break;
       case SeekTarget::Kind::offset:
-        move.after = target.number;
+        change.new_offset = target.value;
         break;
       case SeekTarget::Kind::shift:
-        if (__builtin_add_overflow(move.before < 0 ? start : move.before, target.number, &move.after))
-          move.after = target.number < 0 ? start : end;
+        if (__builtin_add_overflow(change.old_offset < 0 ? start : change.old_offset, target.value, &change.new_offset))
+          change.new_offset = target.value < 0 ? start : end;
         break;
       case SeekTarget::Kind::time:
-        move.after = found[step * i + 2].offset < 0 ? end : found[step * i + 2].offset;
+        change.new_offset =
+            found[queries_per_partition * i + 2].offset < 0 ? end : found[queries_per_partition * i + 2].offset;
         break;
     }
-    move.after = std::clamp(move.after, start, std::max(start, end));
+    change.new_offset = std::clamp(change.new_offset, start, std::max(start, end));
   }
   co_return client_result<>{};
 }
@@ -94,41 +96,44 @@ task<client_result<>> find_targets(client::Cluster& cluster, SeekTarget target, 
 }  // namespace
 
 task<client_result<std::vector<OffsetChange>>> plan_seek(client::Cluster& cluster, std::string group, SeekTarget target,
-                                                         std::vector<PartitionList> lists) {
-  if (target.kind == SeekTarget::Kind::time && target.number < 0)
-    target.number = std::max<int64_t>(0, cluster.environment().wall_clock_ms() + target.number);
-  MOLDAU_CO_TRY(auto moves, co_await partitions_to_move(cluster, group, std::move(lists)));
-  MOLDAU_CO_CHECK(co_await find_targets(cluster, target, moves));
-  co_return moves;
+                                                         std::vector<PartitionList> partition_lists) {
+  if (target.kind == SeekTarget::Kind::time && target.value < 0)
+    target.value = std::max<int64_t>(0, cluster.environment().wall_clock_ms() + target.value);
+  MOLDAU_CO_TRY(auto changes, co_await partitions_to_reset(cluster, group, std::move(partition_lists)));
+  MOLDAU_CO_CHECK(co_await resolve_new_offsets(cluster, target, changes));
+  co_return changes;
 }
 
-task<client_result<>> seek_group(client::Cluster& cluster, std::string group, const std::vector<OffsetChange>& moves) {
+task<client_result<>> seek_group(client::Cluster& cluster, std::string group,
+                                 const std::vector<OffsetChange>& changes) {
   // The coordinator rejects these commits while the group has members. Checking first gives a clearer error.
   const auto description = co_await client::describe_group(cluster, group);
   if (description && !description->members.empty()) {
-    const size_t members = description->members.size();
+    const size_t member_count = description->members.size();
     co_return fail(
         Error{.kind = Error::Kind::server,
               .code = protocol::ErrorCode::non_empty_group,
               .message = fmt::format("group {} has {} member{}; offsets can be reset only while the group is empty",
-                                     group, members, members == 1 ? "" : "s"),
+                                     group, member_count, member_count == 1 ? "" : "s"),
               .advice = "Stop its consumers (see moldau group describe), and wait for the session timeout of any that "
                         "crashed. --dry-run works in the meantime"});
   }
   std::vector<client::CommittedOffset> offsets;
-  for (const OffsetChange& move : moves) offsets.push_back({.partition = move.partition, .offset = move.after});
+  for (const OffsetChange& change : changes)
+    offsets.push_back({.partition = change.partition, .offset = change.new_offset});
   if (description && description->type == client::share_group_type)
     co_return co_await client::set_share_group_offsets(cluster, group, std::move(offsets));
   co_return co_await client::commit_offsets(cluster, group, std::move(offsets));
 }
 
-boost::json::array moves_json(const std::vector<OffsetChange>& moves) {
+boost::json::array offset_changes_json(const std::vector<OffsetChange>& changes) {
   boost::json::array list;
-  for (const OffsetChange& move : moves) {
-    list.push_back(boost::json::object{{"topic", move.partition.topic},
-                                       {"partition", move.partition.partition},
-                                       {"before", move.before < 0 ? boost::json::value(nullptr) : move.before},
-                                       {"after", move.after}});
+  for (const OffsetChange& change : changes) {
+    list.push_back(
+        boost::json::object{{"topic", change.partition.topic},
+                            {"partition", change.partition.partition},
+                            {"before", change.old_offset < 0 ? boost::json::value(nullptr) : change.old_offset},
+                            {"after", change.new_offset}});
   }
   return list;
 }

@@ -13,9 +13,9 @@ std::string_view source_name(client::ConfigEntry::Source source) {
       return "broker";
     case Source::cluster_dynamic:
       return "cluster";
-    case Source::file:
+    case Source::static_broker_config:
       return "server.properties";
-    case Source::fallback:
+    case Source::default_config:
       return "default";
     default:
       return "unknown";

@@ -34,8 +34,8 @@ std::string Table::to_string() const {
     for (size_t i = 0; i < columns_.size(); ++i) {
       if (i > 0) line += "  ";
       const std::string& cell = cell_of(i);
-      const std::string blanks(widths[i] - width_of(cell), ' ');
-      line += columns_[i].align == Align::right ? blanks + cell : cell + blanks;
+      const std::string padding(widths[i] - width_of(cell), ' ');
+      line += columns_[i].align == Align::right ? padding + cell : cell + padding;
     }
     line.erase(line.find_last_not_of(' ') + 1);
     text += line + '\n';

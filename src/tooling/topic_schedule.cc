@@ -63,24 +63,26 @@ std::string schedule_text(const TopicSchedule& schedule) {
 }
 
 boost::json::object schedule_json(const TopicSchedule& schedule) {
-  const auto text = [](const std::string& value) { return value.empty() ? nullptr : boost::json::value(value); };
+  const auto string_or_null = [](const std::string& value) {
+    return value.empty() ? nullptr : boost::json::value(value);
+  };
   boost::json::array partitions;
   for (const client::ScheduleStatus& status : schedule.partitions) {
-    const auto number = [&](int64_t value) {
+    const auto number_or_null = [&](int64_t value) {
       return status.waiting_count < 0 || value < 0 ? nullptr : boost::json::value(value);
     };
     partitions.push_back(boost::json::object{{"partition", partitions.size()},
-                                             {"waiting", number(status.waiting_count)},
-                                             {"due", number(status.due_count)},
-                                             {"undeliverable", number(status.undeliverable_count)},
-                                             {"delivered", number(status.delivered_count)},
-                                             {"expired", number(status.expired_count)},
-                                             {"next_due_ms", number(status.next_due_timestamp)},
+                                             {"waiting", number_or_null(status.waiting_count)},
+                                             {"due", number_or_null(status.due_count)},
+                                             {"undeliverable", number_or_null(status.undeliverable_count)},
+                                             {"delivered", number_or_null(status.delivered_count)},
+                                             {"expired", number_or_null(status.expired_count)},
+                                             {"next_due_ms", number_or_null(status.next_due_timestamp)},
                                              {"awaits_group", status.awaits_group},
-                                             {"stall", text(status.stall)},
-                                             {"first_undeliverable", text(status.first_undeliverable)}});
+                                             {"stall", string_or_null(status.stall)},
+                                             {"first_undeliverable", string_or_null(status.first_undeliverable)}});
   }
-  return {{"target", text(schedule.target)}, {"partitions", std::move(partitions)}};
+  return {{"target", string_or_null(schedule.target)}, {"partitions", std::move(partitions)}};
 }
 
 }  // namespace moldau::tooling

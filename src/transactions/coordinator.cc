@@ -34,14 +34,14 @@ ErrorCode map_append_error(ErrorCode error) {
 }
 
 Response error_response(const Request& request, ErrorCode error) {
-  if (std::holds_alternative<Describe>(request)) return DescribeResult{.error = error};
-  if (std::holds_alternative<List>(request)) return ListResult{.error = error};
+  if (std::holds_alternative<DescribeTransaction>(request)) return DescribeResult{.error = error};
+  if (std::holds_alternative<ListTransactions>(request)) return ListResult{.error = error};
   return TransactionResult{.error = error};
 }
 
 // The producer id and epoch that the client uses after this transition.
-Producer next_producer(const Transaction& transaction) {
-  if (transaction.next_id != no_producer_id) return {transaction.next_id, ProducerEpoch(0)};
+ProducerIdAndEpoch next_producer(const Transaction& transaction) {
+  if (transaction.next_producer_id != no_producer_id) return {transaction.next_producer_id, ProducerEpoch(0)};
   return transaction.producer;
 }
 
@@ -64,16 +64,16 @@ struct Coordinator::StepContext {
 
 static constexpr Call no_call{};
 
-Coordinator::Coordinator(TransactionsConfig config, std::function<int16_t()> level)
-    : config_(config), level_(std::move(level)) {}
+Coordinator::Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level)
+    : config_(config), feature_level_(std::move(feature_level)) {}
 
 Coordinator::Entry* Coordinator::find(const std::string& transactional_id) {
-  const auto at = entries_.find(transactional_id);
-  return at == entries_.end() ? nullptr : &at->second;
+  const auto it = entries_.find(transactional_id);
+  return it == entries_.end() ? nullptr : &it->second;
 }
 
 int8_t Coordinator::version() const {
-  return level_() >= version_with_epoch_bump ? version_with_epoch_bump : int8_t{0};
+  return feature_level_() >= version_with_epoch_bump ? version_with_epoch_bump : int8_t{0};
 }
 
 // --- loading ---
@@ -86,9 +86,9 @@ bool Coordinator::replay(ByteView key, std::optional<ByteView> value, int64_t) {
   }
   if (!*parsed) return true;
   auto& [id, transaction] = **parsed;
-  if (loading_ != 0) {
-    entries_[id].pending = PendingTransition{.id = loading_, .next = std::move(transaction)};
-    std::vector<std::string>& ids = in_flight_[loading_];
+  if (uncommitted_load_id_ != 0) {
+    entries_[id].pending = PendingTransition{.id = uncommitted_load_id_, .next = std::move(transaction)};
+    std::vector<std::string>& ids = in_flight_[uncommitted_load_id_];
     if (std::ranges::find(ids, id) == ids.end()) ids.push_back(id);
   } else if (transaction) {
     entries_[id].current = std::move(*transaction);
@@ -98,13 +98,13 @@ bool Coordinator::replay(ByteView key, std::optional<ByteView> value, int64_t) {
   return true;
 }
 
-AppendId Coordinator::begin_uncommitted() { return loading_ = ++last_append_; }
+AppendId Coordinator::begin_uncommitted() { return uncommitted_load_id_ = ++last_append_id_; }
 
 Output Coordinator::finish_loading(int64_t now_ms) {
   status_ = Status::running;
   StepContext context{no_call, now_ms};
   for (auto& [id, entry] : entries_)
-    if (!entry.pending) advance(context, id, entry);
+    if (!entry.pending) start_background_work(context, id, entry);
   expire_at_ms_ = now_ms + config_.expiration_interval_ms;
   return std::move(context.output);
 }
@@ -118,7 +118,7 @@ Output Coordinator::unload() {
   }
   entries_.clear();
   in_flight_.clear();
-  to_complete_.clear();
+  completion_retries_.clear();
   deferred_deadlines_.clear();
   abort_at_ms_ = expire_at_ms_ = retry_at_ms_ = std::nullopt;
   return std::move(context.output);
@@ -144,20 +144,21 @@ void Coordinator::handle(StepContext& context, const InitProducer& request) {
     // abort its successor's transaction.
     if (request.params.expected && *request.params.expected != entry->current.producer)
       return context.reject(ErrorCode::producer_fenced);
-    return write(context, request.transactional_id, *entry, abort_and_fence(entry->current, version(), context.now_ms),
-                 ErrorCode::concurrent_transactions);
+    return append_transition(context, request.transactional_id, *entry,
+                             abort_and_fence(entry->current, version(), context.now_ms),
+                             ErrorCode::concurrent_transactions);
   }
-  const ProducerId new_id = context.call.new_producer_id;
-  if (new_id == no_producer_id && (entry == nullptr || entry->current.is_epoch_exhausted()))
+  const ProducerId new_producer_id = context.call.new_producer_id;
+  if (new_producer_id == no_producer_id && (entry == nullptr || entry->current.is_epoch_exhausted()))
     return context.respond(TransactionResult{.needs_producer_id = true});
-  const Transaction before = entry == nullptr ? Transaction{.producer = {.id = new_id}} : entry->current;
-  Transition next = init_producer(before, request.params, new_id, context.now_ms);
+  const Transaction before = entry == nullptr ? Transaction{.producer = {.id = new_producer_id}} : entry->current;
+  Transition next = init_producer(before, request.params, new_producer_id, context.now_ms);
   if (!next) return context.reject(next.error());
   if (entry == nullptr) {
     entry = &entries_[request.transactional_id];
     entry->current = before;
   }
-  write(context, request.transactional_id, *entry, std::move(*next));
+  append_transition(context, request.transactional_id, *entry, std::move(*next));
 }
 
 void Coordinator::handle(StepContext& context, const AddPartitions& request) {
@@ -190,7 +191,7 @@ void Coordinator::handle_deferred(StepContext& context, const std::string& trans
     version = request.version;
   }
   if (tokens.empty()) return;
-  write(context, transactional_id, entry, *add_partitions(entry.current, added, version, context.now_ms));
+  append_transition(context, transactional_id, entry, *add_partitions(entry.current, added, version, context.now_ms));
   entry.pending->tokens = std::move(tokens);
 }
 
@@ -210,7 +211,7 @@ void Coordinator::handle(StepContext& context, const VerifyPartitions& request) 
   if (entry->current.is_prepared()) return context.reject(ErrorCode::concurrent_transactions);
   TransactionResult outcome;
   std::ranges::set_difference(request.partitions, entry->current.partitions,
-                              std::inserter(outcome.missing, outcome.missing.end()));
+                              std::inserter(outcome.unverified_partitions, outcome.unverified_partitions.end()));
   context.respond(std::move(outcome));
 }
 
@@ -221,20 +222,20 @@ void Coordinator::handle(StepContext& context, const EndTransaction& request) {
   const bool may_need_id = request.params.version >= version_with_epoch_bump && entry->current.is_epoch_exhausted();
   if (may_need_id && context.call.new_producer_id == no_producer_id)
     return context.respond(TransactionResult{.needs_producer_id = true});
-  auto next = end(entry->current, request.params, context.call.new_producer_id, context.now_ms);
+  auto next = end_transaction(entry->current, request.params, context.call.new_producer_id, context.now_ms);
   if (!next) return context.reject(next.error());
   if (!*next) return context.respond(TransactionResult{.producer = entry->current.producer});
-  write(context, request.transactional_id, *entry, std::move(**next));
+  append_transition(context, request.transactional_id, *entry, std::move(**next));
 }
 
-void Coordinator::handle(StepContext& context, const Describe& request) {
+void Coordinator::handle(StepContext& context, const DescribeTransaction& request) {
   const Entry* entry = find(request.transactional_id);
   if (entry == nullptr || !entry->is_committed())
     return context.respond(DescribeResult{.error = ErrorCode::transactional_id_not_found});
   context.respond(DescribeResult{.transaction = entry->current});
 }
 
-void Coordinator::handle(StepContext& context, const List& request) {
+void Coordinator::handle(StepContext& context, const ListTransactions& request) {
   ListResult page;
   auto next = request.after ? entries_.upper_bound(*request.after) : entries_.begin();
   for (size_t bytes = 0; next != entries_.end() && bytes < protocol::list_page_bytes; ++next) {
@@ -248,12 +249,12 @@ void Coordinator::handle(StepContext& context, const List& request) {
 
 // --- records ---
 
-void Coordinator::write(StepContext& context, const std::string& transactional_id, Entry& entry, Transaction next,
-                        ErrorCode response_error) {
+void Coordinator::append_transition(StepContext& context, const std::string& transactional_id, Entry& entry,
+                                    Transaction next, ErrorCode response_error) {
   MOLDAU_ASSERT(!entry.pending);
-  const AppendId id = ++last_append_;
+  const AppendId id = ++last_append_id_;
   context.output.appends.push_back(
-      {.id = id, .records = {transaction_record(transactional_id, next, entry.current.producer.id, level_())}});
+      {.id = id, .records = {transaction_record(transactional_id, next, entry.current.producer.id, feature_level_())}});
   entry.pending = PendingTransition{.id = id, .next = std::move(next), .tokens = {}, .response_error = response_error};
   if (context.call.token != 0) entry.pending->tokens.push_back(context.call.token);
   in_flight_[id].push_back(transactional_id);
@@ -269,20 +270,20 @@ void Coordinator::complete_transition(StepContext& context, const std::string& t
   }
   entry.current = std::move(*written.next);
   context.respond_to(written.tokens, {.error = written.response_error, .producer = next_producer(entry.current)});
-  advance(context, transactional_id, entry);
+  start_background_work(context, transactional_id, entry);
   if (!entry.is_busy()) handle_deferred(context, transactional_id, entry);
 }
 
 // Starts the background work that the transaction's state requires. Markers are requested only here, after the prepare
 // record is committed, so that a new coordinator cannot reach a different outcome (KIP-98).
-void Coordinator::advance(StepContext& context, const std::string& transactional_id, Entry& entry) {
+void Coordinator::start_background_work(StepContext& context, const std::string& transactional_id, Entry& entry) {
   const Transaction& current = entry.current;
   if (current.state == TransactionState::ongoing && !abort_at_ms_)
     abort_at_ms_ = context.now_ms + config_.abort_interval_ms;
   if (!current.is_prepared()) return;
   entry.pending_markers = current.partitions;
   if (entry.pending_markers.empty() || MOLDAU_MUTANT("completed-before-markers")) {
-    write(context, transactional_id, entry, complete(current, context.now_ms));
+    append_transition(context, transactional_id, entry, complete_transaction(current, context.now_ms));
     if (entry.pending_markers.empty()) return;
   }
   context.output.markers.push_back({.transactional_id = transactional_id,
@@ -294,30 +295,30 @@ void Coordinator::advance(StepContext& context, const std::string& transactional
 
 Output Coordinator::on_committed(AppendId id, int64_t now_ms) {
   StepContext context{no_call, now_ms};
-  if (id == loading_) loading_ = 0;
+  if (id == uncommitted_load_id_) uncommitted_load_id_ = 0;
   const auto committed = in_flight_.extract(id);
   if (!committed.empty())
     for (const std::string& transactional_id : committed.mapped()) complete_transition(context, transactional_id);
-  if (id == expiring_ && !committed.empty()) expire_idle(context, committed.mapped().back());
+  if (id == expiration_append_id_ && !committed.empty()) expire_idle(context, committed.mapped().back());
   return std::move(context.output);
 }
 
 Output Coordinator::on_append_failed(AppendId first, ErrorCode error, int64_t now_ms) {
   StepContext context{no_call, now_ms};
-  for (auto at = in_flight_.lower_bound(first); at != in_flight_.end(); at = in_flight_.erase(at)) {
-    for (const std::string& transactional_id : at->second) {
+  for (auto it = in_flight_.lower_bound(first); it != in_flight_.end(); it = in_flight_.erase(it)) {
+    for (const std::string& transactional_id : it->second) {
       Entry& entry = *find(transactional_id);
       const PendingTransition failed = std::move(*std::exchange(entry.pending, std::nullopt));
       // Only the first append gets the mapped error. Later appends failed merely as a consequence, so they get a
       // retriable error.
       const ErrorCode client_error =
-          at->first == first ? map_append_error(error) : ErrorCode::coordinator_not_available;
+          it->first == first ? map_append_error(error) : ErrorCode::coordinator_not_available;
       context.respond_to(failed.tokens, {.error = client_error});
       reject_deferred(context, entry, ErrorCode::coordinator_not_available);
       if (!entry.is_committed()) {
         entries_.erase(transactional_id);
       } else if (entry.current.is_prepared()) {
-        to_complete_.insert(transactional_id);
+        completion_retries_.insert(transactional_id);
         retry_at_ms_ = now_ms + retry_interval_ms;
       }
     }
@@ -328,21 +329,22 @@ Output Coordinator::on_append_failed(AppendId first, ErrorCode error, int64_t no
 // The record is in the log and may still be committed, so the transaction stays busy.
 Output Coordinator::on_commit_timed_out(AppendId id, int64_t) {
   StepContext context{no_call, 0};
-  if (const auto at = in_flight_.find(id); at != in_flight_.end())
-    for (const std::string& transactional_id : at->second)
+  if (const auto it = in_flight_.find(id); it != in_flight_.end())
+    for (const std::string& transactional_id : it->second)
       context.respond_to(std::exchange(find(transactional_id)->pending->tokens, {}),
                          {.error = ErrorCode::coordinator_not_available});
   return std::move(context.output);
 }
 
-Output Coordinator::on_markers_written(const std::string& transactional_id, const Producer& producer,
+Output Coordinator::on_markers_written(const std::string& transactional_id, const ProducerIdAndEpoch& producer,
                                        const Partitions& written, int64_t now_ms) {
   StepContext context{no_call, now_ms};
   Entry* entry = find(transactional_id);
   if (entry == nullptr || entry->pending || !entry->current.is_prepared() || entry->current.producer != producer)
     return std::move(context.output);
   for (const TopicPartition& partition : written) entry->pending_markers.erase(partition);
-  if (entry->pending_markers.empty()) write(context, transactional_id, *entry, complete(entry->current, now_ms));
+  if (entry->pending_markers.empty())
+    append_transition(context, transactional_id, *entry, complete_transaction(entry->current, now_ms));
   return std::move(context.output);
 }
 
@@ -361,16 +363,17 @@ Output Coordinator::tick(int64_t now_ms) {
   if (abort_at_ms_ && *abort_at_ms_ <= now_ms) abort_timed_out(context);
   if (expire_at_ms_ && *expire_at_ms_ <= now_ms) {
     expire_at_ms_ = now_ms + config_.expiration_interval_ms;
-    if (!in_flight_.contains(expiring_)) expire_idle(context, "");
+    if (!in_flight_.contains(expiration_append_id_)) expire_idle(context, "");
   }
   for (; !deferred_deadlines_.empty() && deferred_deadlines_.front().first <= now_ms; deferred_deadlines_.pop_front())
     if (Entry* entry = find(deferred_deadlines_.front().second))
       reject_deferred(context, *entry, ErrorCode::concurrent_transactions, now_ms);
   if (retry_at_ms_ && *retry_at_ms_ <= now_ms) {
     retry_at_ms_.reset();
-    for (const std::string& transactional_id : std::exchange(to_complete_, {})) {
+    for (const std::string& transactional_id : std::exchange(completion_retries_, {})) {
       Entry& entry = *find(transactional_id);
-      if (!entry.pending) write(context, transactional_id, entry, complete(entry.current, now_ms));
+      if (!entry.pending)
+        append_transition(context, transactional_id, entry, complete_transaction(entry.current, now_ms));
     }
   }
   return std::move(context.output);
@@ -391,7 +394,7 @@ void Coordinator::abort_timed_out(StepContext& context) {
     partitions += entry.current.partitions.size() + id.size() / 256;
     log_info("aborting the transaction of transactional id '{}': exceeded transaction.timeout.ms of {} ms", id,
              entry.current.timeout_ms);
-    write(context, id, entry, abort_and_fence(entry.current, version(), context.now_ms));
+    append_transition(context, id, entry, abort_and_fence(entry.current, version(), context.now_ms));
   }
 }
 
@@ -403,8 +406,8 @@ void Coordinator::expire_idle(StepContext& context, const std::string& after) {
     const bool is_idle = !entry.is_busy() && entry.current.state != TransactionState::ongoing &&
                          entry.current.updated_ms <= context.now_ms - config_.expiration_ms;
     if (!is_idle) continue;
-    if (batch == nullptr) batch = &context.output.appends.emplace_back(Append{.id = ++last_append_, .records = {}});
-    expiring_ = batch->id;
+    if (batch == nullptr) batch = &context.output.appends.emplace_back(Append{.id = ++last_append_id_, .records = {}});
+    expiration_append_id_ = batch->id;
     bytes += sizeof(TransactionRecord) + id.size();
     batch->records.push_back(transaction_tombstone(id));
     entry.pending = PendingTransition{.id = batch->id, .next = std::nullopt};

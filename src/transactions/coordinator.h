@@ -44,40 +44,41 @@ struct Call {
 
 struct InitProducer {
   std::string transactional_id;
-  ProducerRequest params;
+  InitProducerParams params;
 };
 struct AddPartitions {
   std::string transactional_id;
-  Producer producer;
+  ProducerIdAndEpoch producer;
   Partitions partitions;
   int8_t version = 0;  // the client's transaction.version
 };
 // Checks whether partitions are part of the ongoing transaction (KIP-890).
 struct VerifyPartitions {
   std::string transactional_id;
-  Producer producer;
+  ProducerIdAndEpoch producer;
   Partitions partitions;
 };
 struct EndTransaction {
   std::string transactional_id;
-  EndRequest params;
+  EndTxnParams params;
 };
-struct Describe {
+struct DescribeTransaction {
   std::string transactional_id;
 };
 // Requests the next page of transactions, sorted by transactional id. An empty page ends the listing.
-struct List {
+struct ListTransactions {
   std::optional<std::string> after{};
 };
-using Request = std::variant<InitProducer, AddPartitions, VerifyPartitions, EndTransaction, Describe, List>;
+using Request =
+    std::variant<InitProducer, AddPartitions, VerifyPartitions, EndTransaction, DescribeTransaction, ListTransactions>;
 
 // --- responses ---
 
 struct TransactionResult {
   ErrorCode error = ErrorCode::none;
-  Producer producer;               // the id and epoch to use after InitProducer or EndTransaction
-  bool needs_producer_id = false;  // nothing was done; resubmit with Call::new_producer_id
-  Partitions missing;              // the partitions that failed VerifyPartitions
+  ProducerIdAndEpoch producer;       // the id and epoch to use after InitProducer or EndTransaction
+  bool needs_producer_id = false;    // nothing was done; resubmit with Call::new_producer_id
+  Partitions unverified_partitions;  // the partitions that failed VerifyPartitions
 };
 struct DescribeResult {
   ErrorCode error = ErrorCode::none;
@@ -108,7 +109,7 @@ struct Append {
 // Transaction markers to write, one per partition.
 struct Markers {
   std::string transactional_id;
-  Producer producer;
+  ProducerIdAndEpoch producer;
   bool is_commit = false;
   int8_t version = 0;
   Partitions partitions;
@@ -127,8 +128,8 @@ class Coordinator {
   using Output = transactions::Output;
   using Append = transactions::Append;
 
-  // `level` returns the finalized level of transaction.version.
-  Coordinator(TransactionsConfig config, std::function<int16_t()> level);
+  // `feature_level` returns the finalized level of transaction.version.
+  Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level);
 
   bool replay(ByteView key, std::optional<ByteView> value, int64_t producer_id = -1);
   void replay_transaction_marker(int64_t, bool) {}  // this topic has no transaction markers
@@ -141,8 +142,8 @@ class Coordinator {
   Output on_append_failed(AppendId id, ErrorCode error, int64_t now_ms);
   Output on_commit_timed_out(AppendId id, int64_t now_ms);
   // `producer` is the id and epoch in the markers.
-  Output on_markers_written(const std::string& transactional_id, const Producer& producer, const Partitions& written,
-                            int64_t now_ms);
+  Output on_markers_written(const std::string& transactional_id, const ProducerIdAndEpoch& producer,
+                            const Partitions& written, int64_t now_ms);
 
   // When to call tick() next, on the caller's clock; null if there is no deadline.
   [[nodiscard]] std::optional<int64_t> next_deadline() const;
@@ -180,16 +181,16 @@ class Coordinator {
   void handle(StepContext& context, const AddPartitions& request);
   void handle(StepContext& context, const VerifyPartitions& request);
   void handle(StepContext& context, const EndTransaction& request);
-  void handle(StepContext& context, const Describe& request);
-  void handle(StepContext& context, const List& request);
+  void handle(StepContext& context, const DescribeTransaction& request);
+  void handle(StepContext& context, const ListTransactions& request);
 
   Entry* find(const std::string& transactional_id);
-  void write(StepContext& context, const std::string& transactional_id, Entry& entry, Transaction next,
-             ErrorCode response_error = ErrorCode::none);
+  void append_transition(StepContext& context, const std::string& transactional_id, Entry& entry, Transaction next,
+                         ErrorCode response_error = ErrorCode::none);
   void handle_deferred(StepContext& context, const std::string& transactional_id, Entry& entry);
   void reject_deferred(StepContext& context, Entry& entry, ErrorCode error, int64_t until_ms = INT64_MAX);
   void complete_transition(StepContext& context, const std::string& transactional_id);
-  void advance(StepContext& context, const std::string& transactional_id, Entry& entry);
+  void start_background_work(StepContext& context, const std::string& transactional_id, Entry& entry);
   void abort_timed_out(StepContext& context);
   // Appends one batch of tombstones for expired transactional ids that sort after `after`. Committing that batch
   // triggers the next batch.
@@ -197,14 +198,14 @@ class Coordinator {
   [[nodiscard]] int8_t version() const;
 
   TransactionsConfig config_;
-  std::function<int16_t()> level_;
+  std::function<int16_t()> feature_level_;
   Status status_ = Status::loading;
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<AppendId, std::vector<std::string>> in_flight_;  // the transactional ids of each append
-  std::set<std::string> to_complete_;                       // transactional ids whose completion record must be retried
-  AppendId last_append_ = 0;
-  AppendId expiring_ = 0;
-  AppendId loading_ = 0;  // the append id assigned to the loaded records above the high watermark
+  std::set<std::string> completion_retries_;                // transactional ids whose completion record must be retried
+  AppendId last_append_id_ = 0;
+  AppendId expiration_append_id_ = 0;
+  AppendId uncommitted_load_id_ = 0;  // the append id assigned to the loaded records above the high watermark
   std::optional<int64_t> abort_at_ms_;
   std::optional<int64_t> expire_at_ms_;
   std::optional<int64_t> retry_at_ms_;

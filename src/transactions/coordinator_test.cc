@@ -39,8 +39,8 @@ struct World {
     for (Reply& reply : output.replies) EXPECT_TRUE(responses.emplace(reply.token, std::move(reply.response)).second);
     for (Markers& requested_markers : output.markers) markers.push_back(std::move(requested_markers));
   }
-  ReplyToken send(const Request& request, ProducerId new_id = no_producer_id) {
-    process_output(coordinator->step({.token = ++last_token, .new_producer_id = new_id}, request, now_ms));
+  ReplyToken send(const Request& request, ProducerId new_producer_id = no_producer_id) {
+    process_output(coordinator->step({.token = ++last_token, .new_producer_id = new_producer_id}, request, now_ms));
     return last_token;
   }
   void commit() {
@@ -66,19 +66,19 @@ struct World {
     EXPECT_TRUE(responses.contains(token)) << "no response yet";
     return std::get<TransactionResult>(responses.at(token));
   }
-  TransactionResult submit(const Request& request, ProducerId new_id = no_producer_id) {
-    const ReplyToken token = send(request, new_id);
+  TransactionResult submit(const Request& request, ProducerId new_producer_id = no_producer_id) {
+    const ReplyToken token = send(request, new_producer_id);
     commit();
     return result_of(token);
   }
-  Producer init(std::string id = "id") {
+  ProducerIdAndEpoch init(std::string id = "id") {
     return submit(InitProducer{std::move(id), {.timeout_ms = 60'000}}, ProducerId(7)).producer;
   }
-  ErrorCode add(Producer producer, Partitions partitions = two_partitions) {
+  ErrorCode add(ProducerIdAndEpoch producer, Partitions partitions = two_partitions) {
     return submit(AddPartitions{"id", producer, std::move(partitions), v2}).error;
   }
   TransactionState state() {
-    const ReplyToken token = send(Describe{"id"});
+    const ReplyToken token = send(DescribeTransaction{"id"});
     return std::get<DescribeResult>(responses.at(token)).transaction.state;
   }
 };
@@ -86,8 +86,8 @@ struct World {
 TEST(Coordinator, runs_a_transaction_to_completion) {
   World world;
   EXPECT_TRUE(world.submit(InitProducer{"id", {.timeout_ms = 60'000}}).needs_producer_id);
-  const Producer producer = world.init();
-  EXPECT_EQ(producer, (Producer{ProducerId(7), ProducerEpoch(0)}));
+  const ProducerIdAndEpoch producer = world.init();
+  EXPECT_EQ(producer, (ProducerIdAndEpoch{ProducerId(7), ProducerEpoch(0)}));
   EXPECT_EQ(world.add(producer), ErrorCode::none);
   const TransactionResult end_result = world.submit(EndTransaction{"id", {producer, true, v2}});
   EXPECT_EQ(end_result.error, ErrorCode::none) << "the response precedes the markers";
@@ -104,7 +104,7 @@ TEST(Coordinator, runs_a_transaction_to_completion) {
 
 TEST(Coordinator, completes_only_after_the_last_marker) {
   World world;
-  const Producer producer = world.init();
+  const ProducerIdAndEpoch producer = world.init();
   world.add(producer);
   const TransactionResult end_result = world.submit(EndTransaction{"id", {producer, false, v2}});
   world.process_output(world.coordinator->on_markers_written("id", end_result.producer, {{"t", 0}}, world.now_ms));
@@ -118,7 +118,7 @@ TEST(Coordinator, completes_only_after_the_last_marker) {
 
 TEST(Coordinator, resumes_writing_markers_after_a_restart) {
   World world;
-  const Producer producer = world.init();
+  const ProducerIdAndEpoch producer = world.init();
   world.add(producer);
   world.submit(EndTransaction{"id", {producer, true, v2}});
   world.restart();
@@ -130,7 +130,7 @@ TEST(Coordinator, resumes_writing_markers_after_a_restart) {
 // Records above the high watermark may still be lost in a leader change.
 TEST(Coordinator, sends_no_markers_for_an_uncommitted_decision) {
   World world;
-  const Producer producer = world.init();
+  const ProducerIdAndEpoch producer = world.init();
   world.add(producer);
   world.send(EndTransaction{"id", {producer, true, v2}});
   const TransactionRecord decision = world.in_flight.at(0).records.at(0);
@@ -146,7 +146,7 @@ TEST(Coordinator, sends_no_markers_for_an_uncommitted_decision) {
 
 TEST(Coordinator, new_producer_aborts_the_old_producers_transaction) {
   World world;
-  const Producer old = world.init();
+  const ProducerIdAndEpoch old = world.init();
   world.add(old);
   const InitProducer init_request{"id", {.timeout_ms = 60'000}};
   EXPECT_EQ(world.submit(init_request).error, ErrorCode::concurrent_transactions);
@@ -160,8 +160,8 @@ TEST(Coordinator, new_producer_aborts_the_old_producers_transaction) {
 
 TEST(Coordinator, fenced_producer_cannot_abort_its_successors_transaction) {
   World world;
-  const Producer old = world.init();
-  const Producer successor = world.submit(InitProducer{"id", {.timeout_ms = 60'000}}).producer;
+  const ProducerIdAndEpoch old = world.init();
+  const ProducerIdAndEpoch successor = world.submit(InitProducer{"id", {.timeout_ms = 60'000}}).producer;
   world.add(successor);
   EXPECT_EQ(world.submit(InitProducer{"id", {.timeout_ms = 60'000, .expected = old}}).error,
             ErrorCode::producer_fenced);
@@ -170,9 +170,9 @@ TEST(Coordinator, fenced_producer_cannot_abort_its_successors_transaction) {
 
 TEST(Coordinator, add_partitions_waits_for_the_previous_transaction_to_complete) {
   World world;
-  const Producer producer = world.init();
+  const ProducerIdAndEpoch producer = world.init();
   world.add(producer);
-  const Producer next = world.submit(EndTransaction{"id", {producer, true, v2}}).producer;
+  const ProducerIdAndEpoch next = world.submit(EndTransaction{"id", {producer, true, v2}}).producer;
   const ReplyToken first = world.send(AddPartitions{"id", next, {{"t", 0}}, v2});
   const ReplyToken second = world.send(AddPartitions{"id", next, {{"t", 1}}, v2});
   EXPECT_FALSE(world.responses.contains(first));
@@ -193,17 +193,17 @@ TEST(Coordinator, add_partitions_waits_for_the_previous_transaction_to_complete)
 
 TEST(Coordinator, verifies_partitions) {
   World world;
-  const Producer producer = world.init();
+  const ProducerIdAndEpoch producer = world.init();
   world.add(producer, {{"t", 0}});
   const TransactionResult outcome = world.submit(VerifyPartitions{"id", producer, {{"t", 0}, {"t", 2}}});
-  EXPECT_EQ(outcome.missing, (Partitions{{"t", 2}}));
+  EXPECT_EQ(outcome.unverified_partitions, (Partitions{{"t", 2}}));
   EXPECT_EQ(world.submit(VerifyPartitions{"other", producer, two_partitions}).error,
             ErrorCode::invalid_producer_id_mapping);
 }
 
 TEST(Coordinator, aborts_timed_out_transactions) {
   World world;
-  const Producer producer = world.init();
+  const ProducerIdAndEpoch producer = world.init();
   world.add(producer);
   world.advance_ms(60'000);
   EXPECT_EQ(world.state(), TransactionState::ongoing);
@@ -218,7 +218,8 @@ TEST(Coordinator, aborts_timed_out_transactions) {
 TEST(Coordinator, expires_idle_transactional_ids_but_not_ongoing_transactions) {
   World world({.expiration_ms = 10'000'000, .expiration_interval_ms = 1'000'000});
   world.init("idle");
-  const Producer producer = world.submit(InitProducer{"id", {.timeout_ms = INT32_MAX}}, ProducerId(8)).producer;
+  const ProducerIdAndEpoch producer =
+      world.submit(InitProducer{"id", {.timeout_ms = INT32_MAX}}, ProducerId(8)).producer;
   world.add(producer);
   world.advance_ms(11'000'001);
   world.commit();
@@ -226,12 +227,12 @@ TEST(Coordinator, expires_idle_transactional_ids_but_not_ongoing_transactions) {
             ErrorCode::invalid_producer_id_mapping);
   EXPECT_EQ(world.state(), TransactionState::ongoing);
   world.restart();
-  EXPECT_THAT(std::get<ListResult>(world.responses.at(world.send(List{}))).transactions, SizeIs(1));
+  EXPECT_THAT(std::get<ListResult>(world.responses.at(world.send(ListTransactions{}))).transactions, SizeIs(1));
 }
 
 TEST(Coordinator, failed_append_changes_nothing) {
   World world;
-  const Producer producer = world.init();
+  const ProducerIdAndEpoch producer = world.init();
   world.add(producer);
   const ReplyToken ending = world.send(EndTransaction{"id", {producer, true, v2}});
   const AppendId failed = std::exchange(world.in_flight, {}).at(0).id;
@@ -262,7 +263,7 @@ TEST(Coordinator, timed_out_append_may_still_take_effect) {
 
 TEST(Coordinator, unload_fails_all_pending_requests) {
   World world;
-  const Producer producer = world.init();
+  const ProducerIdAndEpoch producer = world.init();
   const ReplyToken first = world.send(AddPartitions{"id", producer, two_partitions, v2});
   const ReplyToken second = world.send(AddPartitions{"id", producer, {{"u", 0}}, v2});
   world.process_output(world.coordinator->unload());
@@ -279,7 +280,7 @@ TEST(Coordinator, expires_long_ids_in_small_batches) {
   ASSERT_THAT(world.in_flight, SizeIs(1));
   EXPECT_THAT(world.in_flight[0].records, SizeIs(3));
   world.commit();
-  EXPECT_THAT(std::get<ListResult>(world.responses.at(world.send(List{}))).transactions, SizeIs(0));
+  EXPECT_THAT(std::get<ListResult>(world.responses.at(world.send(ListTransactions{}))).transactions, SizeIs(0));
 }
 
 TEST(Coordinator, aborts_large_transactions_one_at_a_time) {

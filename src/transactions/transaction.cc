@@ -17,23 +17,23 @@ bool has_completed(const Transaction& current) {
 
 // Whether this is a retry of a completed request. The client missed the response, so it still uses the previous
 // producer id and epoch.
-bool is_retry(const Transaction& current, const Producer& producer) {
+bool is_retry(const Transaction& current, const ProducerIdAndEpoch& producer) {
   // Without per-transaction epoch bumps, the previous epoch belongs to a producer that is now fenced.
   const bool bumped_epoch =
       current.version >= version_with_epoch_bump || MOLDAU_MUTANT("epoch-of-old-client-given-away");
   if (!has_completed(current) || !bumped_epoch) return false;
   if (producer.id == current.producer.id) return current.producer.epoch == producer.epoch + 1;
-  return producer.id == current.previous_id && producer.epoch == max_client_epoch &&
+  return producer.id == current.previous_producer_id && producer.epoch == max_client_epoch &&
          current.producer.epoch == ProducerEpoch(0);
 }
 
 // Bumps the producer epoch. If the epoch is exhausted, the producer switches to `new_producer_id` when the transaction
 // completes.
-void bump_epoch(Transaction& next, ProducerId new_id) {
-  next.last_epoch = next.producer.epoch;
+void bump_epoch(Transaction& next, ProducerId new_producer_id) {
+  next.last_producer_epoch = next.producer.epoch;
   if (next.is_epoch_exhausted()) {
-    MOLDAU_ASSERT(new_id != no_producer_id);
-    next.next_id = new_id;
+    MOLDAU_ASSERT(new_producer_id != no_producer_id);
+    next.next_producer_id = new_producer_id;
   }
   if (next.producer.epoch <= max_client_epoch) ++next.producer.epoch;
 }
@@ -60,30 +60,31 @@ std::string_view name_of(TransactionState state) {
 
 bool Transaction::is_epoch_exhausted() const { return producer.epoch >= max_client_epoch; }
 
-Transition init_producer(const Transaction& current, const ProducerRequest& request, ProducerId new_id,
+Transition init_producer(const Transaction& current, const InitProducerParams& request, ProducerId new_producer_id,
                          int64_t now_ms) {
   MOLDAU_ASSERT(current.state != TransactionState::ongoing && !current.is_prepared());
   Transaction next{.producer = current.producer,
-                   .previous_id = current.producer.id,
+                   .previous_producer_id = current.producer.id,
                    .timeout_ms = request.timeout_ms,
                    .updated_ms = now_ms};
   const bool is_new = current.producer.epoch == no_producer_epoch;
   if (request.expected && !is_new && *request.expected != current.producer) {
     // KIP-360: allow only a retry whose response was lost. Another producer initializing in between would have cleared
-    // last_epoch.
-    const Producer& expected = *request.expected;
+    // last_producer_epoch.
+    const ProducerIdAndEpoch& expected = *request.expected;
     const bool is_same_id = expected.id == current.producer.id ||
-                            (expected.id == current.previous_id && expected.epoch >= max_client_epoch);
-    if (!is_same_id || expected.epoch != current.last_epoch || current.last_epoch == no_producer_epoch)
+                            (expected.id == current.previous_producer_id && expected.epoch >= max_client_epoch);
+    if (!is_same_id || expected.epoch != current.last_producer_epoch ||
+        current.last_producer_epoch == no_producer_epoch)
       return fail(ErrorCode::producer_fenced);
-    next.previous_id = current.previous_id;
-    next.last_epoch = current.last_epoch;
+    next.previous_producer_id = current.previous_producer_id;
+    next.last_producer_epoch = current.last_producer_epoch;
     return next;
   }
-  if (request.expected) next.last_epoch = current.producer.epoch;
+  if (request.expected) next.last_producer_epoch = current.producer.epoch;
   if (current.is_epoch_exhausted()) {
-    MOLDAU_ASSERT(new_id != no_producer_id);
-    next.producer = {new_id, ProducerEpoch(0)};
+    MOLDAU_ASSERT(new_producer_id != no_producer_id);
+    next.producer = {new_producer_id, ProducerEpoch(0)};
   } else if (!MOLDAU_MUTANT("zombie-not-fenced")) {
     ++next.producer.epoch;
   } else if (is_new) {
@@ -92,7 +93,7 @@ Transition init_producer(const Transaction& current, const ProducerRequest& requ
   return next;
 }
 
-ErrorCode check_producer(const Transaction& current, const Producer& producer) {
+ErrorCode check_producer(const Transaction& current, const ProducerIdAndEpoch& producer) {
   if (producer.id != current.producer.id) return ErrorCode::invalid_producer_id_mapping;
   // The highest epoch is used only for fencing and is never given to a client.
   const bool is_current = producer.epoch == current.producer.epoch && producer.epoch <= max_client_epoch;
@@ -110,8 +111,8 @@ Transition add_partitions(const Transaction& current, const Partitions& added, i
   return next;
 }
 
-result<std::optional<Transaction>, ErrorCode> end(const Transaction& current, const EndRequest& request,
-                                                  ProducerId new_id, int64_t now_ms) {
+result<std::optional<Transaction>, ErrorCode> end_transaction(const Transaction& current, const EndTxnParams& request,
+                                                              ProducerId new_producer_id, int64_t now_ms) {
   MOLDAU_ASSERT(!current.is_prepared());
   const bool bumps_epoch = request.version >= version_with_epoch_bump;
   const bool is_retried = bumps_epoch && is_retry(current, request.producer);
@@ -136,7 +137,7 @@ result<std::optional<Transaction>, ErrorCode> end(const Transaction& current, co
   next.version = request.version;
   next.updated_ms = now_ms;
   if (current.state != TransactionState::ongoing) next.start_ms = now_ms;
-  if (bumps_epoch) bump_epoch(next, new_id);
+  if (bumps_epoch) bump_epoch(next, new_producer_id);
   return next;
 }
 
@@ -151,24 +152,24 @@ Transaction abort_and_fence(const Transaction& current, int8_t version, int64_t 
     version = 0;
   else
     ++next.producer.epoch;
-  next.last_epoch = no_producer_epoch;
+  next.last_producer_epoch = no_producer_epoch;
   next.state = TransactionState::prepare_abort;
   next.version = version;
   next.updated_ms = now_ms;
   return next;
 }
 
-Transaction complete(const Transaction& current, int64_t now_ms) {
+Transaction complete_transaction(const Transaction& current, int64_t now_ms) {
   MOLDAU_ASSERT(current.is_prepared());
   Transaction next = current;
   next.state = current.state == TransactionState::prepare_commit ? TransactionState::complete_commit
                                                                  : TransactionState::complete_abort;
   next.partitions.clear();
   next.updated_ms = now_ms;
-  if (current.next_id == no_producer_id) return next;
-  next.previous_id = current.producer.id;
-  next.producer = {current.next_id, ProducerEpoch(0)};
-  next.next_id = no_producer_id;
+  if (current.next_producer_id == no_producer_id) return next;
+  next.previous_producer_id = current.producer.id;
+  next.producer = {current.next_producer_id, ProducerEpoch(0)};
+  next.next_producer_id = no_producer_id;
   return next;
 }
 

@@ -2,7 +2,7 @@
 //
 // A transition is a pure function. It returns either the next state, which takes effect once its record is committed,
 // or the error for the client. The coordinator starts no other transition while a record or markers are being written,
-// so only complete() starts from a prepared state.
+// so only complete_transaction() starts from a prepared state.
 #pragma once
 
 #include <compare>
@@ -39,10 +39,10 @@ struct TopicPartition {
 };
 using Partitions = std::set<TopicPartition>;
 
-struct Producer {
+struct ProducerIdAndEpoch {
   ProducerId id = no_producer_id;
   ProducerEpoch epoch = no_producer_epoch;
-  friend bool operator==(const Producer&, const Producer&) = default;
+  friend bool operator==(const ProducerIdAndEpoch&, const ProducerIdAndEpoch&) = default;
 };
 
 // Starting with this transaction.version, the producer epoch is bumped after every transaction, which fences late
@@ -50,10 +50,10 @@ struct Producer {
 inline constexpr int8_t version_with_epoch_bump = 2;
 
 struct Transaction {
-  Producer producer;
-  ProducerId previous_id = no_producer_id;       // the client's producer id before epoch exhaustion
-  ProducerId next_id = no_producer_id;           // on epoch exhaustion, the producer id after this transaction
-  ProducerEpoch last_epoch = no_producer_epoch;  // the client's previous epoch; not persisted
+  ProducerIdAndEpoch producer;
+  ProducerId previous_producer_id = no_producer_id;       // the client's producer id before epoch exhaustion
+  ProducerId next_producer_id = no_producer_id;           // on epoch exhaustion, the producer id after this transaction
+  ProducerEpoch last_producer_epoch = no_producer_epoch;  // the client's previous epoch; not persisted
   int32_t timeout_ms = 0;
   TransactionState state = TransactionState::empty;
   Partitions partitions;
@@ -71,37 +71,39 @@ struct Transaction {
 
 using Transition = result<Transaction, ErrorCode>;
 
-struct ProducerRequest {
+struct InitProducerParams {
   int32_t timeout_ms = 0;
-  std::optional<Producer> expected;  // the current id and epoch of a client recovering from an error (KIP-360)
+  std::optional<ProducerIdAndEpoch>
+      expected;  // the current id and epoch of a client recovering from an error (KIP-360)
 };
-// Handles InitProducerId when no transaction is ongoing. `new_id` is used if the epoch is exhausted. A new
-// transactional id starts from a Transaction with `new_id` and no epoch.
-[[nodiscard]] Transition init_producer(const Transaction& current, const ProducerRequest& request, ProducerId new_id,
-                                       int64_t now_ms);
+// Handles InitProducerId when no transaction is ongoing. `new_producer_id` is used if the epoch is exhausted. A new
+// transactional id starts from a Transaction with `new_producer_id` and no epoch.
+[[nodiscard]] Transition init_producer(const Transaction& current, const InitProducerParams& request,
+                                       ProducerId new_producer_id, int64_t now_ms);
 
 // Returns NONE if `producer` is the transactional id's current producer, INVALID_PRODUCER_ID_MAPPING for a different
 // producer id, and PRODUCER_FENCED for a different epoch.
-[[nodiscard]] ErrorCode check_producer(const Transaction& current, const Producer& producer);
+[[nodiscard]] ErrorCode check_producer(const Transaction& current, const ProducerIdAndEpoch& producer);
 
 // Handles AddPartitionsToTxn, beginning a transaction if none is ongoing.
 [[nodiscard]] Transition add_partitions(const Transaction& current, const Partitions& added, int8_t version,
                                         int64_t now_ms);
 
-struct EndRequest {
-  Producer producer;
+struct EndTxnParams {
+  ProducerIdAndEpoch producer;
   bool is_commit = false;
   int8_t version = 0;
 };
 // Handles EndTxn. Returns null for a retry of a request that already ended the transaction with the same outcome.
-[[nodiscard]] result<std::optional<Transaction>, ErrorCode> end(const Transaction& current, const EndRequest& request,
-                                                                ProducerId new_id, int64_t now_ms);
+[[nodiscard]] result<std::optional<Transaction>, ErrorCode> end_transaction(const Transaction& current,
+                                                                            const EndTxnParams& request,
+                                                                            ProducerId new_producer_id, int64_t now_ms);
 
 // Aborts an ongoing transaction and fences its producer with an epoch bump, on timeout or when another producer takes
 // over.
 [[nodiscard]] Transaction abort_and_fence(const Transaction& current, int8_t version, int64_t now_ms);
 
 // Completes a prepared transaction once all markers are written.
-[[nodiscard]] Transaction complete(const Transaction& current, int64_t now_ms);
+[[nodiscard]] Transaction complete_transaction(const Transaction& current, int64_t now_ms);
 
 }  // namespace moldau::transactions

@@ -20,12 +20,12 @@ static Bytes key_of(const std::string& transactional_id) {
 }
 
 TransactionRecord transaction_record(const std::string& transactional_id, const Transaction& transaction,
-                                     ProducerId previous_id, int16_t level) {
+                                     ProducerId previous_producer_id, int16_t feature_level) {
   TransactionLogValue value;
   value.producer_id = transaction.producer.id.value();
   value.producer_epoch = transaction.producer.epoch.value();
-  value.previous_producer_id = previous_id.value();
-  value.next_producer_id = transaction.next_id.value();
+  value.previous_producer_id = previous_producer_id.value();
+  value.next_producer_id = transaction.next_producer_id.value();
   value.transaction_timeout_ms = transaction.timeout_ms;
   value.transaction_status = static_cast<int8_t>(transaction.state);
   value.transaction_last_update_timestamp_ms = transaction.updated_ms;
@@ -38,7 +38,7 @@ TransactionRecord transaction_record(const std::string& transactional_id, const 
     topics.back().partition_ids.push_back(topic_partition.partition);
   }
   if (transaction.state == TransactionState::empty) value.transaction_partitions.reset();
-  const int16_t version = level >= 1 ? 1 : 0;
+  const int16_t version = feature_level >= 1 ? 1 : 0;
   protocol::Writer writer;
   writer.int16(version);
   protocol::encode(writer, value, version);
@@ -60,8 +60,8 @@ static result<Transaction, std::string> parse_value(ByteView bytes) {
       value->transaction_status > static_cast<int8_t>(TransactionState::complete_abort))
     return fail(fmt::format("unknown transaction state {}", value->transaction_status));
   Transaction transaction{.producer = {ProducerId(value->producer_id), ProducerEpoch(value->producer_epoch)},
-                          .previous_id = ProducerId(value->previous_producer_id),
-                          .next_id = ProducerId(value->next_producer_id),
+                          .previous_producer_id = ProducerId(value->previous_producer_id),
+                          .next_producer_id = ProducerId(value->next_producer_id),
                           .timeout_ms = value->transaction_timeout_ms,
                           .state = static_cast<TransactionState>(value->transaction_status),
                           .start_ms = value->transaction_start_timestamp_ms,

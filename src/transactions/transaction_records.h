@@ -15,10 +15,10 @@ struct TransactionRecord {
   std::optional<Bytes> value;  // null for a tombstone: the transactional id has expired
 };
 
-// `level` is the finalized transaction.version; at 1 and above, values include the KIP-890 fields. `previous_id` is the
-// producer id before this transition.
+// `feature_level` is the finalized transaction.version; at 1 and above, values include the KIP-890 fields.
+// `previous_producer_id` is the producer id before this transition.
 [[nodiscard]] TransactionRecord transaction_record(const std::string& transactional_id, const Transaction& transaction,
-                                                   ProducerId previous_id, int16_t level);
+                                                   ProducerId previous_producer_id, int16_t feature_level);
 [[nodiscard]] TransactionRecord transaction_tombstone(const std::string& transactional_id);
 
 struct ParsedTransaction {

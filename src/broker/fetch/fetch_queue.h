@@ -70,7 +70,7 @@ struct FetchItem {
   Offsets last_offsets;
   // The fetch offset at which a consumer would be caught up, as of the last read. Valid until the watch fires; -1 if
   // unknown.
-  int64_t idle_offset = -1;
+  int64_t caught_up_offset = -1;
   std::shared_ptr<ItemWatch> watch;
   uint64_t rank = 0;  // position in the read order
   bool is_idle = false;
@@ -93,12 +93,12 @@ class FetchQueue {
 
   // Queues the items whose watches have fired, and returns the non-idle items in read order. If `create_watches` is
   // set, each returned item has a watch, which the caller arms when reading the partition.
-  [[nodiscard]] std::vector<FetchItem*> unread(bool watches);
+  [[nodiscard]] std::vector<FetchItem*> items_to_read(bool create_watches);
   // All queued items in read order, including those that have become idle.
   [[nodiscard]] const std::vector<FetchItem*>& items() const { return items_; }
   // Fires `waiter` when any item's watch fires, or immediately if a watch has fired since the last items_to_read()
   // call.
-  void notify(std::shared_ptr<replicas::FetchWatch> waiter);
+  void set_waiter(std::shared_ptr<replicas::FetchWatch> waiter);
 
  private:
   std::vector<FetchItem*> items_;

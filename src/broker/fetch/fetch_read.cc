@@ -11,14 +11,14 @@ using runtime::task;
 
 namespace {
 
-constexpr int16_t first_fetch_read_version_by_id = 13;
-constexpr int16_t first_version_from_followers = 11;
+constexpr int16_t first_fetch_version_with_topic_ids = 13;
+constexpr int16_t first_version_with_follower_fetching = 11;
 
 // The remaining limits of one fetch response for the partitions on one shard.
-struct Budget {
+struct FetchBudget {
   uint64_t bytes = 0;
-  size_t files = 0;                  // files that the response may still open
-  uint64_t copied_bytes = 64 << 10;  // bytes that may still be copied into memory
+  size_t files = 0;                    // files that the response may still open
+  uint64_t copyable_bytes = 64 << 10;  // bytes that may still be copied into memory
   bool has_data = false;
 };
 
@@ -27,7 +27,7 @@ struct FetchCall {
   replicas::PartitionKey key;
   FetchItem* item = nullptr;
   FetchedPartition* result = nullptr;
-  Budget* budget = nullptr;  // the budget of the partition's owning shard
+  FetchBudget* budget = nullptr;  // the budget of the partition's owning shard
   const FetchOptions* options = nullptr;
   const metadata::MetadataImage* image = nullptr;
 
@@ -36,7 +36,8 @@ struct FetchCall {
   // (replicas/unclean_shutdown.h). Consumers may fetch from any replica (KIP-392).
   [[nodiscard]] bool accepts(const Partition& partition) const {
     if (options->follower) return partition.is_leader() || partition.leader_id() == metadata::no_leader;
-    return partition.is_leader() ? partition.may_serve_as_leader() : options->version >= first_version_from_followers;
+    return partition.is_leader() ? partition.may_serve_as_leader()
+                                 : options->version >= first_version_with_follower_fetching;
   }
 
   [[nodiscard]] task<void> run(Partition& partition) const { return read_one(*this, partition); }
@@ -101,8 +102,9 @@ int32_t preferred_replica(const Partition& partition, const metadata::MetadataIm
 // OFFSET_OUT_OF_RANGE and cause a needless offset reset. The caller has validated the topic and partition.
 task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   FetchItem& item = *call.item;
-  if (const ErrorCode fenced = partition.check_leader_epoch(item.current_leader_epoch); fenced != ErrorCode::none)
-    co_return call.reject(fenced);
+  if (const ErrorCode epoch_error = partition.check_leader_epoch(item.current_leader_epoch);
+      epoch_error != ErrorCode::none)
+    co_return call.reject(epoch_error);
   // Arm the watch before the read, which may suspend, so that no change is missed.
   if (item.watch != nullptr && item.watch->arm()) partition.add_watch(item.watch, call.options->follower.has_value());
   const auto item_max_bytes = static_cast<uint64_t>(std::max(item.max_bytes, 0));
@@ -110,7 +112,7 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
                                 .read_committed = call.options->read_committed,
                                 .max_bytes = std::min(call.budget->bytes, item_max_bytes),
                                 .min_one_batch = !call.budget->has_data,
-                                .max_copied_bytes = call.budget->copied_bytes};
+                                .max_copied_bytes = call.budget->copyable_bytes};
   if (call.options->follower)
     options.follower = {.broker = call.options->follower->first,
                         .broker_epoch = call.options->follower->second,
@@ -121,14 +123,14 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
                                                                  call.options->listener, Offset(item.fetch_offset));
     if (call.result->data.preferred_read_replica >= 0) {
       options.max_bytes = 0;
-      partition.record_follower_reader();
+      partition.mark_consumer_redirected();
     }
   }
   const auto keep_alive = partition.shared_from_this();  // the partition may be deleted during the read
   replicas::ReadResult read = co_await partition.read(Offset(item.fetch_offset), std::move(options));
   if (read.error != ErrorCode::none) {
     call.result->data.aborted_transactions.reset();
-    const bool is_from_broker = call.options->follower || call.options->is_debugging;
+    const bool is_from_broker = call.options->follower || call.options->is_debugging_consumer;
     co_return call.reject(is_from_broker ? read.error : partition.error_for_consumer(read.error));
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
@@ -136,16 +138,16 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
     call.budget->bytes = 0;
     call.result->completes_fetch = true;
   }
-  call.budget->copied_bytes -= read.bytes.size();
+  call.budget->copyable_bytes -= read.bytes.size();
   call.budget->has_data = call.budget->has_data || read.size_bytes > 0;
   item.last_offsets = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
   item.is_idle = read.is_idle && call.result->data.preferred_read_replica < 0;
   if (read.size_bytes > 0 && !call.options->follower && call.options->rack.empty())
-    item.idle_offset = call.options->read_committed ? read.last_stable_offset : read.high_watermark;
+    item.caught_up_offset = call.options->read_committed ? read.last_stable_offset : read.high_watermark;
   // If consumers fetch from followers (KIP-392), send a new high watermark to the follower immediately, so that those
   // consumers see committed records without delay. This requires a fetch session: without a session, the last high
   // watermark sent is unknown, so every fetch would complete immediately and the follower would fetch in a tight loop.
-  if (call.options->follower && partition.has_follower_readers() && item.sent_high_watermark >= 0)
+  if (call.options->follower && partition.has_redirected_consumers() && item.sent_high_watermark >= 0)
     call.result->completes_fetch |= read.high_watermark != item.sent_high_watermark;
   call.result->is_throttled = call.options->follower && partition.is_throttled_as_leader();
   set_read_result(*call.result, std::move(read), call.options->read_committed);
@@ -200,10 +202,10 @@ task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas
                                                     const FetchOptions& options) {
   const auto budget_bytes = static_cast<uint64_t>(std::max(options.max_bytes, 0));
   std::vector<FetchedPartition> results(items.size());
-  std::vector<Budget> budgets(replicas.shards.size(), {.bytes = budget_bytes, .files = options.max_files});
+  std::vector<FetchBudget> budgets(replicas.shards.size(), {.bytes = budget_bytes, .files = options.max_files});
   std::vector<FetchCall> calls;
   calls.reserve(results.size());
-  const bool by_id = options.version >= first_fetch_read_version_by_id;
+  const bool by_id = options.version >= first_fetch_version_with_topic_ids;
   for (size_t i = 0; i < results.size(); ++i) {
     FetchItem& item = *items[i];
     results[i].data.partition_index = item.partition;

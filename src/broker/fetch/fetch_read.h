@@ -32,8 +32,8 @@ void reject(FetchedPartition& result, protocol::ErrorCode error);
 struct FetchOptions {
   int16_t version = 0;
   bool read_committed = false;
-  bool is_debugging = false;  // sent with replicas::debugging_consumer_id
-  int32_t max_bytes = 0;      // size limit for the whole response
+  bool is_debugging_consumer = false;  // sent with replicas::debugging_consumer_id
+  int32_t max_bytes = 0;               // size limit for the whole response
   // The broker id and broker epoch, if the fetcher is a follower.
   std::optional<std::pair<int32_t, int64_t>> follower;
   std::string rack;                           // the consumer's client.rack (KIP-392); may be empty

@@ -14,8 +14,8 @@ namespace {
 
 constexpr int32_t final_epoch = -1;   // a sessionless full fetch; closes any existing session
 constexpr int32_t initial_epoch = 0;  // a full fetch that requests a new session
-constexpr int64_t idle_us = 120'000'000;
-constexpr int16_t first_fetch_session_version_by_id = 13;
+constexpr int64_t session_eviction_us = 120'000'000;
+constexpr int16_t first_session_version_with_topic_ids = 13;
 
 void update(FetchItem& item, const FetchRequest::FetchPartition& requested) {
   // A partition normally reappears in a request because its fetch offset advanced. If the offset is unchanged or the
@@ -36,11 +36,11 @@ void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTo
   item.topic_id = topic.topic_id;
   item.partition = requested.partition;
   // Fast path: if a caught-up consumer only advances its fetch offset, the partition need not be read again.
-  const bool is_at_end = requested.fetch_offset == item.idle_offset || MOLDAU_MUTANT("consumer-idle-before-end");
-  const bool has_caught_up = item.idle_offset >= 0 && is_at_end && requested.fetch_offset > item.fetch_offset &&
+  const bool is_at_end = requested.fetch_offset == item.caught_up_offset || MOLDAU_MUTANT("consumer-idle-before-end");
+  const bool has_caught_up = item.caught_up_offset >= 0 && is_at_end && requested.fetch_offset > item.fetch_offset &&
                              requested.current_leader_epoch == item.current_leader_epoch &&
                              requested.last_fetched_epoch < 0;
-  item.idle_offset = -1;
+  item.caught_up_offset = -1;
   update(item, requested);
   if (has_caught_up)
     item.is_idle = true;
@@ -58,7 +58,7 @@ bool add_partitions(FetchSession& session, const FetchRequest& request) {
   for (const auto& topic : request.topics) {
     for (const auto& requested : topic.partitions) {
       const auto [entry, is_new] = session.items.try_emplace({topic.topic, topic.topic_id, requested.partition});
-      if (is_new && !session.size.grow(item_bytes(topic.topic))) return false;
+      if (is_new && !session.memory_charge.grow(item_bytes(topic.topic))) return false;
       enqueue(session, entry->second, topic, requested);
     }
   }
@@ -71,7 +71,7 @@ void forget_partitions(FetchSession& session, const FetchRequest& request) {
     for (const int32_t partition : topic.partitions) {
       auto node = session.items.extract({topic.topic, topic.topic_id, partition});
       if (node.empty()) continue;
-      session.size.shrink(item_bytes(topic.topic));
+      session.memory_charge.shrink(item_bytes(topic.topic));
       node.mapped().is_idle = true;  // so that remove_idle() dequeues all forgotten partitions in one pass
       forgotten.push_back(std::move(node));
     }
@@ -89,21 +89,21 @@ size_t FetchItemKey::Hash::operator()(const FetchItemKey& key) const {
   return std::hash<std::string_view>()(as_text(std::as_bytes(std::span(parts))));
 }
 
-std::vector<FetchItem*> FetchContext::unread(const ReadConditions& conditions, bool may_wait) const {
+std::vector<FetchItem*> FetchContext::items_to_read(const ReadConditions& conditions, bool may_wait) const {
   const ReadConditions before = std::exchange(session->conditions, conditions);
   if (before != conditions && !MOLDAU_MUTANT("read-conditions-ignored")) {
-    for (FetchItem& item : session->request_items) session->queue.add(item);
+    for (FetchItem& item : session->sessionless_items) session->queue.add(item);
     for (auto& [key, item] : session->items) {
       // Followers and consumers use different types of watch.
       if (before.follower.has_value() != conditions.follower.has_value()) item.drop_watch();
       session->queue.add(item);
     }
   }
-  return session->queue.unread(may_wait || session->id != 0);
+  return session->queue.items_to_read(may_wait || session->id != 0);
 }
 
-bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::PartitionData& data,
-                           bool has_records) const {
+bool FetchContext::update_and_should_include(FetchItem& item, const protocol::FetchResponse::PartitionData& data,
+                                             bool has_records) const {
   const bool changed = has_records || data.error_code != ErrorCode::none || data.preferred_read_replica >= 0 ||
                        data.diverging_epoch.epoch >= 0 || item.sent_high_watermark != data.high_watermark ||
                        item.sent_log_start_offset != data.log_start_offset;
@@ -140,7 +140,7 @@ FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t v
   const auto session = std::make_shared<FetchSession>(memory_);
   session->id = new_id();
   session->owner = caller;
-  session->by_topic_id = version >= first_fetch_session_version_by_id;
+  session->uses_topic_ids = version >= first_session_version_with_topic_ids;
   session->privileged = privileged;
   session->created_us = session->last_used_us = now_us;
   const bool has_room = add_partitions(*session, request);
@@ -151,8 +151,8 @@ FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t v
 
 FetchContext FetchSessionCache::open_sessionless(const FetchRequest& request, size_t item_count) const {
   const auto session = std::make_shared<FetchSession>(memory_);
-  session->request_items = std::vector<FetchItem>(item_count);
-  auto item = session->request_items.begin();
+  session->sessionless_items = std::vector<FetchItem>(item_count);
+  auto item = session->sessionless_items.begin();
   for (const auto& topic : request.topics)
     for (const auto& requested : topic.partitions) enqueue(*session, *item++, topic, requested);
   return {.session = session};
@@ -168,7 +168,7 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
   // only one request in flight per session.
   if (session.next_epoch != request.session_epoch || session.lease.use_count() > 1)
     return {.error = ErrorCode::invalid_fetch_session_epoch};
-  if ((version >= first_fetch_session_version_by_id) != session.by_topic_id)
+  if ((version >= first_session_version_with_topic_ids) != session.uses_topic_ids)
     return {.error = ErrorCode::fetch_session_topic_id_error};
   if (!add_partitions(session, request)) {
     sessions_.erase(found);  // the client falls back to full fetches
@@ -198,13 +198,13 @@ bool FetchSessionCache::make_room(bool privileged, size_t item_count, size_t byt
   for (auto it = sessions_.begin(); it != sessions_.end(); ++it)
     if (it->second->last_used_us < oldest->second->last_used_us) oldest = it;
   auto victim = sessions_.end();
-  if (now_us - oldest->second->last_used_us >= idle_us) {
+  if (now_us - oldest->second->last_used_us >= session_eviction_us) {
     victim = oldest;
   } else {
     for (auto it = sessions_.begin(); it != sessions_.end(); ++it) {
       const FetchSession& other = *it->second;
       const bool has_lower_priority = privileged != other.privileged ? privileged : item_count > other.items.size();
-      if (!has_lower_priority || now_us - other.created_us < idle_us) continue;
+      if (!has_lower_priority || now_us - other.created_us < session_eviction_us) continue;
       if (victim == sessions_.end() || other.items.size() < victim->second->items.size()) victim = it;
     }
   }

@@ -29,7 +29,7 @@ struct ReadConditions {
   std::optional<std::pair<int32_t, int64_t>> follower;  // broker id and broker epoch
   size_t rack_hash = 0;
   uint64_t acl_version = 0;
-  int64_t leadership_check = 0;  // changes when leadership must be revalidated
+  int64_t leadership_check_tick = 0;  // changes when leadership must be revalidated
   friend bool operator==(const ReadConditions&, const ReadConditions&) = default;
 };
 
@@ -45,13 +45,13 @@ struct FetchItemKey {
 
 // A sessionless request uses a temporary session with id 0.
 struct FetchSession {
-  explicit FetchSession(std::shared_ptr<SessionMemory> memory) : size(std::move(memory)) {}
+  explicit FetchSession(std::shared_ptr<SessionMemory> memory) : memory_charge(std::move(memory)) {}
 
-  SessionSize size;
+  SessionMemoryCharge memory_charge;
   int32_t id = 0;
   std::string owner;  // only this principal can use or close the session
   int32_t next_epoch = 1;
-  bool by_topic_id = false;
+  bool uses_topic_ids = false;
   bool privileged = false;  // belongs to a follower
   int64_t created_us = 0;
   int64_t last_used_us = 0;
@@ -59,7 +59,7 @@ struct FetchSession {
   std::shared_ptr<bool> lease = std::make_shared<bool>();
   std::unordered_map<FetchItemKey, FetchItem, FetchItemKey::Hash> items;
   // Used instead of `items` for a sessionless request, which may list a partition more than once.
-  std::vector<FetchItem> request_items;
+  std::vector<FetchItem> sessionless_items;
   FetchQueue queue;
   ReadConditions conditions;  // the conditions of the last read
 };
@@ -71,14 +71,14 @@ struct FetchContext {
   std::shared_ptr<FetchSession> session;
   std::shared_ptr<bool> lease;  // keeps the session marked as in use
 
-  [[nodiscard]] bool is_empty() const { return session->items.empty() && session->request_items.empty(); }
+  [[nodiscard]] bool is_empty() const { return session->items.empty() && session->sessionless_items.empty(); }
   // Returns the items to read now, in order. The items have watches, unless the request is sessionless and cannot wait,
   // in which case they are never read again.
-  [[nodiscard]] std::vector<FetchItem*> unread(const ReadConditions& conditions, bool may_wait) const;
+  [[nodiscard]] std::vector<FetchItem*> items_to_read(const ReadConditions& conditions, bool may_wait) const;
   // Records the offsets sent for the partition in the session, and returns whether the response must include the
   // partition. Call this exactly once for each queued item, in order.
-  [[nodiscard]] bool include(FetchItem& item, const protocol::FetchResponse::PartitionData& data,
-                             bool has_records) const;
+  [[nodiscard]] bool update_and_should_include(FetchItem& item, const protocol::FetchResponse::PartitionData& data,
+                                               bool has_records) const;
 };
 
 class FetchSessionCache {

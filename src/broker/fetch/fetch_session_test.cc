@@ -33,7 +33,7 @@ FetchRequest fetch(int32_t session_id, int32_t epoch, std::vector<int32_t> parti
 
 std::vector<int32_t> partitions(const FetchContext& context) {
   std::vector<int32_t> numbers;
-  for (const FetchItem* item : context.unread({}, false)) numbers.push_back(item->partition);
+  for (const FetchItem* item : context.items_to_read({}, false)) numbers.push_back(item->partition);
   return numbers;
 }
 
@@ -73,21 +73,21 @@ TEST(FetchSessions, incremental_response_includes_only_changed_partitions) {
   {
     auto first = cache.open(fetch(0, 0, {0, 1}), by_name, 0);
     id = first.session->id;
-    for (FetchItem* item : first.unread({}, false))
-      EXPECT_TRUE(first.include(*item, data, false)) << "a full response includes all partitions";
+    for (FetchItem* item : first.items_to_read({}, false))
+      EXPECT_TRUE(first.update_and_should_include(*item, data, false)) << "a full response includes all partitions";
   }
   {
     auto second = cache.open(fetch(id, 1, {}), by_name, 1);
-    const auto items = second.unread({}, false);
-    EXPECT_FALSE(second.include(*items[0], data, false));
+    const auto items = second.items_to_read({}, false);
+    EXPECT_FALSE(second.update_and_should_include(*items[0], data, false));
     data.high_watermark = 8;
-    EXPECT_TRUE(second.include(*items[1], data, false));
+    EXPECT_TRUE(second.update_and_should_include(*items[1], data, false));
   }
   {
     auto third = cache.open(fetch(id, 2, {}), by_name, 2);
-    const auto items = third.unread({}, false);
+    const auto items = third.items_to_read({}, false);
     data.high_watermark = 7;
-    EXPECT_TRUE(third.include(*items[0], data, true)) << "records are always included";
+    EXPECT_TRUE(third.update_and_should_include(*items[0], data, true)) << "records are always included";
   }
   EXPECT_EQ(partitions(cache.open(fetch(id, 3, {}), by_name, 3)), (std::vector{1, 0}))
       << "a partition that returned records goes last";
@@ -102,11 +102,11 @@ TEST(FetchSessions, resends_the_high_watermark_after_follower_truncation) {
   {
     auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
     id = first.session->id;
-    (void)first.include(*first.unread({}, false)[0], data, false);
+    (void)first.update_and_should_include(*first.items_to_read({}, false)[0], data, false);
   }
   data.diverging_epoch.epoch = -1;
   auto second = cache.open(fetch(id, 1, {}), by_name, 1);
-  EXPECT_TRUE(second.include(*second.unread({}, false)[0], data, false));
+  EXPECT_TRUE(second.update_and_should_include(*second.items_to_read({}, false)[0], data, false));
 }
 
 TEST(FetchSessions, includes_a_partition_again_after_its_error_clears) {
@@ -118,11 +118,11 @@ TEST(FetchSessions, includes_a_partition_again_after_its_error_clears) {
   {
     auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
     id = first.session->id;
-    (void)first.include(*first.unread({}, false)[0], data, false);
+    (void)first.update_and_should_include(*first.items_to_read({}, false)[0], data, false);
   }
   auto second = cache.open(fetch(id, 1, {}), by_name, 1);
   data.error_code = ErrorCode::none;
-  EXPECT_TRUE(second.include(*second.unread({}, false)[0], data, false));
+  EXPECT_TRUE(second.update_and_should_include(*second.items_to_read({}, false)[0], data, false));
 }
 
 // If the leader did not resend the high watermark, the follower's high watermark would stall until the next append.
@@ -137,12 +137,12 @@ TEST(FetchSessions, resends_partition_state_when_a_follower_restarts_replication
     {
       auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
       id = first.session->id;
-      EXPECT_TRUE(first.include(*first.unread({}, false)[0], data, false));
+      EXPECT_TRUE(first.update_and_should_include(*first.items_to_read({}, false)[0], data, false));
     }
     FetchRequest request = fetch(id, 1, {0});
     request.topics[0].partitions[0].current_leader_epoch = epoch;
     auto second = cache.open(request, by_name, 1);
-    EXPECT_TRUE(second.include(*second.unread({}, false)[0], data, false));
+    EXPECT_TRUE(second.update_and_should_include(*second.items_to_read({}, false)[0], data, false));
   }
 }
 
@@ -182,7 +182,7 @@ TEST(FetchSessions, stay_within_the_memory_limit) {
 std::pair<int32_t, std::vector<std::shared_ptr<ItemWatch>>> idle_session(FetchSessionCache& cache) {
   const FetchContext context = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0);
   std::vector<std::shared_ptr<ItemWatch>> watches;
-  for (FetchItem* item : context.unread({}, false)) {
+  for (FetchItem* item : context.items_to_read({}, false)) {
     item->is_idle = true;
     watches.push_back(item->watch);
   }
@@ -216,7 +216,7 @@ runtime::task<void> change_between_read_and_wait(bool& is_woken) {
   EXPECT_TRUE(partitions(context).empty());
   watches[0]->fire();
   const auto waiter = std::make_shared<replicas::FetchWatch>(runtime::Shard::current());
-  context.session->queue.notify(waiter);
+  context.session->queue.set_waiter(waiter);
   is_woken = waiter->is_done();
   co_return;
 }

@@ -20,12 +20,12 @@ struct SessionMemory {
 };
 
 // One session's charge against a SessionMemory.
-class SessionSize {
+class SessionMemoryCharge {
  public:
-  explicit SessionSize(std::shared_ptr<SessionMemory> memory) : memory_(std::move(memory)) {}
-  ~SessionSize() { shrink(bytes_); }
-  SessionSize(const SessionSize&) = delete;
-  SessionSize& operator=(const SessionSize&) = delete;
+  explicit SessionMemoryCharge(std::shared_ptr<SessionMemory> memory) : memory_(std::move(memory)) {}
+  ~SessionMemoryCharge() { shrink(bytes_); }
+  SessionMemoryCharge(const SessionMemoryCharge&) = delete;
+  SessionMemoryCharge& operator=(const SessionMemoryCharge&) = delete;
 
   // Returns false, with no effect, if a limit would be exceeded.
   [[nodiscard]] bool grow(size_t bytes) {

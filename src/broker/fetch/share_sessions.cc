@@ -16,7 +16,7 @@ bool ShareSession::add(const TopicIdPartition& partition) {
     return true;
   }
   if (positions_.contains(partition)) return true;
-  if (!size.grow(share_partition_entry_bytes)) return false;
+  if (!memory_charge.grow(share_partition_entry_bytes)) return false;
   positions_.emplace(partition, partitions_.insert(partitions_.end(), partition));
   return true;
 }
@@ -25,7 +25,7 @@ void ShareSession::remove(const TopicIdPartition& partition) {
   const auto position = positions_.extract(partition);
   if (position.empty()) return;
   partitions_.erase(position.mapped());
-  size.shrink(share_partition_entry_bytes);
+  memory_charge.shrink(share_partition_entry_bytes);
 }
 
 void ShareSession::move_to_end(const TopicIdPartition& partition) {
@@ -39,35 +39,36 @@ result<ShareSessionPtr, ErrorCode> ShareSessions::open(const void* connection, c
   if (epoch == initial_epoch) {
     const auto found = connections_.find(connection);
     const bool is_known = found != connections_.end() && found->second.sessions.contains(key);
-    if (!is_known && count_ >= max_sessions_) return fail(ErrorCode::share_session_limit_reached);
-    const uint64_t id = found != connections_.end() ? found->second.id : next_connection_++;
+    if (!is_known && session_count_ >= max_sessions_) return fail(ErrorCode::share_session_limit_reached);
+    const uint64_t id = found != connections_.end() ? found->second.id : next_connection_id_++;
     auto session = std::make_shared<ShareSession>(
-        std::make_shared<const share::Holder>(share::Holder{.member = member, .connection = id}), memory_);
-    if (!session->size.grow(group.size() + 2 * member.size())) return fail(ErrorCode::share_session_limit_reached);
+        std::make_shared<const share::LockHolder>(share::LockHolder{.member = member, .connection = id}), memory_);
+    if (!session->memory_charge.grow(group.size() + 2 * member.size()))
+      return fail(ErrorCode::share_session_limit_reached);
     Connection& entry = connections_[connection];
     entry.id = id;
-    if (!is_known) ++count_;
+    if (!is_known) ++session_count_;
     return entry.sessions[key] = std::move(session);
   }
   const auto found = connections_.find(connection);
   if (found == connections_.end()) return fail(ErrorCode::share_session_not_found);
   const auto session = found->second.sessions.find(key);
   if (session == found->second.sessions.end()) return fail(ErrorCode::share_session_not_found);
-  ShareSessionPtr opened = session->second;
+  ShareSessionPtr existing_session = session->second;
   if (epoch == final_epoch) {
     found->second.sessions.erase(session);
-    --count_;
-    return opened;
+    --session_count_;
+    return existing_session;
   }
-  if (epoch != opened->next_epoch) return fail(ErrorCode::invalid_share_session_epoch);
-  opened->next_epoch = epoch == INT32_MAX ? 1 : epoch + 1;
-  return opened;
+  if (epoch != existing_session->next_epoch) return fail(ErrorCode::invalid_share_session_epoch);
+  existing_session->next_epoch = epoch == INT32_MAX ? 1 : epoch + 1;
+  return existing_session;
 }
 
 std::optional<uint64_t> ShareSessions::close(const void* connection) {
   const auto closed = connections_.extract(connection);
   if (closed.empty()) return std::nullopt;
-  count_ -= closed.mapped().sessions.size();
+  session_count_ -= closed.mapped().sessions.size();
   return closed.mapped().id;
 }
 

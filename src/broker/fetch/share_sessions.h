@@ -28,12 +28,12 @@ struct TopicIdPartition {
 
 class ShareSession {
  public:
-  ShareSession(share::HolderPtr lock_holder, std::shared_ptr<SessionMemory> memory)
-      : holder(std::move(lock_holder)), size(std::move(memory)) {}
+  ShareSession(share::LockHolderPtr lock_holder, std::shared_ptr<SessionMemory> memory)
+      : holder(std::move(lock_holder)), memory_charge(std::move(memory)) {}
 
-  const share::HolderPtr holder;
+  const share::LockHolderPtr holder;
   int32_t next_epoch = 1;
-  SessionSize size;
+  SessionMemoryCharge memory_charge;
 
   // The session's partitions, in read order.
   [[nodiscard]] const std::list<TopicIdPartition>& partitions() const { return partitions_; }
@@ -58,7 +58,7 @@ class ShareSessions {
   ShareSessions(size_t max_sessions, int shard, SessionMemory memory = {})
       : max_sessions_(max_sessions),
         memory_(std::make_shared<SessionMemory>(memory)),
-        next_connection_((static_cast<uint64_t>(shard) << 48) + 1) {}
+        next_connection_id_((static_cast<uint64_t>(shard) << 48) + 1) {}
 
   // Opens, continues or closes the member's session, depending on `epoch`. `connection` is any pointer that identifies
   // the connection. Fails with SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH or SHARE_SESSION_LIMIT_REACHED.
@@ -76,8 +76,8 @@ class ShareSessions {
   };
   size_t max_sessions_;
   std::shared_ptr<SessionMemory> memory_;
-  size_t count_ = 0;
-  uint64_t next_connection_;
+  size_t session_count_ = 0;
+  uint64_t next_connection_id_;
   std::map<const void*, Connection> connections_;
 };
 

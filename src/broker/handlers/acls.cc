@@ -21,8 +21,8 @@ using protocol::ErrorCode;
 
 static constexpr const char* no_authorizer = "No Authorizer is configured.";
 
-static void add_matching(const metadata::AclFilter& filter, const metadata::MetadataImage& image,
-                         protocol::DescribeAclsResponse& response) {
+static void add_matching_acls(const metadata::AclFilter& filter, const metadata::MetadataImage& image,
+                              protocol::DescribeAclsResponse& response) {
   using Pattern = std::tuple<int8_t, std::string_view, int8_t>;
   std::map<Pattern, std::vector<const metadata::Acl*>> found;
   for (const auto& [id, acl] : image.acls)
@@ -54,7 +54,7 @@ runtime::task<Reply> handle_describe_acls(RequestContext& context, Gate<ApiKey::
   else if (const auto problem = filter.validation_error())
     set_error(response, ErrorCode::invalid_request, *problem);
   else
-    add_matching(filter, *context.image(), response);
+    add_matching_acls(filter, *context.image(), response);
   co_return make_reply(context, response);
 }
 

@@ -56,7 +56,7 @@ bool is_validated_locally(const RequestContext& context, const auto& resource) {
 
 // Whether a request sent directly to the controller adds entries to a broker's cordoned.log.dirs. A controller cannot
 // validate a broker's log directories, so such a request may only uncordon directories (KIP-1066).
-bool adds_unvalidated_cordons(const RequestContext& context, const auto& resource) {
+bool cordons_unvalidated_log_dirs(const RequestContext& context, const auto& resource) {
   if (!has_type(resource, metadata::ResourceType::broker) || context.connection.is_forwarded ||
       is_validated_locally(context, resource) || context.broker.controller.is_remote())
     return false;
@@ -82,19 +82,20 @@ void serve_local_configs(const RequestContext& context, Request& request, Respon
   if (local_request.resources.empty()) return;
   const metadata::ConfigContext node{.node_id = context.broker.config.node_id.value(),
                                      .static_config = &context.broker.replicas.static_config};
-  metadata::AlterConfigsResult<Response> altered;
+  metadata::AlterConfigsResult<Response> alter_result;
   if constexpr (std::is_same_v<Request, protocol::AlterConfigsRequest>)
-    altered = metadata::alter_configs(local_request, node, *context.image());
+    alter_result = metadata::alter_configs(local_request, node, *context.image());
   else
-    altered = metadata::incremental_alter_configs(local_request, node, *context.image());
-  if (altered.log_level) context.broker.logger_level.set(*altered.log_level);
-  std::set<ConfigResourceKey> done;
-  for (auto& result : altered.response.responses) {
+    alter_result = metadata::incremental_alter_configs(local_request, node, *context.image());
+  if (alter_result.log_level) context.broker.logger_level.set(*alter_result.log_level);
+  std::set<ConfigResourceKey> handled_resources;
+  for (auto& result : alter_result.response.responses) {
     if (result.error_code == ErrorCode::none && has_type(result, metadata::ResourceType::broker)) continue;
-    done.insert(config_key_of(result));
+    handled_resources.insert(config_key_of(result));
     response.responses.push_back(std::move(result));
   }
-  std::erase_if(request.resources, [&](const auto& resource) { return done.contains(config_key_of(resource)); });
+  std::erase_if(request.resources,
+                [&](const auto& resource) { return handled_resources.contains(config_key_of(resource)); });
 }
 
 // Forwards the remaining resources to a remote controller on behalf of the client.
@@ -109,16 +110,16 @@ task<Response> forward_configs(const RequestContext& context, const Request& req
   if (api.request_header_version(context.version) >= 2) writer.unsigned_varint(0);
   protocol::encode(writer, request, context.version);
   const Bytes frame = writer.take();
-  const auto forwarded = co_await context.broker.controller.forward(
+  const auto response_frame = co_await context.broker.controller.forward(
       {.frame = frame, .principal = &context.connection.principal, .client_host = context.connection.peer.host});
-  if (forwarded) {
-    protocol::Reader reader(*forwarded);
+  if (response_frame) {
+    protocol::Reader reader(*response_frame);
     (void)reader.int32();  // the correlation id
     std::vector<protocol::TaggedField> ignored;
     if (api.response_header_version(context.version) >= 1) reader.unknown_tagged_fields(ignored);
     if (auto decoded = protocol::decode<Response>(reader, context.version)) co_return *std::move(decoded);
   }
-  const ErrorCode error = forwarded ? ErrorCode::unknown_server_error : forwarded.error();
+  const ErrorCode error = response_frame ? ErrorCode::unknown_server_error : response_frame.error();
   Response response;
   for (const auto& resource : request.resources)
     add_result(response, config_key_of(resource), error,
@@ -127,7 +128,7 @@ task<Response> forward_configs(const RequestContext& context, const Request& req
 }
 
 // This broker's dynamic value of cordoned.log.dirs.
-std::optional<std::string> local_cordons(const RequestContext& context) {
+std::optional<std::string> local_cordoned_log_dirs(const RequestContext& context) {
   const metadata::MetadataImagePtr image = context.image();
   const std::string id = std::to_string(context.broker.config.node_id.value());
   const std::string* value =
@@ -141,19 +142,20 @@ std::optional<ConfigResourceKey> find_cordon_change(const RequestContext& contex
   for (const auto& resource : request.resources)
     for (const auto& config : resource.configs)
       if (config.name == "cordoned.log.dirs" && has_type(resource, metadata::ResourceType::broker) &&
-          !resource.resource_name.empty() && config.value != local_cordons(context))
+          !resource.resource_name.empty() && config.value != local_cordoned_log_dirs(context))
         return config_key_of(resource);
   return std::nullopt;
 }
 
 // Waits until the metadata reflects this broker's new cordoned.log.dirs, so that the change is in effect for the
 // client's next request. The controller learns of cordoned directories only from the next broker heartbeat.
-task<void> await_cordons(const RequestContext& context, std::optional<std::string> before) {
+task<void> wait_for_cordoned_log_dirs(const RequestContext& context, std::optional<std::string> before) {
   const replicas::Replicas& replicas = context.broker.replicas;
   const auto is_applied = [&] {
     const metadata::MetadataImagePtr image = context.image();
     const metadata::Broker* self = image->find_broker(replicas.config.node_id.value());
-    if (self == nullptr || local_cordons(context) == before || replicas.applied_offset < image->offset.value())
+    if (self == nullptr || local_cordoned_log_dirs(context) == before ||
+        replicas.applied_metadata_offset < image->offset.value())
       return false;
     const std::vector<Uuid> reported = self->cordoned_log_dirs.value_or(std::vector<Uuid>{});
     return std::ranges::all_of(replicas.directories->directories(), [&](const auto& directory) {
@@ -183,10 +185,10 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
          [&](const auto& resource) { return duplicates.contains(config_key_of(resource)); });
 
   // A remote controller authorizes the forwarded resources itself.
-  const bool forwards = context.connection.role == ListenerRole::broker && context.broker.controller.is_remote();
+  const bool should_forward = context.connection.role == ListenerRole::broker && context.broker.controller.is_remote();
   const auto filtered =
       gate.template filter_authorized<security::Operation::alter_configs>(request.resources, [&](const auto& entry) {
-        return forwards && !is_validated_locally(context, entry)
+        return should_forward && !is_validated_locally(context, entry)
                    ? std::nullopt
                    : config_acl_resource(entry.resource_type, entry.resource_name);
       });
@@ -198,8 +200,8 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
                is_logger ? std::nullopt : std::optional(std::string(protocol::error_message(error))));
   }
   std::erase_if(request.resources, [&](const auto& resource) {
-    if (forwards || !has_type(resource, metadata::ResourceType::topic)) return false;
-    const auto denial = schedule_denial(gate, resource.configs, resource.resource_name);
+    if (should_forward || !has_type(resource, metadata::ResourceType::topic)) return false;
+    const auto denial = schedule_authorization_error(gate, resource.configs, resource.resource_name);
     if (denial) add_result(response, config_key_of(resource), denial->code, denial->message);
     return denial.has_value();
   });
@@ -207,7 +209,7 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
   reject(ErrorCode::invalid_config,
          "A controller can only remove directories from cordoned.log.dirs. To add directories, send the request to the "
          "broker.",
-         [&](const auto& resource) { return adds_unvalidated_cordons(context, resource); });
+         [&](const auto& resource) { return cordons_unvalidated_log_dirs(context, resource); });
   serve_local_configs(context, request, response);
   const std::vector<ConfigRejection> rejections = co_await validate_broker_configs(context, request);
   for (const ConfigRejection& rejection : rejections)
@@ -216,16 +218,17 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
 
   if (!request.resources.empty()) {
     const std::optional<ConfigResourceKey> cordoned = find_cordon_change(context, request);
-    const std::optional<std::string> cordons_before = local_cordons(context);
+    const std::optional<std::string> previous_cordoned_dirs = local_cordoned_log_dirs(context);
     Response controller_response;
-    if (forwards)
+    if (should_forward)
       controller_response = co_await forward_configs<Response>(context, request);
     else
-      controller_response = co_await call_controller(context, filtered.kept, std::move(request));
-    const auto is_done = [&](const auto& entry) {
+      controller_response = co_await call_controller(context, filtered.authorized, std::move(request));
+    const auto is_successful_cordon_change = [&](const auto& entry) {
       return config_key_of(entry) == cordoned && entry.error_code == ErrorCode::none;
     };
-    if (std::ranges::any_of(controller_response.responses, is_done)) co_await await_cordons(context, cordons_before);
+    if (std::ranges::any_of(controller_response.responses, is_successful_cordon_change))
+      co_await wait_for_cordoned_log_dirs(context, previous_cordoned_dirs);
     response.throttle_time_ms = controller_response.throttle_time_ms;
     std::ranges::move(controller_response.responses, std::back_inserter(response.responses));
   }

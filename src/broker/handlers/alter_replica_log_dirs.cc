@@ -27,12 +27,12 @@ using TopicPartition = std::pair<std::string, int32_t>;
 
 // Whether the future log's directory name would exceed the file name limit. Kafka shortens the directory names of
 // deleted logs, but not of future logs.
-bool is_too_long(const std::string& topic, int32_t partition) {
+bool is_future_dir_name_too_long(const std::string& topic, int32_t partition) {
   return topic.size() + std::to_string(partition).size() + std::string_view("-.-future").size() + 32 > name_max_bytes;
 }
 
 ErrorCode validate_move(const replicas::LogDir* target, const TopicPartition& requested) {
-  if (is_too_long(requested.first, requested.second)) return ErrorCode::invalid_topic_exception;
+  if (is_future_dir_name_too_long(requested.first, requested.second)) return ErrorCode::invalid_topic_exception;
   if (target == nullptr) return ErrorCode::log_dir_not_found;
   if (target->is_offline()) return ErrorCode::kafka_storage_error;
   return target->is_cordoned ? ErrorCode::invalid_replica_assignment : ErrorCode::none;
@@ -41,7 +41,7 @@ ErrorCode validate_move(const replicas::LogDir* target, const TopicPartition& re
 task<void> move(Broker& broker, Partition& partition, replicas::LogDir& target, ErrorCode& error_code) {
   const std::shared_ptr<Partition> keep_alive = partition.shared_from_this();
   const replicas::ReplicaShard& owner = broker.replicas.shard_of(partition.topic_id(), partition.index());
-  error_code = co_await broker.mover.of(owner).move(keep_alive, target);
+  error_code = co_await broker.mover.for_shard(owner).move(keep_alive, target);
 }
 
 }  // namespace

@@ -69,7 +69,7 @@ static void add_features(ApiVersionsResponse& response, const metadata::Metadata
 }
 
 task<Reply> handle_api_versions(RequestContext& context, Gate<ApiKey::api_versions> gate) {
-  gate.is_open();
+  gate.assert_no_checks_required();
   ApiVersionsResponse response;
   const protocol::VersionRange versions = find_handler(context.api_key, context.connection.role).versions;
   if (!versions.contains(context.version)) {

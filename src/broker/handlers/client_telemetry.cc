@@ -13,7 +13,7 @@ namespace moldau::broker {
 using protocol::ErrorCode;
 using runtime::task;
 
-static constexpr size_t max_expansion = 16;  // maximum decompression ratio
+static constexpr size_t max_decompression_ratio = 16;  // maximum decompression ratio
 
 static telemetry::Client client_of(const RequestContext& context, const Uuid& instance_id) {
   return {.instance_id = instance_id,
@@ -25,11 +25,11 @@ static telemetry::Client client_of(const RequestContext& context, const Uuid& in
 }
 
 // Calls `action(telemetry, now_ms)` on shard 0, which owns the telemetry state, and returns the result.
-template <class Use>
-static auto with_telemetry(Broker& broker, Use use) {
+template <class Action>
+static auto with_telemetry(Broker& broker, Action action) {
   runtime::Shard& shard = broker.replicas.first_shard().shard;
-  return runtime::call_on(shard,
-                          [&broker, &shard, use] { return runtime::ready(use(broker.telemetry, shard.now_ms())); });
+  return runtime::call_on(
+      shard, [&broker, &shard, action] { return runtime::ready(action(broker.telemetry, shard.now_ms())); });
 }
 
 task<Reply> handle_get_telemetry_subscriptions(RequestContext& context, Gate<ApiKey::get_telemetry_subscriptions>) {
@@ -47,7 +47,7 @@ static result<telemetry::Report, std::string> read_report(const protocol::PushTe
                                                           size_t max_push_bytes) {
   if (request.metrics.empty()) return telemetry::Report{};
   const auto codec = static_cast<protocol::Codec>(request.compression_type);
-  const auto bytes = protocol::decompress(codec, request.metrics, max_push_bytes * max_expansion);
+  const auto bytes = protocol::decompress(codec, request.metrics, max_push_bytes * max_decompression_ratio);
   if (!bytes) return fail(std::string(bytes.error().message));
   return telemetry::decode_otlp(*bytes, telemetry::max_metrics_per_client);
 }
@@ -56,7 +56,7 @@ static result<telemetry::Report, std::string> read_report(const protocol::PushTe
 // without authorization and could otherwise occupy the worker threads that appends need.
 static task<ErrorCode> store_report(Broker& broker, const telemetry::Client& client,
                                     const protocol::PushTelemetryRequest& request) {
-  const runtime::Mutex::Guard lock = co_await broker.decoding_telemetry.lock();
+  const runtime::Mutex::Guard lock = co_await broker.telemetry_decode_mutex.lock();
   result<telemetry::Report, std::string> report = telemetry::Report{};
   co_await broker.replicas.environment.run_off_shard(
       [&] { report = read_report(request, static_cast<size_t>(broker.config.network.telemetry_max_bytes)); });
@@ -76,13 +76,14 @@ task<Reply> handle_push_telemetry(RequestContext& context, Gate<ApiKey::push_tel
     co_return make_reply(context, response);
   }
   const telemetry::Client client = client_of(context, request.client_instance_id);
-  const telemetry::Push push{.subscription_id = request.subscription_id,
-                             .compression_type = request.compression_type,
-                             .size_bytes = request.metrics.size(),
-                             .is_terminating = request.terminating};
+  const telemetry::PushRequestInfo push{.subscription_id = request.subscription_id,
+                                        .compression_type = request.compression_type,
+                                        .size_bytes = request.metrics.size(),
+                                        .is_terminating = request.terminating};
   const metadata::MetadataImagePtr image = context.image();
-  response.error_code = co_await with_telemetry(
-      context.broker, [&](auto& telemetry, int64_t now_ms) { return telemetry.admit(client, push, *image, now_ms); });
+  response.error_code = co_await with_telemetry(context.broker, [&](auto& telemetry, int64_t now_ms) {
+    return telemetry.validate_push(client, push, *image, now_ms);
+  });
   if (response.error_code != ErrorCode::none) co_return make_reply(context, response);
   response.error_code = co_await runtime::call_on(context.broker.replicas.first_shard().shard,
                                                   [&] { return store_report(context.broker, client, request); });

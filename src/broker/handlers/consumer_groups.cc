@@ -22,12 +22,12 @@ using runtime::task;
 using security::Operation;
 using security::ResourceType;
 
-static constexpr const char* not_enabled =
+static constexpr const char* consumer_protocol_not_enabled =
     "The consumer group protocol is not enabled. Set the feature group.version to 1 and make sure that "
     "group.coordinator.rebalance.protocols contains 'consumer', or set group.protocol=classic in the client.";
 
 // Whether both the group.version feature and this node's config enable the consumer rebalance protocol.
-static bool is_enabled(const RequestContext& context) {
+static bool is_consumer_protocol_enabled(const RequestContext& context) {
   return context.image()->feature_level("group.version") >= 1 && context.broker.config.groups.consumer.is_enabled;
 }
 
@@ -57,7 +57,8 @@ task<Reply> handle_consumer_group_heartbeat(RequestContext& context, Gate<ApiKey
     response.error_message = std::move(reason);
     return make_reply(context, response);
   };
-  if (!is_enabled(context)) co_return reject(ErrorCode::unsupported_version, not_enabled);
+  if (!is_consumer_protocol_enabled(context))
+    co_return reject(ErrorCode::unsupported_version, consumer_protocol_not_enabled);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access) co_return reject(ErrorCode::group_authorization_failed, std::nullopt);
@@ -70,7 +71,7 @@ task<Reply> handle_consumer_group_heartbeat(RequestContext& context, Gate<ApiKey
   while (true) {
     const auto response = co_await call_coordinator(context, *access, heartbeat);
     if (!response) co_return reject(response.error(), std::nullopt);
-    const auto* const unresolved = std::get_if<groups::RegexToMatch>(&*response);
+    const auto* const unresolved = std::get_if<groups::UnresolvedRegex>(&*response);
     if (unresolved == nullptr) co_return make_reply(context, std::get<ConsumerGroupHeartbeatResponse>(*response));
     heartbeat.matched = co_await match_topics(context, gate, unresolved->regex);
     if (!heartbeat.matched)
@@ -108,8 +109,9 @@ task<Reply> handle_consumer_group_describe(RequestContext& context, Gate<ApiKey:
     group.error_code = error;
     group.error_message = std::move(reason);
   };
-  if (!is_enabled(context)) {
-    for (const std::string& group_id : request.group_ids) reject(group_id, ErrorCode::unsupported_version, not_enabled);
+  if (!is_consumer_protocol_enabled(context)) {
+    for (const std::string& group_id : request.group_ids)
+      reject(group_id, ErrorCode::unsupported_version, consumer_protocol_not_enabled);
     co_return make_reply(context, response);
   }
   const auto filtered = gate.filter_authorized<Operation::describe>(request.group_ids, group_resource);
@@ -121,7 +123,7 @@ task<Reply> handle_consumer_group_describe(RequestContext& context, Gate<ApiKey:
     return groups::Request(std::move(part));
   };
   protocol::ResponseBudget budget(context.shard.describe_pool);
-  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context, &budget),
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.authorized, make_group_call(context, &budget),
                                                                 request.group_ids, make_request);
   for (auto& part : parts) {
     if (!part.response)
@@ -134,7 +136,7 @@ task<Reply> handle_consumer_group_describe(RequestContext& context, Gate<ApiKey:
     if (group.error_code != ErrorCode::none) continue;
     hide_unauthorized_topics(group, gate);
     if (request.include_authorized_operations && group.error_code == ErrorCode::none)
-      group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
+      group.authorized_operations = gate.authorized_operations(ResourceType::group, group.group_id);
   }
   co_return make_reply(context, response);
 }

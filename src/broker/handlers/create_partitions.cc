@@ -18,7 +18,7 @@ runtime::task<Reply> handle_create_partitions(RequestContext& context, Gate<ApiK
         if (duplicates.contains(topic.name)) return std::nullopt;
         return security::Resource{security::ResourceType::topic, topic.name};
       });
-  auto response = co_await call_controller(context, filtered.kept, std::move(request));
+  auto response = co_await call_controller(context, filtered.authorized, std::move(request));
   for (const PartitionsTopic& topic : filtered.denied) {
     auto& topic_result = response.results.emplace_back();
     topic_result.name = topic.name;

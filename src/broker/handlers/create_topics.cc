@@ -45,13 +45,13 @@ runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::
           if (duplicates.contains(topic.name) || topic.name == "__cluster_metadata") return std::nullopt;
           return security::Resource{ResourceType::topic, topic.name};
         });
-    access = filtered.kept;
+    access = filtered.authorized;
     for (const CreatableTopic& topic : filtered.denied)
       denied.push_back({topic.name, {ErrorCode::topic_authorization_failed, "Authorization failed."}});
   }
   std::erase_if(request.topics, [&](const CreatableTopic& topic) {
     if (duplicates.contains(topic.name)) return false;
-    const auto denial = schedule_denial(gate, topic.configs);
+    const auto denial = schedule_authorization_error(gate, topic.configs);
     if (denial) denied.emplace_back(topic.name, *denial);
     return denial.has_value();
   });

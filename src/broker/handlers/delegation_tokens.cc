@@ -37,21 +37,21 @@ static bool allows_token_requests(const security::Principal& principal) {
 
 // Runs a token operation on this node's controller. Brokers forward token requests to the active controller before they
 // reach this point.
-template <class Response, class Decide>
-static task<Response> run_token_operation(RequestContext& context, Decide decide) {
-  controller::TokenConfig rules = controller::token_config(context.broker.replicas.static_config);
-  rules.max_bytes = static_cast<int64_t>(context.shard.memory_plan.tokens_bytes);
+template <class Response, class TokenOperation>
+static task<Response> run_token_operation(RequestContext& context, TokenOperation operation) {
+  controller::TokenConfig config = controller::token_config(context.broker.replicas.static_config);
+  config.max_bytes = static_cast<int64_t>(context.shard.memory_plan.delegation_tokens_bytes);
   const controller::TokenCaller caller{principal_string(context.connection.principal),
                                        context.broker.replicas.environment.wall_clock_ms()};
   Response response;
   const ErrorCode error = co_await context.broker.controller.run_locally(
       context.version, [&](const controller::Controller& controller, const controller::RequestContext&) {
-        auto outcome = decide(*controller.image(), caller, rules);
+        auto outcome = operation(*controller.image(), caller, config);
         response = std::move(outcome.response);
         return std::move(outcome.records);
       });
   if (error != ErrorCode::none) response = Response{.error_code = error};
-  context.connection.got_not_controller = error == ErrorCode::not_controller;
+  context.connection.failed_with_not_controller = error == ErrorCode::not_controller;
   co_return response;
 }
 
@@ -73,8 +73,8 @@ task<Reply> handle_create_delegation_token(RequestContext& context, Gate<ApiKey:
   } else {
     const Uuid id = runtime::random_uuid(context.broker.replicas.environment);
     response = co_await run_token_operation<protocol::CreateDelegationTokenResponse>(
-        context, [&](const auto& image, const auto& caller, const auto& rules) {
-          return controller::create_token(image, request, caller, rules, id);
+        context, [&](const auto& image, const auto& caller, const auto& config) {
+          return controller::create_token(image, request, caller, config, id);
         });
   }
   response.principal_type = owner.type;
@@ -85,28 +85,28 @@ task<Reply> handle_create_delegation_token(RequestContext& context, Gate<ApiKey:
 }
 
 task<Reply> handle_renew_delegation_token(RequestContext& context, Gate<ApiKey::renew_delegation_token> gate) {
-  gate.is_open();
+  gate.assert_no_checks_required();
   MOLDAU_DECODE(RenewDelegationTokenRequest, request, context);
   using Response = protocol::RenewDelegationTokenResponse;
   if (!allows_token_requests(context.connection.principal))
     co_return make_reply(context, Response{.error_code = ErrorCode::delegation_token_request_not_allowed,
                                            .expiry_timestamp_ms = no_token_timestamp});
   co_return make_reply(context, co_await run_token_operation<Response>(
-                                    context, [&](const auto& image, const auto& caller, const auto& rules) {
-                                      return controller::renew_token(image, request, caller, rules);
+                                    context, [&](const auto& image, const auto& caller, const auto& config) {
+                                      return controller::renew_token(image, request, caller, config);
                                     }));
 }
 
 task<Reply> handle_expire_delegation_token(RequestContext& context, Gate<ApiKey::expire_delegation_token> gate) {
-  gate.is_open();
+  gate.assert_no_checks_required();
   MOLDAU_DECODE(ExpireDelegationTokenRequest, request, context);
   using Response = protocol::ExpireDelegationTokenResponse;
   if (!allows_token_requests(context.connection.principal))
     co_return make_reply(context, Response{.error_code = ErrorCode::delegation_token_request_not_allowed,
                                            .expiry_timestamp_ms = no_token_timestamp});
   co_return make_reply(context, co_await run_token_operation<Response>(
-                                    context, [&](const auto& image, const auto& caller, const auto& rules) {
-                                      return controller::expire_token(image, request, caller, rules);
+                                    context, [&](const auto& image, const auto& caller, const auto& config) {
+                                      return controller::expire_token(image, request, caller, config);
                                     }));
 }
 
@@ -130,13 +130,13 @@ static DescribedToken describe_token(const metadata::DelegationToken& token, con
   set_principal(token.requester, description.token_requester_principal_type,
                 description.token_requester_principal_name);
   for (const std::string& renewer : token.renewers) {
-    auto& added = description.renewers.emplace_back();
-    set_principal(renewer, added.principal_type, added.principal_name);
+    auto& entry = description.renewers.emplace_back();
+    set_principal(renewer, entry.principal_type, entry.principal_name);
   }
   return description;
 }
 
-static bool is_token_of(const metadata::DelegationToken& token, const std::set<std::string>& principals) {
+static bool token_lists_any_principal(const metadata::DelegationToken& token, const std::set<std::string>& principals) {
   const auto matches = [&principals](const std::string& principal) { return principals.contains(principal); };
   return matches(token.owner) || matches(token.requester) || std::ranges::any_of(token.renewers, matches);
 }
@@ -159,8 +159,9 @@ task<Reply> handle_describe_delegation_token(RequestContext& context, Gate<ApiKe
   using enum security::Operation;
   const metadata::MetadataImagePtr image = context.image();
   for (const auto& [id, token] : image->delegation_tokens)
-    if ((!request.owners || is_token_of(token, owners)) &&
-        (is_token_of(token, caller) || gate.may<describe, security::ResourceType::delegation_token>(id, false) ||
+    if ((!request.owners || token_lists_any_principal(token, owners)) &&
+        (token_lists_any_principal(token, caller) ||
+         gate.may<describe, security::ResourceType::delegation_token>(id, false) ||
          gate.may<describe_tokens, security::ResourceType::user>(token.owner, false)))
       response.tokens.push_back(describe_token(token, secret_key));
   co_return make_reply(context, response);

@@ -24,8 +24,8 @@ runtime::task<Reply> handle_delete_groups(RequestContext& context, Gate<ApiKey::
     part.groups_names = ids;
     return groups::Request(std::move(part));
   };
-  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context), request.groups_names,
-                                                                make_request);
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.authorized, make_group_call(context),
+                                                                request.groups_names, make_request);
   for (auto& part : parts) {
     if (part.response)
       std::ranges::move(std::get<DeleteGroupsResponse>(*part.response).results, std::back_inserter(response.results));

@@ -42,12 +42,14 @@ static task<void> delete_before(Partition& partition, const schedules::Schedule*
   if (!log.config().has_delete_policy)
     // As in Kafka, compact-only topics do not allow DeleteRecords.
     co_return reject(partition_result, ErrorCode::policy_violation);
-  Offset to = offset == -1 ? log.high_watermark() : Offset(offset);
-  if (to.value() < 0) co_return reject(partition_result, ErrorCode::offset_out_of_range);
-  if (schedule != nullptr && to <= log.high_watermark()) to = std::min(to, schedule->first_needed_offset());
-  const auto deleted = co_await partition.delete_records_before(to);
+  Offset new_start_offset = offset == -1 ? log.high_watermark() : Offset(offset);
+  if (new_start_offset.value() < 0) co_return reject(partition_result, ErrorCode::offset_out_of_range);
+  if (schedule != nullptr && new_start_offset <= log.high_watermark())
+    new_start_offset = std::min(new_start_offset, schedule->first_needed_offset());
+  const auto deleted = co_await partition.delete_records_before(new_start_offset);
   if (!deleted) co_return reject(partition_result, deleted.error().code);
-  if (const ErrorCode error = co_await partition.wait_deleted(to, deadline_us); error != ErrorCode::none)
+  if (const ErrorCode error = co_await partition.wait_for_low_watermark(new_start_offset, deadline_us);
+      error != ErrorCode::none)
     co_return reject(partition_result, error);
   partition_result.low_watermark = partition.log().log_start_offset().value();
 }
@@ -56,7 +58,7 @@ static task<void> delete_or_cancel(const Broker& broker, Partition& partition,
                                    const DeleteRecordsRequest::DeleteRecordsPartition& request, int64_t deadline_us,
                                    DeleteRecordsResult& result) {
   const std::shared_ptr<schedules::Schedule> schedule = broker.schedules.find(partition);
-  if (!schedule && partition.log().config().is_schedule)
+  if (!schedule && partition.log().config().is_schedule_topic)
     reject(result, ErrorCode::not_leader_or_follower);  // a leadership change is in progress
   else if (request.cancel_from < request.cancel_end)
     co_await cancel_pending(schedule, {request.cancel_from, request.cancel_end}, result);

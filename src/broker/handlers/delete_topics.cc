@@ -76,7 +76,7 @@ runtime::task<Reply> handle_delete_topics(RequestContext& context, TopicsGate ga
     std::vector<DeletableTopic> no_topics;
     auto filter_result =
         filter_authorized(context.broker.config.topics.delete_topic_enable ? request.topics : no_topics, gate, *image);
-    access = filter_result.filtered.kept;
+    access = filter_result.filtered.authorized;
     denied = std::move(filter_result.filtered.denied);
     unknown = std::move(filter_result.unknown);
   }

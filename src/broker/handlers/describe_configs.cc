@@ -60,7 +60,7 @@ runtime::task<Reply> handle_describe_configs(RequestContext& context, Gate<ApiKe
           reject_resources(request.resources, "The response is too large. Describe fewer resources per request."));
     else
       write_results(metadata::describe_configs(request, config, *image));
-    if (!context.shard.shard.is_turn_long()) continue;
+    if (!context.shard.shard.should_yield()) continue;
     memory = {};
     if (context.connection.memory != nullptr)
       memory = RequestMemory::Charge(*context.connection.memory, 2 * writer.size());

@@ -27,7 +27,7 @@ runtime::task<Reply> handle_describe_groups(RequestContext& context, Gate<ApiKey
     return groups::Request(std::move(part));
   };
   protocol::ResponseBudget budget(context.shard.describe_pool);
-  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context, &budget),
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.authorized, make_group_call(context, &budget),
                                                                 request.groups, make_request);
   for (auto& part : parts) {
     if (part.response)
@@ -38,7 +38,7 @@ runtime::task<Reply> handle_describe_groups(RequestContext& context, Gate<ApiKey
   if (request.include_authorized_operations)
     for (auto& group : response.groups)
       if (group.error_code == ErrorCode::none)
-        group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
+        group.authorized_operations = gate.authorized_operations(ResourceType::group, group.group_id);
   co_return make_reply(context, response);
 }
 

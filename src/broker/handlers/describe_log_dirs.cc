@@ -46,8 +46,8 @@ std::vector<ReplicaSize> collect_replica_sizes(const ReplicaShard& shard, const 
   for (const auto& [key, partition] : shard.partitions) {
     if (request.topics && !requested.contains({partition->topic(), partition->index()})) continue;
     sizes.push_back(size_of(partition->log()));
-    const auto future = shard.futures.find(key);
-    if (future == shard.futures.end()) continue;
+    const auto future = shard.future_logs.find(key);
+    if (future == shard.future_logs.end()) continue;
     ReplicaSize size = size_of(*future->second);
     size.lag = partition->log().log_end_offset() - future->second->log_end_offset();
     size.is_future = true;

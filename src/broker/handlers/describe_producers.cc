@@ -28,12 +28,12 @@ static void reject(ProducersResult& partition_result, ErrorCode error) {
   partition_result.error_message = std::string(protocol::error_message(error));
 }
 
-static void describe_in_flight(const share::SharePartition& records, ProducersResult& partition_result) {
+static void describe_in_flight(const share::SharePartition& share_partition, ProducersResult& partition_result) {
   constexpr size_t max_ranges = 100;
   const int64_t now_ms = runtime::Shard::current().now_us() / 1000;
-  partition_result.in_flight_count = records.in_flight();
-  partition_result.waiting_for_key_count = records.waiting_for_key();
-  for (share::InFlightRange& range : records.in_flight_ranges(max_ranges))
+  partition_result.in_flight_count = share_partition.in_flight_count();
+  partition_result.waiting_for_key_count = share_partition.blocked_count();
+  for (share::InFlightRange& range : share_partition.in_flight_ranges(max_ranges))
     partition_result.in_flight_ranges.push_back({.first_offset = range.first_offset,
                                                  .last_offset = range.last_offset,
                                                  .delivery_state = static_cast<int8_t>(range.state),
@@ -67,16 +67,16 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   const std::string& group = request.share_group_id;
   const bool describes_group = !group.empty() && gate.may<Operation::describe, security::ResourceType::group>(group);
   protocol::ResponseBudget budget(context.shard.describe_pool);
-  const auto describe_all = [&](Partition& partition, ProducersResult& partition_result) {
+  const auto describe_partition = [&](Partition& partition, ProducersResult& partition_result) {
     if (request.describes_schedules) {
-      partition_result.schedule.is_known = partition.log().config().is_schedule;
+      partition_result.schedule.is_known = partition.log().config().is_schedule_topic;
       if (const auto schedule = context.broker.schedules.find(partition))
         partition_result.schedule = schedule->status();
       return runtime::ready();
     }
     if (describes_group)
-      if (const auto* records = context.broker.share_readers.find_share_partition(group, partition))
-        describe_in_flight(*records, partition_result);
+      if (const auto* share_partition = context.broker.share_readers.find_share_partition(group, partition))
+        describe_in_flight(*share_partition, partition_result);
     const ErrorCode budget_error =
         budget.reserve_part(protocol::allocated_bytes(partition_result) +
                             partition.log().producers().producer_count() * sizeof partition_result.active_producers[0]);
@@ -85,16 +85,16 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
     else
       partition_result = {.partition_index = partition_result.partition_index,
                           .error_code = budget_error,
-                          .error_message = protocol::ResponseBudget::explain(budget_error)};
+                          .error_message = protocol::ResponseBudget::message_for(budget_error)};
     return runtime::ready();
   };
   std::vector<PartitionCall> calls;
   for (size_t i = 0; i < request.topics.size(); ++i) {
     response.topics[i].name = request.topics[i].name;
     response.topics[i].partitions.resize(request.topics[i].partition_indexes.size());
-    const std::optional<std::string> bad_name = protocol::invalid_topic_name(request.topics[i].name);
+    const std::optional<std::string> name_error = protocol::topic_name_error(request.topics[i].name);
     result<ResolvedTopic, ErrorCode> topic = fail(ErrorCode::invalid_topic_exception);
-    if (!bad_name)
+    if (!name_error)
       topic = request.describes_schedules ? resolve_topic<Operation::describe>(gate, *image, request.topics[i].name)
                                           : resolve_topic<Operation::read>(gate, *image, request.topics[i].name);
     for (size_t j = 0; j < request.topics[i].partition_indexes.size(); ++j) {
@@ -103,7 +103,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
       partition_result.partition_index = index;
       if (!topic) {
         reject(partition_result, topic.error());
-        if (bad_name) partition_result.error_message = *bad_name;
+        if (name_error) partition_result.error_message = *name_error;
         continue;
       }
       if (!topic->has(index)) {
@@ -112,8 +112,8 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
       }
       calls.push_back({.access = topic->access,
                        .key = {topic->topic->id, index},
-                       .run = [&describe_all, &partition_result](
-                                  Partition& partition) { return describe_all(partition, partition_result); },
+                       .run = [&describe_partition, &partition_result](
+                                  Partition& partition) { return describe_partition(partition, partition_result); },
                        .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
                        // Only the leader has share group and schedule state.
                        .accepts_any_replica = group.empty() && !request.describes_schedules});

@@ -27,7 +27,7 @@ task<Reply> handle_describe_transactions(RequestContext& context, Gate<ApiKey::d
   DuplicateLimiter<std::string>().drop_from(request.transactional_ids, std::identity());
   protocol::ResponseBudget budget(context.shard.describe_pool);
   for (const std::string& id : request.transactional_ids) {
-    if (context.shard.shard.is_turn_long()) co_await runtime::yield();
+    if (context.shard.shard.should_yield()) co_await runtime::yield();
     auto& state = response.transaction_states.emplace_back();
     state.transactional_id = id;
     const auto access = gate.may<Operation::describe, ResourceType::transactional_id>(id);
@@ -35,7 +35,8 @@ task<Reply> handle_describe_transactions(RequestContext& context, Gate<ApiKey::d
       state.error_code = access ? ErrorCode::invalid_request : ErrorCode::transactional_id_authorization_failed;
       continue;
     }
-    const auto outcome = co_await context.broker.transactions.submit(*access, id, transactions::Describe{id});
+    const auto outcome =
+        co_await context.broker.transactions.submit(*access, id, transactions::DescribeTransaction{id});
     const auto description = outcome ? std::get<transactions::DescribeResult>(*outcome)
                                      : transactions::DescribeResult{.error = outcome.error()};
     state.error_code = description.error;
@@ -92,7 +93,7 @@ struct TransactionListing {
   }
 
   // Removes the transactions whose ids do not match the request's pattern. Returns false if the pattern is invalid.
-  task<bool> keep_matching(std::vector<ListedTransaction>& page) const {
+  task<bool> filter_by_id_pattern(std::vector<ListedTransaction>& page) const {
     if (!request.transactional_id_pattern || request.transactional_id_pattern->empty()) co_return true;
     auto next = page.begin();
     const auto ids = co_await match_names(context, *request.transactional_id_pattern,
@@ -106,9 +107,9 @@ struct TransactionListing {
     auto& page = std::get<transactions::ListResult>(page_response);
     if (page.error != ErrorCode::none) co_return fail(page.error);
     if (page.transactions.empty()) co_return std::nullopt;
-    const transactions::List next{page.transactions.back().transactional_id};
+    const transactions::ListTransactions next{page.transactions.back().transactional_id};
     std::erase_if(page.transactions, [this](const auto& entry) { return !matches_filters(entry); });
-    if (!co_await keep_matching(page.transactions)) co_return fail(ErrorCode::invalid_regular_expression);
+    if (!co_await filter_by_id_pattern(page.transactions)) co_return fail(ErrorCode::invalid_regular_expression);
     for (ListedTransaction& entry : page.transactions) {
       response.transaction_states.push_back({.transactional_id = std::move(entry.transactional_id),
                                              .producer_id = entry.producer_id.value(),
@@ -130,8 +131,8 @@ task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_
   std::ranges::sort(request.state_filters);
   std::ranges::sort(request.producer_id_filters);
   TransactionListing listing{context, gate, request, response};
-  std::vector<ListedTransaction> none;
-  if (co_await listing.keep_matching(none))
+  std::vector<ListedTransaction> empty_page;
+  if (co_await listing.filter_by_id_pattern(empty_page))
     response.error_code =
         co_await context.broker.transactions.list(std::bind_front(&TransactionListing::add_page, &listing));
   else

@@ -8,7 +8,7 @@ namespace moldau::broker {
 using runtime::task;
 
 template <class Request, class Response, ApiKey key>
-static task<Reply> serve_voter(RequestContext& context, Gate<key> gate) {
+static task<Reply> serve_election_request(RequestContext& context, Gate<key> gate) {
   auto request = decode_request<Request>(context);
   if (!request) co_return reject_malformed(context, request.error());
   const auto access = gate.template may_on_cluster<security::Operation::cluster_action>();
@@ -22,15 +22,15 @@ static task<Reply> serve_voter(RequestContext& context, Gate<key> gate) {
 }
 
 task<Reply> handle_vote(RequestContext& context, Gate<ApiKey::vote> gate) {
-  return serve_voter<protocol::VoteRequest, protocol::VoteResponse>(context, gate);
+  return serve_election_request<protocol::VoteRequest, protocol::VoteResponse>(context, gate);
 }
 
 task<Reply> handle_begin_quorum_epoch(RequestContext& context, Gate<ApiKey::begin_quorum_epoch> gate) {
-  return serve_voter<protocol::BeginQuorumEpochRequest, protocol::BeginQuorumEpochResponse>(context, gate);
+  return serve_election_request<protocol::BeginQuorumEpochRequest, protocol::BeginQuorumEpochResponse>(context, gate);
 }
 
 task<Reply> handle_end_quorum_epoch(RequestContext& context, Gate<ApiKey::end_quorum_epoch> gate) {
-  return serve_voter<protocol::EndQuorumEpochRequest, protocol::EndQuorumEpochResponse>(context, gate);
+  return serve_election_request<protocol::EndQuorumEpochRequest, protocol::EndQuorumEpochResponse>(context, gate);
 }
 
 }  // namespace moldau::broker

@@ -21,11 +21,11 @@ std::optional<security::Principal> read_principal(const std::optional<Bytes>& by
   protocol::Reader reader(*bytes);
   const int16_t version = reader.int16();
   if (reader.failed() || !protocol::DefaultPrincipalData::valid_versions.contains(version)) return std::nullopt;
-  auto read = protocol::decode<protocol::DefaultPrincipalData>(reader, version);
-  if (!read) return std::nullopt;
-  return security::Principal{.type = std::move(read->type),
-                             .name = std::move(read->name),
-                             .is_token_authenticated = read->token_authenticated};
+  auto principal_data = protocol::decode<protocol::DefaultPrincipalData>(reader, version);
+  if (!principal_data) return std::nullopt;
+  return security::Principal{.type = std::move(principal_data->type),
+                             .name = std::move(principal_data->name),
+                             .is_token_authenticated = principal_data->token_authenticated};
 }
 
 // Formats a binary IPv4 or IPv6 address. Returns null for any other length.
@@ -66,10 +66,10 @@ runtime::task<Reply> handle_envelope(RequestContext& context, Gate<ApiKey::envel
   client.peer = {std::move(*host), 0};
   client.sasl = nullptr;  // the SASL session belongs to the forwarding broker
   client.is_forwarded = true;
-  client.got_not_controller = false;
+  client.failed_with_not_controller = false;
   const auto bytes = std::make_shared<Bytes>(std::move(request.request_data));
   const Reply reply = co_await serve_request(context.broker, context.shard, client, *bytes, bytes);
-  if (client.got_not_controller)
+  if (client.failed_with_not_controller)
     response.error_code = ErrorCode::not_controller;  // the broker retries on the active controller
   else if (reply.rejection)
     response.error_code = ErrorCode::unsupported_version;  // the broker then closes the client's connection

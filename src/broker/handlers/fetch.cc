@@ -23,7 +23,7 @@ using security::ResourceType;
 
 namespace {
 
-constexpr int16_t first_fetch_version_with_leaders = 16;
+constexpr int16_t first_fetch_version_with_leader_hints = 16;
 
 bool is_satisfied(const std::vector<FetchedPartition>& read, int32_t min_bytes) {
   uint64_t total_bytes = 0;
@@ -45,7 +45,7 @@ FetchResponse make_response(const FetchContext& fetch, LastRead& read, const Fet
   FetchResponse response;
   response.session_id = fetch.session->id;
   const auto add = [&](FetchItem& item, FetchedPartition& result) {
-    if (!fetch.include(item, result.data, result.size_bytes > 0)) return;
+    if (!fetch.update_and_should_include(item, result.data, result.size_bytes > 0)) return;
     auto& topics = response.responses;
     if (topics.empty() || topics.back().topic_id != item.topic_id || topics.back().topic != item.topic) {
       topics.emplace_back().topic = item.topic;
@@ -69,7 +69,7 @@ FetchResponse make_response(const FetchContext& fetch, LastRead& read, const Fet
 }
 
 void add_leader_hints(const RequestContext& context, FetchResponse& response) {
-  if (context.version < first_fetch_version_with_leaders) return;
+  if (context.version < first_fetch_version_with_leader_hints) return;
   for (auto& topic : response.responses)
     for (auto& result : topic.partitions)
       if (result.error_code != ErrorCode::none)
@@ -98,14 +98,14 @@ void shrink_parked_fetch(RequestContext& context, FetchRequest& request, const F
   request.forgotten_topics_data = decltype(request.forgotten_topics_data)();
   if (context.connection.memory == nullptr) return;
   size_t bytes = sizeof(FetchSession);
-  for (const FetchItem& item : fetch.session->request_items) bytes += sizeof item + item.topic.size() + watch_bytes;
+  for (const FetchItem& item : fetch.session->sessionless_items) bytes += sizeof item + item.topic.size() + watch_bytes;
   context.memory = {};
   context.memory = RequestMemory::Charge(*context.connection.memory, bytes);
 }
 
 // Rejects every partition for a client that claims to be a follower but lacks CLUSTER_ACTION.
 Reply reject_follower(const RequestContext& context, const FetchContext& fetch) {
-  LastRead denied{.items = fetch.unread({.version = -1}, false)};
+  LastRead denied{.items = fetch.items_to_read({.version = -1}, false)};
   for (const FetchItem* item : denied.items) {
     denied.results.emplace_back().data.partition_index = item->partition;
     reject(denied.results.back(), ErrorCode::topic_authorization_failed);
@@ -117,12 +117,13 @@ Reply reject_follower(const RequestContext& context, const FetchContext& fetch) 
 // lost contact with the controller relies on follower fetches to confirm its leadership, and must reject consumers once
 // those fetches stop (Partition::may_serve_as_leader). No watch fires in that case, so the value changes periodically
 // while the metadata is stale, starting well before the broker session expires.
-int64_t leadership_check(const RequestContext& context) {
-  const int64_t session_us = int64_t{context.broker.config.quorum.broker_session_timeout_ms} * 1000;
+int64_t leadership_check_tick(const RequestContext& context) {
+  const int64_t session_timeout_us = int64_t{context.broker.config.quorum.broker_session_timeout_ms} * 1000;
   const int64_t now_us = context.shard.shard.now_us();
-  const bool is_current = context.broker.replicas.metadata_caught_up_us >= now_us - session_us / 3;
-  return is_current || MOLDAU_MUTANT("idle-leadership-not-checked") ? 0
-                                                                    : now_us / std::max<int64_t>(session_us / 32, 1);
+  const bool is_metadata_current = context.broker.replicas.metadata_caught_up_us >= now_us - session_timeout_us / 3;
+  return is_metadata_current || MOLDAU_MUTANT("idle-leadership-not-checked")
+             ? 0
+             : now_us / std::max<int64_t>(session_timeout_us / 32, 1);
 }
 
 ReadConditions conditions_of(const RequestContext& context, const FetchOptions& options) {
@@ -131,7 +132,7 @@ ReadConditions conditions_of(const RequestContext& context, const FetchOptions& 
           .follower = options.follower,
           .rack_hash = std::hash<std::string>()(options.rack),
           .acl_version = context.shard.acl_version,
-          .leadership_check = leadership_check(context)};
+          .leadership_check_tick = leadership_check_tick(context)};
 }
 
 // Returns when a watch of the fetch has fired, the connection has closed, or the deadline has passed.
@@ -139,8 +140,8 @@ task<void> wait_for_change(RequestContext& context, const FetchContext& fetch, i
   ConnectionWatch& connection = *context.connection.watch;
   if (connection.closed()) co_return;
   const auto watch = std::make_shared<replicas::FetchWatch>(context.shard.shard);
-  fetch.session->queue.notify(watch);
-  context.connection.waiting_fetch = watch;
+  fetch.session->queue.set_waiter(watch);
+  context.connection.parked_fetch = watch;
   connection.on_close(watch.get(), [waiter = watch.get()] { waiter->fire(); });
   co_await watch->wait_until(deadline_us);
   watch->cancel();
@@ -160,12 +161,12 @@ Reply make_throttled_reply(RequestContext& context, int32_t session_id, int64_t 
 // a follower in order to bypass quotas. The broker epoch serves as proof: only brokers know it, and followers include
 // it in fetches since metadata.version 3.5-IV1 (KIP-903).
 bool is_fetch_from_broker(const RequestContext& context, int32_t replica_id, int64_t broker_epoch) {
-  constexpr int16_t first_level_with_epochs = 10;
+  constexpr int16_t first_level_with_broker_epochs = 10;
   if (context.connection.listener_name != context.broker.config.network.inter_broker_listener_name) return false;
   const metadata::MetadataImagePtr image = context.image();
   const metadata::Broker* broker = image->find_broker(replica_id);
   if (broker == nullptr || replica_id == context.broker.config.node_id.value()) return false;
-  const bool sends_epoch = image->metadata_version().level >= first_level_with_epochs;
+  const bool sends_epoch = image->metadata_version().level >= first_level_with_broker_epochs;
   return broker_epoch == broker->epoch || (!sends_epoch && broker_epoch < 0);
 }
 
@@ -179,7 +180,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   if (is_follower && is_fetch_from_broker(context, replica_id, request.replica_state.replica_epoch))
     context.metered_client = nullptr;
   const int64_t throttle_ms =
-      context.metered_client == nullptr ? 0 : context.metered_client->fetch.wait_ms(shard.now_us());
+      context.metered_client == nullptr ? 0 : context.metered_client->fetch.remaining_throttle_ms(shard.now_us());
   // Do not create a session for a throttled full fetch: the client ignores the session id of an empty response.
   if (throttle_ms > 0 && request.session_epoch <= 0) co_return make_throttled_reply(context, 0, throttle_ms);
   FetchContext fetch =
@@ -194,14 +195,15 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   if (is_follower && !gate.may_on_cluster<Operation::cluster_action>()) co_return reject_follower(context, fetch);
   FetchOptions options{.version = context.version,
                        .read_committed = request.isolation_level == 1,
-                       .is_debugging = request.replica_id == replicas::debugging_consumer_id ||
-                                       request.replica_state.replica_id == replicas::debugging_consumer_id,
+                       .is_debugging_consumer = request.replica_id == replicas::debugging_consumer_id ||
+                                                request.replica_state.replica_id == replicas::debugging_consumer_id,
                        .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes),
-                       .max_files = context.shard.max_fetched_files};
+                       .max_files = context.shard.max_open_files_per_fetch};
   if (is_follower) {
     options.follower = {replica_id, request.replica_state.replica_epoch};
-    ++context.connection.follower_fetches;  // completes this connection's parked fetch; see ReplicaFetcher::interrupt
-    if (const auto earlier = context.connection.waiting_fetch.lock()) earlier->fire();
+    ++context.connection.follower_fetch_count;  // completes this connection's parked fetch; see
+                                                // ReplicaFetcher::interrupt_delayed_fetch
+    if (const auto parked_fetch = context.connection.parked_fetch.lock()) parked_fetch->fire();
   } else if (context.broker.config.replication.selects_by_rack) {
     options.rack = request.rack_id;
     options.listener = context.connection.listener_name;
@@ -214,16 +216,16 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   // Do not return records that arrive after the SASL session expires.
   if (context.connection.sasl != nullptr) deadline_us = std::min(deadline_us, context.connection.sasl->expires_us());
 
-  const uint64_t follower_fetches = context.connection.follower_fetches;
+  const uint64_t initial_fetch_count = context.connection.follower_fetch_count;
   LastRead read;
   while (true) {
     const metadata::MetadataImagePtr image = context.image();
     const bool may_wait = shard.now_us() < deadline_us && !fetch.is_empty() && !context.connection.watch->closed();
-    read.items = fetch.unread(conditions_of(context, options), may_wait);
+    read.items = fetch.items_to_read(conditions_of(context, options), may_wait);
     context.shard.partition_reads.add(read.items.size());
     if (!read.items.empty())
       read.results = co_await read_partitions(context.broker.replicas, read.items, *image, gate, options);
-    const bool is_interrupted = context.connection.follower_fetches != follower_fetches;
+    const bool is_interrupted = context.connection.follower_fetch_count != initial_fetch_count;
     if (!may_wait || is_interrupted || is_satisfied(read.results, request.min_bytes)) break;
     read = {};
     shrink_parked_fetch(context, request, fetch);
@@ -233,7 +235,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   for (const FetchedPartition& partition : read.results) {
     if (partition.size_bytes == 0) continue;
     total_bytes += partition.size_bytes;
-    context.shard.count_fetched({partition.topic_id, partition.data.partition_index}, partition.size_bytes);
+    context.shard.record_fetched_bytes({partition.topic_id, partition.data.partition_index}, partition.size_bytes);
   }
   // If this response exceeds the fetch quota, the client's next fetch is throttled.
   if (context.metered_client != nullptr)

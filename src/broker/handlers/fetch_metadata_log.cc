@@ -12,13 +12,13 @@ using runtime::task;
 
 namespace {
 
-constexpr int16_t first_fetch_version_with_error = 13;
+constexpr int16_t first_fetch_version_using_top_level_error = 13;
 
 // Before version 13, clients check only the partition-level errors.
 FetchResponse reject_metadata_fetch(const FetchRequest& request, int16_t version) {
   FetchResponse error_response;
   error_response.error_code = ErrorCode::cluster_authorization_failed;
-  if (version >= first_fetch_version_with_error) return error_response;
+  if (version >= first_fetch_version_using_top_level_error) return error_response;
   for (const auto& topic : request.topics) {
     auto& topic_response = error_response.responses.emplace_back();
     topic_response.topic = topic.topic;
@@ -33,12 +33,12 @@ FetchResponse reject_metadata_fetch(const FetchRequest& request, int16_t version
 }
 
 template <class Response>
-Reply make_file_reply(const RequestContext& context, quorum::FileResponse<Response> fetched) {
-  Reply reply = make_reply(context, fetched.response);
-  MOLDAU_ASSERT(reply.ranges.size() <= (fetched.file == nullptr ? 0 : 1));
+Reply make_file_reply(const RequestContext& context, quorum::FileResponse<Response> file_response) {
+  Reply reply = make_reply(context, file_response.response);
+  MOLDAU_ASSERT(reply.ranges.size() <= (file_response.file == nullptr ? 0 : 1));
   for (Reply::FileRange& range : reply.ranges) {
-    range.file = std::move(fetched.file);
-    range.position = fetched.position;
+    range.file = std::move(file_response.file);
+    range.position = file_response.position;
   }
   return reply;
 }
@@ -59,10 +59,10 @@ task<Reply> handle_fetch_metadata_log(RequestContext& context, Gate<ApiKey::fetc
       *is_disconnected = true;
       controller.wake_fetches();
     });
-  quorum::FetchCaller caller{context.version, context.connection.listener_name, is_disconnected};
-  auto fetched = co_await controller.fetch(*access, std::move(request), std::move(caller));
+  quorum::MetadataFetchContext caller{context.version, context.connection.listener_name, is_disconnected};
+  auto file_response = co_await controller.fetch(*access, std::move(request), std::move(caller));
   connection->remove(is_disconnected.get());
-  co_return make_file_reply(context, std::move(fetched));
+  co_return make_file_reply(context, std::move(file_response));
 }
 
 task<Reply> handle_fetch_snapshot(RequestContext& context, Gate<ApiKey::fetch_snapshot> gate) {
@@ -73,9 +73,10 @@ task<Reply> handle_fetch_snapshot(RequestContext& context, Gate<ApiKey::fetch_sn
     error_response.error_code = ErrorCode::cluster_authorization_failed;
     co_return make_reply(context, error_response);
   }
-  quorum::FetchCaller caller{context.version, context.connection.listener_name, nullptr};
-  auto fetched = co_await context.broker.controller.fetch_snapshot(*access, std::move(request), std::move(caller));
-  co_return make_file_reply(context, std::move(fetched));
+  quorum::MetadataFetchContext caller{context.version, context.connection.listener_name, nullptr};
+  auto file_response =
+      co_await context.broker.controller.fetch_snapshot(*access, std::move(request), std::move(caller));
+  co_return make_file_reply(context, std::move(file_response));
 }
 
 }  // namespace moldau::broker

@@ -52,7 +52,7 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
     }
     return false;
   };
-  const auto denial_of = [](CoordinatorKeyType type) -> CoordinatorLocation {
+  const auto authorization_error = [](CoordinatorKeyType type) -> CoordinatorLocation {
     switch (type) {
       case CoordinatorKeyType::group:
         return {.error = ErrorCode::group_authorization_failed};
@@ -74,7 +74,7 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
     co_await create_missing_topics(broker, {std::string(topic_name)});
   const metadata::MetadataImagePtr image = context.image();
   const auto locate = [&](CoordinatorKeyType, const std::string& key) -> CoordinatorLocation {
-    if (!is_authorized(type, key)) return denial_of(type);
+    if (!is_authorized(type, key)) return authorization_error(type);
     const int32_t leader = leader_for(image->find_topic(topic_name), key);
     const metadata::Endpoint* endpoint =
         metadata::is_visible(*image, leader, context.connection.listener_name)

@@ -6,7 +6,7 @@ namespace moldau::broker {
 
 runtime::task<Reply> handle_heartbeat(RequestContext& context, Gate<ApiKey::heartbeat> gate) {
   MOLDAU_DECODE(HeartbeatRequest, request, context);
-  co_return co_await serve_member<protocol::HeartbeatResponse>(context, gate, std::move(request));
+  co_return co_await serve_group_member_request<protocol::HeartbeatResponse>(context, gate, std::move(request));
 }
 
 }  // namespace moldau::broker

@@ -33,7 +33,7 @@ runtime::task<transactions::TransactionResult> init_transactional(Broker& broker
                                                                   const InitProducerIdRequest& request) {
   const ErrorCode error = validate_init_request(request, broker.config.transactions);
   if (error != ErrorCode::none) co_return transactions::TransactionResult{.error = error};
-  transactions::ProducerRequest producer_request{.timeout_ms = request.transaction_timeout_ms};
+  transactions::InitProducerParams producer_request{.timeout_ms = request.transaction_timeout_ms};
   if (request.producer_id != no_producer_id.value())
     producer_request.expected = {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   const std::string& id = *request.transactional_id;
@@ -57,8 +57,8 @@ runtime::task<Reply> handle_init_producer_id(RequestContext& context, Gate<ApiKe
     const auto access = gate.may<Operation::write, ResourceType::transactional_id>(*request.transactional_id);
     if (!access) co_return reject(ErrorCode::transactional_id_authorization_failed);
     const transactions::TransactionResult outcome = co_await init_transactional(context.broker, *access, request);
-    constexpr int16_t first_version_with_fencing = 4;
-    if (outcome.error == ErrorCode::producer_fenced && context.version < first_version_with_fencing)
+    constexpr int16_t first_version_with_producer_fenced = 4;
+    if (outcome.error == ErrorCode::producer_fenced && context.version < first_version_with_producer_fenced)
       co_return reject(ErrorCode::invalid_producer_epoch);
     if (outcome.error != ErrorCode::none) co_return reject(outcome.error);
     response.producer_id = outcome.producer.id.value();
@@ -67,7 +67,7 @@ runtime::task<Reply> handle_init_producer_id(RequestContext& context, Gate<ApiKe
   }
   // WRITE permission on any topic implies IDEMPOTENT_WRITE (KIP-679).
   if (!gate.may_on_cluster<Operation::idempotent_write>(false) &&
-      !gate.may_for_any<Operation::write, ResourceType::topic>())
+      !gate.authorize_by_resource_type<Operation::write, ResourceType::topic>())
     co_return reject(ErrorCode::cluster_authorization_failed);
   const auto id = co_await context.broker.producer_ids.next();
   if (!id) co_return reject(id.error());

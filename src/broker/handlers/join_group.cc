@@ -6,7 +6,7 @@ namespace moldau::broker {
 
 runtime::task<Reply> handle_join_group(RequestContext& context, Gate<ApiKey::join_group> gate) {
   MOLDAU_DECODE(JoinGroupRequest, request, context);
-  co_return co_await serve_member<protocol::JoinGroupResponse>(context, gate, std::move(request));
+  co_return co_await serve_group_member_request<protocol::JoinGroupResponse>(context, gate, std::move(request));
 }
 
 }  // namespace moldau::broker

@@ -6,7 +6,7 @@ namespace moldau::broker {
 
 runtime::task<Reply> handle_leave_group(RequestContext& context, Gate<ApiKey::leave_group> gate) {
   MOLDAU_DECODE(LeaveGroupRequest, request, context);
-  co_return co_await serve_member<protocol::LeaveGroupResponse>(context, gate, std::move(request));
+  co_return co_await serve_group_member_request<protocol::LeaveGroupResponse>(context, gate, std::move(request));
 }
 
 }  // namespace moldau::broker

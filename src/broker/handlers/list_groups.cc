@@ -24,7 +24,7 @@ runtime::task<Reply> handle_list_groups(RequestContext& context, Gate<ApiKey::li
   const auto add_page = [&](ListGroupsResponse page) -> NextPage {
     if (page.error_code != ErrorCode::none) response.error_code = page.error_code;
     if (page.groups.empty()) return std::nullopt;
-    const groups::GroupPage next{page.groups.back().group_id};
+    const groups::ListGroupsPageRequest next{page.groups.back().group_id};
     for (auto& group : page.groups) {
       if (!filter.matches(group)) continue;
       if (!may_describe_all && !gate.may<Operation::describe, ResourceType::group>(group.group_id, false)) continue;

@@ -19,7 +19,7 @@ using security::Operation;
 
 namespace {
 
-constexpr int16_t first_version_with_not_available = 5;
+constexpr int16_t first_version_with_offset_not_available = 5;
 
 struct SpecialTimestamp {
   int64_t timestamp_ms;
@@ -45,40 +45,41 @@ void reject(ListOffsetsResult& partition_result, ErrorCode error) {
   partition_result.offset = -1;
 }
 
-enum class Reader : uint8_t { consumer, read_committed_consumer, follower };
+enum class OffsetRequester : uint8_t { consumer, read_committed_consumer, follower };
 
-task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested, Reader reader,
-                       ErrorCode not_available, ListOffsetsResult& partition_result) {
-  if (const ErrorCode fenced = partition.check_leader_epoch(requested.current_leader_epoch); fenced != ErrorCode::none)
-    co_return reject(partition_result, fenced);
+task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested,
+                       OffsetRequester requester, ErrorCode not_available_error, ListOffsetsResult& partition_result) {
+  if (const ErrorCode epoch_error = partition.check_leader_epoch(requested.current_leader_epoch);
+      epoch_error != ErrorCode::none)
+    co_return reject(partition_result, epoch_error);
   const std::shared_ptr<storage::Log> keep_alive = partition.shared_log();
   storage::Log& log = *keep_alive;
   // KIP-207: a new leader's high watermark may be lower than the previous leader's, which clients have already seen.
   // Until the high watermark catches up, the leader must not return the latest offset, which could go backward, or
   // report that no record matches a timestamp.
-  const bool is_end_known = reader == Reader::follower || partition.knows_high_watermark();
+  const bool is_end_offset_known = requester == OffsetRequester::follower || partition.is_high_watermark_current();
   // A read_committed consumer sees the log only up to the last stable offset.
-  const Offset end = reader == Reader::follower                  ? log.log_end_offset()
-                     : reader == Reader::read_committed_consumer ? log.last_stable_offset()
-                                                                 : log.high_watermark();
+  const Offset end = requester == OffsetRequester::follower                  ? log.log_end_offset()
+                     : requester == OffsetRequester::read_committed_consumer ? log.last_stable_offset()
+                                                                             : log.high_watermark();
   partition_result.timestamp = -1;
   partition_result.offset = -1;
   if (requested.timestamp == storage::latest_timestamp) {
-    if (!is_end_known) co_return reject(partition_result, not_available);
+    if (!is_end_offset_known) co_return reject(partition_result, not_available_error);
     partition_result.offset = end.value();
     partition_result.leader_epoch = partition.leader_epoch();
     co_return;
   }
-  const bool awaited_repair = partition.awaits_repair();
+  const bool was_awaiting_repair = partition.awaits_repair();
   const auto found = co_await log.offset_for_timestamp(requested.timestamp);
   if (!found) co_return reject(partition_result, found.error().code);
   const bool is_timestamp_lookup = requested.timestamp >= 0 || requested.timestamp == storage::max_timestamp;
   // A timestamp lookup skips quarantined (corrupted) records, so its result could be too high. Return a retriable error
   // until the repair has restored those records.
-  if (is_timestamp_lookup && (awaited_repair || partition.awaits_repair()))
-    co_return reject(partition_result, not_available);
+  if (is_timestamp_lookup && (was_awaiting_repair || partition.awaits_repair()))
+    co_return reject(partition_result, not_available_error);
   if (!*found || (is_timestamp_lookup && (*found)->offset >= end)) {
-    if (is_timestamp_lookup && !is_end_known) reject(partition_result, not_available);
+    if (is_timestamp_lookup && !is_end_offset_known) reject(partition_result, not_available_error);
     co_return;
   }
   partition_result.offset = (*found)->offset.value();
@@ -91,12 +92,13 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
 task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offsets> gate) {
   MOLDAU_DECODE(ListOffsetsRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
-  const bool is_debugging = request.replica_id == replicas::debugging_consumer_id;  // may query any replica
-  const Reader reader = request.replica_id >= 0 || is_debugging ? Reader::follower
-                        : request.isolation_level == 1          ? Reader::read_committed_consumer
-                                                                : Reader::consumer;
-  const ErrorCode not_available = context.version >= first_version_with_not_available ? ErrorCode::offset_not_available
-                                                                                      : ErrorCode::leader_not_available;
+  const bool is_debugging_consumer = request.replica_id == replicas::debugging_consumer_id;  // may query any replica
+  const OffsetRequester requester = request.replica_id >= 0 || is_debugging_consumer ? OffsetRequester::follower
+                                    : request.isolation_level == 1 ? OffsetRequester::read_committed_consumer
+                                                                   : OffsetRequester::consumer;
+  const ErrorCode not_available_error = context.version >= first_version_with_offset_not_available
+                                            ? ErrorCode::offset_not_available
+                                            : ErrorCode::leader_not_available;
   ListOffsetsResponse response;
   response.topics.resize(request.topics.size());
   std::vector<PartitionCall> calls;
@@ -126,11 +128,11 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
                        .key = {topic->topic->id, requested.partition_index},
                        .current_leader_epoch = requested.current_leader_epoch,
                        .run =
-                           [&requested, &partition_result, reader, not_available](Partition& partition) {
-                             return find_offset(partition, requested, reader, not_available, partition_result);
+                           [&requested, &partition_result, requester, not_available_error](Partition& partition) {
+                             return find_offset(partition, requested, requester, not_available_error, partition_result);
                            },
                        .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
-                       .accepts_any_replica = is_debugging});
+                       .accepts_any_replica = is_debugging_consumer});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

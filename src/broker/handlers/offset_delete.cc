@@ -21,27 +21,27 @@ runtime::task<Reply> handle_offset_delete(RequestContext& context, Gate<ApiKey::
     co_return make_reply(context, error_response);
   }
   const metadata::MetadataImagePtr image = context.image();
-  OffsetDeleteRequest known;
-  known.group_id = request.group_id;
-  OffsetDeleteResponse unknown;
+  OffsetDeleteRequest coordinator_request;
+  coordinator_request.group_id = request.group_id;
+  OffsetDeleteResponse local_errors;
   for (const auto& requested : request.topics) {
     const bool may_read = gate.may<Operation::read, ResourceType::topic>(requested.name).has_value();
     const metadata::Topic* topic = image->find_topic(requested.name);
     for (const auto& partition : requested.partitions) {
       if (may_read && topic != nullptr && topic->find(partition.partition_index) != nullptr) {
-        if (known.topics.empty() || known.topics.back().name != requested.name)
-          known.topics.emplace_back().name = requested.name;
-        known.topics.back().partitions.push_back(partition);
+        if (coordinator_request.topics.empty() || coordinator_request.topics.back().name != requested.name)
+          coordinator_request.topics.emplace_back().name = requested.name;
+        coordinator_request.topics.back().partitions.push_back(partition);
         continue;
       }
-      if (unknown.topics.empty() || unknown.topics.back().name != requested.name)
-        unknown.topics.emplace_back().name = requested.name;
-      auto& entry = unknown.topics.back().partitions.emplace_back();
+      if (local_errors.topics.empty() || local_errors.topics.back().name != requested.name)
+        local_errors.topics.emplace_back().name = requested.name;
+      auto& entry = local_errors.topics.back().partitions.emplace_back();
       entry.partition_index = partition.partition_index;
       entry.error_code = may_read ? ErrorCode::unknown_topic_or_partition : ErrorCode::topic_authorization_failed;
     }
   }
-  auto outcome = co_await call_coordinator(context, *access, std::move(known));
+  auto outcome = co_await call_coordinator(context, *access, std::move(coordinator_request));
   OffsetDeleteResponse response;
   if (!outcome) {
     response.error_code = outcome.error();
@@ -49,7 +49,7 @@ runtime::task<Reply> handle_offset_delete(RequestContext& context, Gate<ApiKey::
   }
   response = std::move(std::get<OffsetDeleteResponse>(*outcome));
   if (response.error_code == ErrorCode::none)
-    merge_topics(response.topics, std::move(unknown.topics), [](const auto& topic) { return topic.name; });
+    merge_topics(response.topics, std::move(local_errors.topics), [](const auto& topic) { return topic.name; });
   co_return make_reply(context, response);
 }
 

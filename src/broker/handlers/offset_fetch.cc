@@ -16,7 +16,7 @@ using runtime::task;
 using security::Operation;
 using security::ResourceType;
 
-static constexpr int16_t first_offset_fetch_version_by_id = 10;
+static constexpr int16_t first_offset_fetch_version_with_topic_ids = 10;
 
 namespace {
 
@@ -64,11 +64,11 @@ void set_topic_ids(GroupResponse& group, const metadata::MetadataImage& image) {
 task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fetch> gate) {
   MOLDAU_DECODE(OffsetFetchRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
-  const bool by_id = context.version >= first_offset_fetch_version_by_id;
+  const bool by_id = context.version >= first_offset_fetch_version_with_topic_ids;
   protocol::ResponseBudget budget(context.shard.describe_pool);
   std::vector<GroupResponse> group_responses;
   for (groups::OffsetFetchGroup& requested : groups::offset_fetch_groups(request, context.version)) {
-    if (context.shard.shard.is_turn_long()) co_await runtime::yield();
+    if (context.shard.shard.should_yield()) co_await runtime::yield();
     const auto access = gate.may<Operation::describe, ResourceType::group>(requested.group.group_id);
     if (!access) {
       group_responses.push_back(
@@ -77,7 +77,7 @@ task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fet
     }
     GroupResponse error_response;
     resolve_requested_topics(requested, gate, *image, by_id, error_response);
-    auto outcome = co_await context.broker.groups.submit(*access, call_of(context, &budget), requested);
+    auto outcome = co_await context.broker.groups.submit(*access, make_group_call(context, &budget), requested);
     GroupResponse& group = group_responses.emplace_back(
         outcome ? std::get<GroupResponse>(std::move(*outcome))
                 : groups::offset_fetch_error(requested.group, context.version, outcome.error()));

@@ -19,9 +19,9 @@ using security::ResourceType;
 static task<void> find_epoch_end_offset(Partition& partition,
                                         const OffsetForLeaderEpochRequest::OffsetForLeaderPartition& requested,
                                         OffsetForLeaderEpochResponse::EpochEndOffset& partition_result) {
-  if (const ErrorCode fenced = partition.check_leader_epoch(requested.current_leader_epoch);
-      fenced != ErrorCode::none) {
-    partition_result.error_code = fenced;
+  if (const ErrorCode epoch_error = partition.check_leader_epoch(requested.current_leader_epoch);
+      epoch_error != ErrorCode::none) {
+    partition_result.error_code = epoch_error;
     co_return;
   }
   const auto end = partition.log().end_offset_for_epoch(LeaderEpoch(requested.leader_epoch));

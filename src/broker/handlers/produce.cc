@@ -30,15 +30,15 @@ using security::ResourceType;
 
 namespace {
 
-constexpr int16_t first_produce_version_with_leaders = 10;
-constexpr int16_t first_produce_version_by_id = 13;
+constexpr int16_t first_produce_version_with_leader_hints = 10;
+constexpr int16_t first_produce_version_with_topic_ids = 13;
 
 struct ProduceOptions {
   int16_t acks = 0;
   int16_t version = 0;
   int64_t deadline_us = INT64_MAX;
   const schedules::Schedules* schedules = nullptr;
-  bool internal_allowed = false;  // the admin client may write to internal topics
+  bool internal_topics_allowed = false;  // the admin client may write to internal topics
   // Non-null if the coordinator must verify the transaction before its first batch is appended to a partition.
   // Otherwise a late batch could start a hanging transaction (KIP-890).
   coordinators::TransactionVerifier* verifier = nullptr;
@@ -66,7 +66,7 @@ bool is_compressed(const protocol::Records& records) {
 }
 
 // The batch header if the producer is idempotent, otherwise null.
-std::optional<protocol::RecordBatchHeader> sequenced_batch(const protocol::Records& records) {
+std::optional<protocol::RecordBatchHeader> idempotent_batch_header(const protocol::Records& records) {
   if (records.bytes.size() < protocol::record_batch_header_bytes) return std::nullopt;
   const protocol::RecordBatchHeader header = protocol::read_batch_header(records.bytes);
   return header.has_producer_id() && header.base_sequence >= 0 ? std::optional(header) : std::nullopt;
@@ -83,7 +83,7 @@ UnconfirmedBatches::Key key_of(const ProduceRequest::TopicProduceData& topic, in
   return std::hash<std::string_view>()(as_text(std::as_bytes(std::span(parts))));
 }
 
-struct SequencedBatch {
+struct IdempotentBatch {
   UnconfirmedBatches::Key key;
   int32_t first_sequence;
   ProduceResponse::PartitionProduceResponse* result;
@@ -117,7 +117,9 @@ struct ProduceCall {
 ErrorCode to_producer_error(ErrorCode error, int16_t version) {
   switch (error) {
     case ErrorCode::concurrent_transactions:
-      if (coordinators::support_of_produce(version) == coordinators::TransactionSupport::adds_partition) return error;
+      if (coordinators::produce_transaction_support(version) ==
+          coordinators::TransactionSupport::implicit_add_partition)
+        return error;
       [[fallthrough]];
     case ErrorCode::network_exception:
     case ErrorCode::coordinator_load_in_progress:
@@ -132,12 +134,13 @@ ErrorCode to_producer_error(ErrorCode error, int16_t version) {
 task<result<uint64_t, ErrorCode>> verify(const ProduceOptions& options, const protocol::Records& records,
                                          Partition& partition) {
   const protocol::RecordBatchHeader batch = protocol::read_batch_header(records.bytes);
-  return coordinators::verify_transaction(*options.verifier, partition,
-                                          {.transactional_id = options.transactional_id,
-                                           .producer_id = batch.producer_id,
-                                           .producer_epoch = batch.producer_epoch,
-                                           .client = coordinators::support_of_produce(options.version)},
-                                          batch.base_sequence);
+  return coordinators::verify_transaction(
+      *options.verifier, partition,
+      {.transactional_id = options.transactional_id,
+       .producer_id = batch.producer_id,
+       .producer_epoch = batch.producer_epoch,
+       .client_support = coordinators::produce_transaction_support(options.version)},
+      batch.base_sequence);
 }
 
 task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
@@ -158,18 +161,19 @@ task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
     options.verification_guard = *guard;
   }
   protocol::RecordsCheck records_check;
-  if (const auto schedule = partition.log().config().is_schedule ? call.options->schedules->find(partition) : nullptr) {
+  if (const auto schedule =
+          partition.log().config().is_schedule_topic ? call.options->schedules->find(partition) : nullptr) {
     records_check = schedule->records_check();
     options.records_check = &records_check;
   }
-  replicas::AppendResult appended = co_await partition.append(writable(call.data->records.bytes), options);
+  replicas::AppendResult append_result = co_await partition.append(writable(call.data->records.bytes), options);
   ProduceResponse::PartitionProduceResponse& result = *call.result;
-  result.error_code = appended.error;
-  result.base_offset = appended.base_offset;
-  result.log_append_time_ms = appended.log_append_time_ms;
-  result.log_start_offset = appended.log_start_offset;
-  if (!appended.message.empty()) result.error_message = std::move(appended.message);
-  for (auto& record_error : appended.record_errors) {
+  result.error_code = append_result.error;
+  result.base_offset = append_result.base_offset;
+  result.log_append_time_ms = append_result.log_append_time_ms;
+  result.log_start_offset = append_result.log_start_offset;
+  if (!append_result.message.empty()) result.error_message = std::move(append_result.message);
+  for (auto& record_error : append_result.record_errors) {
     if (result.record_errors.size() == call.options->max_record_errors) break;
     auto& entry = result.record_errors.emplace_back();
     entry.batch_index = record_error.batch_index;
@@ -184,7 +188,7 @@ std::optional<ErrorCode> validate_produce_partition(const ResolvedTopic& topic,
   if (!topic.has(data.index)) return ErrorCode::unknown_topic_or_partition;
   if (options.acks < -1 || options.acks > 1) return ErrorCode::invalid_required_acks;
   if (!protocol::is_internal_topic(topic.topic->name)) return std::nullopt;
-  if (!options.internal_allowed) return ErrorCode::invalid_topic_exception;
+  if (!options.internal_topics_allowed) return ErrorCode::invalid_topic_exception;
   // Reject compressed batches in __share_group_state: a coordinator loads whole decompressed records, so such a batch
   // could exhaust its memory. The other internal topics are compacted, and the compaction limits bound their record
   // size.
@@ -194,19 +198,19 @@ std::optional<ErrorCode> validate_produce_partition(const ResolvedTopic& topic,
 }
 
 void add_leader_hints(const RequestContext& context, ProduceResponse& response) {
-  if (context.version < first_produce_version_with_leaders) return;
+  if (context.version < first_produce_version_with_leader_hints) return;
   for (auto& topic : response.responses)
     for (auto& result : topic.partition_responses) {
       if (result.error_code != ErrorCode::not_leader_or_follower) continue;
       const metadata::MetadataImagePtr image = context.image();
-      const bool by_id = context.version >= first_produce_version_by_id;
+      const bool by_id = context.version >= first_produce_version_with_topic_ids;
       add_leader_hint(context, by_id ? image->find_topic(topic.topic_id) : image->find_topic(topic.name), result.index,
                       result.error_code, response, result);
     }
 }
 
 // With acks=0, the only way to signal an error is to close the connection, as Kafka does.
-Reply no_reply(const ProduceResponse& response) {
+Reply make_acks_zero_reply(const ProduceResponse& response) {
   Reply reply;
   for (const auto& topic : response.responses)
     for (const auto& partition_response : topic.partition_responses)
@@ -217,7 +221,7 @@ Reply no_reply(const ProduceResponse& response) {
 // Charges the request size to the client's produce quota and returns the throttle time in milliseconds. Called before
 // the append, because later requests on the connection may start before this request finishes and would otherwise
 // escape the throttle.
-int32_t charge_bytes(RequestContext& context) {
+int32_t charge_produce_quota(RequestContext& context) {
   const int64_t throttle_ms =
       context.metered_client->produce.charge(static_cast<double>(context.body.size()), context.shard.shard.now_us());
   return throttle_ms > 0 ? throttle_client(context, quotas::producer_byte_rate, throttle_ms) : 0;
@@ -236,19 +240,19 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
                          .version = context.version,
                          .deadline_us = context.received_us + int64_t{std::max(request.timeout_ms, 0)} * 1000,
                          .schedules = &context.broker.schedules,
-                         .internal_allowed = context.client_id == "__admin_client"};
+                         .internal_topics_allowed = context.client_id == "__admin_client"};
   if (request.transactional_id &&
-      coordinators::must_verify(context.shard.replicas, coordinators::support_of_produce(context.version))) {
+      coordinators::must_verify(context.shard.replicas, coordinators::produce_transaction_support(context.version))) {
     options.verifier = &context.broker.transactions;
     options.transactional_id = *request.transactional_id;
   }
-  const bool by_id = context.version >= first_produce_version_by_id;
+  const bool by_id = context.version >= first_produce_version_with_topic_ids;
 
   ProduceResponse response;
   response.responses.resize(request.topic_data.size());
   std::vector<ProduceCall> calls;
   UnconfirmedBatches& unconfirmed = context.connection.unconfirmed_batches;
-  std::vector<SequencedBatch> sequenced;
+  std::vector<IdempotentBatch> idempotent_batches;
   for (size_t i = 0; i < request.topic_data.size(); ++i) {
     const auto& topic_data = request.topic_data[i];
     auto& topic_response = response.responses[i];
@@ -267,9 +271,11 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
       auto& partition_response = topic_response.partition_responses[j];
       partition_response.index = data.index;
       bool follows_unconfirmed = false;
-      if (const auto batch = sequenced_batch(data.records)) {
-        sequenced.emplace_back(key_of(topic_data, data.index, *batch), batch->base_sequence, &partition_response);
-        follows_unconfirmed = unconfirmed.track(sequenced.back().key, batch->base_sequence, context.received_us);
+      if (const auto batch = idempotent_batch_header(data.records)) {
+        idempotent_batches.emplace_back(key_of(topic_data, data.index, *batch), batch->base_sequence,
+                                        &partition_response);
+        follows_unconfirmed =
+            unconfirmed.track(idempotent_batches.back().key, batch->base_sequence, context.received_us);
       }
       const std::optional<ErrorCode> error = topic ? validate_produce_partition(*topic, data, options) : topic.error();
       if (error == ErrorCode::invalid_topic_exception)
@@ -292,12 +298,12 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   }
   constexpr size_t max_record_errors = 10'000;
   options.max_record_errors = max_record_errors / std::max<size_t>(calls.size(), 1);
-  if (context.metered_client != nullptr) response.throttle_time_ms = charge_bytes(context);
+  if (context.metered_client != nullptr) response.throttle_time_ms = charge_produce_quota(context);
   co_await call_partitions(context.broker.replicas, std::move(calls), context.metered_client);
-  for (const auto& [key, first_sequence, result] : sequenced)
+  for (const auto& [key, first_sequence, result] : idempotent_batches)
     result->error_code = unconfirmed.complete(key, first_sequence, result->error_code, context.received_us);
   add_leader_hints(context, response);
-  co_return request.acks == 0 ? no_reply(response) : make_reply(context, response);
+  co_return request.acks == 0 ? make_acks_zero_reply(response) : make_reply(context, response);
 }
 
 }  // namespace moldau::broker

@@ -21,14 +21,14 @@ using runtime::task;
 
 static constexpr size_t max_reason_bytes = 500;  // limits the log line; a client may send a long user name
 
-task<result<security::SaslSession::Progress, std::string>> process_sasl_token(Broker& broker, ApiShard& shard,
-                                                                              ClientConnection& connection,
-                                                                              ByteView token) {
+task<result<security::SaslSession::EvaluationResult, std::string>> process_sasl_token(Broker& broker, ApiShard& shard,
+                                                                                      ClientConnection& connection,
+                                                                                      ByteView token) {
   security::SaslSession& sasl = *connection.sasl;
   runtime::Environment& environment = broker.replicas.environment;
-  const security::SaslSession::Now now{
-      .wall_clock_ms = environment.wall_clock_ms(), .clock_us = shard.shard.now_us(), .users = shard.image()};
-  std::optional<result<security::SaslSession::Progress, sasl::Failure>> outcome;
+  const security::SaslSession::EvaluationContext now{
+      .wall_clock_ms = environment.wall_clock_ms(), .clock_us = shard.shard.now_us(), .image = shard.image()};
+  std::optional<result<security::SaslSession::EvaluationResult, sasl::Failure>> outcome;
   if (sasl.may_block())
     co_await environment.run_off_shard([&] { outcome = sasl.evaluate(token, now); });
   else
@@ -38,8 +38,8 @@ task<result<security::SaslSession::Progress, std::string>> process_sasl_token(Br
     co_return std::move(**outcome);
   }
   const sasl::Failure& failure = outcome->error();
-  shard.rejections.count_authentication_failure(connection.listener_name, sasl.mechanism());
-  shard.rejections.count(
+  shard.rejections.record_authentication_failure(connection.listener_name, sasl.mechanism());
+  shard.rejections.record(
       {RejectionKind::authentication, fmt::format("SASL {} authentication failed: {}", sasl.mechanism(),
                                                   printable(failure.log_message.substr(0, max_reason_bytes)))},
       connection.listener_name, connection.peer.host);
@@ -47,20 +47,20 @@ task<result<security::SaslSession::Progress, std::string>> process_sasl_token(Br
   // message, so that the response time does not reveal how far authentication got. For example, key derivation takes
   // milliseconds and would show that a delegation token exists.
   const int64_t respond_at_us = now.clock_us + sasl.listener().failed_authentication_delay_ms * 1000;
-  runtime::Signal never;
-  while (shard.shard.now_us() < respond_at_us) co_await never.wait_until(respond_at_us);
+  runtime::Signal never_signaled;
+  while (shard.shard.now_us() < respond_at_us) co_await never_signaled.wait_until(respond_at_us);
   co_return fail(failure.client_message);
 }
 
 task<Reply> handle_sasl_handshake(RequestContext& context, Gate<ApiKey::sasl_handshake> gate) {
-  gate.is_open();
+  gate.assert_no_checks_required();
   const auto request = decode_request<protocol::SaslHandshakeRequest>(context);
   if (!request) co_return reject_malformed(context, request.error());
   protocol::SaslHandshakeResponse response;
   response.error_code = ErrorCode::illegal_sasl_state;
   if (context.connection.sasl != nullptr) {
     security::SaslSession& sasl = *context.connection.sasl;
-    response.error_code = sasl.begin(request->mechanism, context.version, context.image());
+    response.error_code = sasl.handle_handshake(request->mechanism, context.version, context.image());
     if (response.error_code != ErrorCode::illegal_sasl_state) response.mechanisms = sasl.listener().mechanism_names();
   }
   Reply reply = make_reply(context, response);
@@ -69,12 +69,12 @@ task<Reply> handle_sasl_handshake(RequestContext& context, Gate<ApiKey::sasl_han
 }
 
 task<Reply> handle_sasl_authenticate(RequestContext& context, Gate<ApiKey::sasl_authenticate> gate) {
-  gate.is_open();
+  gate.assert_no_checks_required();
   const auto request = decode_request<protocol::SaslAuthenticateRequest>(context);
   if (!request) co_return reject_malformed(context, request.error());
   protocol::SaslAuthenticateResponse response;
   response.error_message = std::nullopt;
-  if (context.connection.sasl == nullptr || !context.connection.sasl->is_exchanging()) {
+  if (context.connection.sasl == nullptr || !context.connection.sasl->is_authenticating()) {
     set_error(response, ErrorCode::illegal_sasl_state,
               "SaslAuthenticate request received after successful authentication");
     co_return make_reply(context, response);

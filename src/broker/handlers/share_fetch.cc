@@ -52,7 +52,7 @@ struct AcknowledgeCall {
   replicas::PartitionKey key;
   queues::ShareReaders* readers = nullptr;
   const std::string* group = nullptr;
-  share::HolderPtr holder;
+  share::LockHolderPtr holder;
   PartitionAcknowledgements* acknowledgements = nullptr;
 
   [[nodiscard]] task<void> run(Partition& partition) const { return apply(*this, partition); }
@@ -81,7 +81,7 @@ std::vector<PartitionAcknowledgements> acknowledgements_in(const Request& reques
 
 template <ApiKey api>
 task<void> acknowledge(RequestContext& context, const Gate<api>& gate, const std::string& group,
-                       const share::HolderPtr& holder, std::vector<PartitionAcknowledgements>& acknowledgements) {
+                       const share::LockHolderPtr& holder, std::vector<PartitionAcknowledgements>& acknowledgements) {
   const metadata::MetadataImagePtr image = context.image();
   std::vector<AcknowledgeCall> calls;
   for (PartitionAcknowledgements& item : acknowledgements) {
@@ -106,7 +106,7 @@ struct ReadCall {
   replicas::PartitionKey key;
   queues::ShareReaders* readers = nullptr;
   const std::string* group = nullptr;
-  share::HolderPtr holder;
+  share::LockHolderPtr holder;
   share::AcquireOptions options;
   uint64_t max_bytes = 0;
   std::shared_ptr<FetchWatch> watch;
@@ -156,7 +156,7 @@ task<std::vector<SharePartitionRead>> read_share_partitions(RequestContext& cont
                                                  session.partitions().end());  // copied, since the session may change
   for (const TopicIdPartition& topic_partition : partitions) {
     if (records_left <= 0 || bytes_left == 0) break;
-    if (context.shard.shard.is_turn_long()) co_await runtime::yield();
+    if (context.shard.shard.should_yield()) co_await runtime::yield();
     SharePartitionRead item{topic_partition, {}};
     const auto topic = resolve_topic<Operation::read>(gate, *image, "", topic_partition.topic_id);
     if (!topic) {
@@ -224,12 +224,12 @@ result<void, share::ShareError> check_member(const RequestContext& context, cons
   const auto reject = [](ErrorCode error, std::string_view reason) {
     return fail(share::ShareError{error, std::string(reason)});
   };
-  if (!serves_share_groups(context)) return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (!are_share_groups_enabled(context)) return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
   if (group.empty() || member.empty())
     return reject(ErrorCode::invalid_request, "The group id and the member id must not be empty.");
   // Limit the member id's length, because each acquired offset range may store a copy. Clients normally send UUIDs.
   if (member.size() > 255) return reject(ErrorCode::invalid_request, "The member id must not exceed 255 bytes.");
-  if (group.size() > max_committing_group_id_bytes) return reject(ErrorCode::invalid_group_id, share_group_id_too_long);
+  if (group.size() > max_stored_group_id_bytes) return reject(ErrorCode::invalid_group_id, share_group_id_too_long);
   if (!gate.template may<Operation::read, ResourceType::group>(group))
     return reject(ErrorCode::group_authorization_failed,
                   protocol::error_message(ErrorCode::group_authorization_failed));
@@ -242,13 +242,13 @@ result<ShareSessionPtr, ErrorCode> open_session(RequestContext& context, const s
   const std::shared_ptr<ConnectionWatch>& watch = context.connection.watch;
   if (watch->closed()) return fail(ErrorCode::share_session_not_found);
   ShareSessions& sessions = context.shard.share_sessions;
-  const bool is_first = !sessions.contains(watch.get());
-  auto opened = sessions.open(watch.get(), group, member, epoch);
-  if (opened && is_first)
+  const bool is_first_session = !sessions.contains(watch.get());
+  auto session_result = sessions.open(watch.get(), group, member, epoch);
+  if (session_result && is_first_session)
     watch->on_close(&sessions, [&sessions, key = watch.get(), readers = &context.broker.share_readers] {
       if (const auto connection = sessions.close(key)) readers->connection_closed(*connection);
     });
-  return opened;
+  return session_result;
 }
 
 }  // namespace
@@ -263,13 +263,14 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
   const std::string group = request.group_id.value_or("");
   if (const auto allowed = check_member(context, gate, group, request.member_id.value_or("")); !allowed)
     co_return reject(allowed.error().error, allowed.error().message);
-  const bool is_last = request.share_session_epoch == ShareSessions::final_epoch;
+  const bool is_final_epoch = request.share_session_epoch == ShareSessions::final_epoch;
   std::vector<PartitionAcknowledgements> acknowledgements = acknowledgements_in(request);
   if (request.share_session_epoch == ShareSessions::initial_epoch && !acknowledgements.empty())
     co_return reject(ErrorCode::invalid_request, "The first request of a share session cannot acknowledge records.");
-  const auto opened = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
-  if (!opened) co_return reject(opened.error(), std::string(protocol::error_message(opened.error())));
-  ShareSession& session = **opened;
+  const auto session_result = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
+  if (!session_result)
+    co_return reject(session_result.error(), std::string(protocol::error_message(session_result.error())));
+  ShareSession& session = **session_result;
   if (request.share_session_epoch == ShareSessions::initial_epoch)
     co_await context.broker.share_readers.on_member_start(group);
   for (const auto& topic : request.topics)
@@ -284,7 +285,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
 
   if (!acknowledgements.empty()) co_await acknowledge(context, gate, group, session.holder, acknowledgements);
   std::vector<SharePartitionRead> reads;
-  if (is_last) {
+  if (is_final_epoch) {
     co_await context.broker.share_readers.release_member(group, session.holder->member);
   } else if (!request.is_renew_ack) {
     runtime::Shard& shard = context.shard.shard;
@@ -312,7 +313,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
   }
   if (request.share_session_epoch == ShareSessions::initial_epoch) add_empty_reads(request, reads);
 
-  response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
+  response.acquisition_lock_timeout_ms = share_lock_duration_ms(context, group);
   PartitionEntries entries(response);
   for (const PartitionAcknowledgements& item : acknowledgements) {
     auto& entry = entries.entry_for(item.topic_partition);
@@ -323,7 +324,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
                                             : item.outcome.message;
     add_share_leader_hint(context, item.topic_partition, item.outcome.error, response, entry);
   }
-  std::map<TopicIdPartition, const queues::ShareFetchBatches*> with_records;
+  std::map<TopicIdPartition, const queues::ShareFetchBatches*> batches_by_partition;
   for (const SharePartitionRead& item : reads) {
     auto& entry = entries.entry_for(item.topic_partition);
     entry.error_code = item.read.error;
@@ -341,10 +342,10 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
       protocol::Records records(item.read.batches.rebuilt);
       records.deferred_bytes = static_cast<uint32_t>(item.read.batches.range_bytes());
       entry.records = records;
-      context.shard.count_fetched({item.topic_partition.topic_id, item.topic_partition.partition},
-                                  item.read.batches.size_bytes());
+      context.shard.record_fetched_bytes({item.topic_partition.topic_id, item.topic_partition.partition},
+                                         item.read.batches.size_bytes());
       session.move_to_end(item.topic_partition);
-      with_records.emplace(item.topic_partition, &item.read.batches);
+      batches_by_partition.emplace(item.topic_partition, &item.read.batches);
     }
   }
   // The reply has one placeholder range for each partition whose records come from files, in response order. Replace
@@ -355,13 +356,13 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
   auto placeholder = reply.ranges.begin();
   for (const auto& topic : response.responses)
     for (const auto& partition : topic.partitions) {
-      const auto read = with_records.find({topic.topic_id, partition.partition_index});
-      if (read == with_records.end() || read->second->ranges.empty()) continue;
+      const auto read = batches_by_partition.find({topic.topic_id, partition.partition_index});
+      if (read == batches_by_partition.end() || read->second->ranges.empty()) continue;
       const queues::ShareFetchBatches& batches = *read->second;
       MOLDAU_ASSERT(placeholder != reply.ranges.end() && placeholder->size_bytes == batches.range_bytes());
       const size_t begin = placeholder->after_bytes - batches.rebuilt.size();
       for (const auto& range : batches.ranges)
-        ranges.push_back({begin + range.after_bytes, range.file, range.position, range.size_bytes});
+        ranges.push_back({begin + range.insert_position, range.file, range.position, range.size_bytes});
       ++placeholder;
     }
   MOLDAU_ASSERT(placeholder == reply.ranges.end());
@@ -381,14 +382,15 @@ task<Reply> handle_share_acknowledge(RequestContext& context, Gate<ApiKey::share
     co_return reject(allowed.error().error, allowed.error().message);
   if (request.share_session_epoch == ShareSessions::initial_epoch)
     co_return reject(ErrorCode::invalid_share_session_epoch, "ShareAcknowledge cannot open a share session.");
-  const auto opened = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
-  if (!opened) co_return reject(opened.error(), std::string(protocol::error_message(opened.error())));
-  const share::HolderPtr holder = (*opened)->holder;
+  const auto session_result = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
+  if (!session_result)
+    co_return reject(session_result.error(), std::string(protocol::error_message(session_result.error())));
+  const share::LockHolderPtr holder = (*session_result)->holder;
   std::vector<PartitionAcknowledgements> acknowledgements = acknowledgements_in(request);
   co_await acknowledge(context, gate, group, holder, acknowledgements);
   if (request.share_session_epoch == ShareSessions::final_epoch)
     co_await context.broker.share_readers.release_member(group, holder->member);
-  response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
+  response.acquisition_lock_timeout_ms = share_lock_duration_ms(context, group);
   PartitionEntries entries(response);
   for (const PartitionAcknowledgements& item : acknowledgements) {
     auto& entry = entries.entry_for(item.topic_partition);

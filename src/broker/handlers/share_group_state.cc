@@ -25,7 +25,7 @@ static task<Reply> serve_share_state(RequestContext& context, Gate<api> gate) {
     auto& result = response.results.emplace_back();
     result.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
-      if (context.shard.shard.is_turn_long()) co_await runtime::yield();
+      if (context.shard.shard.should_yield()) co_await runtime::yield();
       share::StateResult state_result{
           .error = protocol::ErrorCode::cluster_authorization_failed, .message = {}, .state = {}};
       if (access)

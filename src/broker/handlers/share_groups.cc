@@ -30,8 +30,8 @@ task<Reply> handle_share_group_heartbeat(RequestContext& context, Gate<ApiKey::s
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_share_groups(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
-  if (request.group_id.size() > max_committing_group_id_bytes)
+  if (!are_share_groups_enabled(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (request.group_id.size() > max_stored_group_id_bytes)
     co_return reject(ErrorCode::invalid_group_id, share_group_id_too_long);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
@@ -72,7 +72,7 @@ task<Reply> handle_share_group_describe(RequestContext& context, Gate<ApiKey::sh
     group.group_id = group_id;
     set_error(group, error, std::move(reason));
   };
-  if (!serves_share_groups(context)) {
+  if (!are_share_groups_enabled(context)) {
     for (const std::string& group_id : request.group_ids)
       reject(group_id, ErrorCode::unsupported_version, share_groups_not_enabled);
     co_return make_reply(context, response);
@@ -87,7 +87,7 @@ task<Reply> handle_share_group_describe(RequestContext& context, Gate<ApiKey::sh
     return groups::Request(std::move(part));
   };
   protocol::ResponseBudget budget(context.shard.describe_pool);
-  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context, &budget),
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.authorized, make_group_call(context, &budget),
                                                                 request.group_ids, make_request);
   for (auto& part : parts) {
     if (!part.response)
@@ -101,7 +101,7 @@ task<Reply> handle_share_group_describe(RequestContext& context, Gate<ApiKey::sh
     if (group.error_code != ErrorCode::none) continue;
     hide_unauthorized_topics(group, gate);
     if (request.include_authorized_operations && group.error_code == ErrorCode::none)
-      group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
+      group.authorized_operations = gate.authorized_operations(ResourceType::group, group.group_id);
   }
   co_return make_reply(context, response);
 }
@@ -118,7 +118,7 @@ static task<result<groups::ShareGroupTopicMap, ErrorCode>> update_share_topics(
   co_return std::move(topics.topics);
 }
 
-static std::string reason_of(ErrorCode error) { return std::string(protocol::error_message(error)); }
+static std::string default_error_message(ErrorCode error) { return std::string(protocol::error_message(error)); }
 
 task<Reply> handle_describe_share_group_offsets(RequestContext& context,
                                                 Gate<ApiKey::describe_share_group_offsets> gate) {
@@ -130,7 +130,7 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
   for (const auto& requested : request.groups) {
     auto& group = response.groups.emplace_back();
     group.group_id = requested.group_id;
-    if (!serves_share_groups(context)) {
+    if (!are_share_groups_enabled(context)) {
       set_error(group, ErrorCode::unsupported_version, share_groups_not_enabled);
       continue;
     }
@@ -140,11 +140,12 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
       continue;
     }
     // Queried from the group coordinator only if the request lists no topics.
-    result<groups::ShareGroupTopicMap, ErrorCode> known;
+    result<groups::ShareGroupTopicMap, ErrorCode> group_topics;
     if (!requested.topics)
-      known = co_await update_share_topics(context, *access, {.group = requested.group_id, .add = {}, .remove = {}});
-    if (!known) {
-      set_error(group, known.error());
+      group_topics =
+          co_await update_share_topics(context, *access, {.group = requested.group_id, .add = {}, .remove = {}});
+    if (!group_topics) {
+      set_error(group, group_topics.error());
       continue;
     }
     // The requested partitions, or all partitions of the group if none are specified.
@@ -152,13 +153,13 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
     if (requested.topics)
       for (const auto& topic : *requested.topics) partitions_by_topic[topic.topic_name] = topic.partitions;
     else
-      for (const auto& [id, topic] : *known)
+      for (const auto& [id, topic] : *group_topics)
         if (image->find_topic(id) != nullptr) partitions_by_topic[topic.name] = topic.partitions;
     size_t bytes = 0;
     for (const auto& [name, partitions] : partitions_by_topic)
       bytes += sizeof group.topics[0] + name.size() + partitions.size() * sizeof group.topics[0].partitions[0];
     if (const ErrorCode budget_error = budget.reserve_part(bytes); budget_error != ErrorCode::none) {
-      set_error(group, budget_error, protocol::ResponseBudget::explain(budget_error));
+      set_error(group, budget_error, protocol::ResponseBudget::message_for(budget_error));
       continue;
     }
     for (const auto& [name, partitions] : partitions_by_topic) {
@@ -184,7 +185,7 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
           continue;
         }
         const share::StateResult outcome =
-            co_await context.broker.shares.send(share::SummarizeState{{requested.group_id, found->id, index}});
+            co_await context.broker.shares.send(share::ReadStateSummary{{requested.group_id, found->id, index}});
         if (outcome.error != ErrorCode::none) {
           set_error(partition, outcome.error);
           continue;
@@ -208,30 +209,32 @@ task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKe
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_share_groups(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
-  if (request.group_id.empty()) co_return reject(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
-  if (request.group_id.size() > max_committing_group_id_bytes)
+  if (!are_share_groups_enabled(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (request.group_id.empty())
+    co_return reject(ErrorCode::invalid_group_id, default_error_message(ErrorCode::invalid_group_id));
+  if (request.group_id.size() > max_stored_group_id_bytes)
     co_return reject(ErrorCode::invalid_group_id, share_group_id_too_long);
   const auto access = gate.may<Operation::read, ResourceType::group>(request.group_id);
   if (!access)
-    co_return reject(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+    co_return reject(ErrorCode::group_authorization_failed,
+                     default_error_message(ErrorCode::group_authorization_failed));
   const metadata::MetadataImagePtr image = context.image();
   groups::ShareGroupTopicsRequest change{.group = request.group_id, .add = {}, .remove = {}};
   for (const auto& requested : request.topics) {
     const auto topic = resolve_topic<Operation::read>(gate, *image, requested.topic_name);
     if (!topic || topic->topic == nullptr) continue;
-    groups::ShareGroupTopic& added = change.add[topic->topic->id];
-    added.name = requested.topic_name;
+    groups::ShareGroupTopic& added_topic = change.add[topic->topic->id];
+    added_topic.name = requested.topic_name;
     for (const auto& partition : requested.partitions)
-      if (topic->has(partition.partition_index)) added.partitions.push_back(partition.partition_index);
+      if (topic->has(partition.partition_index)) added_topic.partitions.push_back(partition.partition_index);
   }
-  for (auto& [id, added] : change.add) {
-    std::ranges::sort(added.partitions);
-    added.partitions.erase(std::ranges::unique(added.partitions).begin(), added.partitions.end());
+  for (auto& [id, added_topic] : change.add) {
+    std::ranges::sort(added_topic.partitions);
+    added_topic.partitions.erase(std::ranges::unique(added_topic.partitions).begin(), added_topic.partitions.end());
   }
   // The group coordinator rejects this change if the group has members.
-  const auto changed = co_await update_share_topics(context, *access, std::move(change));
-  if (!changed) co_return reject(changed.error(), reason_of(changed.error()));
+  const auto update_result = co_await update_share_topics(context, *access, std::move(change));
+  if (!update_result) co_return reject(update_result.error(), default_error_message(update_result.error()));
   for (const auto& requested : request.topics) {
     auto& topic_response = response.responses.emplace_back();
     topic_response.topic_name = requested.topic_name;
@@ -244,12 +247,12 @@ task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKe
         set_error(result, topic ? ErrorCode::unknown_topic_or_partition : topic.error());
         continue;
       }
-      const share::StateKey key{request.group_id, topic->topic->id, partition.partition_index};
-      const share::StateResult before = co_await context.broker.shares.send(share::SummarizeState{key});
-      const share::StateResult outcome = before.error != ErrorCode::none
-                                             ? before
+      const share::SharePartitionKey key{request.group_id, topic->topic->id, partition.partition_index};
+      const share::StateResult summary = co_await context.broker.shares.send(share::ReadStateSummary{key});
+      const share::StateResult outcome = summary.error != ErrorCode::none
+                                             ? summary
                                              : co_await context.broker.shares.send(share::InitializeState{
-                                                   key, before.state.state_epoch + 1, partition.start_offset});
+                                                   key, summary.state.state_epoch + 1, partition.start_offset});
       if (outcome.error != ErrorCode::none) set_error(result, outcome.error);
     }
   }
@@ -263,11 +266,13 @@ task<Reply> handle_delete_share_group_offsets(RequestContext& context, Gate<ApiK
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_share_groups(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
-  if (request.group_id.empty()) co_return reject(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
+  if (!are_share_groups_enabled(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (request.group_id.empty())
+    co_return reject(ErrorCode::invalid_group_id, default_error_message(ErrorCode::invalid_group_id));
   const auto access = gate.may<Operation::delete_, ResourceType::group>(request.group_id);
   if (!access)
-    co_return reject(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+    co_return reject(ErrorCode::group_authorization_failed,
+                     default_error_message(ErrorCode::group_authorization_failed));
   const metadata::MetadataImagePtr image = context.image();
   groups::ShareGroupTopicsRequest change{.group = request.group_id, .add = {}, .remove = {}};
   for (const auto& requested : request.topics) {
@@ -281,9 +286,9 @@ task<Reply> handle_delete_share_group_offsets(RequestContext& context, Gate<ApiK
     topic_response.topic_id = topic->topic->id;
     change.remove.push_back(topic->topic->id);
   }
-  if (const auto changed = co_await update_share_topics(context, *access, std::move(change)); !changed) {
+  if (const auto update_result = co_await update_share_topics(context, *access, std::move(change)); !update_result) {
     response.responses.clear();
-    co_return reject(changed.error(), reason_of(changed.error()));
+    co_return reject(update_result.error(), default_error_message(update_result.error()));
   }
   for (auto& topic_response : response.responses) {
     const metadata::Topic* topic = image->find_topic(topic_response.topic_id);

@@ -27,7 +27,7 @@ static constexpr const char* streams_not_enabled =
     "Streams groups are not enabled. Set the feature streams.version to 1: kafka-features upgrade --feature "
     "streams.version=1";
 
-static bool serves_streams_groups(const RequestContext& context) {
+static bool are_streams_groups_enabled(const RequestContext& context) {
   return context.image()->feature_level("streams.version") >= 1 && context.broker.config.groups.streams.is_enabled;
 }
 
@@ -65,7 +65,7 @@ static std::optional<TopologyError> check_topology(const protocol::StreamsGroupH
                          fmt::format("Use of Kafka internal topics {} in a Kafka Streams topology is prohibited.",
                                      fmt::join(internal, ","))};
   if (const auto invalid =
-          topics_matching([](const std::string& name) { return protocol::invalid_topic_name(name).has_value(); });
+          topics_matching([](const std::string& name) { return protocol::topic_name_error(name).has_value(); });
       !invalid.empty())
     return TopologyError{ErrorCode::streams_invalid_topology,
                          fmt::format("Topic names {} are not valid topic names.", fmt::join(invalid, ","))};
@@ -76,7 +76,7 @@ static std::optional<TopologyError> check_topology(const protocol::StreamsGroupH
 }
 
 // Appends to the detail of the MISSING_INTERNAL_TOPICS status.
-static void add_detail(protocol::StreamsGroupHeartbeatResponse& response, const std::string& detail) {
+static void append_status_detail(protocol::StreamsGroupHeartbeatResponse& response, const std::string& detail) {
   const auto code = static_cast<int8_t>(groups::StreamsStatus::missing_internal_topics);
   for (auto& status : *response.status)
     if (status.status_code == code) status.status_detail += detail;
@@ -94,23 +94,24 @@ static task<void> create_topics(RequestContext& context, const HeartbeatGate& ga
     if (!filtered.denied.empty()) {
       std::vector<std::string> names;
       for (const auto& topic : filtered.denied) names.push_back(topic.name);
-      add_detail(response, fmt::format("; Unauthorized to CREATE on topics {}.", fmt::join(names, ", ")));
+      append_status_detail(response, fmt::format("; Unauthorized to CREATE on topics {}.", fmt::join(names, ", ")));
       co_return;
     }
-    access = filtered.kept;
+    access = filtered.authorized;
   }
   for (const auto& topic : missing)
-    if (const auto denial = schedule_denial(gate, topic.configs)) {
-      add_detail(response, fmt::format("; Unauthorized to create topic {}: {}", topic.name, denial->message));
+    if (const auto denial = schedule_authorization_error(gate, topic.configs)) {
+      append_status_detail(response, fmt::format("; Unauthorized to create topic {}: {}", topic.name, denial->message));
       co_return;
     }
   protocol::CreateTopicsRequest request;
   request.topics = std::move(missing);
   constexpr int16_t version = 7;
   const controller::Requester requester{context.connection.principal.name, context.client_id};
-  const auto created = co_await context.broker.controller.send(*access, std::move(request), version, &requester);
+  const auto create_response =
+      co_await context.broker.controller.send(*access, std::move(request), version, &requester);
   std::vector<std::string> errors;
-  for (const auto& topic : created.topics) {
+  for (const auto& topic : create_response.topics) {
     if (topic.error_code == ErrorCode::none)
       log_info("created topic {} with {} partitions for a streams application", topic.name, topic.num_partitions);
     else if (topic.error_code != ErrorCode::topic_already_exists)
@@ -120,7 +121,7 @@ static task<void> create_topics(RequestContext& context, const HeartbeatGate& ga
   constexpr size_t max_shown = 3;
   const std::string more = errors.size() > max_shown ? fmt::format(" and {} more", errors.size() - max_shown) : "";
   errors.resize(std::min(errors.size(), max_shown));
-  add_detail(response, fmt::format("; Creation failed: {}{}.", fmt::join(errors, ", "), more));
+  append_status_detail(response, fmt::format("; Creation failed: {}{}.", fmt::join(errors, ", "), more));
 }
 
 task<Reply> handle_streams_group_heartbeat(RequestContext& context, HeartbeatGate gate) {
@@ -130,7 +131,7 @@ task<Reply> handle_streams_group_heartbeat(RequestContext& context, HeartbeatGat
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_streams_groups(context)) co_return reject(ErrorCode::unsupported_version, streams_not_enabled);
+  if (!are_streams_groups_enabled(context)) co_return reject(ErrorCode::unsupported_version, streams_not_enabled);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access)
@@ -168,7 +169,7 @@ task<Reply> handle_streams_group_describe(RequestContext& context, Gate<ApiKey::
     group.group_id = group_id;
     set_error(group, error, std::move(reason));
   };
-  if (!serves_streams_groups(context)) {
+  if (!are_streams_groups_enabled(context)) {
     for (const std::string& group_id : request.group_ids)
       reject(group_id, ErrorCode::unsupported_version, streams_not_enabled);
     co_return make_reply(context, response);
@@ -183,7 +184,7 @@ task<Reply> handle_streams_group_describe(RequestContext& context, Gate<ApiKey::
     return groups::Request(std::move(part));
   };
   protocol::ResponseBudget budget(context.shard.describe_pool);
-  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context, &budget),
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.authorized, make_group_call(context, &budget),
                                                                 request.group_ids, make_request);
   for (auto& part : parts) {
     if (!part.response)
@@ -197,7 +198,7 @@ task<Reply> handle_streams_group_describe(RequestContext& context, Gate<ApiKey::
     if (group.error_code != ErrorCode::none) continue;
     hide_unauthorized_topics(group, gate);
     if (request.include_authorized_operations && group.error_code == ErrorCode::none)
-      group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
+      group.authorized_operations = gate.authorized_operations(ResourceType::group, group.group_id);
   }
   co_return make_reply(context, response);
 }
@@ -206,7 +207,7 @@ task<Reply> handle_streams_group_topology_description_update(
     RequestContext& context, Gate<ApiKey::streams_group_topology_description_update> gate) {
   MOLDAU_DECODE(StreamsGroupTopologyDescriptionUpdateRequest, request, context);
   protocol::StreamsGroupTopologyDescriptionUpdateResponse response;
-  if (!serves_streams_groups(context))
+  if (!are_streams_groups_enabled(context))
     set_error(response, ErrorCode::unsupported_version, streams_not_enabled);
   else if (!gate.may<Operation::read, ResourceType::group>(request.group_id))
     set_error(response, ErrorCode::group_authorization_failed, message_of(ErrorCode::group_authorization_failed));

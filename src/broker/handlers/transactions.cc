@@ -49,7 +49,7 @@ TxnTopicResults results_of(const TxnTopics& topics, const auto& error_of) {
 }
 
 // If any partition fails validation, none is added, and the valid ones get OPERATION_NOT_ATTEMPTED.
-std::optional<TxnTopicResults> reject(const TxnTopics& topics, const auto& error_of) {
+std::optional<TxnTopicResults> validate_txn_partitions(const TxnTopics& topics, const auto& error_of) {
   const TxnTopicResults results = results_of(topics, error_of);
   const bool all_valid = std::ranges::all_of(results, [](const auto& topic) {
     return std::ranges::all_of(topic.results_by_partition,
@@ -80,14 +80,15 @@ ErrorCode to_client_error(ErrorCode error, bool supports_producer_fenced) {
   return error == ErrorCode::producer_fenced && !supports_producer_fenced ? ErrorCode::invalid_producer_epoch : error;
 }
 
-task<TxnTopicResults> add_for_broker(Broker& broker, Authorized access,
-                                     protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction requested,
-                                     metadata::MetadataImagePtr image) {
+task<TxnTopicResults> add_or_verify_partitions(
+    Broker& broker, Authorized access, protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction requested,
+    metadata::MetadataImagePtr image) {
   const auto validate = [&](const std::string& topic, int32_t partition) {
     return check_partition_exists(*image, topic, partition);
   };
-  if (auto errors = reject(requested.topics, validate)) co_return std::move(*errors);
-  const transactions::Producer producer{ProducerId(requested.producer_id), ProducerEpoch(requested.producer_epoch)};
+  if (auto errors = validate_txn_partitions(requested.topics, validate)) co_return std::move(*errors);
+  const transactions::ProducerIdAndEpoch producer{ProducerId(requested.producer_id),
+                                                  ProducerEpoch(requested.producer_epoch)};
   transactions::Partitions partitions = partitions_of(requested.topics);
   transactions::Request request =
       transactions::VerifyPartitions{requested.transactional_id, producer, std::move(partitions)};
@@ -97,7 +98,8 @@ task<TxnTopicResults> add_for_broker(Broker& broker, Authorized access,
   const TransactionResult outcome =
       co_await call_txn_coordinator(broker, access, requested.transactional_id, std::move(request));
   co_return results_of(requested.topics, [&outcome](const std::string& topic, int32_t partition) {
-    return outcome.missing.contains({topic, partition}) ? ErrorCode::transaction_abortable : outcome.error;
+    return outcome.unverified_partitions.contains({topic, partition}) ? ErrorCode::transaction_abortable
+                                                                      : outcome.error;
   });
 }
 
@@ -118,7 +120,7 @@ task<Reply> handle_add_partitions_to_txn(RequestContext& context, Gate<ApiKey::a
     const auto add = [&](size_t i) -> task<void> {
       auto& result = response.results_by_transaction[i];
       result.transactional_id = request.transactions[i].transactional_id;
-      result.topic_results = co_await add_for_broker(context.broker, *access, request.transactions[i], image);
+      result.topic_results = co_await add_or_verify_partitions(context.broker, *access, request.transactions[i], image);
     };
     runtime::Scope scope;
     for (size_t i = 0; i < request.transactions.size(); ++i) scope.spawn(add(i));
@@ -128,7 +130,7 @@ task<Reply> handle_add_partitions_to_txn(RequestContext& context, Gate<ApiKey::a
   const TxnTopics& topics = request.v3_and_below_topics;
   const std::string& transactional_id = request.v3_and_below_transactional_id;
   const auto access = gate.may<Operation::write, ResourceType::transactional_id>(transactional_id);
-  auto errors = reject(topics, [&](const std::string& topic, int32_t partition) {
+  auto errors = validate_txn_partitions(topics, [&](const std::string& topic, int32_t partition) {
     if (!access) return ErrorCode::transactional_id_authorization_failed;
     if (!gate.may<Operation::write, ResourceType::topic>(topic)) return ErrorCode::topic_authorization_failed;
     return check_partition_exists(*image, topic, partition);
@@ -186,7 +188,7 @@ task<Reply> handle_end_txn(RequestContext& context, Gate<ApiKey::end_txn> gate) 
     co_return make_reply(context, response);
   }
   const bool bumps_epoch = context.version >= first_version_with_epoch_bump;
-  const transactions::EndRequest end_request{
+  const transactions::EndTxnParams end_request{
       .producer = {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)},
       .is_commit = request.committed,
       .version = bumps_epoch ? transactions::version_with_epoch_bump : int8_t{0}};

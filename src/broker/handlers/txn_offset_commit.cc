@@ -15,15 +15,15 @@ using security::Operation;
 using security::ResourceType;
 using TxnCommitTopic = TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic;
 
-static constexpr int16_t first_txn_offset_commit_version_by_id = 6;  // KIP-1319
+static constexpr int16_t first_txn_offset_commit_version_with_topic_ids = 6;  // KIP-1319
 
 // Returns the partitions of `requested` that exist and that the caller may read, and adds errors for all other
 // partitions to `response`. Results for the returned partitions must be added later.
-static std::vector<TxnCommitTopic> extract_known_partitions(std::vector<TxnCommitTopic>& requested, bool by_id,
+static std::vector<TxnCommitTopic> extract_valid_partitions(std::vector<TxnCommitTopic>& requested, bool by_id,
                                                             Gate<ApiKey::txn_offset_commit> gate,
                                                             const metadata::MetadataImage& image,
                                                             TxnOffsetCommitResponse& response) {
-  std::vector<TxnCommitTopic> known;
+  std::vector<TxnCommitTopic> valid_topics;
   for (TxnCommitTopic& topic : requested) {
     const metadata::Topic* found = by_id ? image.find_topic(topic.topic_id) : image.find_topic(topic.name);
     const std::string name = found == nullptr ? topic.name : found->name;
@@ -41,13 +41,13 @@ static std::vector<TxnCommitTopic> extract_known_partitions(std::vector<TxnCommi
       else
         rejected.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
     }
-    if (!accepted.partitions.empty()) known.push_back(std::move(accepted));
+    if (!accepted.partitions.empty()) valid_topics.push_back(std::move(accepted));
     if (!rejected.partitions.empty()) response.topics.push_back(std::move(rejected));
   }
-  return known;
+  return valid_topics;
 }
 
-static void add(TxnOffsetCommitResponse& response, TxnOffsetCommitResponse more) {
+static void merge_commit_results(TxnOffsetCommitResponse& response, TxnOffsetCommitResponse more) {
   merge_topics(response.topics, std::move(more.topics),
                [](const auto& topic) { return std::pair(topic.name, topic.topic_id); });
 }
@@ -63,20 +63,21 @@ runtime::task<Reply> handle_txn_offset_commit(RequestContext& context, Gate<ApiK
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access) co_return make_reply(context, reject(std::move(request), ErrorCode::group_authorization_failed));
-  if (group_id.size() > max_committing_group_id_bytes)
+  if (group_id.size() > max_stored_group_id_bytes)
     co_return make_reply(context, reject(std::move(request), ErrorCode::invalid_group_id));
   const metadata::MetadataImagePtr image = context.image();
   TxnOffsetCommitResponse response;
-  request.topics = extract_known_partitions(request.topics, context.version >= first_txn_offset_commit_version_by_id,
-                                            gate, *image, response);
+  request.topics = extract_valid_partitions(
+      request.topics, context.version >= first_txn_offset_commit_version_with_topic_ids, gate, *image, response);
   if (request.topics.empty()) co_return make_reply(context, response);
   // No transaction can exist without __transaction_state.
   if (image->find_topic(protocol::transaction_state_topic) == nullptr) {
-    add(response, reject(std::move(request), ErrorCode::coordinator_not_available));
+    merge_commit_results(response, reject(std::move(request), ErrorCode::coordinator_not_available));
     co_return make_reply(context, response);
   }
-  const auto outcome = co_await context.broker.groups.commit_in_transaction(*access, call_of(context), request);
-  add(response, outcome ? std::get<TxnOffsetCommitResponse>(*outcome) : reject(std::move(request), outcome.error()));
+  const auto outcome = co_await context.broker.groups.commit_in_transaction(*access, make_group_call(context), request);
+  merge_commit_results(
+      response, outcome ? std::get<TxnOffsetCommitResponse>(*outcome) : reject(std::move(request), outcome.error()));
   co_return make_reply(context, response);
 }
 

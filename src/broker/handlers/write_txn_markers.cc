@@ -94,7 +94,7 @@ TransactionMarker marker_of(const protocol::WriteTxnMarkersRequest::WritableTxnM
 // Whether some __transaction_state partition has reached this coordinator epoch. A marker with a higher epoch would
 // fence the real coordinator and leave its transactions hanging. If this node's metadata is merely stale, the
 // coordinator retries the rejected marker.
-static bool is_known_epoch(const metadata::MetadataImage& image, int32_t coordinator_epoch) {
+static bool is_known_coordinator_epoch(const metadata::MetadataImage& image, int32_t coordinator_epoch) {
   const metadata::Topic* topic = image.find_topic(protocol::transaction_state_topic);
   return topic == nullptr || std::ranges::any_of(topic->partitions, [=](const metadata::Partition& partition) {
            return partition.leader_epoch >= coordinator_epoch;
@@ -127,7 +127,7 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
             topic == nullptr ? nullptr : topic->find(partition_result.partition_index);
         if (partition == nullptr || !partition->has_replica(broker.config.node_id.value()))
           partition_result.error_code = ErrorCode::unknown_topic_or_partition;
-        else if (!is_known_epoch(*image, requested.coordinator_epoch))
+        else if (!is_known_coordinator_epoch(*image, requested.coordinator_epoch))
           partition_result.error_code = ErrorCode::not_leader_or_follower;
         else
           calls.push_back({.access = access,
@@ -146,7 +146,7 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
 // Merges the response into one entry per producer. After an error, Apache Kafka's coordinator resends a transaction's
 // markers as separate entries in one request. The coordinator looks up results by producer id, so it would see only a
 // producer's last entry and keep waiting for the other results.
-static protocol::WriteTxnMarkersResponse by_producer(protocol::WriteTxnMarkersResponse response) {
+static protocol::WriteTxnMarkersResponse merge_by_producer(protocol::WriteTxnMarkersResponse response) {
   protocol::WriteTxnMarkersResponse merged;
   std::map<int64_t, size_t> positions;
   for (auto& marker : response.markers) {
@@ -181,8 +181,9 @@ task<Reply> handle_write_txn_markers(RequestContext& context, Gate<ApiKey::write
   auto access = gate.may_on_cluster<Operation::alter>(false);
   if (!access) access = gate.may_on_cluster<Operation::cluster_action>();
   if (!access)
-    co_return make_reply(context, by_producer(reject_all_markers(request, ErrorCode::cluster_authorization_failed)));
-  co_return make_reply(context, by_producer(co_await write_markers(context.broker, *access, std::move(request))));
+    co_return make_reply(context,
+                         merge_by_producer(reject_all_markers(request, ErrorCode::cluster_authorization_failed)));
+  co_return make_reply(context, merge_by_producer(co_await write_markers(context.broker, *access, std::move(request))));
 }
 
 }  // namespace moldau::broker

@@ -6,17 +6,17 @@ namespace moldau::broker {
 
 namespace {
 
-MetricFamily& family(std::vector<MetricFamily>& families, std::string name, std::string help) {
+MetricFamily& add_gauge_family(std::vector<MetricFamily>& families, std::string name, std::string help) {
   return families.emplace_back(
       MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}});
 }
 
 void add_gauge(std::vector<MetricFamily>& families, std::string name, std::string help, auto value) {
-  family(families, std::move(name), std::move(help)).samples.push_back({.value = static_cast<double>(value)});
+  add_gauge_family(families, std::move(name), std::move(help)).samples.push_back({.value = static_cast<double>(value)});
 }
 
-void add_logs(std::vector<MetricFamily>& families, const BrokerStats& stats, SeriesGranularity series) {
-  LogFamilies logs(families, stats, series, [](const LogStats&) { return true; });
+void add_log_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats, SeriesGranularity granularity) {
+  LogMetricsBuilder logs(families, stats, granularity, [](const LogStats&) { return true; });
   logs.add("moldau_log_size_bytes", "Total size of a partition's log segments.",
            [](const LogStats& log) { return log.size_bytes; });
   logs.add("moldau_log_start_offset", "Log start offset of a partition.",
@@ -31,7 +31,7 @@ void add_logs(std::vector<MetricFamily>& families, const BrokerStats& stats, Ser
            [](const LogStats& log) { return log.segments; });
 
   // Apache Kafka's per-partition metrics, under their JMX exporter names.
-  LogFamilies leader_logs(families, stats, series, [](const LogStats& log) { return log.is_leader; });
+  LogMetricsBuilder leader_logs(families, stats, granularity, [](const LogStats& log) { return log.is_leader; });
   leader_logs.add("kafka_cluster_partition_replicascount", "Number of replicas of a partition.",
                   [](const LogStats& log) { return log.state->replicas.size(); });
   leader_logs.add("kafka_cluster_partition_underminisr",
@@ -57,7 +57,7 @@ void add_partition_counts(std::vector<MetricFamily>& families, const BrokerStats
 }
 
 // Cluster-wide metrics, reported by controllers.
-void add_cluster(std::vector<MetricFamily>& families, const BrokerStats& stats) {
+void add_cluster_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats) {
   const metadata::MetadataImage& image = *stats.image;
   size_t offline = 0;
   size_t non_preferred = 0;
@@ -80,9 +80,9 @@ void add_cluster(std::vector<MetricFamily>& families, const BrokerStats& stats) 
             "Partitions in the cluster that are not led by their preferred replica.", non_preferred);
 }
 
-void add_groups(std::vector<MetricFamily>& families, const BrokerStats& stats) {
+void add_group_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats) {
   const auto add = [&](std::string name, std::string help, auto value_of) {
-    MetricFamily& metric = family(families, std::move(name), std::move(help));
+    MetricFamily& metric = add_gauge_family(families, std::move(name), std::move(help));
     for (const GroupOffset& offset : stats.offsets)
       if (const std::optional<double> value = value_of(offset))
         metric.samples.push_back({.labels = {{"group", offset.group},
@@ -98,11 +98,11 @@ void add_groups(std::vector<MetricFamily>& families, const BrokerStats& stats) {
   });
   add("moldau_group_lag_seconds", "Consumer lag of a group, as the age of the first unconsumed record.",
       [](const GroupOffset& offset) { return offset.lag ? Value(offset.lag->seconds) : std::nullopt; });
-  MetricFamily& groups = family(families, "moldau_groups", "Groups by type and state.");
+  MetricFamily& groups = add_gauge_family(families, "moldau_groups", "Groups by type and state.");
   for (const auto& [kind, count] : stats.groups.groups)
     groups.samples.push_back({.labels = {{"type", std::string(kind.first)}, {"state", std::string(kind.second)}},
                               .value = static_cast<double>(count)});
-  MetricFamily& members = family(families, "moldau_group_members", "Number of members in a group.");
+  MetricFamily& members = add_gauge_family(families, "moldau_group_members", "Number of members in a group.");
   for (const auto& [group, count] : stats.members)
     members.samples.push_back({.labels = {{"group", group}}, .value = static_cast<double>(count)});
   add_gauge(families, "moldau_group_series_omitted", "Offsets and groups omitted from this scrape to limit memory use.",
@@ -111,10 +111,10 @@ void add_groups(std::vector<MetricFamily>& families, const BrokerStats& stats) {
             stats.groups.rebalances);
 }
 
-void add_transactions(std::vector<MetricFamily>& families, const TransactionStats& stats, int64_t now_ms) {
+void add_transaction_metrics(std::vector<MetricFamily>& families, const TransactionStats& stats, int64_t now_ms) {
   using transactions::TransactionState;
   MetricFamily& by_state =
-      family(families, "moldau_transactions", "Transactional ids that this node coordinates, by state.");
+      add_gauge_family(families, "moldau_transactions", "Transactional ids that this node coordinates, by state.");
   for (int8_t i = 0; i <= static_cast<int8_t>(TransactionState::complete_abort); ++i) {
     const auto state = static_cast<TransactionState>(i);
     const auto count = stats.by_state.find(state);
@@ -126,7 +126,7 @@ void add_transactions(std::vector<MetricFamily>& families, const TransactionStat
             static_cast<double>(age_ms) / 1000);
 }
 
-void add_directories(std::vector<MetricFamily>& families, const std::vector<DirectoryStats>& directories) {
+void add_log_dir_metrics(std::vector<MetricFamily>& families, const std::vector<DirectoryStats>& directories) {
   MetricFamily last_shutdowns{
       "moldau_log_directory_last_stop", "Type of the previous shutdown, by log directory.", MetricKind::gauge, {}};
   MetricFamily sizes{
@@ -146,7 +146,7 @@ void add_directories(std::vector<MetricFamily>& families, const std::vector<Dire
 
 }  // namespace
 
-std::vector<MetricFamily> broker_metrics(const BrokerStats& stats, SeriesGranularity series) {
+std::vector<MetricFamily> broker_metrics(const BrokerStats& stats, SeriesGranularity granularity) {
   std::vector<MetricFamily> families;
   add_gauge(families, "moldau_memory_alarm", "Memory alarm level, from 0 (none) to 3.",
             std::to_underlying(stats.memory_alarm));
@@ -155,13 +155,13 @@ std::vector<MetricFamily> broker_metrics(const BrokerStats& stats, SeriesGranula
             static_cast<double>(stats.clock_ahead_ms) / 1000);
   add_gauge(families, "moldau_metadata_offset", "Offset of the newest metadata record that this node has applied.",
             stats.image->offset.value());
-  if (stats.is_controller) add_cluster(families, stats);
-  add_directories(families, stats.directories);
+  if (stats.is_controller) add_cluster_metrics(families, stats);
+  add_log_dir_metrics(families, stats.directories);
   add_partition_counts(families, stats);
-  add_logs(families, stats, series);
-  add_kafka_exporter_metrics(families, stats, series);
-  add_groups(families, stats);
-  add_transactions(families, stats.transactions, stats.wall_clock_ms);
+  add_log_metrics(families, stats, granularity);
+  add_kafka_exporter_metrics(families, stats, granularity);
+  add_group_metrics(families, stats);
+  add_transaction_metrics(families, stats.transactions, stats.wall_clock_ms);
   return families;
 }
 

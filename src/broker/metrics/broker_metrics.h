@@ -13,11 +13,11 @@ enum class SeriesGranularity : uint8_t { partitions, topics };
 
 // Consumer lag is reported in records (high watermark minus committed offset) and in seconds (age of the max timestamp
 // of the first unconsumed batch). With SeriesGranularity::topics, partition values are summed per topic.
-[[nodiscard]] std::vector<MetricFamily> broker_metrics(const BrokerStats& stats, SeriesGranularity series);
+[[nodiscard]] std::vector<MetricFamily> broker_metrics(const BrokerStats& stats, SeriesGranularity granularity);
 
 // Adds metrics compatible with kafka_exporter. Each partition is reported only by its leader, and each topic only by
 // the leader of partition 0, so that sums across brokers are correct.
 void add_kafka_exporter_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats,
-                                SeriesGranularity series);
+                                SeriesGranularity granularity);
 
 }  // namespace moldau::broker

@@ -95,16 +95,16 @@ task<void> collect_groups(const Broker& broker, const runtime::Shard& shard, Sha
   for (const int32_t partition : partitions_of(hosts)) {
     const auto host = hosts.find(partition);
     if (host == hosts.end()) continue;
-    const groups::CoordinatorShard& machine = host->second->machine();
-    machine.for_each_offset([&](const std::string& group, const std::string& topic, int32_t index,
-                                const groups::CommittedOffset& committed) {
+    const groups::CoordinatorShard& coordinator = host->second->machine();
+    coordinator.for_each_offset([&](const std::string& group, const std::string& topic, int32_t index,
+                                    const groups::CommittedOffset& committed) {
       if (fits(group.size() + topic.size(), 5))
         stats.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
     });
-    machine.for_each_group([&](const std::string& group, size_t members) {
+    coordinator.for_each_group([&](const std::string& group, size_t members) {
       if (fits(group.size(), 2)) stats.members.emplace_back(group, members);
     });
-    accumulate_group_stats(stats.groups, machine.stats());
+    accumulate_group_stats(stats.groups, coordinator.stats());
     co_await runtime::yield();
   }
 }
@@ -128,7 +128,7 @@ task<ShardStats> collect_shard_stats(const Broker& broker, const metadata::Metad
 }
 
 // Measures a group's lag in a partition. The time lag is based on the max timestamp of the first unconsumed batch.
-task<void> measure_age(replicas::Partition& partition, GroupOffset& offset, int64_t now_ms) {
+task<void> measure_partition_lag(replicas::Partition& partition, GroupOffset& offset, int64_t now_ms) {
   const std::shared_ptr<storage::Log> keep_alive = partition.shared_log();
   storage::Log& log = *keep_alive;
   const Offset from = std::max(Offset(offset.offset), log.log_start_offset());
@@ -150,7 +150,9 @@ struct LagCall {
   int64_t now_ms = 0;
 
   [[nodiscard]] bool accepts(const replicas::Partition&) const { return true; }
-  [[nodiscard]] task<void> run(replicas::Partition& partition) const { return measure_age(partition, *offset, now_ms); }
+  [[nodiscard]] task<void> run(replicas::Partition& partition) const {
+    return measure_partition_lag(partition, *offset, now_ms);
+  }
   void reject(protocol::ErrorCode) const {}
 };
 
@@ -181,7 +183,7 @@ task<std::vector<DirectoryStats>> collect_directories(replicas::Replicas& replic
 }  // namespace
 
 task<BrokerStats> collect_broker_stats(Broker& broker) {
-  BrokerStats stats{.broker = broker.config.node_id.value(),
+  BrokerStats stats{.broker_id = broker.config.node_id.value(),
                     .image = broker.replicas.first_shard().image,
                     .is_controller = broker.config.is_controller,
                     .is_active_controller = broker.config.is_controller && !broker.controller.is_remote(),

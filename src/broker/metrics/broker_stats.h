@@ -57,7 +57,7 @@ struct DirectoryStats {
 };
 
 struct BrokerStats {
-  int32_t broker = -1;  // broker id
+  int32_t broker_id = -1;  // broker id
   metadata::MetadataImagePtr image;
   bool is_controller = false;
   bool is_active_controller = false;

@@ -5,7 +5,7 @@
 namespace moldau::broker {
 
 void add_kafka_exporter_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats,
-                                SeriesGranularity series) {
+                                SeriesGranularity granularity) {
   const auto gauge = [&families](std::string name, std::string help) -> MetricFamily& {
     return families.emplace_back(
         MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}});
@@ -13,7 +13,7 @@ void add_kafka_exporter_metrics(std::vector<MetricFamily>& families, const Broke
   const auto is_serving = [](const auto& broker) { return !broker.second->fenced; };
   gauge("kafka_brokers", "Active (unfenced) brokers in the cluster.")
       .samples.push_back({.value = static_cast<double>(std::ranges::count_if(stats.image->brokers, is_serving))});
-  if (const metadata::Broker* self = stats.image->find_broker(stats.broker);
+  if (const metadata::Broker* self = stats.image->find_broker(stats.broker_id);
       self != nullptr && !self->endpoints.empty())
     gauge("kafka_broker_info", "Always 1; the labels give this broker's id and address.")
         .samples.push_back(
@@ -27,7 +27,7 @@ void add_kafka_exporter_metrics(std::vector<MetricFamily>& families, const Broke
       partitions.samples.push_back(
           {.labels = {{"topic", log.topic->name}}, .value = static_cast<double>(log.topic->partitions.size())});
 
-  LogFamilies logs(families, stats, series, [](const LogStats& log) { return log.is_leader; });
+  LogMetricsBuilder logs(families, stats, granularity, [](const LogStats& log) { return log.is_leader; });
   logs.add("kafka_topic_partition_current_offset", "High watermark of a partition.",
            [](const LogStats& log) { return log.high_watermark; });
   logs.add("kafka_topic_partition_oldest_offset", "Log start offset of a partition.",
@@ -40,7 +40,7 @@ void add_kafka_exporter_metrics(std::vector<MetricFamily>& families, const Broke
            [](const LogStats& log) { return log.state->isr.size(); });
   logs.add("kafka_topic_partition_under_replicated_partition", "1 if a partition is under-replicated.",
            [](const LogStats& log) { return log.is_under_replicated; });
-  if (series == SeriesGranularity::partitions)
+  if (granularity == SeriesGranularity::partitions)
     logs.add("kafka_topic_partition_leader", "Broker id of a partition's leader.",
              [](const LogStats& log) { return log.state->leader; });
 

@@ -10,16 +10,17 @@
 
 namespace moldau::broker {
 
-class LogFamilies {
+class LogMetricsBuilder {
  public:
   // Appends to `families`. Includes only the logs for which `filter(log)` is true.
   template <class Filter>
-  LogFamilies(std::vector<MetricFamily>& families, const BrokerStats& stats, SeriesGranularity series, Filter filter)
-      : families_(families), series_(series) {
+  LogMetricsBuilder(std::vector<MetricFamily>& families, const BrokerStats& stats, SeriesGranularity granularity,
+                    Filter filter)
+      : families_(families), granularity_(granularity) {
     for (const LogStats& log : all_logs(stats))
       if (filter(log)) logs_.push_back(&log);
     // The per-shard lists are concatenated, so a topic's partitions are not yet contiguous.
-    if (series == SeriesGranularity::topics) std::ranges::sort(logs_, {}, &LogStats::topic);
+    if (granularity == SeriesGranularity::topics) std::ranges::sort(logs_, {}, &LogStats::topic);
   }
 
   template <class ValueOf>
@@ -28,9 +29,9 @@ class LogFamilies {
         MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}});
     const metadata::Topic* last = nullptr;
     for (const LogStats* log : logs_) {
-      if (series_ == SeriesGranularity::partitions || log->topic != last) {
+      if (granularity_ == SeriesGranularity::partitions || log->topic != last) {
         MetricSample& sample = metric.samples.emplace_back(MetricSample{.labels = {{"topic", log->topic->name}}});
-        if (series_ == SeriesGranularity::partitions)
+        if (granularity_ == SeriesGranularity::partitions)
           sample.labels.emplace_back("partition", std::to_string(log->state->index));
         last = log->topic;
       }
@@ -40,7 +41,7 @@ class LogFamilies {
 
  private:
   std::vector<MetricFamily>& families_;
-  SeriesGranularity series_;
+  SeriesGranularity granularity_;
   std::vector<const LogStats*> logs_;
 };
 

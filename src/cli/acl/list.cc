@@ -41,18 +41,18 @@ std::vector<client::AclFilter> acl_list_filters(const AclListOptions& options) {
 }
 
 task<ExitCode> list_acls(const Context& context, std::vector<client::AclFilter> filters, client::Cluster& cluster) {
-  std::vector<client::Acl> all;
+  std::vector<client::Acl> acls;
   for (const client::AclFilter& filter : filters) {
-    auto found = co_await client::find_acls(cluster, filter);
+    auto found = co_await client::describe_acls(cluster, filter);
     if (!found) co_return fail_with(context, found.error());
-    all.insert(all.end(), found->begin(), found->end());
+    acls.insert(acls.end(), found->begin(), found->end());
   }
   if (context.is_json)
-    print_json(acls_json(all));
-  else if (all.empty())
+    print_json(acls_json(acls));
+  else if (acls.empty())
     print("No matching ACLs. Add one with: moldau acl add USER read --topic NAME\n");
   else
-    print(acls_table(std::move(all)));
+    print(acls_table(std::move(acls)));
   co_return ExitCode::ok;
 }
 

@@ -24,32 +24,32 @@ struct SelectedResource {
 
 int8_t code(security::Operation operation) { return static_cast<int8_t>(operation); }
 
-std::string operations_on(ResourceType type) {
+std::string valid_operation_names(ResourceType type) {
   std::string names;
   for (const metadata::AclCode& operation : metadata::acl_operations())
-    if ((security::operations_of(type) >> operation.code & 1) != 0)
+    if ((security::supported_operations(type) >> operation.code & 1) != 0)
       names += fmt::format("{}{}", names.empty() ? "" : ", ", operation.name);
   return names;
 }
 
-result<std::vector<int8_t>, AclOptionsError> read_operations(const AclOptions& options, ResourceType type) {
+result<std::vector<int8_t>, AclOptionsError> parse_operations(const AclOptions& options, ResourceType type) {
   std::vector<int8_t> codes;
   for (const std::string& name : options.operations) {
     const auto operation = metadata::find_acl_code(metadata::acl_operations(), name);
-    const bool applies =
-        operation && (*operation == metadata::all_operations || (security::operations_of(type) >> *operation & 1) != 0);
+    const bool applies = operation && (*operation == metadata::all_operations ||
+                                       (security::supported_operations(type) >> *operation & 1) != 0);
     if (!applies)
       return fail(AclOptionsError{
           fmt::format("invalid operation '{}' for resource type {}", name,
                       metadata::acl_code_name(metadata::acl_resource_types(), static_cast<int8_t>(type))),
-          fmt::format("Specify All, or any of: {}", operations_on(type))});
+          fmt::format("Specify All, or any of: {}", valid_operation_names(type))});
     codes.push_back(*operation);
   }
   return codes;
 }
 
 // The operations that kafka-acls --producer and --consumer grant.
-std::vector<int8_t> client_operations(const AclOptions& options, ResourceType type) {
+std::vector<int8_t> role_operations(const AclOptions& options, ResourceType type) {
   std::vector<int8_t> codes;
   const auto add = [&codes](std::initializer_list<security::Operation> operations) {
     for (const security::Operation operation : operations)
@@ -63,10 +63,10 @@ std::vector<int8_t> client_operations(const AclOptions& options, ResourceType ty
 }
 
 std::optional<AclOptionsError> validate_acl_options(const AclOptions& options) {
-  const bool is_client = options.is_producer || options.is_consumer;
-  if (is_client && (!options.operations.empty() || options.is_deny))
+  const bool has_role_flag = options.is_producer || options.is_consumer;
+  if (has_role_flag && (!options.operations.empty() || options.is_deny))
     return AclOptionsError{"--producer and --consumer imply the operations", "Omit the operations and --deny"};
-  if (is_client && options.topics.empty())
+  if (has_role_flag && options.topics.empty())
     return AclOptionsError{"--producer and --consumer require a topic", "Add --topic NAME"};
   if (options.is_consumer && options.groups.empty())
     return AclOptionsError{"--consumer needs a group", "Add --group NAME, or --group '*' for every group"};
@@ -85,10 +85,10 @@ result<std::vector<SelectedResource>, AclOptionsError> resources_of(const AclOpt
   std::vector<SelectedResource> resources;
   const auto add = [&](ResourceType type, const std::vector<std::string>& names) -> result<void, AclOptionsError> {
     if (names.empty()) return {};
-    const bool is_client = options.is_producer || options.is_consumer;
-    std::vector<int8_t> operations = client_operations(options, type);
-    if (!is_client) {
-      MOLDAU_TRY(operations, read_operations(options, type));
+    const bool has_role_flag = options.is_producer || options.is_consumer;
+    std::vector<int8_t> operations = role_operations(options, type);
+    if (!has_role_flag) {
+      MOLDAU_TRY(operations, parse_operations(options, type));
     } else if (operations.empty()) {
       return fail(AclOptionsError{
           fmt::format("--{} does not apply to resource type {}", options.is_producer ? "producer" : "consumer",
@@ -119,8 +119,8 @@ std::optional<AclOptionsError> validate_resource_name(const SelectedResource& re
                : std::nullopt;
   if (resource.type != ResourceType::topic) return std::nullopt;
   const bool is_valid_prefix = is_prefix && (name == "." || name == "..");
-  const auto invalid = is_valid_prefix ? std::nullopt : protocol::invalid_topic_name(name);
-  if (!invalid) return std::nullopt;
+  const auto name_error = is_valid_prefix ? std::nullopt : protocol::topic_name_error(name);
+  if (!name_error) return std::nullopt;
   return AclOptionsError{fmt::format("invalid topic name '{}': the ACL would have no effect", name),
                          "Topic names have up to 249 letters, digits, dots, underscores and hyphens. To match several "
                          "topics, specify their common prefix and --prefix"};
@@ -155,8 +155,8 @@ std::string principal_of(const std::string& text) {
 result<std::vector<client::Acl>, AclOptionsError> acls_of(const AclOptions& options) {
   MOLDAU_TRY(const std::vector<SelectedResource> resources, resources_of(options));
   if (resources.front().operations.empty())
-    return fail(AclOptionsError{"no operation specified",
-                                fmt::format("Specify All, or any of: {}", operations_on(resources.front().type))});
+    return fail(AclOptionsError{"no operation specified", fmt::format("Specify All, or any of: {}",
+                                                                      valid_operation_names(resources.front().type))});
   for (const SelectedResource& resource : resources)
     if (auto problem = validate_resource_name(resource, options.is_prefix)) return fail(*std::move(problem));
   std::vector<client::Acl> acls;
@@ -178,7 +178,7 @@ result<std::vector<client::AclFilter>, AclOptionsError> filters_of(const AclOpti
   MOLDAU_TRY(const std::vector<SelectedResource> resources, resources_of(options));
   std::vector<std::optional<std::string>> hosts(options.hosts.begin(), options.hosts.end());
   if (hosts.empty()) hosts.emplace_back(std::nullopt);
-  const bool is_any = !options.is_deny && !options.is_producer && !options.is_consumer;
+  const bool matches_any_permission = !options.is_deny && !options.is_producer && !options.is_consumer;
   std::vector<client::AclFilter> filters;
   for (const SelectedResource& resource : resources)
     for (const int8_t operation :
@@ -190,9 +190,9 @@ result<std::vector<client::AclFilter>, AclOptionsError> filters_of(const AclOpti
                            .principal_filter = principal_of(options.principal),
                            .host_filter = host,
                            .operation = operation,
-                           .permission_type = static_cast<int8_t>(is_any            ? AclPermission::any
-                                                                  : options.is_deny ? AclPermission::deny
-                                                                                    : AclPermission::allow)});
+                           .permission_type = static_cast<int8_t>(matches_any_permission ? AclPermission::any
+                                                                  : options.is_deny      ? AclPermission::deny
+                                                                                         : AclPermission::allow)});
   return filters;
 }
 

@@ -50,7 +50,8 @@ TEST(AclOptions, rejects_invalid_resource_names) {
   EXPECT_THAT(table_for_topic("orders*"), HasSubstr("--prefix"));
   EXPECT_THAT(table_for_topic(""), HasSubstr("is empty"));
   EXPECT_THAT(table_for_topic("*", true), HasSubstr("Omit --prefix"));
-  for (const char* good : {"a-b_c.D9", "*"}) EXPECT_THAT(table_for_topic(good), HasSubstr("literal")) << good;
+  for (const char* valid_name : {"a-b_c.D9", "*"})
+    EXPECT_THAT(table_for_topic(valid_name), HasSubstr("literal")) << valid_name;
   EXPECT_THAT(table_for_topic(".", true), HasSubstr("prefix"));
   EXPECT_THAT(table_of({.principal = "ann", .operations = {"read"}, .groups = {"a b"}}), HasSubstr("literal"));
   EXPECT_TRUE(filters_of({.principal = "ann", .topics = {"a b"}}))

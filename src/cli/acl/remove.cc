@@ -14,7 +14,7 @@ static task<ExitCode> remove_acls(const Context& context, std::vector<client::Ac
                                   client::Cluster& cluster) {
   std::vector<client::Acl> found;
   for (const client::AclFilter& filter : filters) {
-    const auto matches = co_await client::find_acls(cluster, filter);
+    const auto matches = co_await client::describe_acls(cluster, filter);
     if (!matches) co_return fail_with(context, matches.error());
     found.insert(found.end(), matches->begin(), matches->end());
   }

@@ -22,7 +22,7 @@ struct BrokerLoad {
 };
 
 task<std::optional<int64_t>> size_on_disk(client::Cluster& cluster, int32_t broker_id) {
-  const auto directories = co_await client::log_directories_of(cluster, broker_id);
+  const auto directories = co_await client::describe_broker_log_dirs(cluster, broker_id);
   if (!directories) co_return std::nullopt;
   int64_t size_bytes = 0;
   for (const auto& directory : *directories)
@@ -73,7 +73,8 @@ task<ExitCode> show_brokers(const Context& context, client::Cluster& cluster) {
 void add_cluster_brokers(Command cluster, Context& context) {
   Command command = cluster.add_command("brokers", "List brokers with their state, leaders, replicas and size on disk");
   command.set_handler([&context] {
-    return run_with_cluster(context, [&](client::Cluster& connected) { return show_brokers(context, connected); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster_client) { return show_brokers(context, cluster_client); });
   });
 }
 

@@ -16,38 +16,38 @@ namespace moldau::cli {
 
 using doctor::Deviation;
 
-static void show_deviations(const std::vector<Deviation>& found, size_t topics, size_t running_brokers) {
-  if (found.empty()) {
+static void show_deviations(const std::vector<Deviation>& deviations, size_t topic_count, size_t running_brokers) {
+  if (deviations.empty()) {
     print(fmt::format(
         "{} checked, no problems found: replication factor {}, min.insync.replicas {}, no unclean leader election.\n",
-        pluralize(topics, "topic"), doctor::durable_replication_factor, doctor::durable_min_insync_replicas));
+        pluralize(topic_count, "topic"), doctor::durable_replication_factor, doctor::durable_min_insync_replicas));
     return;
   }
   tooling::Table table({{"TOPIC"}, {"SETTING"}, {"VALUE"}, {"RECOMMENDED"}});
-  for (const Deviation& deviation : found)
+  for (const Deviation& deviation : deviations)
     table.add({deviation.topic, deviation.setting, deviation.value, deviation.recommended});
   print(table.to_string() + "\nTo fix this:\n");
   if (running_brokers < doctor::durable_replication_factor)
     print(fmt::format(
         "  Start {} first.\n",
         pluralize(static_cast<size_t>(doctor::durable_replication_factor - running_brokers), "more broker")));
-  for (const Deviation& deviation : found) print(fmt::format("  {}\n", printable(deviation.remedy)));
+  for (const Deviation& deviation : deviations) print(fmt::format("  {}\n", printable(deviation.remedy)));
 }
 
 // Checks the defaults that newly created topics would get.
 static task<std::vector<Deviation>> check_defaults(client::Cluster& cluster,
                                                    const client::ClusterDescription& description,
                                                    const std::vector<client::TopicMetadata>& topics) {
-  std::vector<Deviation> found;
+  std::vector<Deviation> deviations;
   if (const auto defaults = co_await client::create_topic(cluster, {.name = "moldau-check", .validate_only = true}))
-    found = doctor::new_topic_deviations(*defaults);
+    deviations = doctor::new_topic_deviations(*defaults);
   for (const auto& broker : description.brokers) {
     if (broker.is_fenced) continue;
     if (const auto settings =
             co_await client::describe_broker_configs(cluster, broker.id, doctor::internal_topic_config_names()))
-      std::ranges::move(doctor::broker_deviations(broker.id, *settings, topics), std::back_inserter(found));
+      std::ranges::move(doctor::broker_deviations(broker.id, *settings, topics), std::back_inserter(deviations));
   }
-  co_return found;
+  co_return deviations;
 }
 
 static task<ExitCode> check_durability(const Context& context, client::Cluster& cluster) {
@@ -60,11 +60,11 @@ static task<ExitCode> check_durability(const Context& context, client::Cluster& 
   const auto configs =
       co_await client::describe_topic_configs(cluster, std::move(names), doctor::durability_config_names());
   if (!configs) co_return fail_with(context, configs.error());
-  std::vector<Deviation> found = doctor::deviations(*topics, *configs);
-  std::ranges::move(co_await check_defaults(cluster, *description, *topics), std::back_inserter(found));
+  std::vector<Deviation> deviations = doctor::topic_deviations(*topics, *configs);
+  std::ranges::move(co_await check_defaults(cluster, *description, *topics), std::back_inserter(deviations));
   if (context.is_json) {
     boost::json::array json;
-    for (const Deviation& deviation : found)
+    for (const Deviation& deviation : deviations)
       json.push_back(boost::json::object{{"topic", deviation.topic},
                                          {"setting", deviation.setting},
                                          {"value", deviation.value},
@@ -72,10 +72,11 @@ static task<ExitCode> check_durability(const Context& context, client::Cluster& 
                                          {"remedy", deviation.remedy}});
     print_json(json);
   } else {
-    const auto running = std::ranges::count(description->brokers, false, &client::BrokerDescription::is_fenced);
-    show_deviations(found, topics->size(), static_cast<size_t>(running));
+    const auto running_broker_count =
+        std::ranges::count(description->brokers, false, &client::BrokerDescription::is_fenced);
+    show_deviations(deviations, topics->size(), static_cast<size_t>(running_broker_count));
   }
-  co_return found.empty() ? ExitCode::ok : ExitCode::failed;
+  co_return deviations.empty() ? ExitCode::ok : ExitCode::failed;
 }
 
 void add_cluster_check(Command cluster, Context& context) {
@@ -83,7 +84,8 @@ void add_cluster_check(Command cluster, Context& context) {
                                         "List topics that could lose records or become unavailable if a broker fails, "
                                         "with the commands to fix them; exit code 1 if there are any");
   command.set_handler([&context] {
-    return run_with_cluster(context, [&](client::Cluster& connected) { return check_durability(context, connected); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster_client) { return check_durability(context, cluster_client); });
   });
 }
 

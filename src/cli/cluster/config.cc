@@ -46,7 +46,7 @@ void show_settings(const Context& context, const ClusterConfigOptions& options, 
   tooling::Table table({{"SETTING"}, {"VALUE"}, {"FROM"}});
   boost::json::object json;
   for (const auto& [name, entry] : entries) {
-    if (entry.source == client::ConfigEntry::Source::fallback && !options.with_defaults) continue;
+    if (entry.source == client::ConfigEntry::Source::default_config && !options.with_defaults) continue;
     table.add({name, tooling::value_of(entry), std::string(tooling::source_name(entry.source))});
     json[name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
                                      {"source", tooling::source_name(entry.source)}};
@@ -93,10 +93,10 @@ void add_cluster_config(Command cluster, Context& context) {
   command.add_flag("--all", options->with_defaults, "Also list defaults");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.set_handler([options, &context] {
-    auto changes = config_changes(context, options->set, options->unset);
+    auto changes = parse_config_changes(context, options->set, options->unset);
     if (!changes || !validate_config_names(context, *changes)) return ExitCode::usage;
-    return run_with_cluster(context, [&](client::Cluster& connected) {
-      return config_command(context, *options, std::move(*changes), connected);
+    return run_with_cluster(context, [&](client::Cluster& cluster_client) {
+      return config_command(context, *options, std::move(*changes), cluster_client);
     });
   });
 }

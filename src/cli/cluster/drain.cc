@@ -16,15 +16,15 @@ struct DrainOptions {
   int32_t broker = -1;
   std::string throttle;
   bool should_unregister = false;
-  MoveOptions moves;
+  MoveOptions move_options;
 };
 
-bool holds_replicas(const Placement& placement, int32_t broker) {
+bool hosts_replicas(const Placement& placement, int32_t broker) {
   for (const auto& topic : placement.topics)
     for (const auto& partition : topic.partitions)
       if (std::ranges::find(partition.replicas, broker) != partition.replicas.end()) return true;
   return std::ranges::any_of(placement.reassignments, [&](const client::Reassignment& entry) {
-    return std::ranges::find(entry.removing, broker) != entry.removing.end();
+    return std::ranges::find(entry.removing_replicas, broker) != entry.removing_replicas.end();
   });
 }
 
@@ -35,8 +35,8 @@ task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, 
   while (true) {
     const auto placement = co_await fetch_placement(cluster);
     if (!placement) co_return fail_with(context, placement.error());
-    if (!holds_replicas(*placement, options.broker)) co_return ExitCode::ok;
-    PlacementGoal goal{.evicted = {options.broker}};
+    if (!hosts_replicas(*placement, options.broker)) co_return ExitCode::ok;
+    PlacementGoal goal{.evicted_brokers = {options.broker}};
     goal.target_brokers = placement->target_brokers;
     goal.target_brokers.erase(options.broker);
     auto moves = plan_moves(placement->cluster, placement->topics, goal);
@@ -51,9 +51,9 @@ task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, 
       continue;
     }
     const ExitCode exit_code =
-        co_await execute_moves(context, options.moves, cluster, stop, *placement, std::move(*moves));
-    if (exit_code != ExitCode::ok || options.moves.is_dry_run) co_return exit_code;
-    options.moves.assume_yes = true;
+        co_await execute_moves(context, options.move_options, cluster, stop, *placement, std::move(*moves));
+    if (exit_code != ExitCode::ok || options.move_options.is_dry_run) co_return exit_code;
+    options.move_options.assume_yes = true;
   }
 }
 
@@ -108,7 +108,7 @@ task<ExitCode> drain(const Context& context, DrainOptions& options, client::Clus
   const auto* broker = description->find(options.broker);
   if (broker == nullptr) co_return reject_move(context, require_running(*description, options.broker).error());
   const ExitCode exit_code = co_await move_all_replicas(context, options, cluster, stop);
-  if (exit_code != ExitCode::ok || options.moves.is_dry_run) co_return exit_code;
+  if (exit_code != ExitCode::ok || options.move_options.is_dry_run) co_return exit_code;
   const auto quorum = co_await client::describe_quorum(cluster);
   if (!quorum) co_return fail_with(context, quorum.error());
   print_drained(context, options.broker, quorum->is_voter(options.broker), broker->is_fenced);
@@ -120,7 +120,7 @@ task<ExitCode> drain(const Context& context, DrainOptions& options, client::Clus
 
 void add_cluster_drain(Command cluster, Context& context) {
   auto options = std::make_shared<DrainOptions>();
-  options->moves.should_wait = true;
+  options->move_options.should_wait = true;
   Command command =
       cluster.add_command("drain", "Move all replicas off a broker and report when it can be decommissioned");
   command.add_option("broker", options->broker, "Broker id; the broker may be running or down")
@@ -130,12 +130,12 @@ void add_cluster_drain(Command cluster, Context& context) {
                      "Replication throttle per broker in bytes per second, such as 50MB");
   command.add_flag("--unregister", options->should_unregister,
                    "After draining, wait until the broker is stopped, then unregister it");
-  command.add_flag("--dry-run", options->moves.is_dry_run, "Only show the plan");
-  command.add_flag("-y,--yes", options->moves.assume_yes, "Do not ask for confirmation");
+  command.add_flag("--dry-run", options->move_options.is_dry_run, "Only show the plan");
+  command.add_flag("-y,--yes", options->move_options.assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {
-    if (!parse_throttle(context, options->throttle, options->moves)) return ExitCode::usage;
-    return run_until_stopped(context, [&](client::Cluster& connected, StopRequest& stop) {
-      return drain(context, *options, connected, stop);
+    if (!parse_throttle(context, options->throttle, options->move_options)) return ExitCode::usage;
+    return run_until_stopped(context, [&](client::Cluster& cluster_client, StopRequest& stop) {
+      return drain(context, *options, cluster_client, stop);
     });
   });
 }

@@ -39,7 +39,7 @@ PreferredElections preferred_elections(const std::vector<client::TopicMetadata>&
       if (!is_selected || partition.replicas.empty() || partition.leader_id == partition.replicas.front()) continue;
       const bool is_in_sync = std::ranges::find(partition.isr, partition.replicas.front()) != partition.isr.end();
       const bool is_running =
-          std::ranges::find(partition.offline, partition.replicas.front()) == partition.offline.end();
+          std::ranges::find(partition.offline_replicas, partition.replicas.front()) == partition.offline_replicas.end();
       (is_in_sync && is_running ? elections.eligible : elections.not_in_sync)
           .push_back({topic.name, static_cast<int32_t>(index)});
     }
@@ -49,7 +49,7 @@ PreferredElections preferred_elections(const std::vector<client::TopicMetadata>&
 
 // Returns the number of partitions whose leader was elected.
 task<client::client_result<size_t>> run_election(const Context& context, client::Cluster& cluster,
-                                                 client::Election election,
+                                                 client::ElectionType election,
                                                  std::vector<client::TopicPartition> partitions) {
   if (partitions.empty()) co_return size_t{0};
   MOLDAU_CO_TRY(const auto failed, co_await client::elect_leaders(cluster, election, partitions));
@@ -63,7 +63,7 @@ task<ExitCode> elect_preferred(const Context& context, const ElectOptions& optio
   if (!options.topic.empty() && !std::ranges::binary_search(*topics, options.topic, {}, &client::TopicMetadata::name))
     co_return fail_with(context, client::server_error(protocol::ErrorCode::unknown_topic_or_partition, options.topic));
   const auto [eligible, not_in_sync] = preferred_elections(*topics, options);
-  const auto elected = co_await run_election(context, cluster, client::Election::preferred, eligible);
+  const auto elected = co_await run_election(context, cluster, client::ElectionType::preferred, eligible);
   if (!elected) co_return fail_with(context, elected.error());
   const bool is_complete = *elected == eligible.size() && not_in_sync.empty();
   if (context.is_json)
@@ -86,10 +86,10 @@ task<std::vector<int32_t>> largest_replica_first(client::Cluster& cluster, const
                                                  std::vector<int32_t> replicas) {
   std::map<int32_t, int64_t> sizes;
   for (const int32_t broker : replicas) {
-    const auto directories = co_await client::log_directories_of(cluster, broker);
+    const auto directories = co_await client::describe_broker_log_dirs(cluster, broker);
     if (!directories) continue;  // the broker is down
     for (const client::LogDirectoryMetadata& directory : *directories)
-      for (const client::ReplicaInDirectory& replica : directory.replicas)
+      for (const client::LogDirReplicaInfo& replica : directory.replicas)
         if (!replica.is_future && replica.topic == partition.topic && replica.partition == partition.partition)
           sizes[broker] = replica.size_bytes;
   }
@@ -101,18 +101,18 @@ task<std::vector<int32_t>> largest_replica_first(client::Cluster& cluster, const
   co_return replicas;
 }
 
-std::string alternative_to_election(const client::ClusterDescription& cluster,
-                                    const client::PartitionMetadata& partition, std::vector<int32_t> last_in_sync) {
+std::string unclean_election_advice(const client::ClusterDescription& cluster,
+                                    const client::PartitionMetadata& partition, std::vector<int32_t> last_known_isr) {
   const auto is_running = [&cluster](int32_t broker) { return cluster.is_running(broker); };
-  std::erase_if(last_in_sync, is_running);
-  if (!last_in_sync.empty())
+  std::erase_if(last_known_isr, is_running);
+  if (!last_known_isr.empty())
     return fmt::format("Start broker {} instead if you can: it was in the last known ISR",
-                       fmt::join(last_in_sync, " or "));
-  const auto offline = std::ranges::find_if(partition.offline, is_running);
-  if (offline == partition.offline.end()) return "No broker is known to have all acknowledged records";
-  return fmt::format("Broker {} is running, but its replica is offline. Restart it with that disk instead if you can{}",
-                     *offline,
-                     partition.offline.size() == partition.replicas.size() ? ": the partition may start empty" : "");
+                       fmt::join(last_known_isr, " or "));
+  const auto offline = std::ranges::find_if(partition.offline_replicas, is_running);
+  if (offline == partition.offline_replicas.end()) return "No broker is known to have all acknowledged records";
+  return fmt::format(
+      "Broker {} is running, but its replica is offline. Restart it with that disk instead if you can{}", *offline,
+      partition.offline_replicas.size() == partition.replicas.size() ? ": the partition may start empty" : "");
 }
 
 task<ExitCode> elect_unclean(const Context& context, const ElectOptions& options, client::Cluster& cluster) {
@@ -137,22 +137,23 @@ task<ExitCode> elect_unclean(const Context& context, const ElectOptions& options
                 fmt::format("Start one of its brokers: {}", fmt::join(partition.replicas, ", ")));
     co_return ExitCode::failed;
   }
-  const auto in_sync = co_await client::last_in_sync(cluster, {options.topic, options.partition});
-  if (!in_sync) co_return fail_with(context, in_sync.error());
+  const auto last_isr = co_await client::last_known_in_sync_replicas(cluster, {options.topic, options.partition});
+  if (!last_isr) co_return fail_with(context, last_isr.error());
   print_error(context,
               fmt::format("an unclean leader election permanently loses any acknowledged records of {} that the new "
                           "leader does not have",
                           name),
-              alternative_to_election(*description, partition, *in_sync));
+              unclean_election_advice(*description, partition, *last_isr));
   if (!confirm(options.assume_yes, "Elect another replica anyway?")) co_return ExitCode::failed;
   const client::TopicPartition topic_partition{options.topic, options.partition};
-  std::vector<int32_t> order = co_await largest_replica_first(cluster, topic_partition, partition.replicas);
-  if (order != partition.replicas) {
-    const auto errors = co_await client::reassign(cluster, {{topic_partition, std::move(order)}});
+  std::vector<int32_t> reordered_replicas =
+      co_await largest_replica_first(cluster, topic_partition, partition.replicas);
+  if (reordered_replicas != partition.replicas) {
+    const auto errors = co_await client::reassign(cluster, {{topic_partition, std::move(reordered_replicas)}});
     if (!errors) co_return fail_with(context, errors.error());
     if (!errors->empty()) co_return fail_with(context, errors->front().error);
   }
-  const auto elected = co_await run_election(context, cluster, client::Election::unclean, {topic_partition});
+  const auto elected = co_await run_election(context, cluster, client::ElectionType::unclean, {topic_partition});
   if (!elected) co_return fail_with(context, elected.error());
   if (*elected == 0) co_return ExitCode::failed;
   if (context.is_json)
@@ -181,9 +182,9 @@ void add_cluster_elect(Command cluster, Context& context) {
                   "Specify the partition: --topic orders --partition 3");
       return ExitCode::usage;
     }
-    return run_with_cluster(context, [&](client::Cluster& connected) {
-      return options->is_unclean ? elect_unclean(context, *options, connected)
-                                 : elect_preferred(context, *options, connected);
+    return run_with_cluster(context, [&](client::Cluster& cluster_client) {
+      return options->is_unclean ? elect_unclean(context, *options, cluster_client)
+                                 : elect_preferred(context, *options, cluster_client);
     });
   });
 }

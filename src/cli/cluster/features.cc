@@ -17,7 +17,7 @@ namespace moldau::cli {
 
 namespace {
 
-using States = std::map<std::string, client::FeatureState>;
+using FeatureStates = std::map<std::string, client::FeatureState>;
 
 struct FeaturesOptions {
   std::string release;
@@ -27,8 +27,9 @@ struct FeaturesOptions {
 
 // Upgrades each feature to the release's default level, capped at the supported maximum. kraft.version cannot be
 // downgraded, so it is upgraded only when named explicitly.
-std::vector<client::FeatureChange> changes_to(const metadata::MetadataVersion& release, const States& states) {
-  std::vector<client::FeatureChange> changes;
+std::vector<client::FeatureUpdate> upgrades_for_release(const metadata::MetadataVersion& release,
+                                                        const FeatureStates& states) {
+  std::vector<client::FeatureUpdate> changes;
   for (const metadata::Feature& feature : metadata::supported_features()) {
     const auto state = states.find(std::string(feature.name));
     if (state == states.end() || feature.name == metadata::kraft_version_feature) continue;
@@ -40,8 +41,8 @@ std::vector<client::FeatureChange> changes_to(const metadata::MetadataVersion& r
   return changes;
 }
 
-std::optional<std::vector<client::FeatureChange>> parse_levels(const Context& context, const FeaturesOptions& options) {
-  std::vector<client::FeatureChange> changes;
+std::optional<std::vector<client::FeatureUpdate>> parse_levels(const Context& context, const FeaturesOptions& options) {
+  std::vector<client::FeatureUpdate> changes;
   for (const std::string& text : options.set) {
     const auto parsed = parse_key_value(text);
     int level = -1;
@@ -60,7 +61,7 @@ std::optional<std::vector<client::FeatureChange>> parse_levels(const Context& co
   return changes;
 }
 
-void show_features(const Context& context, const States& states) {
+void show_features(const Context& context, const FeatureStates& states) {
   using enum tooling::Table::Align;
   tooling::Table table({{"FEATURE"}, {"LEVEL", right}, {"SUPPORTED"}});
   boost::json::object json;
@@ -76,34 +77,35 @@ void show_features(const Context& context, const States& states) {
 }
 
 task<ExitCode> features_command(const Context& context, const FeaturesOptions& options,
-                                std::vector<client::FeatureChange> changes, client::Cluster& cluster) {
-  const auto states = co_await client::features(cluster);
+                                std::vector<client::FeatureUpdate> changes, client::Cluster& cluster) {
+  const auto states = co_await client::describe_features(cluster);
   if (!states) co_return fail_with(context, states.error());
   if (changes.empty() && options.release.empty()) {
     show_features(context, *states);
     co_return ExitCode::ok;
   }
-  if (!options.release.empty()) changes = changes_to(*metadata::find_metadata_version(options.release), *states);
-  std::erase_if(changes, [&states](const client::FeatureChange& change) {
+  if (!options.release.empty())
+    changes = upgrades_for_release(*metadata::find_metadata_version(options.release), *states);
+  std::erase_if(changes, [&states](const client::FeatureUpdate& change) {
     const auto state = states->find(change.name);
     return state != states->end() && state->second.level == change.level;
   });
-  for (client::FeatureChange& change : changes) {
+  for (client::FeatureUpdate& change : changes) {
     const auto state = states->find(change.name);
     change.is_downgrade = state != states->end() && change.level < state->second.level;
   }
   if (!changes.empty()) {
-    const auto changed = co_await client::change_features(cluster, changes, options.is_dry_run);
+    const auto changed = co_await client::update_features(cluster, changes, options.is_dry_run);
     if (!changed) co_return fail_with(context, changed.error());
   }
   if (context.is_json) {
     boost::json::object json;
-    for (const client::FeatureChange& change : changes) json[change.name] = change.level;
+    for (const client::FeatureUpdate& change : changes) json[change.name] = change.level;
     print_json(boost::json::object{{"changed", std::move(json)}, {"dry_run", options.is_dry_run}});
     co_return ExitCode::ok;
   }
   if (changes.empty()) print("Nothing to change: the features are already at these levels.\n");
-  for (const client::FeatureChange& change : changes)
+  for (const client::FeatureUpdate& change : changes)
     print(fmt::format("{} {} to {}.\n",
                       options.is_dry_run ? (change.is_downgrade ? "Would lower" : "Would raise")
                                          : (change.is_downgrade ? "Lowered" : "Raised"),
@@ -132,8 +134,8 @@ void add_cluster_features(Command cluster, Context& context) {
       print_error(context, fmt::format("unknown release '{}'", options->release), "Specify a release from 3.3 to 4.4");
       return ExitCode::usage;
     }
-    return run_with_cluster(context, [&](client::Cluster& connected) {
-      return features_command(context, *options, std::move(*changes), connected);
+    return run_with_cluster(context, [&](client::Cluster& cluster_client) {
+      return features_command(context, *options, std::move(*changes), cluster_client);
     });
   });
 }

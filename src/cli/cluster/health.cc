@@ -15,34 +15,40 @@ namespace moldau::cli {
 using client::TopicPartition;
 
 bool ClusterHealth::is_healthy() const {
-  return fenced.empty() && missing.empty() && leaderless.empty() && under_min_isr.empty() && under_replicated.empty();
+  return fenced_brokers.empty() && unregistered_brokers.empty() && leaderless.empty() && under_min_isr.empty() &&
+         under_replicated.empty();
 }
 
 ClusterHealth health_of(const ClusterReport& report) {
   ClusterHealth health;
-  for (const auto& broker : report.cluster.brokers) (broker.is_fenced ? health.fenced : health.up).push_back(broker.id);
+  for (const auto& broker : report.cluster.brokers)
+    (broker.is_fenced ? health.fenced_brokers : health.live_brokers).push_back(broker.id);
   const auto is_running = [&report](int32_t broker) { return report.cluster.is_running(broker); };
-  std::set<int32_t> missing;
+  std::set<int32_t> unregistered_brokers;
   for (const client::TopicMetadata& topic : report.topics) {
     const auto configured = report.min_insync_replicas.find(topic.name);
     const size_t min_isr = configured == report.min_insync_replicas.end() ? 1 : static_cast<size_t>(configured->second);
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       const client::PartitionMetadata& partition = topic.partitions[index];
-      const TopicPartition name{topic.name, static_cast<int32_t>(index)};
-      const auto moving = std::ranges::equal_range(report.reassignments, name, {}, &client::Reassignment::partition);
-      const size_t adding = moving.empty() ? 0 : moving.front().adding.size();
-      ++health.partitions;
-      if (partition.leader_id < 0) health.leaderless.push_back(name);
+      const TopicPartition topic_partition{topic.name, static_cast<int32_t>(index)};
+      const auto ongoing_reassignments =
+          std::ranges::equal_range(report.reassignments, topic_partition, {}, &client::Reassignment::partition);
+      const size_t adding_count =
+          ongoing_reassignments.empty() ? 0 : ongoing_reassignments.front().adding_replicas.size();
+      ++health.partition_count;
+      if (partition.leader_id < 0) health.leaderless.push_back(topic_partition);
       // Min ISR is capped at the replica count.
       else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))
-        health.under_min_isr.push_back(name);
-      if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running)) health.lost.push_back(name);
-      if (partition.isr.size() + adding < partition.replicas.size()) health.under_replicated.push_back(name);
+        health.under_min_isr.push_back(topic_partition);
+      if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running))
+        health.needs_unclean_election.push_back(topic_partition);
+      if (partition.isr.size() + adding_count < partition.replicas.size())
+        health.under_replicated.push_back(topic_partition);
       for (const int32_t replica : partition.replicas)
-        if (report.cluster.find(replica) == nullptr) missing.insert(replica);
+        if (report.cluster.find(replica) == nullptr) unregistered_brokers.insert(replica);
     }
   }
-  health.missing.assign(missing.begin(), missing.end());
+  health.unregistered_brokers.assign(unregistered_brokers.begin(), unregistered_brokers.end());
   return health;
 }
 
@@ -67,13 +73,14 @@ std::string problem_line(std::string_view label, const std::vector<TopicPartitio
 }
 
 std::string broker_line(const ClusterHealth& health) {
-  std::string text = fmt::format("  {:<18}{} up", "brokers", health.up.size());
-  if (!health.fenced.empty()) text += fmt::format("; fenced: {}", fmt::join(health.fenced, ", "));
-  if (!health.missing.empty()) text += fmt::format("; missing: {}", fmt::join(health.missing, ", "));
+  std::string text = fmt::format("  {:<18}{} up", "brokers", health.live_brokers.size());
+  if (!health.fenced_brokers.empty()) text += fmt::format("; fenced: {}", fmt::join(health.fenced_brokers, ", "));
+  if (!health.unregistered_brokers.empty())
+    text += fmt::format("; missing: {}", fmt::join(health.unregistered_brokers, ", "));
   return text + "\n";
 }
 
-std::string verdict(const ClusterReport& report, const ClusterHealth& health) {
+std::string health_summary(const ClusterReport& report, const ClusterHealth& health) {
   if (!report.controller_id) return "has no active controller, so this report may be stale";
   if (health.affects_clients()) return "is unavailable to some producers or consumers";
   return health.is_healthy() ? "is available, but is missing controllers"
@@ -92,17 +99,17 @@ boost::json::array ids_json(const std::vector<int32_t>& ids) { return boost::jso
 }  // namespace
 
 std::string health_text(const ClusterReport& report, const ClusterHealth& health) {
-  const std::string size =
-      pluralize(report.topics.size(), "topic") + " with " + pluralize(health.partitions, "partition");
-  const std::string moves = report.reassignments.empty()
-                                ? ""
-                                : fmt::format("  {:<18}{} (moldau cluster reassign --list)\n", "moving",
-                                              pluralize(report.reassignments.size(), "partition"));
+  const std::string topic_summary =
+      pluralize(report.topics.size(), "topic") + " with " + pluralize(health.partition_count, "partition");
+  const std::string reassignment_line = report.reassignments.empty()
+                                            ? ""
+                                            : fmt::format("  {:<18}{} (moldau cluster reassign --list)\n", "moving",
+                                                          pluralize(report.reassignments.size(), "partition"));
   if (health.is_healthy() && report.controller_id && report.unresponsive_voters.empty())
     return fmt::format("Cluster {} is healthy: {}, {}, controller {}.\n", report.cluster.id,
-                       pluralize(health.up.size(), "broker"), size, *report.controller_id) +
-           moves;
-  std::string text = fmt::format("Cluster {} {}.\n", report.cluster.id, verdict(report, health));
+                       pluralize(health.live_brokers.size(), "broker"), topic_summary, *report.controller_id) +
+           reassignment_line;
+  std::string text = fmt::format("Cluster {} {}.\n", report.cluster.id, health_summary(report, health));
   text += fmt::format("  {:<18}{}\n", "controller",
                       report.controller_id ? std::to_string(*report.controller_id)
                                            : "none responding: cannot fence brokers, elect leaders or create topics");
@@ -110,13 +117,13 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
   if (!report.unresponsive_voters.empty())
     text += fmt::format("  {:<18}{}: start or replace them; run moldau doctor for instructions\n", "silent voters",
                         fmt::join(report.unresponsive_voters, ", "));
-  text += broker_line(health) + fmt::format("  {:<18}{}\n", "content", size);
+  text += broker_line(health) + fmt::format("  {:<18}{}\n", "content", topic_summary);
   text += problem_line("no leader", health.leaderless, "offline for producers and consumers");
-  text += problem_line("needs election", health.lost,
+  text += problem_line("needs election", health.needs_unclean_election,
                        "the brokers are up, but may be missing records; see moldau cluster elect --unclean");
   text += problem_line("under min ISR", health.under_min_isr, "producers with acks=all get NOT_ENOUGH_REPLICAS");
   text += problem_line("under-replicated", health.under_replicated, "some replicas are not in sync");
-  return text + moves;
+  return text + reassignment_line;
 }
 
 boost::json::object health_json(const ClusterReport& report, const ClusterHealth& health) {
@@ -124,14 +131,14 @@ boost::json::object health_json(const ClusterReport& report, const ClusterHealth
           {"healthy", health.is_healthy() && report.controller_id.has_value() && report.unresponsive_voters.empty()},
           {"clients_hurt", health.affects_clients()},
           {"controller", report.controller_id ? boost::json::value(*report.controller_id) : nullptr},
-          {"brokers", boost::json::object{{"up", ids_json(health.up)},
-                                          {"fenced", ids_json(health.fenced)},
-                                          {"missing", ids_json(health.missing)}}},
+          {"brokers", boost::json::object{{"up", ids_json(health.live_brokers)},
+                                          {"fenced", ids_json(health.fenced_brokers)},
+                                          {"missing", ids_json(health.unregistered_brokers)}}},
           {"silent_voters", ids_json(report.unresponsive_voters)},
           {"topics", report.topics.size()},
-          {"partitions", health.partitions},
+          {"partitions", health.partition_count},
           {"without_leader", partitions_json(health.leaderless)},
-          {"needs_election", partitions_json(health.lost)},
+          {"needs_election", partitions_json(health.needs_unclean_election)},
           {"under_min_isr", partitions_json(health.under_min_isr)},
           {"under_replicated", partitions_json(health.under_replicated)},
           {"moving", report.reassignments.size()}};

@@ -24,14 +24,14 @@ struct ClusterReport {
 };
 
 struct ClusterHealth {
-  std::vector<int32_t> up;
-  std::vector<int32_t> fenced;
-  std::vector<int32_t> missing;  // brokers that are assigned replicas but are not registered
+  std::vector<int32_t> live_brokers;
+  std::vector<int32_t> fenced_brokers;
+  std::vector<int32_t> unregistered_brokers;  // brokers that are assigned replicas but are not registered
   std::vector<client::TopicPartition> leaderless;
-  std::vector<client::TopicPartition> lost;           // leaderless although all replicas' brokers are up
-  std::vector<client::TopicPartition> under_min_isr;  // produce requests with acks=all are rejected
+  std::vector<client::TopicPartition> needs_unclean_election;  // leaderless although all replicas' brokers are up
+  std::vector<client::TopicPartition> under_min_isr;           // produce requests with acks=all are rejected
   std::vector<client::TopicPartition> under_replicated;
-  size_t partitions = 0;
+  size_t partition_count = 0;
 
   [[nodiscard]] bool affects_clients() const { return !leaderless.empty() || !under_min_isr.empty(); }
   [[nodiscard]] bool is_healthy() const;

@@ -85,16 +85,17 @@ TEST(ClusterHealth, distinguishes_fenced_from_unregistered_brokers) {
   ClusterReport report = healthy_cluster();
   report.cluster.brokers = {{.id = 1}, {.id = 2, .is_fenced = true}};
   const ClusterHealth health = health_of(report);
-  EXPECT_THAT(health.up, ElementsAre(1));
-  EXPECT_THAT(health.fenced, ElementsAre(2));
-  EXPECT_THAT(health.missing, ElementsAre(3));
+  EXPECT_THAT(health.live_brokers, ElementsAre(1));
+  EXPECT_THAT(health.fenced_brokers, ElementsAre(2));
+  EXPECT_THAT(health.unregistered_brokers, ElementsAre(3));
   EXPECT_THAT(text_of(report), HasSubstr("1 up; fenced: 2; missing: 3\n"));
 }
 
 TEST(ClusterHealth, a_replica_being_added_does_not_make_the_partition_under_replicated) {
   ClusterReport report = healthy_cluster();
   report.topics[0].partitions[0].isr = {1, 2};
-  report.reassignments = {{.partition = {"t", 0}, .replicas = {1, 2, 3}, .adding = {3}, .removing = {}}};
+  report.reassignments = {
+      {.partition = {"t", 0}, .replicas = {1, 2, 3}, .adding_replicas = {3}, .removing_replicas = {}}};
   EXPECT_TRUE(health_of(report).is_healthy());
   EXPECT_THAT(text_of(report), HasSubstr("  moving            1 partition"));
 }

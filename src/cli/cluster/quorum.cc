@@ -27,7 +27,7 @@ class QuorumProgress {
     if (leader_.log_end_offset < 0 || replica.log_end_offset < 0) return std::nullopt;
     return std::max<int64_t>(0, leader_.log_end_offset - replica.log_end_offset);
   }
-  [[nodiscard]] std::optional<int64_t> since_fetch_ms(const client::QuorumReplica& replica) const {
+  [[nodiscard]] std::optional<int64_t> time_since_last_fetch_ms(const client::QuorumReplica& replica) const {
     if (leader_.last_fetch_ms < 0 || replica.last_fetch_ms < 0) return std::nullopt;
     return std::max<int64_t>(0, leader_.last_fetch_ms - replica.last_fetch_ms);
   }
@@ -42,11 +42,12 @@ boost::json::array replicas_json(const std::vector<client::QuorumReplica>& repli
   };
   boost::json::array json;
   for (const auto& replica : replicas)
-    json.push_back(boost::json::object{{"node", replica.id},
-                                       {"directory", replica.directory_id.to_string()},
-                                       {"log_end_offset", replica.log_end_offset},
-                                       {"lag", number_or_null(progress.lag(replica))},
-                                       {"since_last_fetch_ms", number_or_null(progress.since_fetch_ms(replica))}});
+    json.push_back(
+        boost::json::object{{"node", replica.id},
+                            {"directory", replica.directory_id.to_string()},
+                            {"log_end_offset", replica.log_end_offset},
+                            {"lag", number_or_null(progress.lag(replica))},
+                            {"since_last_fetch_ms", number_or_null(progress.time_since_last_fetch_ms(replica))}});
   return json;
 }
 
@@ -55,11 +56,11 @@ void add_rows(tooling::Table& table, const std::vector<client::QuorumReplica>& r
   for (const auto& replica : replicas) {
     const bool is_leader = replica.id == quorum.leader_id && role == "voter";
     const auto lag = progress.lag(replica);
-    const auto since_ms = progress.since_fetch_ms(replica);
+    const auto fetch_age_ms = progress.time_since_last_fetch_ms(replica);
     table.add({std::to_string(replica.id), is_leader ? "leader" : std::string(role), lag ? format_count(*lag) : "?",
-               is_leader  ? "-"
-               : since_ms ? format_duration(*since_ms) + " ago"
-                          : "never"});
+               is_leader      ? "-"
+               : fetch_age_ms ? format_duration(*fetch_age_ms) + " ago"
+                              : "never"});
   }
 }
 
@@ -91,7 +92,8 @@ void add_cluster_quorum(Command cluster, Context& context) {
   Command command =
       cluster.add_command("quorum", "Show the leader, voters and observers of the metadata quorum, and their lag");
   command.set_handler([&context] {
-    return run_with_cluster(context, [&](client::Cluster& connected) { return show_quorum(context, connected); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster_client) { return show_quorum(context, cluster_client); });
   });
 }
 

@@ -19,14 +19,14 @@ namespace {
 
 struct ReassignOptions {
   std::vector<std::string> topics;
-  std::string to;
+  std::string target_brokers;
   std::string throttle;
-  int32_t from = -1;
+  int32_t source_broker = -1;
   int32_t replication_factor = 0;
   bool should_list = false;
   bool should_cancel = false;
   bool should_unthrottle = false;
-  MoveOptions moves;
+  MoveOptions move_options;
 };
 
 std::optional<std::set<int32_t>> parse_brokers(std::string_view text) {
@@ -54,45 +54,46 @@ client::client_result<> require_topics(const Placement& placement, const std::ve
 // replicas. With --from, only that broker's replicas are moved; otherwise, replicas are moved off every broker not
 // listed in --to.
 client::client_result<PlacementGoal> goal_of(const ReassignOptions& options, const Placement& placement,
-                                             const std::set<int32_t>& to) {
+                                             const std::set<int32_t>& target_brokers) {
   MOLDAU_CHECK(require_topics(placement, options.topics));
-  PlacementGoal goal{.target_brokers = to};
-  for (const int32_t broker : to) MOLDAU_CHECK(require_running(placement.cluster, broker));
+  PlacementGoal goal{.target_brokers = target_brokers};
+  for (const int32_t broker : target_brokers) MOLDAU_CHECK(require_running(placement.cluster, broker));
   if (!options.topics.empty()) goal.topics.emplace(options.topics.begin(), options.topics.end());
   if (options.replication_factor > 0) goal.replication_factor = static_cast<size_t>(options.replication_factor);
-  if (to.empty()) goal.target_brokers = placement.target_brokers;
-  if (options.from >= 0) {
-    goal.evicted = {options.from};
-    goal.target_brokers.erase(options.from);
-  } else if (!to.empty()) {
+  if (target_brokers.empty()) goal.target_brokers = placement.target_brokers;
+  if (options.source_broker >= 0) {
+    goal.evicted_brokers = {options.source_broker};
+    goal.target_brokers.erase(options.source_broker);
+  } else if (!target_brokers.empty()) {
     for (const auto& topic : placement.topics)
       for (const auto& partition : topic.partitions)
         for (const int32_t replica : partition.replicas)
-          if (!to.contains(replica)) goal.evicted.insert(replica);
+          if (!target_brokers.contains(replica)) goal.evicted_brokers.insert(replica);
   }
   return goal;
 }
 
-task<ExitCode> begin_reassignment(const Context& context, const ReassignOptions& options, const std::set<int32_t>& to,
-                                  client::Cluster& cluster, StopRequest& stop) {
+task<ExitCode> begin_reassignment(const Context& context, const ReassignOptions& options,
+                                  const std::set<int32_t>& target_brokers, client::Cluster& cluster,
+                                  StopRequest& stop) {
   const auto placement = co_await fetch_placement(cluster);
   if (!placement) co_return fail_with(context, placement.error());
-  const auto goal = goal_of(options, *placement, to);
+  const auto goal = goal_of(options, *placement, target_brokers);
   if (!goal) co_return reject_move(context, goal.error());
   auto moves = plan_moves(placement->cluster, placement->topics, *goal);
   if (!moves) {
     print_error(context, moves.error() + "; nothing was moved", "List more brokers in --to, or start more brokers");
     co_return ExitCode::failed;
   }
-  co_return co_await execute_moves(context, options.moves, cluster, stop, *placement, std::move(*moves));
+  co_return co_await execute_moves(context, options.move_options, cluster, stop, *placement, std::move(*moves));
 }
 
 using ReplicaSizes = std::map<std::pair<client::TopicPartition, int32_t>, int64_t>;  // bytes, by partition and broker
 
-task<ReplicaSizes> sizes_on(client::Cluster& cluster, std::set<int32_t> brokers) {
+task<ReplicaSizes> fetch_replica_sizes(client::Cluster& cluster, std::set<int32_t> brokers) {
   ReplicaSizes sizes;
   for (const int32_t broker : brokers)
-    if (const auto directories = co_await client::log_directories_of(cluster, broker))
+    if (const auto directories = co_await client::describe_broker_log_dirs(cluster, broker))
       for (const auto& directory : *directories)
         for (const auto& replica : directory.replicas)
           sizes[{{replica.topic, replica.partition}, broker}] = replica.size_bytes;
@@ -101,19 +102,19 @@ task<ReplicaSizes> sizes_on(client::Cluster& cluster, std::set<int32_t> brokers)
 
 // Estimates reassignment progress: the size of the smallest replica being added, as a percentage of the partition's
 // largest replica. Returns nullopt if the size of a replica being added is unknown.
-std::optional<int64_t> copied_percent(const client::Reassignment& reassignment, const ReplicaSizes& sizes) {
-  int64_t largest = 0;
-  int64_t smallest_new = INT64_MAX;
+std::optional<int64_t> progress_percent(const client::Reassignment& reassignment, const ReplicaSizes& sizes) {
+  int64_t largest_bytes = 0;
+  int64_t smallest_new_bytes = INT64_MAX;
   for (const int32_t broker : reassignment.replicas) {
     const auto size = sizes.find({reassignment.partition, broker});
-    const bool is_new = std::ranges::find(reassignment.adding, broker) != reassignment.adding.end();
+    const bool is_new = std::ranges::find(reassignment.adding_replicas, broker) != reassignment.adding_replicas.end();
     if (size == sizes.end() && is_new) return std::nullopt;
     if (size == sizes.end()) continue;
-    largest = std::max(largest, size->second);
-    if (is_new) smallest_new = std::min(smallest_new, size->second);
+    largest_bytes = std::max(largest_bytes, size->second);
+    if (is_new) smallest_new_bytes = std::min(smallest_new_bytes, size->second);
   }
-  if (largest == 0 || smallest_new == INT64_MAX) return 100;
-  return smallest_new * 100 / largest;
+  if (largest_bytes == 0 || smallest_new_bytes == INT64_MAX) return 100;
+  return smallest_new_bytes * 100 / largest_bytes;
 }
 
 task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
@@ -121,22 +122,23 @@ task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
   if (!reassignments) co_return fail_with(context, reassignments.error());
   std::set<int32_t> brokers;
   for (const auto& entry : *reassignments) brokers.insert(entry.replicas.begin(), entry.replicas.end());
-  const ReplicaSizes sizes = co_await sizes_on(cluster, std::move(brokers));
-  const auto list = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
+  const ReplicaSizes sizes = co_await fetch_replica_sizes(cluster, std::move(brokers));
+  const auto to_json_array = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
   boost::json::array json;
   tooling::Table table(
       {{"PARTITION"}, {"REPLICAS"}, {"ADDING"}, {"REMOVING"}, {"COPIED", tooling::Table::Align::right}});
   for (const auto& entry : *reassignments) {
-    const auto copied = copied_percent(entry, sizes);
+    const auto percent = progress_percent(entry, sizes);
     json.push_back(boost::json::object{{"topic", entry.partition.topic},
                                        {"partition", entry.partition.partition},
-                                       {"replicas", list(entry.replicas)},
-                                       {"adding", list(entry.adding)},
-                                       {"removing", list(entry.removing)},
-                                       {"copied_percent", copied ? boost::json::value(*copied) : nullptr}});
-    table.add({fmt::format("{}-{}", entry.partition.topic, entry.partition.partition),
-               fmt::format("{}", fmt::join(entry.replicas, ",")), fmt::format("{}", fmt::join(entry.adding, ",")),
-               fmt::format("{}", fmt::join(entry.removing, ",")), copied ? fmt::format("{} %", *copied) : "?"});
+                                       {"replicas", to_json_array(entry.replicas)},
+                                       {"adding", to_json_array(entry.adding_replicas)},
+                                       {"removing", to_json_array(entry.removing_replicas)},
+                                       {"copied_percent", percent ? boost::json::value(*percent) : nullptr}});
+    table.add(
+        {fmt::format("{}-{}", entry.partition.topic, entry.partition.partition),
+         fmt::format("{}", fmt::join(entry.replicas, ",")), fmt::format("{}", fmt::join(entry.adding_replicas, ",")),
+         fmt::format("{}", fmt::join(entry.removing_replicas, ",")), percent ? fmt::format("{} %", *percent) : "?"});
   }
   if (context.is_json)
     print_json(json);
@@ -162,7 +164,7 @@ task<ExitCode> unthrottle(const Context& context, client::Cluster& cluster) {
 task<ExitCode> cancel_moves(const Context& context, const ReassignOptions& options, client::Cluster& cluster) {
   const auto reassignments = co_await client::list_reassignments(cluster);
   if (!reassignments) co_return fail_with(context, reassignments.error());
-  std::vector<client::NewReplicas> cancelled;
+  std::vector<client::NewPartitionReassignment> cancelled;
   for (const auto& entry : *reassignments)
     if (options.topics.empty() || std::ranges::find(options.topics, entry.partition.topic) != options.topics.end())
       cancelled.push_back({entry.partition, std::nullopt});
@@ -184,22 +186,24 @@ ExitCode run_reassign(const Context& context, ReassignOptions& options) {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return cancel_moves(context, options, cluster); });
   if (options.should_unthrottle)
     return run_with_cluster(context, [&](client::Cluster& cluster) { return unthrottle(context, cluster); });
-  const auto to = parse_brokers(options.to);
-  if (!to || to->contains(options.from)) {
-    print_error(context, to ? "--to includes the --from broker" : fmt::format("invalid broker list '{}'", options.to),
+  const auto target_brokers = parse_brokers(options.target_brokers);
+  if (!target_brokers || target_brokers->contains(options.source_broker)) {
+    print_error(context,
+                target_brokers ? "--to includes the --from broker"
+                               : fmt::format("invalid broker list '{}'", options.target_brokers),
                 "Use comma-separated broker ids: --to 1,2,3");
     return ExitCode::usage;
   }
-  const bool has_change = !to->empty() || options.replication_factor > 0;
-  if (options.from < 0 && (options.topics.empty() || !has_change)) {
+  const bool has_change = !target_brokers->empty() || options.replication_factor > 0;
+  if (options.source_broker < 0 && (options.topics.empty() || !has_change)) {
     print_error(
         context, "nothing to move",
         "Specify --topic T with --to BROKERS or --replication-factor N, or use --from BROKER, --list or --cancel");
     return ExitCode::usage;
   }
-  if (!parse_throttle(context, options.throttle, options.moves)) return ExitCode::usage;
+  if (!parse_throttle(context, options.throttle, options.move_options)) return ExitCode::usage;
   return run_until_stopped(context, [&](client::Cluster& cluster, StopRequest& stop) {
-    return begin_reassignment(context, options, *to, cluster, stop);
+    return begin_reassignment(context, options, *target_brokers, cluster, stop);
   });
 }
 
@@ -209,15 +213,15 @@ void add_cluster_reassign(Command cluster, Context& context) {
   auto options = std::make_shared<ReassignOptions>();
   Command command = cluster.add_command("reassign", "Reassign replicas to other brokers; shows the plan first");
   command.add_option("--topic", options->topics, "Topics to reassign; may be repeated");
-  command.add_option("--to", options->to, "Target brokers, such as 1,2,3 (default: all running brokers)");
-  command.add_option("--from", options->from, "Move only the replicas of this broker").non_negative();
+  command.add_option("--to", options->target_brokers, "Target brokers, such as 1,2,3 (default: all running brokers)");
+  command.add_option("--from", options->source_broker, "Move only the replicas of this broker").non_negative();
   command.add_option("--replication-factor", options->replication_factor, "New replication factor").between(1, 100);
   command.add_option("--throttle", options->throttle,
                      "Replication throttle per broker in bytes per second, such as 50MB; waits for completion, then "
                      "removes the throttle");
-  command.add_flag("--wait", options->moves.should_wait, "Wait until the reassignments are complete");
-  command.add_flag("--dry-run", options->moves.is_dry_run, "Only show the plan");
-  command.add_flag("-y,--yes", options->moves.assume_yes, "Do not ask for confirmation");
+  command.add_flag("--wait", options->move_options.should_wait, "Wait until the reassignments are complete");
+  command.add_flag("--dry-run", options->move_options.is_dry_run, "Only show the plan");
+  command.add_flag("-y,--yes", options->move_options.assume_yes, "Do not ask for confirmation");
   command.add_flag("--list", options->should_list, "List reassignments in progress");
   command.add_flag("--cancel", options->should_cancel,
                    "Cancel reassignments in progress, for all topics or those in --topic");

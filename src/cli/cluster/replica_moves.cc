@@ -25,14 +25,14 @@ std::string partition_text(const client::TopicPartition& partition) {
 }
 
 void show_plan(const Context& context, const std::vector<ReplicaMove>& moves, bool is_dry_run) {
-  const auto list = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
+  const auto to_json_array = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
   if (context.is_json) {
     boost::json::array json;
     for (const ReplicaMove& move : moves)
       json.push_back(boost::json::object{{"topic", move.partition.topic},
                                          {"partition", move.partition.partition},
-                                         {"from", list(move.from)},
-                                         {"to", list(move.to)}});
+                                         {"from", to_json_array(move.from)},
+                                         {"to", to_json_array(move.to)}});
     print_json(boost::json::object{{"moves", std::move(json)}, {"dry_run", is_dry_run}});
     return;
   }
@@ -44,14 +44,17 @@ void show_plan(const Context& context, const std::vector<ReplicaMove>& moves, bo
 }
 
 std::string advice_for_leaderless(const client::ClusterDescription& cluster, const ReplicaMove& move) {
-  std::vector<int32_t> down = move.from;
-  std::erase_if(down, [&cluster](int32_t broker) { return cluster.is_running(broker); });
-  const std::string elect = fmt::format("accept data loss: moldau cluster elect --unclean --topic {} --partition {}",
-                                        move.partition.topic, move.partition.partition);
-  if (down.empty())
-    return "Its brokers are running, but none has all of its records. Restore the disk that has them, or " + elect;
-  return fmt::format("Start one of its brokers ({}), or {}", fmt::join(down, ", "),
-                     down.size() == move.from.size() ? "delete the topic if they are permanently lost" : elect);
+  std::vector<int32_t> offline_brokers = move.from;
+  std::erase_if(offline_brokers, [&cluster](int32_t broker) { return cluster.is_running(broker); });
+  const std::string election_advice =
+      fmt::format("accept data loss: moldau cluster elect --unclean --topic {} --partition {}", move.partition.topic,
+                  move.partition.partition);
+  if (offline_brokers.empty())
+    return "Its brokers are running, but none has all of its records. Restore the disk that has them, or " +
+           election_advice;
+  return fmt::format(
+      "Start one of its brokers ({}), or {}", fmt::join(offline_brokers, ", "),
+      offline_brokers.size() == move.from.size() ? "delete the topic if they are permanently lost" : election_advice);
 }
 
 // New replicas fetch from the leader, so the reassignment of a leaderless partition would never complete.
@@ -119,7 +122,7 @@ task<ExitCode> wait_for_moves(const Context& context, client::Cluster& cluster, 
 
 // Starts the reassignments, and removes the rejected ones from `moves`.
 task<ExitCode> begin_moves(const Context& context, client::Cluster& cluster, std::vector<ReplicaMove>& moves) {
-  std::vector<client::NewReplicas> targets;
+  std::vector<client::NewPartitionReassignment> targets;
   for (const ReplicaMove& move : moves) targets.push_back({move.partition, move.to});
   const auto errors = co_await client::reassign(cluster, std::move(targets));
   if (!errors) {
@@ -168,7 +171,7 @@ task<client::client_result<Placement>> fetch_placement(client::Cluster& cluster)
   for (const auto& broker : placement.cluster.brokers) {
     if (broker.is_fenced) continue;
     // If DescribeLogDirs fails, assume that the broker is eligible and leave the check to the controller.
-    const auto directories = co_await client::log_directories_of(cluster, broker.id);
+    const auto directories = co_await client::describe_broker_log_dirs(cluster, broker.id);
     if (!directories || directories->empty() ||
         !std::ranges::all_of(*directories, &client::LogDirectoryMetadata::is_cordoned))
       placement.target_brokers.insert(broker.id);
@@ -198,8 +201,8 @@ task<ExitCode> execute_moves(const Context& context, MoveOptions options, client
   std::set<std::string> topics;
   for (const ReplicaMove& move : moves) topics.insert(move.partition.topic);
   if (options.bytes_per_second) {
-    const auto set = co_await set_throttle(cluster, placement.cluster, moves, *options.bytes_per_second);
-    if (!set) co_return fail_with(context, set.error());
+    const auto throttle_result = co_await set_throttle(cluster, placement.cluster, moves, *options.bytes_per_second);
+    if (!throttle_result) co_return fail_with(context, throttle_result.error());
   }
   ExitCode exit_code = co_await begin_moves(context, cluster, moves);
   const bool should_wait = options.should_wait || options.bytes_per_second;

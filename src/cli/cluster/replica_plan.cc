@@ -14,11 +14,11 @@ void apply_reassignments(std::vector<client::TopicMetadata>& topics,
                          const std::vector<client::Reassignment>& reassignments) {
   for (client::TopicMetadata& topic : topics)
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
-      const client::TopicPartition name{topic.name, static_cast<int32_t>(index)};
+      const client::TopicPartition topic_partition{topic.name, static_cast<int32_t>(index)};
       for (const auto& reassignment :
-           std::ranges::equal_range(reassignments, name, {}, &client::Reassignment::partition))
+           std::ranges::equal_range(reassignments, topic_partition, {}, &client::Reassignment::partition))
         std::erase_if(topic.partitions[index].replicas, [&](int32_t replica) {
-          return std::ranges::find(reassignment.removing, replica) != reassignment.removing.end();
+          return std::ranges::find(reassignment.removing_replicas, replica) != reassignment.removing_replicas.end();
         });
     }
 }
@@ -26,7 +26,7 @@ void apply_reassignments(std::vector<client::TopicMetadata>& topics,
 namespace {
 
 using Replicas = std::vector<int32_t>;
-constexpr int32_t vacant = -1;
+constexpr int32_t vacant_slot = -1;
 
 class ReplicaPlanner {
  public:
@@ -34,9 +34,9 @@ class ReplicaPlanner {
     for (const auto& broker : cluster.brokers) racks_[broker.id] = broker.rack;
   }
 
-  void count(const std::string& topic, const Replicas& replicas) {
+  void count_replicas(const std::string& topic, const Replicas& replicas) {
     for (size_t i = 0; i < replicas.size(); ++i) {
-      if (replicas[i] == vacant) continue;
+      if (replicas[i] == vacant_slot) continue;
       ++replica_counts_[replicas[i]];
       ++topic_replica_counts_[{topic, replicas[i]}];
       if (i == 0) ++topic_leader_counts_[{topic, replicas[i]}], ++leader_counts_[replicas[i]];
@@ -45,23 +45,23 @@ class ReplicaPlanner {
 
   // Returns the replica list with retained replicas in their original positions and `vacant_slot` in each position to
   // be filled.
-  [[nodiscard]] Replicas vacate(Replicas replicas) const {
+  [[nodiscard]] Replicas remove_evicted_replicas(Replicas replicas) const {
     const size_t factor = goal_.replication_factor.value_or(replicas.size());
     for (int32_t& replica : replicas)
-      if (goal_.evicted.contains(replica)) replica = vacant;
+      if (goal_.evicted_brokers.contains(replica)) replica = vacant_slot;
     while (replicas.size() > factor) {
-      const auto spare = std::ranges::find(replicas, vacant);
-      replicas.erase(spare == replicas.end() ? std::prev(spare) : spare);
+      const auto first_vacancy = std::ranges::find(replicas, vacant_slot);
+      replicas.erase(first_vacancy == replicas.end() ? std::prev(first_vacancy) : first_vacancy);
     }
-    replicas.resize(factor, vacant);
+    replicas.resize(factor, vacant_slot);
     return replicas;
   }
 
   // Fills the vacant slots. Returns false if there are too few brokers.
-  [[nodiscard]] bool fill(const std::string& topic, Replicas& replicas) {
+  [[nodiscard]] bool fill_vacant_slots(const std::string& topic, Replicas& replicas) {
     Replicas added;
-    while (std::ranges::count(replicas, vacant) > std::ssize(added)) {
-      const auto chosen = choose(topic, replicas, added);
+    while (std::ranges::count(replicas, vacant_slot) > std::ssize(added)) {
+      const auto chosen = choose_broker(topic, replicas, added);
       if (!chosen) return false;
       added.push_back(*chosen);
     }
@@ -72,7 +72,7 @@ class ReplicaPlanner {
     });
     auto next = added.begin();
     for (int32_t& replica : replicas)
-      if (replica == vacant) replica = *next++;
+      if (replica == vacant_slot) replica = *next++;
     if (replicas.front() == added.front())
       ++topic_leader_counts_[{topic, added.front()}], ++leader_counts_[added.front()];
     for (const int32_t broker : added) ++replica_counts_[broker], ++topic_replica_counts_[{topic, broker}];
@@ -80,14 +80,17 @@ class ReplicaPlanner {
   }
 
  private:
-  std::optional<int32_t> choose(const std::string& topic, const Replicas& kept, const Replicas& added) {
+  std::optional<int32_t> choose_broker(const std::string& topic, const Replicas& kept, const Replicas& added) {
     using Cost = std::tuple<int64_t, int64_t, int64_t, int32_t>;
     std::optional<Cost> best;
     for (const int32_t broker : goal_.target_brokers) {
-      const auto is_taken = [&](const Replicas& list) { return std::ranges::find(list, broker) != list.end(); };
-      if (is_taken(kept) || is_taken(added)) continue;
-      const auto in_rack = [&](int32_t other) { return other != vacant && racks_[other] == racks_[broker]; };
-      const int64_t same_rack_count = std::ranges::count_if(kept, in_rack) + std::ranges::count_if(added, in_rack);
+      const auto contains_broker = [&](const Replicas& list) { return std::ranges::find(list, broker) != list.end(); };
+      if (contains_broker(kept) || contains_broker(added)) continue;
+      const auto is_in_same_rack = [&](int32_t other) {
+        return other != vacant_slot && racks_[other] == racks_[broker];
+      };
+      const int64_t same_rack_count =
+          std::ranges::count_if(kept, is_in_same_rack) + std::ranges::count_if(added, is_in_same_rack);
       const Cost cost{same_rack_count, topic_replica_counts_[{topic, broker}], replica_counts_[broker], broker};
       if (!best || cost < *best) best = cost;
     }
@@ -107,20 +110,20 @@ class ReplicaPlanner {
 result<std::vector<ReplicaMove>, std::string> plan_moves(const client::ClusterDescription& cluster,
                                                          const std::vector<client::TopicMetadata>& topics,
                                                          const PlacementGoal& goal) {
-  for (const int32_t broker : goal.target_brokers) MOLDAU_ASSERT(!goal.evicted.contains(broker));
+  for (const int32_t broker : goal.target_brokers) MOLDAU_ASSERT(!goal.evicted_brokers.contains(broker));
   ReplicaPlanner planner(cluster, goal);
   std::vector<ReplicaMove> moves;
   for (const client::TopicMetadata& topic : topics) {
     const bool is_selected = !goal.topics || goal.topics->contains(topic.name);
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       const Replicas& replicas = topic.partitions[index].replicas;
-      Replicas kept = is_selected ? planner.vacate(replicas) : replicas;
-      planner.count(topic.name, kept);
+      Replicas kept = is_selected ? planner.remove_evicted_replicas(replicas) : replicas;
+      planner.count_replicas(topic.name, kept);
       if (kept != replicas) moves.push_back({{topic.name, static_cast<int32_t>(index)}, replicas, std::move(kept)});
     }
   }
   for (ReplicaMove& move : moves)
-    if (!planner.fill(move.partition.topic, move.to))
+    if (!planner.fill_vacant_slots(move.partition.topic, move.to))
       return fail(fmt::format("{}-{} needs {} replicas, but there are too few eligible brokers", move.partition.topic,
                               move.partition.partition, move.to.size()));
   return moves;

@@ -21,7 +21,7 @@ struct ReplicaMove {
 
 struct PlacementGoal {
   std::optional<std::set<std::string>> topics;  // nullopt selects all topics
-  std::set<int32_t> evicted;                    // brokers to move these topics' replicas off
+  std::set<int32_t> evicted_brokers;            // brokers to move these topics' replicas off
   std::set<int32_t> target_brokers;             // brokers that may receive replicas; none may be evicted
   std::optional<size_t> replication_factor;     // nullopt keeps the current value
 };

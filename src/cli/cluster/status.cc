@@ -50,7 +50,8 @@ void add_cluster_status(Command cluster, Context& context) {
       "status",
       "Report cluster health; exit code 1 if partitions are offline or under min ISR, or no controller responds");
   command.set_handler([&context] {
-    return run_with_cluster(context, [&](client::Cluster& connected) { return show_status(context, connected); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster_client) { return show_status(context, cluster_client); });
   });
 }
 

@@ -17,66 +17,66 @@ namespace {
 using client::Error;
 using client::TopicPartition;
 
-struct Start {
-  int64_t offset = 0;
-  int64_t end = 0;  // end offset at the time of the lookup
+struct ConsumeRange {
+  int64_t start_offset = 0;
+  int64_t end_offset = 0;  // end offset at the time of the lookup
 };
 
 // Looks up the starting offset and the current end offset of each partition.
-task<client::client_result<std::map<TopicPartition, Start>>> find_starts(const ConsumeOptions& options,
-                                                                         client::Cluster& cluster) {
-  MOLDAU_CO_TRY(const auto topic, co_await cluster.topic(options.from.topic));
-  std::vector<int32_t> partitions = options.from.partitions;
+task<client::client_result<std::map<TopicPartition, ConsumeRange>>> find_consume_ranges(const ConsumeOptions& options,
+                                                                                        client::Cluster& cluster) {
+  MOLDAU_CO_TRY(const auto topic, co_await cluster.topic(options.source.topic));
+  std::vector<int32_t> partitions = options.source.partitions;
   if (partitions.empty()) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) partitions.push_back(static_cast<int32_t>(i));
   }
   std::vector<client::OffsetQuery> queries;
-  int64_t instant_ms = client::latest_offset;
+  int64_t timestamp_ms = client::latest_offset;
   if (options.since_ms) {
-    instant_ms = *options.since_ms >= 0
-                     ? *options.since_ms
-                     : std::max<int64_t>(0, cluster.environment().wall_clock_ms() + *options.since_ms);
+    timestamp_ms = *options.since_ms >= 0
+                       ? *options.since_ms
+                       : std::max<int64_t>(0, cluster.environment().wall_clock_ms() + *options.since_ms);
   }
   for (const int32_t partition : partitions) {
-    const TopicPartition topic_partition{options.from.topic, partition};
+    const TopicPartition topic_partition{options.source.topic, partition};
     queries.push_back({topic_partition, client::earliest_offset});
     queries.push_back({topic_partition, client::latest_offset});
-    queries.push_back({topic_partition, instant_ms});
+    queries.push_back({topic_partition, timestamp_ms});
   }
   MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries, options.isolation));
-  std::map<TopicPartition, Start> starts;
+  std::map<TopicPartition, ConsumeRange> ranges;
   for (size_t i = 0; i < partitions.size(); ++i) {
     for (size_t j = 0; j < 3; ++j) {
       if (found[3 * i + j].error) co_return fail(*found[3 * i + j].error);
     }
-    const int64_t first = found[3 * i].offset;
+    const int64_t log_start_offset = found[3 * i].offset;
     const int64_t end = found[3 * i + 1].offset;
     int64_t offset = end;
     if (options.from_beginning)
-      offset = first;
+      offset = log_start_offset;
     else if (options.offset)
-      offset = *options.offset >= 0 ? *options.offset : std::max(first, end + *options.offset);
+      offset = *options.offset >= 0 ? *options.offset : std::max(log_start_offset, end + *options.offset);
     else if (options.tail)
-      offset = std::max(first, end - *options.tail);
+      offset = std::max(log_start_offset, end - *options.tail);
     else if (options.since_ms)
       offset = found[3 * i + 2].offset < 0 ? end : found[3 * i + 2].offset;
-    starts[found[3 * i].partition] = {offset, end};
+    ranges[found[3 * i].partition] = {offset, end};
   }
-  co_return starts;
+  co_return ranges;
 }
 
 task<ExitCode> consume(const Context& context, const ConsumeOptions& options, RecordOutput& output,
                        client::Cluster& cluster, StopRequest& stop) {
-  const auto starts = co_await find_starts(options, cluster);
-  if (!starts) co_return fail_with(context, starts.error());
+  const auto ranges = co_await find_consume_ranges(options, cluster);
+  if (!ranges) co_return fail_with(context, ranges.error());
   client::Fetcher fetcher(cluster, {.isolation = options.isolation});
-  for (const auto& [partition, start] : *starts) {
-    if (!options.until_end || start.offset < start.end) fetcher.assign(partition, start.offset);
+  for (const auto& [partition, range] : *ranges) {
+    if (!options.until_end || range.start_offset < range.end_offset) fetcher.assign(partition, range.start_offset);
   }
   runtime::Shard& shard = runtime::Shard::current();
   int64_t last_record_us = shard.now_us();
   std::optional<int64_t> deadline_us;  // retry deadline; set while fetches are failing
-  bool keep_running = !options.count || *options.count > 0;
+  bool keep_running = !options.max_records || *options.max_records > 0;
   while (keep_running && !stop.is_requested && !fetcher.positions().empty()) {
     const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options.idle_ms.value_or(500)));
     const auto fetched = co_await fetcher.poll(wait_ms);
@@ -84,19 +84,19 @@ task<ExitCode> consume(const Context& context, const ConsumeOptions& options, Re
       // The partition leader may have failed. Retry until it restarts or a new leader is elected.
       if (!deadline_us) deadline_us = cluster.retry_deadline_us();
       if (client::should_retry(fetched.error()) && co_await cluster.back_off(*deadline_us)) continue;
-      output.report();
+      output.print_summary();
       co_return fail_with(context, fetched.error());
     }
     deadline_us.reset();
     for (const auto& entry : *fetched) {
-      const int64_t end = starts->at(entry.partition).end;
+      const int64_t end = ranges->at(entry.partition).end_offset;
       for (const auto& record : entry.records) {
         if (!keep_running || (options.until_end && record.offset >= end)) break;
-        keep_running = output.put(entry.partition, record);
+        keep_running = output.print_record(entry.partition, record);
         last_record_us = shard.now_us();
       }
       if (entry.error && !client::should_retry(*entry.error)) {
-        output.report();
+        output.print_summary();
         co_return fail_with(context, *entry.error);
       }
       if (options.until_end && entry.next_offset >= end) fetcher.unassign(entry.partition);
@@ -104,8 +104,8 @@ task<ExitCode> consume(const Context& context, const ConsumeOptions& options, Re
     keep_running = output.flush() && keep_running;
     if (options.idle_ms && shard.now_us() - last_record_us >= *options.idle_ms * 1000) break;
   }
-  output.report();
-  co_return stop.is_requested ? ExitCode::interrupted : output.exit_code_at_end(context);
+  output.print_summary();
+  co_return stop.is_requested ? ExitCode::interrupted : output.final_exit_code(context);
 }
 
 struct ConsumeArgs {
@@ -134,17 +134,18 @@ ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_o
   if (!from)
     return fail_with_usage(context, fmt::format("invalid topic or partition list '{}'", args.from),
                            "Use TOPIC or TOPIC:PARTITIONS, such as orders:0,2,5-7");
-  options.from = *from;
+  options.source = *from;
   options.group = args.group;
   options.from_beginning = args.from_beginning;
   if (has_offset) options.offset = args.offset;
   if (has_tail) options.tail = args.tail;
-  if (has_count) options.count = args.count;
+  if (has_count) options.max_records = args.count;
   options.until_end = args.until_end;
   options.is_quiet = args.is_quiet;
   if (!args.since.empty()) {
     options.since_ms = parse_instant_ms(args.since);
-    if (const auto ago = parse_duration_ms(args.since); !options.since_ms && ago) options.since_ms = -std::abs(*ago);
+    if (const auto age_ms = parse_duration_ms(args.since); !options.since_ms && age_ms)
+      options.since_ms = -std::abs(*age_ms);
     if (!options.since_ms)
       return fail_with_usage(context, fmt::format("invalid time '{}'", args.since),
                              "Use --since 2h, or --since 2026-11-22T16:00:00Z");
@@ -169,7 +170,7 @@ ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_o
                            "Use value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");
   RecordOutput output(options, std::move(*format), args.is_quiet || !is_output_terminal());
   if (!options.group.empty()) {
-    if (has_offset || has_tail || !args.since.empty() || !options.from.partitions.empty())
+    if (has_offset || has_tail || !args.since.empty() || !options.source.partitions.empty())
       return fail_with_usage(
           context, "--group starts from the group's committed offsets and assigns partitions automatically",
           "Change the offsets first with: moldau group seek. Only --from-beginning is allowed, for a new group");

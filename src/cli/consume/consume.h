@@ -15,13 +15,13 @@
 namespace moldau::cli {
 
 struct ConsumeOptions {
-  tooling::PartitionList from;
+  tooling::PartitionList source;
   std::string group;                // if empty, consume without joining a group
   std::optional<int64_t> offset;    // if negative, relative to the end offset
   std::optional<int64_t> since_ms;  // Unix time; if negative, relative to now
   std::optional<int64_t> tail;
   bool from_beginning = false;
-  std::optional<int64_t> count;
+  std::optional<int64_t> max_records;
   bool until_end = false;
   std::optional<int64_t> idle_ms;
   client::Isolation isolation = client::Isolation::read_uncommitted;
@@ -36,15 +36,15 @@ class RecordOutput {
 
   // Prints one record. Returns false if the caller should stop, because --count has been reached or the output cannot
   // be written.
-  [[nodiscard]] bool put(const client::TopicPartition& partition, const client::FetchedRecord& record);
+  [[nodiscard]] bool print_record(const client::TopicPartition& partition, const client::FetchedRecord& record);
   // Flushes standard output; call it after each batch of records. Returns false if the output cannot be written.
   [[nodiscard]] bool flush();
   // Returns `failed`, and prints an error, if writing the output failed; `timed_out` if fewer than --count records
   // arrived; and `ok` otherwise. A closed pipe (as with `| head`) always yields `ok`.
-  [[nodiscard]] ExitCode exit_code_at_end(const Context& context) const;
+  [[nodiscard]] ExitCode final_exit_code(const Context& context) const;
   // Prints the record count to standard error, but only if standard error is a terminal and the records themselves were
   // not printed to a terminal.
-  void report();
+  void print_summary();
 
  private:
   bool is_output_ok();
@@ -52,8 +52,8 @@ class RecordOutput {
   const ConsumeOptions& options_;
   tooling::RecordFormat format_;
   Progress progress_;
-  int64_t count_ = 0;
-  int64_t bytes_ = 0;
+  int64_t record_count_ = 0;
+  int64_t total_bytes_ = 0;
   int write_error_ = 0;  // errno of the first write that failed
 };
 

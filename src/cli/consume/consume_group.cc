@@ -23,7 +23,7 @@ using client::FetchedRecord;
 using client::TopicPartition;
 
 constexpr size_t records_per_flush = 1000;
-constexpr int64_t heartbeat_check_us = 500'000;
+constexpr int64_t heartbeat_check_interval_us = 500'000;
 constexpr int64_t consume_retry_backoff_us = 500'000;
 constexpr int64_t leave_timeout_ms = 5000;  // for the final commit and LeaveGroup after a stop signal
 
@@ -37,7 +37,7 @@ class GroupReader {
         cluster_(cluster),
         stop_(stop),
         consumer_(cluster, {.group_id = options.group,
-                            .topic = options.from.topic,
+                            .topic = options.source.topic,
                             .isolation = options.isolation,
                             .reset_to_earliest = options.from_beginning,
                             .on_warning = [&context](const std::string& message) { warn(context, message); }}) {}
@@ -47,8 +47,8 @@ class GroupReader {
  private:
   // Consumes until done. Retriable errors are retried once the member has received its first assignment; all other
   // errors are returned.
-  task<client_result<>> read_all();
-  task<client_result<>> read_some();
+  task<client_result<>> poll_loop();
+  task<client_result<>> poll_once();
   task<client_result<>> on_assignment();
   task<client_result<>> print(const client::FetchedPartition& fetched);
   task<void> print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records);
@@ -63,34 +63,34 @@ class GroupReader {
   client::Cluster& cluster_;
   StopRequest& stop_;
   client::GroupConsumer consumer_;
-  std::map<TopicPartition, int64_t> ends_;  // for --until-end: end offsets at the time of first assignment
-  int assignments_ = 0;
+  std::map<TopicPartition, int64_t> end_offsets_;  // for --until-end: end offsets at the time of first assignment
+  int assignment_count_ = 0;
   int64_t last_record_us_ = 0;
   bool keep_running_ = true;
   bool is_waiting_for_broker_ = false;
   // State of the batch that is being printed.
-  size_t printed_ = 0;
+  size_t printed_count_ = 0;
   bool is_printing_ = false;
-  runtime::Signal has_printed_;
+  runtime::Signal print_done_;
 };
 
 task<ExitCode> GroupReader::run() {
   last_record_us_ = runtime::Shard::current().now_us();
   runtime::Scope stop_watcher;
   stop_watcher.spawn(abort_on_stop());
-  const auto status = !options_.count || *options_.count > 0 ? co_await read_all() : client_result<>{};
+  const auto status = !options_.max_records || *options_.max_records > 0 ? co_await poll_loop() : client_result<>{};
   const bool was_stopped = stop_.is_requested;
   keep_running_ = false;
   stop_.changed.notify_all();
   co_await stop_watcher.join();
   const auto leave_status = co_await leave();
-  output_.report();
+  output_.print_summary();
   if (!status && !was_stopped) co_return fail_with(context_, status.error());
   if (!leave_status) {
     const ExitCode failed = fail_with(context_, leave_status.error());
     co_return was_stopped ? ExitCode::interrupted : failed;
   }
-  co_return was_stopped ? ExitCode::interrupted : output_.exit_code_at_end(context_);
+  co_return was_stopped ? ExitCode::interrupted : output_.final_exit_code(context_);
 }
 
 // On a stop signal, aborts whatever the member is blocked on, such as a JoinGroup request.
@@ -109,15 +109,15 @@ task<client_result<>> GroupReader::leave() {
   co_return leave_status;
 }
 
-task<client_result<>> GroupReader::read_all() {
+task<client_result<>> GroupReader::poll_loop() {
   while (keep_running_ && !stop_.is_requested && !is_idle()) {
-    auto status = co_await read_some();
+    auto status = co_await poll_once();
     if (status) {
       is_waiting_for_broker_ = false;
       continue;
     }
     // Once it has joined, the member retries indefinitely so that it survives broker restarts.
-    if (stop_.is_requested || assignments_ == 0 || !client::should_retry(status.error())) co_return status;
+    if (stop_.is_requested || assignment_count_ == 0 || !client::should_retry(status.error())) co_return status;
     if (!std::exchange(is_waiting_for_broker_, true))
       warn(context_, fmt::format("{}; retrying indefinitely", status.error().message));
     (void)co_await stop_.changed.wait_until(runtime::Shard::current().now_us() + consume_retry_backoff_us);
@@ -126,14 +126,14 @@ task<client_result<>> GroupReader::read_all() {
 }
 
 bool GroupReader::is_idle() const {
-  return options_.idle_ms && assignments_ > 0 &&
+  return options_.idle_ms && assignment_count_ > 0 &&
          runtime::Shard::current().now_us() - last_record_us_ >= *options_.idle_ms * 1000;
 }
 
-task<client_result<>> GroupReader::read_some() {
+task<client_result<>> GroupReader::poll_once() {
   const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options_.idle_ms.value_or(500)));
   MOLDAU_CO_CHECK(co_await consumer_.ensure_active());
-  if (assignments_ != consumer_.assignment_count()) {
+  if (assignment_count_ != consumer_.assignment_count()) {
     MOLDAU_CO_CHECK(co_await on_assignment());
     if (options_.until_end) pause_finished_partitions();
     if (!keep_running_) co_return client_result<>{};
@@ -151,17 +151,17 @@ task<client_result<>> GroupReader::on_assignment() {
   if (options_.until_end) {
     std::vector<client::OffsetQuery> queries;
     for (const TopicPartition& partition : consumer_.assignment())
-      if (!ends_.contains(partition)) queries.push_back({partition, client::latest_offset});
+      if (!end_offsets_.contains(partition)) queries.push_back({partition, client::latest_offset});
     MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, std::move(queries), options_.isolation));
-    for (const client::FoundOffset& entry : found) {
+    for (const client::ListOffsetsResult& entry : found) {
       if (entry.error) co_return fail(Error(*entry.error));
-      ends_[entry.partition] = entry.offset;
+      end_offsets_[entry.partition] = entry.offset;
     }
   }
   if (consumer_.assignment().empty())
     warn(context_, fmt::format("group {} assigned no partitions of {} to this member; waiting for an assignment",
-                               options_.group, options_.from.topic));
-  assignments_ = consumer_.assignment_count();
+                               options_.group, options_.source.topic));
+  assignment_count_ = consumer_.assignment_count();
   last_record_us_ = runtime::Shard::current().now_us();
   co_return client_result<>{};
 }
@@ -169,22 +169,23 @@ task<client_result<>> GroupReader::on_assignment() {
 void GroupReader::pause_finished_partitions() {
   for (const TopicPartition& partition : consumer_.assignment()) {
     const auto position = consumer_.positions().find(partition);
-    if (position != consumer_.positions().end() && position->second >= ends_.at(partition)) consumer_.pause(partition);
+    if (position != consumer_.positions().end() && position->second >= end_offsets_.at(partition))
+      consumer_.pause(partition);
   }
   if (!consumer_.assignment().empty() && consumer_.positions().empty()) keep_running_ = false;
 }
 
 task<client_result<>> GroupReader::print(const client::FetchedPartition& fetched) {
-  const int64_t end = options_.until_end ? ends_.at(fetched.partition) : INT64_MAX;
+  const int64_t end = options_.until_end ? end_offsets_.at(fetched.partition) : INT64_MAX;
   std::span<const FetchedRecord> remaining = fetched.records;
   while (!remaining.empty() && remaining.back().offset >= end) remaining = remaining.first(remaining.size() - 1);
   while (!remaining.empty()) {
     const auto chunk = remaining.first(std::min(remaining.size(), records_per_flush));
     co_await print_off_shard(fetched.partition, chunk);
     // Do not commit offsets for records that did not reach the output, or the group would skip them.
-    if (printed_ == 0) co_return client_result<>{};
-    consumer_.mark_processed(fetched.partition, chunk[printed_ - 1].offset + 1);
-    remaining = remaining.subspan(printed_);
+    if (printed_count_ == 0) co_return client_result<>{};
+    consumer_.mark_processed(fetched.partition, chunk[printed_count_ - 1].offset + 1);
+    remaining = remaining.subspan(printed_count_);
     last_record_us_ = runtime::Shard::current().now_us();
     if (!keep_running_ || stop_.is_requested) co_return client_result<>{};
   }
@@ -197,26 +198,27 @@ task<client_result<>> GroupReader::print(const client::FetchedPartition& fetched
 // Prints `records` on a worker thread while this shard keeps heartbeating. Sets `printed_count_` to the number of
 // records printed and flushed, and clears `keep_running_` if consumption should stop.
 task<void> GroupReader::print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records) {
-  printed_ = 0;
+  printed_count_ = 0;
   is_printing_ = true;
-  runtime::Scope printing;
-  printing.spawn([](GroupReader& self, const TopicPartition& from, std::span<const FetchedRecord> chunk) -> task<void> {
-    co_await self.cluster_.environment().run_off_shard([&] {
-      size_t count = 0;
-      bool wants_more = true;
-      while (wants_more && count < chunk.size()) wants_more = self.output_.put(from, chunk[count++]);
-      const bool is_flushed = self.output_.flush();
-      self.printed_ = is_flushed ? count : 0;
-      self.keep_running_ = wants_more && is_flushed;
-    });
-    self.is_printing_ = false;
-    self.has_printed_.notify_all();
-  }(*this, partition, records));
+  runtime::Scope print_scope;
+  print_scope.spawn(
+      [](GroupReader& self, const TopicPartition& from, std::span<const FetchedRecord> chunk) -> task<void> {
+        co_await self.cluster_.environment().run_off_shard([&] {
+          size_t count = 0;
+          bool wants_more = true;
+          while (wants_more && count < chunk.size()) wants_more = self.output_.print_record(from, chunk[count++]);
+          const bool was_flushed = self.output_.flush();
+          self.printed_count_ = was_flushed ? count : 0;
+          self.keep_running_ = wants_more && was_flushed;
+        });
+        self.is_printing_ = false;
+        self.print_done_.notify_all();
+      }(*this, partition, records));
   while (is_printing_) {
-    if (!co_await has_printed_.wait_until(runtime::Shard::current().now_us() + heartbeat_check_us))
-      co_await consumer_.keep_alive();
+    if (!co_await print_done_.wait_until(runtime::Shard::current().now_us() + heartbeat_check_interval_us))
+      co_await consumer_.maybe_heartbeat();
   }
-  co_await printing.join();
+  co_await print_scope.join();
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ using client::DeadLetter;
 
 struct ListOptions {
   std::string topic;
-  bool all = false;
+  bool include_resent = false;
   int64_t count = 100;
 };
 
@@ -28,15 +28,16 @@ std::string record_position_text(const client::TopicPartition& partition, int64_
 }
 
 std::string value_text(const DeadLetter& dead_letter) {
-  if (!dead_letter.has_copy()) return "(not copied)";
+  if (!dead_letter.has_record_copy()) return "(not copied)";
   if (!dead_letter.record.value) return "(null)";
   std::string text(as_text(*dead_letter.record.value).substr(0, max_shown_value_bytes));
   return dead_letter.record.value->size() > max_shown_value_bytes ? text + "…" : text;
 }
 
-task<ExitCode> list(const Context& context, const ListOptions& options, client::Cluster& cluster) {
+task<ExitCode> list_dead_letters(const Context& context, const ListOptions& options, client::Cluster& cluster) {
   tooling::DeadLetterReader reader(cluster, options.topic, {});
-  if (const auto started = co_await reader.begin(options.all); !started) co_return fail_with(context, started.error());
+  if (const auto started = co_await reader.begin(options.include_resent); !started)
+    co_return fail_with(context, started.error());
   using enum tooling::Table::Align;
   tooling::Table table({{"DEAD LETTER"}, {"RECORD"}, {"GROUP"}, {"DELIVERIES", right}, {"REASON"}, {"VALUE"}});
   int64_t count = 0;
@@ -52,13 +53,13 @@ task<ExitCode> list(const Context& context, const ListOptions& options, client::
       }
       table.add({fmt::format("{}@{}", dead_letter.topic.partition, dead_letter.offset),
                  record_position_text(dead_letter.source, dead_letter.source_offset), dead_letter.group,
-                 dead_letter.deliveries, dead_letter.reason, value_text(dead_letter)});
+                 dead_letter.delivery_count, dead_letter.reason, value_text(dead_letter)});
     }
   }
   if (context.is_json) co_return ExitCode::ok;
   if (count == 0) {
-    print(options.all ? "There are no dead letters.\n"
-                      : "There are no pending dead letters. --all includes those already resent.\n");
+    print(options.include_resent ? "There are no dead letters.\n"
+                                 : "There are no pending dead letters. --all includes those already resent.\n");
     co_return ExitCode::ok;
   }
   print(table.to_string());
@@ -73,10 +74,11 @@ void add_dead_letter_list(Command dead_letter, Context& context) {
   auto options = std::make_shared<ListOptions>();
   Command command = dead_letter.add_command("list", "List dead letters and the reason for each");
   command.add_option("topic", options->topic, "The dead-letter topic").required();
-  command.add_flag("--all", options->all, "Include dead letters that were already resent");
+  command.add_flag("--all", options->include_resent, "Include dead letters that were already resent");
   command.add_option("-n,--count", options->count, "Show at most N dead letters").non_negative().show_default();
   command.set_handler([options, &context] {
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return list(context, *options, cluster); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return list_dead_letters(context, *options, cluster); });
   });
 }
 

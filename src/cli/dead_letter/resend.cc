@@ -17,13 +17,14 @@ static task<ExitCode> resend(const Context& context, const std::string& topic, b
   const tooling::ResendResult outcome = co_await tooling::resend_dead_letters(cluster, topic, std::move(options));
   if (context.is_json)
     print_json(boost::json::object{{"topic", topic},
-                                   {"sent_back", outcome.records},
-                                   {"deleted", outcome.deleted},
-                                   {"undeliverable", outcome.undeliverable}});
-  else if (!outcome.error || outcome.records > 0)
-    print(fmt::format("Resent {} record{}.\n", format_count(outcome.records), outcome.records == 1 ? "" : "s"));
+                                   {"sent_back", outcome.resent_count},
+                                   {"deleted", outcome.source_deleted_count},
+                                   {"undeliverable", outcome.undeliverable_count}});
+  else if (!outcome.error || outcome.resent_count > 0)
+    print(
+        fmt::format("Resent {} record{}.\n", format_count(outcome.resent_count), outcome.resent_count == 1 ? "" : "s"));
   if (outcome.error) co_return fail_with(context, *outcome.error);
-  co_return outcome.deleted + outcome.undeliverable > 0 ? ExitCode::failed : ExitCode::ok;
+  co_return outcome.source_deleted_count + outcome.undeliverable_count > 0 ? ExitCode::failed : ExitCode::ok;
 }
 
 void add_dead_letter_resend(Command dead_letter, Context& context) {

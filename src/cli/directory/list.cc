@@ -27,22 +27,22 @@ boost::json::object json_of(const client::LogDirectoryMetadata& directory) {
 std::vector<std::string> row_of(const client::LogDirectoryMetadata& directory) {
   if (directory.error != protocol::ErrorCode::none) return {directory.path, "offline", "-", "-", "-", "-"};
   int64_t size_bytes = 0;
-  int64_t moving = 0;
+  int64_t future_replica_count = 0;
   for (const auto& replica : directory.replicas) {
     size_bytes += replica.size_bytes;
-    moving += replica.is_future ? 1 : 0;
+    future_replica_count += replica.is_future ? 1 : 0;
   }
   const auto size = [](int64_t bytes) { return bytes < 0 ? "-" : format_size(static_cast<uint64_t>(bytes)); };
   return {directory.path,
           directory.is_cordoned ? "cordoned" : "online",
-          format_count(static_cast<int64_t>(directory.replicas.size()) - moving),
-          format_count(moving),
+          format_count(static_cast<int64_t>(directory.replicas.size()) - future_replica_count),
+          format_count(future_replica_count),
           size(size_bytes),
           size(directory.usable_bytes)};
 }
 
 task<ExitCode> list_directories(const Context& context, client::Cluster& cluster) {
-  const auto directories = co_await client::log_directories(cluster);
+  const auto directories = co_await client::describe_log_dirs(cluster);
   if (!directories) co_return fail_with(context, directories.error());
   if (context.is_json) {
     boost::json::array json;

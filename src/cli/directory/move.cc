@@ -20,8 +20,8 @@ struct DirectoryMoveOptions {
 };
 
 struct DirectoryMoveStatus {
-  std::string directory;                // log directory that holds the current log
-  std::optional<int64_t> records_left;  // future log's lag; null if no move is in progress
+  std::string directory;              // log directory that holds the current log
+  std::optional<int64_t> offset_lag;  // future log's lag; null if no move is in progress
 };
 
 DirectoryMoveStatus directory_move_status(const std::vector<client::LogDirectoryMetadata>& directories,
@@ -31,20 +31,21 @@ DirectoryMoveStatus directory_move_status(const std::vector<client::LogDirectory
     for (const auto& replica : directory.replicas) {
       if (replica.topic != options.topic || replica.partition != options.partition) continue;
       if (replica.is_future)
-        status.records_left = replica.lag;
+        status.offset_lag = replica.lag;
       else
         status.directory = directory.path;
     }
   return status;
 }
 
-task<ExitCode> wait(const Context& context, const DirectoryMoveOptions& options, client::Cluster& cluster) {
+task<ExitCode> wait_for_directory_move(const Context& context, const DirectoryMoveOptions& options,
+                                       client::Cluster& cluster) {
   while (true) {
-    const auto directories = co_await client::log_directories(cluster);
+    const auto directories = co_await client::describe_log_dirs(cluster);
     if (!directories) co_return fail_with(context, directories.error());
     const DirectoryMoveStatus status = directory_move_status(*directories, options);
-    if (!status.records_left && status.directory == options.target) co_return ExitCode::ok;
-    if (!status.records_left) {
+    if (!status.offset_lag && status.directory == options.target) co_return ExitCode::ok;
+    if (!status.offset_lag) {
       print_error(
           context,
           fmt::format("the move of {}-{} was cancelled; the partition is in {}", options.topic, options.partition,
@@ -53,16 +54,18 @@ task<ExitCode> wait(const Context& context, const DirectoryMoveOptions& options,
       co_return ExitCode::failed;
     }
     if (!context.is_json && is_error_terminal())
-      fmt::print(stderr, "\r{} records left \033[K", format_count(*status.records_left));
+      fmt::print(stderr, "\r{} records left \033[K", format_count(*status.offset_lag));
     co_await runtime::sleep_ms(poll_interval_ms);
   }
 }
 
-task<ExitCode> move(const Context& context, const DirectoryMoveOptions& options, client::Cluster& cluster) {
+task<ExitCode> move_to_directory(const Context& context, const DirectoryMoveOptions& options,
+                                 client::Cluster& cluster) {
   const auto started = co_await client::move_replica(cluster, options.topic, options.partition, options.target);
   if (!started) co_return fail_with(context, started.error());
   if (options.should_wait) {
-    if (const ExitCode exit_code = co_await wait(context, options, cluster); exit_code != ExitCode::ok)
+    if (const ExitCode exit_code = co_await wait_for_directory_move(context, options, cluster);
+        exit_code != ExitCode::ok)
       co_return exit_code;
     if (!context.is_json && is_error_terminal()) fmt::print(stderr, "\r\033[K");
   }
@@ -87,7 +90,8 @@ void add_directory_move(Command directory, Context& context) {
   command.add_option("to", options->target, "Target directory, as written in log.dirs").required();
   command.add_flag("--wait", options->should_wait, "Wait until the move is complete");
   command.set_handler([options, &context] {
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return move(context, *options, cluster); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return move_to_directory(context, *options, cluster); });
   });
 }
 

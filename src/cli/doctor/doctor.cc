@@ -26,12 +26,12 @@ constexpr int64_t default_watch_interval_ms = 60'000;
 // a finding.
 constexpr int64_t max_doctor_timeout_ms = 5'000;
 
-task<ExitCode> examine_once(const Context& context, const doctor::ExaminationOptions& options, client::Cluster& cluster,
-                            DoctorMetrics& metrics) {
-  const auto snapshot = co_await doctor::examine(cluster, options);
+task<ExitCode> diagnose_once(const Context& context, const doctor::CollectorOptions& options, client::Cluster& cluster,
+                             DoctorMetrics& metrics) {
+  const auto snapshot = co_await doctor::collect_snapshot(cluster, options);
   if (!snapshot) co_return fail_with(context, snapshot.error());
   const doctor::Findings findings = doctor::diagnose(*snapshot);
-  metrics.set(*snapshot, findings);
+  metrics.update(*snapshot, findings);
   if (context.is_json)
     print_json(tooling::doctor_json(*snapshot, findings));
   else
@@ -39,20 +39,20 @@ task<ExitCode> examine_once(const Context& context, const doctor::ExaminationOpt
   co_return doctor::is_healthy(findings) ? ExitCode::ok : ExitCode::unhealthy;
 }
 
-task<ExitCode> examine_until_stopped(const Context& context, doctor::ExaminationOptions options, int64_t interval_ms,
-                                     DoctorMetrics& metrics, client::Cluster& cluster, StopRequest& stop) {
+task<ExitCode> diagnose_until_stopped(const Context& context, doctor::CollectorOptions options, int64_t interval_ms,
+                                      DoctorMetrics& metrics, client::Cluster& cluster, StopRequest& stop) {
   while (true) {
     if (!context.is_json) print(fmt::format("--- {}\n", format_timestamp(cluster.environment().wall_clock_ms())));
-    const ExitCode code = co_await examine_once(context, options, cluster, metrics);
+    const ExitCode code = co_await diagnose_once(context, options, cluster, metrics);
     std::fflush(stdout);
-    const int64_t next_us = runtime::Shard::current().now_us() + interval_ms * 1000;
-    while (!stop.is_requested && co_await stop.changed.wait_until(next_us)) {
+    const int64_t next_run_us = runtime::Shard::current().now_us() + interval_ms * 1000;
+    while (!stop.is_requested && co_await stop.changed.wait_until(next_run_us)) {
     }
     if (stop.is_requested) co_return code;
   }
 }
 
-ExitCode watch(const Context& context, const doctor::ExaminationOptions& options, int64_t interval_ms,
+ExitCode watch(const Context& context, const doctor::CollectorOptions& options, int64_t interval_ms,
                const std::optional<HostPort>& address, DoctorMetrics& metrics) {
   std::unique_ptr<http::HttpServer> server;
   if (address) {
@@ -64,7 +64,7 @@ ExitCode watch(const Context& context, const doctor::ExaminationOptions& options
     server = std::move(*started);
   }
   return run_until_stopped(context, [&](client::Cluster& cluster, StopRequest& stop) {
-    return examine_until_stopped(context, options, interval_ms, metrics, cluster, stop);
+    return diagnose_until_stopped(context, options, interval_ms, metrics, cluster, stop);
   });
 }
 
@@ -86,11 +86,11 @@ ExitCode run_doctor(Context context, const DoctorArgs& args) {
   if (const auto timeout_ms = parse_duration_ms(context.timeout); timeout_ms && *timeout_ms > max_doctor_timeout_ms)
     context.timeout = std::to_string(max_doctor_timeout_ms);
 
-  const doctor::ExaminationOptions options{.window_ms = *window_ms};
+  const doctor::CollectorOptions options{.window_ms = *window_ms};
   DoctorMetrics metrics;
   if (!args.watch.empty() || address) return watch(context, options, *interval_ms, address, metrics);
   return run_with_cluster(context,
-                          [&](client::Cluster& cluster) { return examine_once(context, options, cluster, metrics); });
+                          [&](client::Cluster& cluster) { return diagnose_once(context, options, cluster, metrics); });
 }
 
 }  // namespace

@@ -8,8 +8,8 @@ static MetricFamily gauge(std::string name, std::string help, double value) {
   return {.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {{.value = value}}};
 }
 
-void DoctorMetrics::set(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings) {
-  MetricFamily found{
+void DoctorMetrics::update(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings) {
+  MetricFamily finding_family{
       .name = "moldau_doctor_finding", .help = "1 for each finding of moldau doctor.", .kind = MetricKind::gauge};
   std::vector<std::string> problems;
   for (const doctor::Finding& finding : findings) {
@@ -18,14 +18,14 @@ void DoctorMetrics::set(const doctor::ClusterSnapshot& snapshot, const doctor::F
     if (!finding.subject.topic.empty()) labels.emplace_back("topic", finding.subject.topic);
     if (finding.subject.partition >= 0) labels.emplace_back("partition", std::to_string(finding.subject.partition));
     if (!finding.subject.group.empty()) labels.emplace_back("group", finding.subject.group);
-    found.samples.push_back({.labels = std::move(labels), .value = 1});
+    finding_family.samples.push_back({.labels = std::move(labels), .value = 1});
     if (finding.severity != doctor::Severity::notice) problems.push_back(finding.summary);
   }
   size_t skipped = 0;
   for (const auto& [reason, names] : snapshot.not_examined) skipped += names.size();
   std::vector<MetricFamily> families;
   // Merges findings with identical labels, such as two config findings that each cover many topics.
-  merge_metrics(families, {std::move(found)});
+  merge_metrics(families, {std::move(finding_family)});
   families.push_back(gauge("moldau_doctor_examination_timestamp_seconds",
                            "Unix time at which the last doctor run completed.",
                            static_cast<double>(snapshot.now_ms) / 1000));
@@ -38,7 +38,7 @@ void DoctorMetrics::set(const doctor::ClusterSnapshot& snapshot, const doctor::F
   problems_ = std::move(problems);
 }
 
-std::vector<MetricFamily> DoctorMetrics::collect(http::Detail) {
+std::vector<MetricFamily> DoctorMetrics::collect(http::MetricsGranularity) {
   const std::lock_guard lock(mutex_);
   return families_;
 }

@@ -15,9 +15,9 @@ namespace moldau::cli {
 
 class DoctorMetrics final : public http::MetricsSource {
  public:
-  void set(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings);
+  void update(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings);
 
-  std::vector<MetricFamily> collect(http::Detail detail) override;
+  std::vector<MetricFamily> collect(http::MetricsGranularity detail) override;
   Readiness readiness() override;
   std::vector<std::string> problems() override;
 

@@ -44,7 +44,7 @@ void add_group_alter(Command group, Context& context) {
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.set_handler([options, &context] {
-    const auto changes = config_changes(context, options->set, options->unset);
+    const auto changes = parse_config_changes(context, options->set, options->unset);
     if (!changes) return ExitCode::usage;
     if (changes->empty()) {
       print_error(context, "nothing to change", "Specify --set key=value or --unset key");

@@ -17,7 +17,8 @@ struct GroupDeleteOptions {
   bool assume_yes = false;
 };
 
-task<ExitCode> remove(const Context& context, const GroupDeleteOptions& options, client::Cluster& cluster) {
+task<ExitCode> delete_named_groups(const Context& context, const GroupDeleteOptions& options,
+                                   client::Cluster& cluster) {
   ExitCode exit_code = ExitCode::ok;
   for (const std::string& name : options.names) {
     const auto deleted = co_await client::delete_group(cluster, name);
@@ -45,7 +46,8 @@ void add_group_delete(Command group, Context& context) {
     if (!confirm(options->assume_yes,
                  fmt::format("Delete {} with all committed offsets?", fmt::join(options->names, ", "))))
       return ExitCode::failed;
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return remove(context, *options, cluster); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return delete_named_groups(context, *options, cluster); });
   });
 }
 

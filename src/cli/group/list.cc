@@ -12,7 +12,7 @@ namespace moldau::cli {
 
 namespace {
 
-void print_groups(const Context& context, const std::vector<client::ListedGroup>& groups) {
+void print_groups(const Context& context, const std::vector<client::GroupListing>& groups) {
   if (context.is_json) {
     boost::json::array json;
     for (const auto& group : groups) {

@@ -22,7 +22,7 @@ struct GroupSeekOptions {
   bool to_latest = false;
   int64_t to_offset = -1;
   std::string to_time;
-  std::string back;
+  std::string rewind_duration;
   int64_t shift = 0;
   bool has_shift = false;
   bool is_dry_run = false;
@@ -30,7 +30,7 @@ struct GroupSeekOptions {
 
 std::optional<tooling::SeekTarget> target_of(const Context& context, const GroupSeekOptions& options) {
   const int target_count = options.to_earliest + options.to_latest + (options.to_offset >= 0) +
-                           !options.to_time.empty() + !options.back.empty() + options.has_shift;
+                           !options.to_time.empty() + !options.rewind_duration.empty() + options.has_shift;
   if (target_count != 1) {
     print_error(
         context, target_count == 0 ? "missing target" : "more than one target specified",
@@ -49,25 +49,27 @@ std::optional<tooling::SeekTarget> target_of(const Context& context, const Group
         "Use --to-time 2026-11-22T16:00:00Z (UTC if no zone is given), or @ followed by Unix time in milliseconds");
     return std::nullopt;
   }
-  const auto duration = parse_duration_ms(options.back);
+  const auto duration = parse_duration_ms(options.rewind_duration);
   if (duration && *duration > 0) return tooling::SeekTarget{tooling::SeekTarget::Kind::time, -*duration};
-  print_error(context, fmt::format("invalid duration '{}'", options.back), "Use --back 90s, 2h, 1d12h or PT2H");
+  print_error(context, fmt::format("invalid duration '{}'", options.rewind_duration),
+              "Use --back 90s, 2h, 1d12h or PT2H");
   return std::nullopt;
 }
 
-void show(const Context& context, const GroupSeekOptions& options, const std::vector<tooling::OffsetChange>& moves) {
+void show_offset_changes(const Context& context, const GroupSeekOptions& options,
+                         const std::vector<tooling::OffsetChange>& changes) {
   if (context.is_json) {
     print_json(boost::json::object{
-        {"group", options.group}, {"dry_run", options.is_dry_run}, {"offsets", tooling::moves_json(moves)}});
+        {"group", options.group}, {"dry_run", options.is_dry_run}, {"offsets", tooling::offset_changes_json(changes)}});
     return;
   }
   using enum tooling::Table::Align;
   tooling::Table table({{"TOPIC"}, {"PARTITION", right}, {"BEFORE", right}, {"AFTER", right}, {"STEP", right}});
-  for (const tooling::OffsetChange& move : moves) {
-    const int64_t step = move.after - move.before;
-    table.add({move.partition.topic, std::to_string(move.partition.partition),
-               move.before < 0 ? "-" : format_count(move.before), format_count(move.after),
-               move.before < 0 ? "-" : (step > 0 ? "+" : "") + format_count(step)});
+  for (const tooling::OffsetChange& change : changes) {
+    const int64_t delta = change.new_offset - change.old_offset;
+    table.add({change.partition.topic, std::to_string(change.partition.partition),
+               change.old_offset < 0 ? "-" : format_count(change.old_offset), format_count(change.new_offset),
+               change.old_offset < 0 ? "-" : (delta > 0 ? "+" : "") + format_count(delta)});
   }
   print(table.to_string());
   if (options.is_dry_run)
@@ -75,13 +77,13 @@ void show(const Context& context, const GroupSeekOptions& options, const std::ve
 }
 
 task<ExitCode> seek(const Context& context, const GroupSeekOptions& options, tooling::SeekTarget target,
-                    std::vector<tooling::PartitionList> lists, client::Cluster& cluster) {
-  const auto moves = co_await tooling::plan_seek(cluster, options.group, target, std::move(lists));
-  if (!moves) co_return fail_with(context, moves.error());
+                    std::vector<tooling::PartitionList> partition_lists, client::Cluster& cluster) {
+  const auto changes = co_await tooling::plan_seek(cluster, options.group, target, std::move(partition_lists));
+  if (!changes) co_return fail_with(context, changes.error());
   if (!options.is_dry_run)
-    if (const auto done = co_await tooling::seek_group(cluster, options.group, *moves); !done)
+    if (const auto done = co_await tooling::seek_group(cluster, options.group, *changes); !done)
       co_return fail_with(context, done.error());
-  show(context, options, *moves);
+  show_offset_changes(context, options, *changes);
   co_return ExitCode::ok;
 }
 
@@ -98,14 +100,15 @@ void add_group_seek(Command group, Context& context) {
   command.add_option("--to-offset", options->to_offset, "Reset to this offset").non_negative();
   command.add_option("--to-time", options->to_time,
                      "Reset to the first record at or after this time, such as 2026-11-22T16:00:00Z");
-  command.add_option("--back", options->back, "Reset to the current time minus this duration, such as 2h or 90s");
+  command.add_option("--back", options->rewind_duration,
+                     "Reset to the current time minus this duration, such as 2h or 90s");
   const Argument shift = command.add_option("--by", options->shift, "Shift the offsets by N, which may be negative");
   command.add_flag("--dry-run", options->is_dry_run, "Show the changes without applying them");
   command.set_handler([options, shift, &context] {
     options->has_shift = shift.is_given();
     const auto target = target_of(context, *options);
     if (!target) return ExitCode::usage;
-    std::vector<tooling::PartitionList> lists;
+    std::vector<tooling::PartitionList> partition_lists;
     for (const std::string& topic : options->topics) {
       auto list = tooling::parse_partition_list(topic);
       if (!list) {
@@ -113,10 +116,10 @@ void add_group_seek(Command group, Context& context) {
                     "Use --topic orders or --topic orders:0,2,5-7");
         return ExitCode::usage;
       }
-      lists.push_back(std::move(*list));
+      partition_lists.push_back(std::move(*list));
     }
-    return run_with_cluster(context,
-                            [&](client::Cluster& cluster) { return seek(context, *options, *target, lists, cluster); });
+    return run_with_cluster(
+        context, [&](client::Cluster& cluster) { return seek(context, *options, *target, partition_lists, cluster); });
   });
 }
 

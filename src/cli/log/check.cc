@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t max_decompressed_batch_bytes = 1U << 30;
 
-bool is_zero(ByteView bytes) {
+bool is_all_zeros(ByteView bytes) {
   return std::ranges::all_of(bytes, [](std::byte byte) { return byte == std::byte{0}; });
 }
 
@@ -52,7 +52,7 @@ std::optional<int64_t> check_records(ByteView bytes, int8_t magic, OffsetRange& 
   }
   protocol::RecordIterator records(bytes, max_decompressed_batch_bytes);
   int64_t count = 0;
-  int64_t previous = header.base_offset.value() - 1;
+  int64_t previous_offset = header.base_offset.value() - 1;
   while (true) {
     const auto next = records.next();
     if (!next) {
@@ -61,12 +61,12 @@ std::optional<int64_t> check_records(ByteView bytes, int8_t magic, OffsetRange& 
     }
     if (*next == nullptr) return count;
     const int64_t offset = (*next)->offset.value();
-    if (offset <= previous || offset > header.last_offset().value()) {
-      reason = fmt::format("record {} has offset {} after {}, in a batch of offsets {} to {}", count, offset, previous,
-                           header.base_offset.value(), header.last_offset().value());
+    if (offset <= previous_offset || offset > header.last_offset().value()) {
+      reason = fmt::format("record {} has offset {} after {}, in a batch of offsets {} to {}", count, offset,
+                           previous_offset, header.base_offset.value(), header.last_offset().value());
       return std::nullopt;
     }
-    previous = offset;
+    previous_offset = offset;
     ++count;
   }
 }
@@ -81,14 +81,15 @@ std::string describe_framing_error(ByteView bytes, const protocol::BatchError& e
              : error.message;
 }
 
-CheckedSegment check_segment(const std::string& path, ByteView bytes, int64_t base_offset, int64_t previous_end,
-                             storage::IndexCheck* indexes, std::vector<Corruption>& corruptions) {
-  CheckedSegment segment;
-  int64_t next_offset = std::max(base_offset, previous_end);
-  if (previous_end > base_offset && base_offset >= 0 && !bytes.empty()) {
+SegmentCheckResult check_segment(const std::string& path, ByteView bytes, int64_t base_offset,
+                                 int64_t previous_end_offset, storage::IndexVerifier* indexes,
+                                 std::vector<Corruption>& corruptions) {
+  SegmentCheckResult segment;
+  int64_t next_offset = std::max(base_offset, previous_end_offset);
+  if (previous_end_offset > base_offset && base_offset >= 0 && !bytes.empty()) {
     corruptions.push_back({path, 0,
                            fmt::format("the segment starts at offset {}, but the previous one ends at {}", base_offset,
-                                       previous_end - 1)});
+                                       previous_end_offset - 1)});
   }
   protocol::BatchCursor cursor(bytes);
   while (true) {
@@ -122,11 +123,11 @@ CheckedSegment check_segment(const std::string& path, ByteView bytes, int64_t ba
     segment.valid_bytes = cursor.position();
   }
   if (segment.valid_bytes < bytes.size()) {
-    const uint64_t rest = bytes.size() - segment.valid_bytes;
-    const bool is_preallocated = is_zero(bytes.subspan(segment.valid_bytes));
+    const uint64_t trailing_bytes = bytes.size() - segment.valid_bytes;
+    const bool is_preallocated = is_all_zeros(bytes.subspan(segment.valid_bytes));
     if (!is_preallocated)
       corruptions.push_back(
-          {path, segment.valid_bytes, fmt::format("the last {} bytes are an incomplete batch", rest)});
+          {path, segment.valid_bytes, fmt::format("the last {} bytes are an incomplete batch", trailing_bytes)});
   }
   return segment;
 }

@@ -22,7 +22,7 @@ struct Corruption {
   std::string reason;
 };
 
-struct CheckedSegment {
+struct SegmentCheckResult {
   int64_t batches = 0;
   int64_t records = 0;
   int64_t end_offset = -1;   // offset after the last batch; -1 if there are no batches
@@ -35,8 +35,8 @@ struct CheckedSegment {
 // Reads every record of a segment and appends any problems to `corruptions`. If `indexes` is not null, also passes each
 // batch to it. `base_offset` comes from the file name (-1 if unknown). `previous_end_offset` is the exclusive end
 // offset of the previous segment (-1 if there is none).
-[[nodiscard]] CheckedSegment check_segment(const std::string& path, ByteView bytes, int64_t base_offset,
-                                           int64_t previous_end, storage::IndexCheck* indexes,
-                                           std::vector<Corruption>& corruptions);
+[[nodiscard]] SegmentCheckResult check_segment(const std::string& path, ByteView bytes, int64_t base_offset,
+                                               int64_t previous_end_offset, storage::IndexVerifier* indexes,
+                                               std::vector<Corruption>& corruptions);
 
 }  // namespace moldau::cli

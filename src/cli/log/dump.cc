@@ -33,22 +33,22 @@ struct LogDumpOptions {
 };
 
 // Prints each line as text or JSON, and tracks whether any corruption was found.
-class Dump {
+class DumpPrinter {
  public:
-  explicit Dump(const Context& context) : is_json_(context.is_json) {}
-  void heading(const std::string& path) {
+  explicit DumpPrinter(const Context& context) : is_json_(context.is_json) {}
+  void begin_file(const std::string& path) {
     path_ = path;
     if (!is_json_) print(fmt::format("{}\n", path));
   }
   // Prints `json` in JSON mode and `text` otherwise. Both must describe the same entry.
-  void line(const std::string& text, boost::json::object json) {
+  void print_entry(const std::string& text, boost::json::object json) {
     if (!is_json_) return print("  " + text + "\n");
     json["file"] = path_;
     print_json(json);
   }
   void report_corruption(uint64_t position, const std::string& reason) {
     has_corruption_ = true;
-    line(fmt::format("@{}: CORRUPT: {}", position, reason), {{"position", position}, {"damage", reason}});
+    print_entry(fmt::format("@{}: CORRUPT: {}", position, reason), {{"position", position}, {"damage", reason}});
   }
   [[nodiscard]] bool has_corruption() const { return has_corruption_; }
 
@@ -67,12 +67,12 @@ std::optional<Bytes> copy_of(const std::optional<ByteView>& bytes) {
   return bytes ? std::optional<Bytes>(to_bytes(*bytes)) : std::nullopt;
 }
 
-void dump_record(Dump& dump, RecordDecoder decoder, const protocol::RecordBatchHeader& batch,
+void dump_record(DumpPrinter& printer, RecordDecoder decoder, const protocol::RecordBatchHeader& batch,
                  const protocol::Record& record) {
   boost::json::object json{{"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}};
   std::string text = fmt::format("    {} {}", record.offset.value(), format_timestamp(record.timestamp_ms));
-  const boost::json::object decoded = batch.is_control() ? decoded_control_record(record.key, record.value)
-                                                         : decoded_record(decoder, record.key, record.value);
+  const boost::json::object decoded = batch.is_control() ? decode_control_record_to_json(record.key, record.value)
+                                                         : decode_record_to_json(decoder, record.key, record.value);
   if (!decoded.empty()) {
     text += " " + boost::json::serialize(decoded);
     json["decoded"] = decoded;
@@ -89,10 +89,11 @@ void dump_record(Dump& dump, RecordDecoder decoder, const protocol::RecordBatchH
     headers.push_back(std::move(entry));
   }
   if (!headers.empty()) json["headers"] = std::move(headers);
-  dump.line(text, std::move(json));
+  printer.print_entry(text, std::move(json));
 }
 
-void dump_batch(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder, uint64_t position, ByteView bytes) {
+void dump_batch(DumpPrinter& printer, const LogDumpOptions& options, RecordDecoder decoder, uint64_t position,
+                ByteView bytes) {
   const protocol::RecordBatchHeader header = protocol::read_batch_header(bytes);
   const auto codec = header.codec();
   const std::string codec_text =
@@ -130,9 +131,9 @@ void dump_batch(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder
     text += " delete-horizon " + format_timestamp(*horizon);
     json["delete_horizon"] = *horizon;
   }
-  dump.line(text, std::move(json));
+  printer.print_entry(text, std::move(json));
   if (!protocol::is_batch_crc_valid(bytes)) {
-    dump.report_corruption(
+    printer.report_corruption(
         position, fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", header.crc, protocol::batch_crc(bytes)));
     return;
   }
@@ -140,46 +141,48 @@ void dump_batch(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder
   protocol::RecordIterator records(bytes, 1U << 30);
   while (true) {
     const auto record = records.next();
-    if (!record) return dump.report_corruption(position, record.error().message);
+    if (!record) return printer.report_corruption(position, record.error().message);
     if (*record == nullptr) return;
-    if ((*record)->offset.value() >= options.from_offset) dump_record(dump, decoder, header, **record);
+    if ((*record)->offset.value() >= options.from_offset) dump_record(printer, decoder, header, **record);
   }
 }
 
-void dump_legacy(Dump& dump, const LogDumpOptions& options, uint64_t position, ByteView bytes) {
+void dump_legacy(DumpPrinter& printer, const LogDumpOptions& options, uint64_t position, ByteView bytes) {
   const auto batch = protocol::read_legacy_batch(bytes, 1U << 30);
-  if (!batch) return dump.report_corruption(position, batch.error().message);
-  dump.line(fmt::format("@{} magic {} {} records {} {}", position, batch->magic, batch->records.size(),
-                        format_size(bytes.size()), protocol::codec_name(batch->codec)),
-            {{"position", position},
-             {"size", bytes.size()},
-             {"magic", batch->magic},
-             {"count", batch->records.size()},
-             {"codec", protocol::codec_name(batch->codec)},
-             {"max_timestamp", batch->max_timestamp_ms}});
-  if (!batch->is_crc_valid) dump.report_corruption(position, "CRC mismatch");
+  if (!batch) return printer.report_corruption(position, batch.error().message);
+  printer.print_entry(fmt::format("@{} magic {} {} records {} {}", position, batch->magic, batch->records.size(),
+                                  format_size(bytes.size()), protocol::codec_name(batch->codec)),
+                      {{"position", position},
+                       {"size", bytes.size()},
+                       {"magic", batch->magic},
+                       {"count", batch->records.size()},
+                       {"codec", protocol::codec_name(batch->codec)},
+                       {"max_timestamp", batch->max_timestamp_ms}});
+  if (!batch->is_crc_valid) printer.report_corruption(position, "CRC mismatch");
   for (const auto& record : batch->records) {
     if (!options.with_records || record.offset.value() < options.from_offset) continue;
     boost::json::object json{{"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}};
     tooling::put_bytes(json, "key", copy_of(record.key));
     tooling::put_bytes(json, "value", copy_of(record.value));
-    dump.line(fmt::format("    {} {} key: {} value: {}", record.offset.value(), format_timestamp(record.timestamp_ms),
-                          display_bytes(record.key), display_bytes(record.value)),
-              std::move(json));
+    printer.print_entry(
+        fmt::format("    {} {} key: {} value: {}", record.offset.value(), format_timestamp(record.timestamp_ms),
+                    display_bytes(record.key), display_bytes(record.value)),
+        std::move(json));
   }
-  if (batch->records_error) dump.report_corruption(position, batch->records_error->message);
+  if (batch->records_error) printer.report_corruption(position, batch->records_error->message);
 }
 
-void dump_segment(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder, ByteView bytes) {
+void dump_segment(DumpPrinter& printer, const LogDumpOptions& options, RecordDecoder decoder, ByteView bytes) {
   protocol::BatchCursor cursor(bytes);
   for (int64_t shown_count = 0; options.limit < 0 || shown_count < options.limit;) {
     const uint64_t position = cursor.position();
     const auto next = cursor.next();
-    if (!next) return dump.report_corruption(position, describe_framing_error(bytes.subspan(position), next.error()));
+    if (!next)
+      return printer.report_corruption(position, describe_framing_error(bytes.subspan(position), next.error()));
     if (!*next) {
       if (position < bytes.size())
-        dump.report_corruption(position,
-                               fmt::format("the last {} bytes are an incomplete batch", bytes.size() - position));
+        printer.report_corruption(position,
+                                  fmt::format("the last {} bytes are an incomplete batch", bytes.size() - position));
       return;
     }
     const ByteView batch = (*next)->bytes;
@@ -187,100 +190,104 @@ void dump_segment(Dump& dump, const LogDumpOptions& options, RecordDecoder decod
     if (!is_legacy && protocol::read_batch_header(batch).last_offset().value() < options.from_offset) continue;
     ++shown_count;
     if (is_legacy)
-      dump_legacy(dump, options, position, batch);
+      dump_legacy(printer, options, position, batch);
     else
-      dump_batch(dump, options, decoder, position, batch);
+      dump_batch(printer, options, decoder, position, batch);
   }
 }
 
-bool is_rest_zero(ByteView bytes) {
+bool is_zero_padding(ByteView bytes) {
   return std::ranges::all_of(bytes, [](std::byte b) { return b == std::byte{0}; });
 }
 
 // Dumps entries of a fixed size. An active segment's index ends in preallocated zeros, which are not entries.
 template <class DumpEntry>
-void dump_entries(Dump& dump, const LogDumpOptions& options, ByteView bytes, size_t entry_bytes, bool may_end_in_zeros,
-                  DumpEntry dump_entry) {
+void dump_entries(DumpPrinter& printer, const LogDumpOptions& options, ByteView bytes, size_t entry_bytes,
+                  bool may_end_in_zeros, DumpEntry dump_entry) {
   int64_t shown_count = 0;
   for (size_t position = 0;
        position + entry_bytes <= bytes.size() && (options.limit < 0 || shown_count < options.limit);
        position += entry_bytes, ++shown_count) {
-    if (may_end_in_zeros && is_rest_zero(bytes.subspan(position))) {
-      dump.line(fmt::format("@{}: {} bytes preallocated", position, bytes.size() - position),
-                {{"position", position}, {"set_aside", bytes.size() - position}});
+    if (may_end_in_zeros && is_zero_padding(bytes.subspan(position))) {
+      printer.print_entry(fmt::format("@{}: {} bytes preallocated", position, bytes.size() - position),
+                          {{"position", position}, {"set_aside", bytes.size() - position}});
       return;
     }
     dump_entry(position, bytes.data() + position);
   }
   if (bytes.size() % entry_bytes != 0)
-    dump.report_corruption(bytes.size() - bytes.size() % entry_bytes, "the last entry is incomplete");
+    printer.report_corruption(bytes.size() - bytes.size() % entry_bytes, "the last entry is incomplete");
 }
 
-void dump_indexes(Dump& dump, const LogDumpOptions& options, const LogFile& file, ByteView bytes) {
+void dump_indexes(DumpPrinter& printer, const LogDumpOptions& options, const LogFile& file, ByteView bytes) {
   if (file.kind == LogFile::Kind::offset_index) {
-    return dump_entries(
-        dump, options, bytes, storage::OffsetIndex::entry_size, true, [&](size_t, const std::byte* entry) {
-          const int64_t offset = file.base_offset + load_be<int32_t>(entry);
-          const auto position = load_be<int32_t>(entry + 4);
-          dump.line(fmt::format("offset {} at {}", offset, position), {{"offset", offset}, {"position", position}});
-        });
+    return dump_entries(printer, options, bytes, storage::OffsetIndex::entry_size, true,
+                        [&](size_t, const std::byte* entry) {
+                          const int64_t offset = file.base_offset + load_be<int32_t>(entry);
+                          const auto position = load_be<int32_t>(entry + 4);
+                          printer.print_entry(fmt::format("offset {} at {}", offset, position),
+                                              {{"offset", offset}, {"position", position}});
+                        });
   }
   if (file.kind == LogFile::Kind::time_index) {
-    return dump_entries(dump, options, bytes, storage::TimeIndex::entry_size, true,
+    return dump_entries(printer, options, bytes, storage::TimeIndex::entry_size, true,
                         [&](size_t, const std::byte* entry) {
                           const auto timestamp = load_be<int64_t>(entry);
                           const int64_t offset = file.base_offset + load_be<int32_t>(entry + 8);
-                          dump.line(fmt::format("{} offset {}", format_timestamp(timestamp), offset),
-                                    {{"timestamp", timestamp}, {"offset", offset}});
+                          printer.print_entry(fmt::format("{} offset {}", format_timestamp(timestamp), offset),
+                                              {{"timestamp", timestamp}, {"offset", offset}});
                         });
   }
-  dump_entries(dump, options, bytes, storage::TransactionIndex::entry_size, false, [&](size_t, const std::byte* entry) {
-    const storage::AbortedTransaction aborted = storage::TransactionIndex::decode(entry);
-    dump.line(
-        fmt::format("producer {} aborted {}..{} last stable offset {}", aborted.producer_id.value(),
-                    aborted.first_offset.value(), aborted.last_offset.value(), aborted.last_stable_offset.value()),
-        {{"producer_id", aborted.producer_id.value()},
-         {"first_offset", aborted.first_offset.value()},
-         {"last_offset", aborted.last_offset.value()},
-         {"last_stable_offset", aborted.last_stable_offset.value()}});
-  });
+  dump_entries(
+      printer, options, bytes, storage::TransactionIndex::entry_size, false, [&](size_t, const std::byte* entry) {
+        const storage::AbortedTransaction aborted = storage::TransactionIndex::decode(entry);
+        printer.print_entry(
+            fmt::format("producer {} aborted {}..{} last stable offset {}", aborted.producer_id.value(),
+                        aborted.first_offset.value(), aborted.last_offset.value(), aborted.last_stable_offset.value()),
+            {{"producer_id", aborted.producer_id.value()},
+             {"first_offset", aborted.first_offset.value()},
+             {"last_offset", aborted.last_offset.value()},
+             {"last_stable_offset", aborted.last_stable_offset.value()}});
+      });
 }
 
-void dump_producers(Dump& dump, const LogDumpOptions& options, ByteView bytes) {
+void dump_producers(DumpPrinter& printer, const LogDumpOptions& options, ByteView bytes) {
   const auto producers = storage::decode_snapshot(bytes);
-  if (!producers) return dump.report_corruption(0, producers.error());
+  if (!producers) return printer.report_corruption(0, producers.error());
   int64_t shown_count = 0;
   for (const auto& [id, entry] : *producers) {
     if (options.limit >= 0 && shown_count++ >= options.limit) return;
     const int64_t last_offset = entry.last_data_offset().value();
-    const int64_t first_open = entry.transaction_first_offset.value();
-    dump.line(fmt::format("producer {}:{} last sequence {} offsets {}..{} {}{}", id.value(), entry.epoch.value(),
-                          entry.last_sequence(), last_offset - entry.last_offset_delta(), last_offset,
-                          format_timestamp(entry.last_timestamp_ms),
-                          first_open >= 0 ? fmt::format(" open transaction from {}", first_open) : ""),
-              {{"producer_id", id.value()},
-               {"producer_epoch", entry.epoch.value()},
-               {"last_sequence", entry.last_sequence()},
-               {"last_offset", last_offset},
-               {"offset_delta", entry.last_offset_delta()},
-               {"timestamp", entry.last_timestamp_ms},
-               {"coordinator_epoch", entry.coordinator_epoch},
-               {"current_transaction_first_offset", first_open}});
+    const int64_t current_txn_first_offset = entry.transaction_first_offset.value();
+    printer.print_entry(
+        fmt::format(
+            "producer {}:{} last sequence {} offsets {}..{} {}{}", id.value(), entry.epoch.value(),
+            entry.last_sequence(), last_offset - entry.last_offset_delta(), last_offset,
+            format_timestamp(entry.last_timestamp_ms),
+            current_txn_first_offset >= 0 ? fmt::format(" open transaction from {}", current_txn_first_offset) : ""),
+        {{"producer_id", id.value()},
+         {"producer_epoch", entry.epoch.value()},
+         {"last_sequence", entry.last_sequence()},
+         {"last_offset", last_offset},
+         {"offset_delta", entry.last_offset_delta()},
+         {"timestamp", entry.last_timestamp_ms},
+         {"coordinator_epoch", entry.coordinator_epoch},
+         {"current_transaction_first_offset", current_txn_first_offset}});
   }
 }
 
-void dump_text(Dump& dump, ByteView bytes) {
+void dump_text(DumpPrinter& printer, ByteView bytes) {
   std::string_view text = as_text(bytes);
   while (!text.empty()) {
     const size_t end = text.find('\n');
     const std::string line(text.substr(0, end));
-    dump.line(printable(line), {{"line", line}});
+    printer.print_entry(printable(line), {{"line", line}});
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
   }
 }
 
 ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
-  Dump dump(context);
+  DumpPrinter printer(context);
   for (const std::string& path : options.paths) {
     const auto files = find_log_files(path);
     if (!files) {
@@ -294,7 +301,7 @@ ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
         print_error(context, mapped.error(), "Check the file's permissions");
         return ExitCode::failed;
       }
-      dump.heading(file.path);
+      printer.begin_file(file.path);
       RecordDecoder decoder = decoder_for(file.topic);
       if (options.decoder == "metadata") decoder = RecordDecoder::metadata;
       if (options.decoder == "groups") decoder = RecordDecoder::groups;
@@ -303,21 +310,21 @@ ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
       if (options.decoder == "none") decoder = RecordDecoder::none;
       switch (file.kind) {
         case LogFile::Kind::segment:
-          dump_segment(dump, options, decoder, mapped->bytes());
+          dump_segment(printer, options, decoder, mapped->bytes());
           break;
         case LogFile::Kind::producer_snapshot:
-          dump_producers(dump, options, mapped->bytes());
+          dump_producers(printer, options, mapped->bytes());
           break;
         case LogFile::Kind::text:
-          dump_text(dump, mapped->bytes());
+          dump_text(printer, mapped->bytes());
           break;
         default:
-          dump_indexes(dump, options, file, mapped->bytes());
+          dump_indexes(printer, options, file, mapped->bytes());
       }
       if (std::ferror(stdout) != 0) return ExitCode::ok;  // the reader closed the pipe
     }
   }
-  return dump.has_corruption() ? ExitCode::corrupt : ExitCode::ok;
+  return printer.has_corruption() ? ExitCode::corrupt : ExitCode::ok;
 }
 
 }  // namespace

@@ -60,10 +60,10 @@ void parse_partition_directory(std::string_view directory, LogFile& file) {
 }  // namespace
 
 std::optional<LogFile> log_file_of(const std::string& path) {
-  const fs::path parts(path);
-  const std::string name = parts.filename();
+  const fs::path file_path(path);
+  const std::string name = file_path.filename();
   LogFile file{.path = path};
-  parse_partition_directory(fs::absolute(parts).lexically_normal().parent_path().filename().string(), file);
+  parse_partition_directory(fs::absolute(file_path).lexically_normal().parent_path().filename().string(), file);
   if (std::ranges::find(text_file_names, name) != std::ranges::end(text_file_names)) return file;
   for (const auto& [extension, kind] : extensions) {
     if (!name.ends_with(extension)) continue;

@@ -14,7 +14,7 @@ using protocol::MessageType;
 
 namespace {
 
-boost::json::object undecoded(std::string_view reason) { return {{"undecoded", reason}}; }
+boost::json::object decode_error_json(std::string_view reason) { return {{"undecoded", reason}}; }
 
 const MessageType* find_type(std::string_view group, MessageKind kind, int16_t key) {
   for (const auto& entry : protocol::record_types()) {
@@ -25,32 +25,34 @@ const MessageType* find_type(std::string_view group, MessageKind kind, int16_t k
 
 // Returns the message as JSON, or an object that says why it cannot be decoded.
 boost::json::value json_of(const MessageType& type, protocol::Reader& reader, int16_t version) {
-  if (!type.valid_versions.contains(version)) return undecoded(fmt::format("{} has no version {}", type.name, version));
+  if (!type.valid_versions.contains(version))
+    return decode_error_json(fmt::format("{} has no version {}", type.name, version));
   auto json = type.decode_to_json(reader, version);
-  if (!json) return undecoded(fmt::format("{}: {}", type.name, json.error().to_string()));
+  if (!json) return decode_error_json(fmt::format("{}: {}", type.name, json.error().to_string()));
   return std::move(*json);
 }
 
 boost::json::object metadata_record(const std::optional<ByteView>& value) {
-  if (!value) return undecoded("no value");
+  if (!value) return decode_error_json("no value");
   protocol::Reader reader(*value);
   const uint32_t frame_version = reader.unsigned_varint();
   const auto key = static_cast<int16_t>(reader.unsigned_varint());
   const auto version = static_cast<int16_t>(reader.unsigned_varint());
-  if (reader.failed()) return undecoded("incomplete");
-  if (frame_version > 1) return undecoded(fmt::format("unknown frame version {}", frame_version));
+  if (reader.failed()) return decode_error_json("incomplete");
+  if (frame_version > 1) return decode_error_json(fmt::format("unknown frame version {}", frame_version));
   const MessageType* type = find_type("metadata", MessageKind::metadata, key);
-  if (type == nullptr) return undecoded(fmt::format("unknown metadata record type {}", key));
+  if (type == nullptr) return decode_error_json(fmt::format("unknown metadata record type {}", key));
   return {{"type", type->name}, {"version", version}, {"data", json_of(*type, reader, version)}};
 }
 
 boost::json::object coordinator_record(std::string_view group, const std::optional<ByteView>& key,
                                        const std::optional<ByteView>& value) {
-  if (!key) return undecoded("no key");
+  if (!key) return decode_error_json("no key");
   protocol::Reader key_reader(*key);
   const int16_t type_number = key_reader.int16();
   const MessageType* key_type = find_type(group, MessageKind::coordinator_key, type_number);
-  if (key_reader.failed() || key_type == nullptr) return undecoded(fmt::format("unknown record type {}", type_number));
+  if (key_reader.failed() || key_type == nullptr)
+    return decode_error_json(fmt::format("unknown record type {}", type_number));
   std::string_view name = key_type->name;
   name.remove_suffix(name.ends_with("Key") ? 3 : 0);
   boost::json::object json{{"type", name}, {"key", json_of(*key_type, key_reader, 0)}, {"value", nullptr}};
@@ -59,7 +61,7 @@ boost::json::object coordinator_record(std::string_view group, const std::option
   protocol::Reader value_reader(*value);
   const int16_t version = value_reader.int16();
   if (value_type == nullptr || value_reader.failed()) {
-    json["value"] = undecoded("unknown value type");
+    json["value"] = decode_error_json("unknown value type");
   } else {
     json["value_version"] = version;
     json["value"] = json_of(*value_type, value_reader, version);
@@ -77,8 +79,8 @@ RecordDecoder decoder_for(std::string_view topic) {
   return RecordDecoder::none;
 }
 
-boost::json::object decoded_record(RecordDecoder decoder, const std::optional<ByteView>& key,
-                                   const std::optional<ByteView>& value) {
+boost::json::object decode_record_to_json(RecordDecoder decoder, const std::optional<ByteView>& key,
+                                          const std::optional<ByteView>& value) {
   switch (decoder) {
     case RecordDecoder::none:
       return {};
@@ -94,12 +96,13 @@ boost::json::object decoded_record(RecordDecoder decoder, const std::optional<By
   return {};
 }
 
-boost::json::object decoded_control_record(const std::optional<ByteView>& key, const std::optional<ByteView>& value) {
-  if (!key) return undecoded("no key");
+boost::json::object decode_control_record_to_json(const std::optional<ByteView>& key,
+                                                  const std::optional<ByteView>& value) {
+  if (!key) return decode_error_json("no key");
   protocol::Reader key_reader(*key);
   key_reader.int16();
   const int16_t type = key_reader.int16();
-  if (key_reader.failed()) return undecoded("incomplete");
+  if (key_reader.failed()) return decode_error_json("incomplete");
   struct ControlType {
     std::string_view name;
     std::string_view message;  // schema name of the value
@@ -112,7 +115,7 @@ boost::json::object decoded_control_record(const std::optional<ByteView>& key, c
                                           {"kraft_version", "KRaftVersionRecord"},
                                           {"voters", "VotersRecord"}};
   if (type < 0 || static_cast<size_t>(type) >= std::size(types))
-    return undecoded(fmt::format("unknown control record type {}", type));
+    return decode_error_json(fmt::format("unknown control record type {}", type));
   const ControlType& control = types[static_cast<size_t>(type)];
   boost::json::object json{{"type", control.name}};
   const MessageType* message = protocol::find_message_type(control.message, protocol::record_types());
@@ -120,9 +123,9 @@ boost::json::object decoded_control_record(const std::optional<ByteView>& key, c
   // The first two bytes are the version. In KRaft control records they are also the message's first field, so they must
   // not be skipped.
   protocol::Reader value_reader(*value);
-  const bool has_prefix = control.message == "EndTxnMarker";
+  const bool has_version_prefix = control.message == "EndTxnMarker";
   const auto version = load_be<int16_t>(value->data());
-  if (has_prefix) value_reader.int16();
+  if (has_version_prefix) value_reader.int16();
   json["value"] = json_of(*message, value_reader, version);
   return json;
 }

@@ -18,11 +18,11 @@ enum class RecordDecoder : uint8_t { none, metadata, groups, transactions, share
 // Decodes a record to JSON. Returns {"type": ..., "version": ..., "data": {...}} for a metadata record, {"type": ...,
 // "key": {...}, "value": {...} or null} for a coordinator record, {"undecoded": reason} if decoding fails, and an empty
 // object for RecordDecoder::none.
-[[nodiscard]] boost::json::object decoded_record(RecordDecoder decoder, const std::optional<ByteView>& key,
-                                                 const std::optional<ByteView>& value);
+[[nodiscard]] boost::json::object decode_record_to_json(RecordDecoder decoder, const std::optional<ByteView>& key,
+                                                        const std::optional<ByteView>& value);
 
 // Decodes a control record to JSON, such as {"type": "commit", ...}. Returns {"undecoded": reason} if decoding fails.
-[[nodiscard]] boost::json::object decoded_control_record(const std::optional<ByteView>& key,
-                                                         const std::optional<ByteView>& value);
+[[nodiscard]] boost::json::object decode_control_record_to_json(const std::optional<ByteView>& key,
+                                                                const std::optional<ByteView>& value);
 
 }  // namespace moldau::cli

@@ -37,7 +37,7 @@ void print_corrupt_ranges(const std::vector<QuarantinedRange>& ranges) {
 }
 
 boost::json::array corrupt_ranges_json(const std::vector<QuarantinedRange>& ranges) {
-  boost::json::array all;
+  boost::json::array entries;
   for (const QuarantinedRange& range : ranges) {
     boost::json::object entry{{"file", range.file},
                               {"position", range.position},
@@ -48,17 +48,18 @@ boost::json::array corrupt_ranges_json(const std::vector<QuarantinedRange>& rang
       entry["last_offset"] = nullptr;
     else
       entry["last_offset"] = range.end_offset.value() - 1;
-    all.push_back(std::move(entry));
+    entries.push_back(std::move(entry));
   }
-  return all;
+  return entries;
 }
 
 ExitCode fail_with_storage_error(const Context& context, const storage::Error& error) {
-  const bool is_usage = error.code == protocol::ErrorCode::invalid_request;
+  const bool is_usage_error = error.code == protocol::ErrorCode::invalid_request;
   print_error(context, error.message,
-              is_usage ? "Specify a partition directory, such as TOPIC-0, and a --to path that does not exist yet"
-                       : "Stop the node that uses the directory, and check that you have read and write permission");
-  return is_usage ? ExitCode::usage : ExitCode::failed;
+              is_usage_error
+                  ? "Specify a partition directory, such as TOPIC-0, and a --to path that does not exist yet"
+                  : "Stop the node that uses the directory, and check that you have read and write permission");
+  return is_usage_error ? ExitCode::usage : ExitCode::failed;
 }
 
 storage::SalvageProgress progress_reporter(Progress& progress) {
@@ -82,22 +83,22 @@ task<void> salvage(runtime::Environment& environment, const Context& context, st
     code = fail_with_storage_error(context, salvaged.error());
     co_return;
   }
-  code = salvaged->skipped.empty() ? ExitCode::ok : ExitCode::corrupt;
+  code = salvaged->skipped_ranges.empty() ? ExitCode::ok : ExitCode::corrupt;
   if (context.is_json) {
     print_json(boost::json::object{{"to", to},
                                    {"segments", salvaged->segments},
                                    {"bytes", salvaged->bytes_copied},
                                    {"first_offset", salvaged->first_offset.value()},
                                    {"end_offset", salvaged->end_offset.value()},
-                                   {"left_out", corrupt_ranges_json(salvaged->skipped)}});
+                                   {"left_out", corrupt_ranges_json(salvaged->skipped_ranges)}});
     co_return;
   }
-  print_corrupt_ranges(salvaged->skipped);
+  print_corrupt_ranges(salvaged->skipped_ranges);
   print(fmt::format("Copied {} segments ({}) to {}; the log end offset is {}. {}\n", salvaged->segments,
                     format_size(salvaged->bytes_copied), to, salvaged->end_offset,
-                    salvaged->skipped.empty()
+                    salvaged->skipped_ranges.empty()
                         ? "No corruption found."
-                        : fmt::format("Skipped {} corrupt range(s), listed above.", salvaged->skipped.size())));
+                        : fmt::format("Skipped {} corrupt range(s), listed above.", salvaged->skipped_ranges.size())));
 }
 
 task<void> repair(runtime::Environment& environment, const Context& context, std::string directory, ExitCode& code) {

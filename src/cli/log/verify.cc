@@ -33,7 +33,8 @@ struct VerifyStats {
 
 // Returns the contents of the segment's index file of the given kind. The result is empty if that index is not in
 // `files` or cannot be read.
-Bytes index_of(const std::vector<LogFile>& files, const LogFile& segment, LogFile::Kind kind, size_t entry_bytes) {
+Bytes read_index_file(const std::vector<LogFile>& files, const LogFile& segment, LogFile::Kind kind,
+                      size_t entry_bytes) {
   for (const LogFile& file : files) {
     if (file.kind != kind || file.base_offset != segment.base_offset) continue;
     const auto mapped = MappedFile::open(file.path);
@@ -44,31 +45,32 @@ Bytes index_of(const std::vector<LogFile>& files, const LogFile& segment, LogFil
 
 // Checks a segment with its offset index and time index. Returns the segment's end offset.
 int64_t check_segment_and_indexes(const std::vector<LogFile>& files, const LogFile& file, ByteView bytes,
-                                  int64_t previous_end, VerifyStats& stats) {
+                                  int64_t previous_end_offset, VerifyStats& stats) {
   const bool is_snapshot = file.path.ends_with(".checkpoint");  // metadata snapshots have no indexes
-  storage::IndexCheck indexes(Offset(file.base_offset),
-                              index_of(files, file, LogFile::Kind::offset_index, storage::OffsetIndex::entry_size),
-                              index_of(files, file, LogFile::Kind::time_index, storage::TimeIndex::entry_size));
-  const CheckedSegment checked =
-      check_segment(file.path, bytes, is_snapshot ? -1 : file.base_offset, is_snapshot ? -1 : previous_end,
+  storage::IndexVerifier indexes(
+      Offset(file.base_offset),
+      read_index_file(files, file, LogFile::Kind::offset_index, storage::OffsetIndex::entry_size),
+      read_index_file(files, file, LogFile::Kind::time_index, storage::TimeIndex::entry_size));
+  const SegmentCheckResult checked =
+      check_segment(file.path, bytes, is_snapshot ? -1 : file.base_offset, is_snapshot ? -1 : previous_end_offset,
                     is_snapshot ? nullptr : &indexes, stats.corruptions);
   ++stats.segments;
   stats.batches += checked.batches;
   stats.records += checked.records;
-  if (is_snapshot) return previous_end;
+  if (is_snapshot) return previous_end_offset;
   const Offset end(std::max(checked.end_offset, file.base_offset));
-  std::vector<storage::CorruptRange> unread;
+  std::vector<storage::CorruptRange> unreadable_ranges;
   if (checked.valid_bytes < bytes.size())
-    unread.push_back(
+    unreadable_ranges.push_back(
         {static_cast<uint32_t>(checked.valid_bytes), static_cast<uint32_t>(bytes.size()), end, Offset(INT64_MAX), {}});
-  indexes.finish(unread, end, Offset(INT64_MAX));
+  indexes.finish(unreadable_ranges, end, Offset(INT64_MAX));
   const auto add_index_error = [&](const char* extension, const std::string& error) {
     if (error.empty()) return;
     stats.corruptions.push_back({std::filesystem::path(file.path).replace_extension(extension).string(), 0, error});
   };
   add_index_error(".index", indexes.offset_index_error());
   add_index_error(".timeindex", indexes.time_index_error());
-  return checked.end_offset >= 0 ? checked.end_offset : previous_end;
+  return checked.end_offset >= 0 ? checked.end_offset : previous_end_offset;
 }
 
 // Checks a transaction index, producer snapshot or checkpoint file using the decoders in storage/. Returns the error,
@@ -91,8 +93,8 @@ std::string verify_other_file(const LogFile& file, ByteView bytes) {
 
 // Checks the files of one directory. `files` must be ordered by base offset, each segment before its indexes.
 void verify_directory(const std::vector<LogFile>& files, VerifyStats& stats, Progress& progress) {
-  int64_t segment_base = -1;
-  int64_t previous_end = -1;
+  int64_t segment_base_offset = -1;
+  int64_t previous_end_offset = -1;
   for (const LogFile& file : files) {
     const auto mapped = MappedFile::open(file.path);
     if (!mapped) {
@@ -101,9 +103,9 @@ void verify_directory(const std::vector<LogFile>& files, VerifyStats& stats, Pro
     }
     const ByteView bytes = mapped->bytes();
     if (file.kind == LogFile::Kind::segment) {
-      previous_end = check_segment_and_indexes(files, file, bytes, previous_end, stats);
-      segment_base = file.base_offset;
-    } else if (file.kind == LogFile::Kind::offset_index && segment_base != file.base_offset) {
+      previous_end_offset = check_segment_and_indexes(files, file, bytes, previous_end_offset, stats);
+      segment_base_offset = file.base_offset;
+    } else if (file.kind == LogFile::Kind::offset_index && segment_base_offset != file.base_offset) {
       stats.corruptions.push_back({file.path, 0, "the index has no segment (.log file)"});
     } else if (const std::string error = verify_other_file(file, bytes); !error.empty()) {
       stats.corruptions.push_back({file.path, 0, error});

@@ -19,7 +19,7 @@ constexpr size_t max_chunks = 8;
 
 }  // namespace
 
-struct LineSource::Shared {
+struct LineSource::SharedState {
   std::mutex mutex;
   std::condition_variable has_space;
   std::deque<std::string> chunks;
@@ -29,11 +29,11 @@ struct LineSource::Shared {
   StopRequest* stop = nullptr;
 };
 
-LineSource::LineSource(int descriptor, StopRequest& stop) : stop_(stop), shared_(std::make_shared<Shared>()) {
+LineSource::LineSource(int descriptor, StopRequest& stop) : stop_(stop), shared_(std::make_shared<SharedState>()) {
   shared_->shard = &runtime::Shard::current();
   shared_->stop = &stop;
-  MOLDAU_ASSERT(::pipe(wake_) == 0);
-  thread_ = std::thread(&LineSource::read_all, shared_, descriptor, wake_[0]);
+  MOLDAU_ASSERT(::pipe(wake_pipe_) == 0);
+  thread_ = std::thread(&LineSource::read_all, shared_, descriptor, wake_pipe_[0]);
 }
 
 LineSource::~LineSource() {
@@ -42,16 +42,16 @@ LineSource::~LineSource() {
     shared_->is_closing = true;
     shared_->has_space.notify_all();
   }
-  ::close(wake_[1]);
+  ::close(wake_pipe_[1]);
   thread_.join();
-  ::close(wake_[0]);
+  ::close(wake_pipe_[0]);
 }
 
-void LineSource::read_all(std::shared_ptr<Shared> shared, int descriptor, int wake_descriptor) {
+void LineSource::read_all(std::shared_ptr<SharedState> shared, int descriptor, int wake_descriptor) {
   while (true) {
-    pollfd watched[2] = {{descriptor, POLLIN, 0}, {wake_descriptor, POLLIN, 0}};
-    if (::poll(watched, 2, -1) < 0 && errno == EINTR) continue;
-    if (watched[1].revents != 0) return;
+    pollfd poll_fds[2] = {{descriptor, POLLIN, 0}, {wake_descriptor, POLLIN, 0}};
+    if (::poll(poll_fds, 2, -1) < 0 && errno == EINTR) continue;
+    if (poll_fds[1].revents != 0) return;
     std::string chunk(chunk_bytes, '\0');
     const ssize_t bytes_read = ::read(descriptor, chunk.data(), chunk.size());
     if (bytes_read < 0 && (errno == EINTR || errno == EAGAIN)) continue;
@@ -70,15 +70,15 @@ void LineSource::read_all(std::shared_ptr<Shared> shared, int descriptor, int wa
 
 task<std::optional<std::string>> LineSource::next() {
   while (!stop_.is_requested) {
-    const size_t end = buffer_.find('\n', scanned_);
+    const size_t end = buffer_.find('\n', scan_position_);
     if (end != std::string::npos) {
-      std::string line = buffer_.substr(start_, end - start_);
-      start_ = scanned_ = end + 1;
+      std::string line = buffer_.substr(line_start_, end - line_start_);
+      line_start_ = scan_position_ = end + 1;
       co_return line;
     }
-    buffer_.erase(0, start_);
-    start_ = 0;
-    scanned_ = buffer_.size();
+    buffer_.erase(0, line_start_);
+    line_start_ = 0;
+    scan_position_ = buffer_.size();
     bool is_eof = false;
     bool has_more = false;
     {
@@ -95,7 +95,7 @@ task<std::optional<std::string>> LineSource::next() {
     if (is_eof) {
       if (buffer_.empty()) co_return std::nullopt;
       std::string line = std::exchange(buffer_, {});
-      scanned_ = 0;
+      scan_position_ = 0;
       co_return line;
     }
     co_await stop_.changed.wait();

@@ -23,15 +23,15 @@ class LineSource {
   task<std::optional<std::string>> next();
 
  private:
-  struct Shared;
-  static void read_all(std::shared_ptr<Shared> shared, int descriptor, int wake_descriptor);
+  struct SharedState;
+  static void read_all(std::shared_ptr<SharedState> shared, int descriptor, int wake_descriptor);
 
   StopRequest& stop_;
-  std::shared_ptr<Shared> shared_;
+  std::shared_ptr<SharedState> shared_;
   std::string buffer_;
-  size_t start_ = 0;    // position of the next line in buffer_
-  size_t scanned_ = 0;  // position at which the search for a newline resumes
-  int wake_[2] = {-1, -1};
+  size_t line_start_ = 0;     // position of the next line in buffer_
+  size_t scan_position_ = 0;  // position at which the search for a newline resumes
+  int wake_pipe_[2] = {-1, -1};
   std::thread thread_;
 };
 

@@ -24,7 +24,7 @@ struct ProduceOptions {
   bool has_null_marker = false;
   std::vector<std::string> headers;
   std::string acks = "all";
-  bool without_idempotence = false;
+  bool disable_idempotence = false;
   std::string codec = "none";
   double rate = 0;
   int32_t partition = -1;
@@ -63,7 +63,8 @@ client::OutgoingRecord record_of(const ProduceOptions& options,
   return record;
 }
 
-void report(const Context& context, const ProduceOptions& options, const ProduceStats& stats, double seconds) {
+void print_produce_summary(const Context& context, const ProduceOptions& options, const ProduceStats& stats,
+                           double seconds) {
   if (context.is_json) {
     print_json(boost::json::object{{"topic", options.topic},
                                    {"written", stats.written},
@@ -79,8 +80,9 @@ void report(const Context& context, const ProduceOptions& options, const Produce
 
 // Warns if a scheduled-delivery header would have no effect on this topic. Skips the check if the user is not
 // authorized to describe the topic's configs.
-task<void> warn_of_ignored_header(const Context& context, const std::string& topic,
-                                  std::vector<std::pair<std::string, std::string>> headers, client::Cluster& cluster) {
+task<void> warn_about_ignored_header(const Context& context, const std::string& topic,
+                                     std::vector<std::pair<std::string, std::string>> headers,
+                                     client::Cluster& cluster) {
   std::erase_if(headers, [](const auto& header) { return !doctor::is_delivery_header(header.first); });
   if (headers.empty()) co_return;
   const auto configs = co_await client::describe_topic_configs(cluster, {topic}, doctor::schedule_config_names());
@@ -97,7 +99,7 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
   // Report a missing topic before the user types the first line.
   const auto topic = co_await cluster.topic(options.topic, producer_options.allow_auto_create);
   if (!topic) co_return fail_with(context, topic.error());
-  co_await warn_of_ignored_header(context, options.topic, headers, cluster);
+  co_await warn_about_ignored_header(context, options.topic, headers, cluster);
   if (::isatty(STDIN_FILENO) == 1 && is_error_terminal())
     fmt::print(stderr, "Producing to {}. Type one record per line; Ctrl-D ends the input.\n", options.topic);
 
@@ -106,14 +108,15 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
   ProduceStats stats;
   Progress progress(!context.is_json && ::isatty(STDIN_FILENO) != 1);
   runtime::Shard& shard = runtime::Shard::current();
-  double due_us = static_cast<double>(shard.now_us());
+  double next_send_us = static_cast<double>(shard.now_us());
   while (!stats.first_error) {
     const std::optional<std::string> line = co_await lines.next();
     if (!line) break;
     if (options.rate > 0) {
       const auto now_us = static_cast<double>(shard.now_us());
-      if (due_us > now_us + 1000) co_await runtime::sleep_ms(static_cast<int64_t>((due_us - now_us) / 1000));
-      due_us = std::max(due_us, now_us - 1e6) + 1e6 / options.rate;
+      if (next_send_us > now_us + 1000)
+        co_await runtime::sleep_ms(static_cast<int64_t>((next_send_us - now_us) / 1000));
+      next_send_us = std::max(next_send_us, now_us - 1e6) + 1e6 / options.rate;
     }
     client::OutgoingRecord record = record_of(options, headers, *line);
     const auto size = static_cast<int64_t>(line->size());
@@ -137,11 +140,11 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
     if (progress.is_due())
       progress.show(fmt::format(
           "{} records, {}, {}/s", format_count(stats.written), format_size(static_cast<uint64_t>(stats.bytes)),
-          format_count(static_cast<int64_t>(static_cast<double>(stats.written) / progress.seconds()))));
+          format_count(static_cast<int64_t>(static_cast<double>(stats.written) / progress.elapsed_seconds()))));
   }
   co_await producer.close();
   progress.clear();
-  report(context, options, stats, progress.seconds());
+  print_produce_summary(context, options, stats, progress.elapsed_seconds());
   if (stats.first_error) co_return fail_with(context, *stats.first_error);
   co_return stop.is_requested ? ExitCode::interrupted : ExitCode::ok;
 }
@@ -164,7 +167,7 @@ std::optional<client::ProducerOptions> producer_options_of(const Context& contex
     return std::nullopt;
   }
   producer.codec = *codec;
-  producer.idempotent = producer.acks == -1 && !options.without_idempotence;
+  producer.idempotent = producer.acks == -1 && !options.disable_idempotence;
   producer.batch_max_bytes = static_cast<size_t>(options.batch_bytes);
   producer.linger_ms = options.linger_ms;
   // An invalid --timeout is reported later, by cluster_options().
@@ -192,7 +195,7 @@ void add_produce(Command app, Context& context) {
       .add_option("-a,--acks", options->acks,
                   "Acknowledgements to wait for: all (in-sync replicas), 1 (the leader) or 0 (none)")
       .show_default();
-  command.add_flag("--no-idempotence", options->without_idempotence,
+  command.add_flag("--no-idempotence", options->disable_idempotence,
                    "Disable idempotence, so that retries may write duplicates (implied by --acks 1 and 0)");
   command.add_option("-z,--codec", options->codec, "Compression: none, gzip, snappy, lz4 or zstd").show_default();
   command.add_option("--rate", options->rate, "Maximum number of records per second").positive();

@@ -4,7 +4,7 @@
 
 namespace moldau::cli {
 
-void add_quota_entity(Command command, QuotaEntityOptions& options) {
+void add_quota_entity_options(Command command, QuotaEntityOptions& options) {
   command.add_option("--user", options.user, "User principal; covers all of its clients");
   command.add_option("--client", options.client, "Client id; with --user, only for that user");
   command.add_option("--ip", options.ip, "An IP address");
@@ -14,24 +14,24 @@ void add_quota_entity(Command command, QuotaEntityOptions& options) {
 }
 
 std::optional<client::QuotaEntity> quota_entity(const Context& context, const QuotaEntityOptions& options) {
-  struct Part {
+  struct EntityComponent {
     const char* type;
     const char* option;
     const std::string& name;
     bool is_default;
   };
-  const Part parts[] = {{"user", "user", options.user, options.every_user},
-                        {"client-id", "client", options.client, options.every_client},
-                        {"ip", "ip", options.ip, options.every_ip}};
+  const EntityComponent components[] = {{"user", "user", options.user, options.every_user},
+                                        {"client-id", "client", options.client, options.every_client},
+                                        {"ip", "ip", options.ip, options.every_ip}};
   client::QuotaEntity entity;
-  for (const Part& part : parts) {
-    if (part.is_default && !part.name.empty()) {
-      print_error(context, fmt::format("--{0} and --every-{0} are mutually exclusive", part.option),
+  for (const EntityComponent& component : components) {
+    if (component.is_default && !component.name.empty()) {
+      print_error(context, fmt::format("--{0} and --every-{0} are mutually exclusive", component.option),
                   "Specify only one of them");
       return std::nullopt;
     }
-    if (part.is_default || !part.name.empty())
-      entity[part.type] = part.is_default ? std::nullopt : std::optional(part.name);
+    if (component.is_default || !component.name.empty())
+      entity[component.type] = component.is_default ? std::nullopt : std::optional(component.name);
   }
   if (!entity.empty()) return entity;
   print_error(context, "no quota entity specified",
@@ -42,11 +42,12 @@ std::optional<client::QuotaEntity> quota_entity(const Context& context, const Qu
 std::string describe_quota_entity(const client::QuotaEntity& entity) {
   std::string text;
   for (const char* type : {"user", "client-id", "ip"}) {
-    const auto part = entity.find(type);
-    if (part == entity.end()) continue;
-    const std::string_view label = part->first == "client-id" ? "client" : std::string_view(part->first);
-    text += fmt::format("{}{}", text.empty() ? "" : ", ",
-                        part->second ? fmt::format("{} {}", label, *part->second) : fmt::format("every {}", label));
+    const auto component = entity.find(type);
+    if (component == entity.end()) continue;
+    const std::string_view label = component->first == "client-id" ? "client" : std::string_view(component->first);
+    text += fmt::format(
+        "{}{}", text.empty() ? "" : ", ",
+        component->second ? fmt::format("{} {}", label, *component->second) : fmt::format("every {}", label));
   }
   return text;
 }

@@ -32,7 +32,7 @@ std::string value_text(const std::string& key, double value) {
 }
 
 task<ExitCode> list_quotas(const Context& context, client::Cluster& cluster) {
-  const auto found = co_await client::quotas(cluster);
+  const auto found = co_await client::describe_client_quotas(cluster);
   if (!found) co_return fail_with(context, found.error());
   tooling::Table table({{"FOR"}, {"QUOTA"}, {"VALUE", tooling::Table::Align::right}});
   boost::json::array json;
@@ -57,13 +57,13 @@ task<ExitCode> list_quotas(const Context& context, client::Cluster& cluster) {
 task<ExitCode> change_quotas(const Context& context, const client::QuotaEntity& entity,
                              std::vector<client::QuotaChange> changes, bool is_dry_run, client::Cluster& cluster) {
   if (changes.empty()) {  // no keys were specified: remove all of the entity's quotas
-    const auto found = co_await client::quotas(cluster);
+    const auto found = co_await client::describe_client_quotas(cluster);
     if (!found) co_return fail_with(context, found.error());
     if (const auto existing = found->find(entity); existing != found->end())
       for (const auto& [key, value] : existing->second) changes.push_back({key, std::nullopt});
   }
   if (!changes.empty()) {
-    const auto changed = co_await client::change_quotas(cluster, entity, changes, is_dry_run);
+    const auto changed = co_await client::alter_client_quotas(cluster, entity, changes, is_dry_run);
     if (!changed) co_return fail_with(context, changed.error());
   }
   if (context.is_json)
@@ -85,7 +85,7 @@ std::optional<double> parse_value(const std::string& key, const std::string& tex
   return error == std::errc{} && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
 }
 
-bool check_key(const Context& context, const client::QuotaEntity& entity, const std::string& key) {
+bool validate_quota_key(const Context& context, const client::QuotaEntity& entity, const std::string& key) {
   const auto table = entity.contains("ip") ? metadata::ConfigTable::ip_quota : metadata::ConfigTable::user_client_quota;
   if (metadata::find_config_key(table, key) != nullptr) return true;
   std::string valid_keys;
@@ -102,13 +102,13 @@ struct QuotaOptions {
   bool is_dry_run = false;
 };
 
-ExitCode run_change(const Context& context, const QuotaOptions& options, bool is_set_command) {
+ExitCode run_quota_change(const Context& context, const QuotaOptions& options, bool is_set_command) {
   const auto entity = quota_entity(context, options.entity);
   if (!entity) return ExitCode::usage;
   std::vector<client::QuotaChange> changes;
   for (const std::string& arg : options.args) {
     const auto pair = is_set_command ? parse_key_value(arg) : std::pair(arg, std::string());
-    if (pair && !check_key(context, *entity, pair->first)) return ExitCode::usage;
+    if (pair && !validate_quota_key(context, *entity, pair->first)) return ExitCode::usage;
     const auto value = pair && is_set_command ? parse_value(pair->first, pair->second) : std::nullopt;
     if (is_set_command && !value) {
       print_error(context, fmt::format("invalid quota '{}'", printable(arg)),
@@ -129,18 +129,19 @@ void add_quota(Command app, Context& context) {
   quota.add_command("list", "List quotas").set_handler([&context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return list_quotas(context, cluster); });
   });
-  const auto add_change = [&](std::string_view name, std::string_view description, std::string_view args_help,
-                              bool is_set_command) {
+  const auto add_change_command = [&](std::string_view name, std::string_view description, std::string_view args_help,
+                                      bool is_set_command) {
     auto options = std::make_shared<QuotaOptions>();
     Command command = quota.add_command(name, description);
-    add_quota_entity(command, options->entity);
+    add_quota_entity_options(command, options->entity);
     Argument argument = command.add_option("quotas", options->args, args_help);
     if (is_set_command) argument.required();
     command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
-    command.set_handler([options, is_set_command, &context] { return run_change(context, *options, is_set_command); });
+    command.set_handler(
+        [options, is_set_command, &context] { return run_quota_change(context, *options, is_set_command); });
   };
-  add_change("set", "Set quotas", "KEY=VALUE, such as producer_byte_rate=10MB", true);
-  add_change("remove", "Remove quotas", "Quota keys to remove (default: all)", false);
+  add_change_command("set", "Set quotas", "KEY=VALUE, such as producer_byte_rate=10MB", true);
+  add_change_command("remove", "Remove quotas", "Quota keys to remove (default: all)", false);
 }
 
 }  // namespace moldau::cli

@@ -20,7 +20,7 @@ struct QuotaEntityOptions {
   bool every_ip = false;
 };
 
-void add_quota_entity(Command command, QuotaEntityOptions& options);
+void add_quota_entity_options(Command command, QuotaEntityOptions& options);
 // Prints an error and returns null if the options conflict or select no entity.
 [[nodiscard]] std::optional<client::QuotaEntity> quota_entity(const Context& context,
                                                               const QuotaEntityOptions& options);

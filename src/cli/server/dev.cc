@@ -35,11 +35,12 @@ constexpr uintmax_t min_tmpfs_bytes = 1 << 30;
 
 // Prefers tmpfs if it has enough space: containers often limit /dev/shm to 64 MB.
 fs::path dev_base_directory() {
-  const fs::path memory = "/dev/shm";
+  const fs::path tmpfs_path = "/dev/shm";
   std::error_code error;
-  const fs::space_info space = fs::space(memory, error);
-  return !error && space.available >= min_tmpfs_bytes && access(memory.c_str(), W_OK) == 0 ? memory
-                                                                                           : fs::temp_directory_path();
+  const fs::space_info space = fs::space(tmpfs_path, error);
+  return !error && space.available >= min_tmpfs_bytes && access(tmpfs_path.c_str(), W_OK) == 0
+             ? tmpfs_path
+             : fs::temp_directory_path();
 }
 
 // Locks a dev broker's directory. A running broker holds this lock, so an unlocked directory is a leftover from a
@@ -79,10 +80,10 @@ bool is_orphaned(pid_t parent) {
 std::jthread exit_with_parent(fs::path directory, pid_t parent) {
   return std::jthread([directory = std::move(directory), parent](const std::stop_token& stop) {
     std::mutex mutex;
-    std::condition_variable_any never;
+    std::condition_variable_any sleep_cv;
     std::unique_lock lock(mutex);
     while (getppid() == parent) {
-      never.wait_for(lock, stop, std::chrono::milliseconds(100), [] { return false; });
+      sleep_cv.wait_for(lock, stop, std::chrono::milliseconds(100), [] { return false; });
       if (stop.stop_requested()) return;
     }
     std::error_code ignored;
@@ -121,17 +122,17 @@ ExitCode run_dev(const DevOptions& options) {
     return ExitCode::usage;
   }
   set_log_level(LogLevel::error);
-  server::RunOptions run;
+  server::RunOptions run_options;
   // Do not start the parent-watching thread any earlier: it must inherit the node's signal mask, or it could receive
   // the shutdown signals that the node waits for.
-  run.on_starting = [directory, parent](server::Node&) -> std::shared_ptr<void> {
+  run_options.on_starting = [directory, parent](server::Node&) -> std::shared_ptr<void> {
     return std::make_shared<std::jthread>(exit_with_parent(directory, parent));
   };
-  run.on_ready = [](server::Node& node) {
+  run_options.on_ready = [](server::Node& node) {
     fmt::print("{}\n", node.listeners()->addresses.front().to_string());
     std::fflush(stdout);
   };
-  const auto outcome = server::run_server(std::move(*config), std::move(run));
+  const auto outcome = server::run_server(std::move(*config), std::move(run_options));
   fs::remove_all(directory, ignored);
   if (outcome) return ExitCode::ok;
   fmt::print(stderr, "moldau: {}\n", outcome.error());

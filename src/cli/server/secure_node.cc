@@ -50,7 +50,7 @@ std::vector<std::string> local_host_names() {
 }
 
 // Generates a random password. It is alphanumeric, so that it never needs quoting.
-std::string new_password() {
+std::string generate_password() {
   std::string text = to_base64(sasl::secure_random(24));
   std::erase_if(text, [](char c) { return c == '+' || c == '/' || c == '='; });
   return text;
@@ -148,8 +148,8 @@ result<SecureNode, std::string> prepare_secure_node(const std::string& directory
   if (error) return fail(fmt::format("cannot create {}: {}", directory.string(), error.message()));
 
   const std::vector<std::string> hosts = local_host_names();
-  const std::string password = new_password();
-  const std::string inter_broker_password = new_password();
+  const std::string password = generate_password();
+  const std::string inter_broker_password = generate_password();
   std::string properties = server_properties(directory, inter_broker_password);
   if (!overrides.empty()) properties += "\n# Settings passed with --override at the first startup.\n";
   for (std::string setting : overrides) {

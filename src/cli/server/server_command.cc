@@ -84,12 +84,12 @@ int run(Arguments& arguments) {
   // DescribeLogDirs and AlterReplicaLogDirs name a directory by its absolute path, as in Kafka.
   for (std::string& path : config->node.logs.log_dirs) make_absolute(path);
   make_absolute(config->node.logs.metadata_log_dir);
-  for (const std::string& note : config->warnings) log_warning("{}", note);
+  for (const std::string& warning : config->warnings) log_warning("{}", warning);
   raise_open_file_limit();
   server::RunOptions options;
   options.on_starting = [loaded_config = *config](server::Node& node) -> std::shared_ptr<void> {
     auto http = loaded_config.node.extensions.http_port ? start_http(node, loaded_config) : nullptr;
-    return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(http, feed_watchdog(node));
+    return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(http, start_watchdog_thread(node));
   };
   options.on_ready = [secure](server::Node& node) {
     const auto listeners = node.listeners();

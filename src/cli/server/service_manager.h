@@ -19,6 +19,6 @@ void notify_service_manager(std::string_view state);
 // Returns null if no watchdog is configured. Releasing the pointer stops the thread, and must happen before the node is
 // destroyed. Call this function only once the environment is running; otherwise, the thread could receive the shutdown
 // signals that the node waits for.
-[[nodiscard]] std::shared_ptr<void> feed_watchdog(server::Node& node);
+[[nodiscard]] std::shared_ptr<void> start_watchdog_thread(server::Node& node);
 
 }  // namespace moldau::cli

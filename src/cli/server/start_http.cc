@@ -13,7 +13,7 @@ namespace moldau::cli {
 
 namespace {
 
-http::HostNames host_names(const metadata::LoadedConfig& config) {
+http::HostNames allowed_host_names(const metadata::LoadedConfig& config) {
   char hostname[256] = "";
   (void)gethostname(hostname, sizeof hostname - 1);
   http::HostNames names{"localhost", lower_case(hostname), lower_case(config.node.extensions.http_host)};
@@ -23,12 +23,12 @@ http::HostNames host_names(const metadata::LoadedConfig& config) {
   return names;
 }
 
-struct Http {
+struct HttpComponents {
   std::unique_ptr<http::MetricsSource> source;
   std::unique_ptr<http::HttpServer> server;    // destroyed before the source that it uses
   std::unique_ptr<http::PageHandler> console;  // destroyed first: it holds server connections
 
-  ~Http() {
+  ~HttpComponents() {
     if (server != nullptr) server->stop();
   }
 };
@@ -37,11 +37,11 @@ struct Http {
 
 std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfig& config) {
   const metadata::MoldauConfig& extensions = config.node.extensions;
-  auto http = std::make_shared<Http>();
+  auto http = std::make_shared<HttpComponents>();
   http->source = server::make_metrics_source(node);
   http->console = console::make_console(node);
   auto server = http::HttpServer::start(extensions.http_host, *extensions.http_port, *http->source,
-                                        std::string(program_version), http->console.get(), host_names(config));
+                                        std::string(program_version), http->console.get(), allowed_host_names(config));
   if (!server) {
     log_warning("cannot start the HTTP server (moldau.http.listener): {}", server.error());
     return nullptr;

@@ -40,8 +40,8 @@ std::string first_formatted_directory(const replicas::DirectorySet& directories)
   return is_formatted(directories.metadata_directory()) ? directories.metadata_directory().path() : "";
 }
 
-task<FormatResult> format_new(runtime::Environment& environment, const metadata::NodeConfig& config,
-                              const replicas::StorageFormat& format, bool ignore_formatted) {
+task<FormatResult> format_new_directories(runtime::Environment& environment, const metadata::NodeConfig& config,
+                                          const replicas::StorageFormat& format, bool ignore_formatted) {
   MOLDAU_CO_TRY(const auto directories, co_await replicas::DirectorySet::open(environment, config, format));
   if (const std::string existing = first_formatted_directory(*directories); !existing.empty() && !ignore_formatted) {
     co_await directories->roll_back();
@@ -54,7 +54,7 @@ task<FormatResult> format_new(runtime::Environment& environment, const metadata:
 
 task<void> format_into(FormatResult& formatted, runtime::Environment& environment, const metadata::NodeConfig& config,
                        const replicas::StorageFormat& storage_format, bool ignore_formatted) {
-  formatted = co_await format_new(environment, config, storage_format, ignore_formatted);
+  formatted = co_await format_new_directories(environment, config, storage_format, ignore_formatted);
 }
 
 void report_formatted(const Context& context, const std::string& cluster_id,

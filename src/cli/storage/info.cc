@@ -17,34 +17,34 @@ namespace moldau::cli {
 namespace {
 
 raft::DirectoryContents inspect_directory(const std::string& directory) {
-  raft::DirectoryContents found;
-  found.directory = directory;
+  raft::DirectoryContents contents;
+  contents.directory = directory;
   std::ifstream file(std::filesystem::path(directory) / raft::meta_properties_file_name, std::ios::binary);
-  if (file) found.meta_properties = std::string(std::istreambuf_iterator<char>(file), {});
-  return found;
+  if (file) contents.meta_properties = std::string(std::istreambuf_iterator<char>(file), {});
+  return contents;
 }
 
 std::vector<raft::DirectoryContents> directories_of(const metadata::LogDirsConfig& logs) {
   std::vector<std::string> paths = logs.log_dirs;
   if (std::ranges::find(paths, logs.metadata_log_dir) == paths.end()) paths.push_back(logs.metadata_log_dir);
-  std::vector<raft::DirectoryContents> found;
-  for (const std::string& path : paths) found.push_back(inspect_directory(path));
-  return found;
+  std::vector<raft::DirectoryContents> contents;
+  for (const std::string& path : paths) contents.push_back(inspect_directory(path));
+  return contents;
 }
 
-ExitCode info(const Context& context, const ConfigSource& source) {
+ExitCode show_storage_info(const Context& context, const ConfigSource& source) {
   const auto config = load_config(source);
   if (!config) return ExitCode::usage;
-  const std::vector<raft::DirectoryContents> found = directories_of(config->node.logs);
+  const std::vector<raft::DirectoryContents> contents = directories_of(config->node.logs);
   const int32_t node_id = config->node.node_id.value();
-  const auto state = raft::classify_directories(found, node_id, std::nullopt);
+  const auto state = raft::classify_directories(contents, node_id, std::nullopt);
   if (!state) {
     print_error(context, state.error(), "");
     return ExitCode::failed;
   }
   tooling::Table table({{"DIRECTORY"}, {"CLUSTER"}, {"DIRECTORY ID"}});
   boost::json::array json;
-  for (const raft::DirectoryContents& entry : found) {
+  for (const raft::DirectoryContents& entry : contents) {
     const auto id = state->directory_ids.find(entry.directory);
     const std::string id_text = id == state->directory_ids.end() ? "-" : id->second.to_string();
     table.add({entry.directory, entry.meta_properties ? state->cluster_id : "not formatted", id_text});
@@ -66,7 +66,7 @@ void add_storage_info(Command storage, Context& context) {
   Command command =
       storage.add_command("info", "Show which log directories are formatted; exit code 1 if any is unformatted");
   command.add_option("-c,--config", source->file, "Node configuration file").required();
-  command.set_handler([source, &context] { return info(context, *source); });
+  command.set_handler([source, &context] { return show_storage_info(context, *source); });
 }
 
 }  // namespace moldau::cli

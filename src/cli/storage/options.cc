@@ -54,11 +54,11 @@ bool has_static_quorum(const metadata::LoadedConfig& config) {
 // (--standalone), and an empty set if the quorum is static or the node joins an existing quorum.
 result<std::optional<Voters>, std::string> initial_voters(const StorageOptions& options,
                                                           const metadata::LoadedConfig& config) {
-  const bool lists_controllers = !options.initial_controllers.empty();
-  if (options.is_standalone + options.has_no_initial_controllers + lists_controllers > 1)
+  const bool has_initial_controllers = !options.initial_controllers.empty();
+  if (options.is_standalone + options.has_no_initial_controllers + has_initial_controllers > 1)
     return fail(std::string("specify only one of --standalone, --initial-controllers and --no-initial-controllers"));
   if (has_static_quorum(config)) {
-    if (!options.is_standalone && !lists_controllers) return Voters{};
+    if (!options.is_standalone && !has_initial_controllers) return Voters{};
     return fail(
         std::string("controller.quorum.voters already defines a static quorum: omit --standalone and "
                     "--initial-controllers, or replace that key with controller.quorum.bootstrap.servers"));
@@ -67,11 +67,11 @@ result<std::optional<Voters>, std::string> initial_voters(const StorageOptions& 
     return fail(
         std::string("--standalone requires the controller role, but this node is only a broker: omit the option"));
   if (options.is_standalone) return std::nullopt;
-  if (config.node.is_controller && !lists_controllers && !options.has_no_initial_controllers)
+  if (config.node.is_controller && !has_initial_controllers && !options.has_no_initial_controllers)
     return fail(std::string(
         "this node is a controller: add --standalone if it is the only controller of a new cluster, "
         "--initial-controllers if there are several, or --no-initial-controllers if it joins an existing cluster"));
-  if (!lists_controllers) return Voters{};
+  if (!has_initial_controllers) return Voters{};
   if (config.node.quorum.controller_listener_names.empty())
     return fail(std::string("--initial-controllers requires a controller listener: set controller.listener.names"));
   return parse_voters(options.initial_controllers, config.node.quorum.controller_listener_names.front());

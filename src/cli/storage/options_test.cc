@@ -48,10 +48,11 @@ TEST(StorageOptions, initial_controllers_become_voters_on_the_controller_listene
 }
 
 TEST(StorageOptions, joining_node_has_no_initial_voters) {
-  const std::vector<raft::Voter> none;
-  EXPECT_EQ(storage_format_of({.cluster_id = "c"}, broker_only)->voters, none);
-  EXPECT_EQ(storage_format_of({.cluster_id = "c", .has_no_initial_controllers = true}, combined_node)->voters, none);
-  EXPECT_EQ(storage_format_of({.cluster_id = "c"}, static_quorum)->voters, none);
+  const std::vector<raft::Voter> no_voters;
+  EXPECT_EQ(storage_format_of({.cluster_id = "c"}, broker_only)->voters, no_voters);
+  EXPECT_EQ(storage_format_of({.cluster_id = "c", .has_no_initial_controllers = true}, combined_node)->voters,
+            no_voters);
+  EXPECT_EQ(storage_format_of({.cluster_id = "c"}, static_quorum)->voters, no_voters);
 }
 
 TEST(StorageOptions, release_and_feature_overrides_determine_the_bootstrap_records) {
@@ -83,10 +84,14 @@ TEST(StorageOptions, invalid_options_get_actionable_errors) {
               HasSubstr("controller.quorum.voters"));
   EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true, .scram_users = {"SCRAM-SHA-256=[name=a]"}}),
               HasSubstr("--add-scram"));
-  for (const char* wrong : {"1@a:9093", "a:9093:JEXY6aqzQY-32P5TStzaFg", "1@a:9093:AAAAAAAAAAAAAAAAAAAAAA", "1"})
-    EXPECT_THAT(error_of({.cluster_id = "c", .initial_controllers = wrong}), HasSubstr("ID@HOST:PORT:DIRECTORY_ID"));
-  for (const char* wrong : {"group.version", "group.version=", "group.version=one", "group.version=1x", "=", ""})
-    EXPECT_THAT(error_of({.cluster_id = "c", .features = {wrong}, .is_standalone = true}), HasSubstr("NAME=LEVEL"));
+  for (const char* invalid_input :
+       {"1@a:9093", "a:9093:JEXY6aqzQY-32P5TStzaFg", "1@a:9093:AAAAAAAAAAAAAAAAAAAAAA", "1"})
+    EXPECT_THAT(error_of({.cluster_id = "c", .initial_controllers = invalid_input}),
+                HasSubstr("ID@HOST:PORT:DIRECTORY_ID"));
+  for (const char* invalid_input :
+       {"group.version", "group.version=", "group.version=one", "group.version=1x", "=", ""})
+    EXPECT_THAT(error_of({.cluster_id = "c", .features = {invalid_input}, .is_standalone = true}),
+                HasSubstr("NAME=LEVEL"));
   EXPECT_THAT(error_of({.cluster_id = "c", .features = {"rocket.version=1"}, .is_standalone = true}),
               HasSubstr("no feature rocket.version"));
 }

@@ -26,8 +26,8 @@ struct TakeOverOptions {
 
 // Whether the voter set is stored in the metadata log (kraft.version=1, KIP-853). A static quorum needs no takeover:
 // restarting the lost controllers on new disks is enough.
-bool uses_dynamic_quorum(const std::filesystem::path& log) {
-  std::ifstream file(log / raft::quorum_state_file_name, std::ios::binary);
+bool uses_dynamic_quorum(const std::filesystem::path& log_directory) {
+  std::ifstream file(log_directory / raft::quorum_state_file_name, std::ios::binary);
   const auto state = raft::read_quorum_state(std::string(std::istreambuf_iterator<char>(file), {}));
   return state && state->data_version >= 1;
 }
@@ -40,36 +40,36 @@ ExitCode take_over(const Context& context, const TakeOverOptions& options) {
     return ExitCode::failed;
   };
   const std::filesystem::path directory = config->node.logs.metadata_log_dir;
-  const std::filesystem::path log = directory / raft::metadata_partition_directory;
-  if (!config->node.is_controller || !std::filesystem::is_directory(log))
+  const std::filesystem::path log_directory = directory / raft::metadata_partition_directory;
+  if (!config->node.is_controller || !std::filesystem::is_directory(log_directory))
     return reject(fmt::format("no controller metadata log found in {}", directory.string()),
                   "Specify the configuration file of a controller whose disk is intact");
   const auto lock = runtime::real::lock_file((directory / ".lock").string());
   if (!lock) return reject(fmt::format("a node is using {}", directory.string()), "Stop the node first");
-  const std::filesystem::path request = log / raft::sole_voter_file_name;
-  const int32_t node = config->node.node_id.value();
+  const std::filesystem::path marker_file = log_directory / raft::sole_voter_file_name;
+  const int32_t node_id = config->node.node_id.value();
   if (options.should_cancel) {
-    std::filesystem::remove(request);
-    print(fmt::format("Controller {} will start normally.\n", node));
+    std::filesystem::remove(marker_file);
+    print(fmt::format("Controller {} will start normally.\n", node_id));
     return ExitCode::ok;
   }
-  if (!uses_dynamic_quorum(log))
+  if (!uses_dynamic_quorum(log_directory))
     return reject("this cluster uses a static quorum (controller.quorum.voters)",
                   "Start the lost controllers with empty disks: nothing else is needed");
   if (!confirm(options.assume_yes,
                fmt::format("At its next startup, controller {} will become the only voter. Metadata "
                            "changes that only the other controllers had will be lost. Take over?",
-                           node)))
+                           node_id)))
     return ExitCode::failed;
-  if (!std::ofstream(request))
-    return reject(fmt::format("cannot write {}: {}", request.string(), std::strerror(errno)),
+  if (!std::ofstream(marker_file))
+    return reject(fmt::format("cannot write {}: {}", marker_file.string(), std::strerror(errno)),
                   "Run this as the user that runs the node");
   print(
       fmt::format("Controller {} will take over at its next startup. Do this on one node only. Then restart the "
                   "remaining brokers,\n"
                   "start the lost controllers with empty disks, and add each of them as a voter:\n"
                   "  moldau cluster add-voter ID\n",
-                  node));
+                  node_id));
   return ExitCode::ok;
 }
 

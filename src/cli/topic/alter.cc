@@ -64,7 +64,7 @@ void add_topic_alter(Command topic, Context& context) {
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.set_handler([options, &context] {
-    auto changes = config_changes(context, options->set, options->unset);
+    auto changes = parse_config_changes(context, options->set, options->unset);
     if (!changes) return ExitCode::usage;
     if (!options->target.empty()) changes->push_back({doctor::schedule_target_config, options->target});
     if (changes->empty() && options->partitions == 0) {

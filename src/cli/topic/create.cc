@@ -25,8 +25,9 @@ struct TopicCreateOptions {
 
 // Creates a schedule topic with the same partition count as its target topic, so that each key maps to the same
 // partition in both topics.
-task<client::client_result<client::CreatedTopic>> create_like_target(client::Cluster& cluster, client::NewTopic topic,
-                                                                     std::string target_name) {
+task<client::client_result<client::CreatedTopic>> create_with_target_partition_count(client::Cluster& cluster,
+                                                                                     client::NewTopic topic,
+                                                                                     std::string target_name) {
   const int64_t deadline_us = cluster.retry_deadline_us();
   auto target = co_await cluster.topic(target_name, false, false);
   while (!target && target.error().code == protocol::ErrorCode::unknown_topic_or_partition) {
@@ -48,7 +49,7 @@ task<ExitCode> create(const Context& context, const TopicCreateOptions& options,
                       client::Cluster& cluster) {
   auto creation = options.target.empty() || options.partitions > 0
                       ? client::create_topic(cluster, std::move(topic))
-                      : create_like_target(cluster, std::move(topic), options.target);
+                      : create_with_target_partition_count(cluster, std::move(topic), options.target);
   const auto created = co_await std::move(creation);
   if (!created) {
     const bool already_exists = created.error().code == protocol::ErrorCode::topic_already_exists;

@@ -18,7 +18,8 @@ struct TopicDeleteOptions {
   bool assume_yes = false;
 };
 
-task<ExitCode> remove(const Context& context, const TopicDeleteOptions& options, client::Cluster& cluster) {
+task<ExitCode> delete_named_topics(const Context& context, const TopicDeleteOptions& options,
+                                   client::Cluster& cluster) {
   ExitCode exit_code = ExitCode::ok;
   for (const std::string& name : options.names) {
     const auto deleted = co_await client::delete_topic(cluster, name);
@@ -47,7 +48,8 @@ void add_topic_delete(Command topic, Context& context) {
   command.set_handler([options, &context] {
     if (!confirm(options->assume_yes, fmt::format("Delete {} with all records?", fmt::join(options->names, ", "))))
       return ExitCode::failed;
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return remove(context, *options, cluster); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return delete_named_topics(context, *options, cluster); });
   });
 }
 

@@ -32,17 +32,20 @@ struct PartitionOffsets {
 // A topic's configs, or nullopt if the user is not authorized to describe them.
 using Settings = std::optional<std::vector<client::ConfigEntry>>;
 
-void show_json(const client::TopicMetadata& topic, const Settings& configs,
-               const std::vector<PartitionOffsets>& offsets, const std::optional<tooling::TopicSchedule>& schedule) {
+void show_topic_json(const client::TopicMetadata& topic, const Settings& configs,
+                     const std::vector<PartitionOffsets>& offsets,
+                     const std::optional<tooling::TopicSchedule>& schedule) {
   boost::json::array partitions;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const auto& partition = topic.partitions[i];
-    const auto list = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
+    const auto to_json_array = [](const std::vector<int32_t>& ids) {
+      return boost::json::array(ids.begin(), ids.end());
+    };
     partitions.push_back(boost::json::object{{"partition", i},
                                              {"leader", partition.leader_id},
                                              {"leader_epoch", partition.leader_epoch},
-                                             {"replicas", list(partition.replicas)},
-                                             {"isr", list(partition.isr)},
+                                             {"replicas", to_json_array(partition.replicas)},
+                                             {"isr", to_json_array(partition.isr)},
                                              {"start_offset", offsets[i].start},
                                              {"end_offset", offsets[i].end}});
   }
@@ -55,8 +58,9 @@ void show_json(const client::TopicMetadata& topic, const Settings& configs,
   print_json(json);
 }
 
-void show(const client::TopicMetadata& topic, const Settings& configs, const std::vector<PartitionOffsets>& offsets,
-          const std::optional<tooling::TopicSchedule>& schedule, bool with_all_settings) {
+void show_topic_text(const client::TopicMetadata& topic, const Settings& configs,
+                     const std::vector<PartitionOffsets>& offsets,
+                     const std::optional<tooling::TopicSchedule>& schedule, bool with_all_settings) {
   print(fmt::format("Topic {}\n  id        {}\n", topic.name, topic.id.to_string()));
   if (schedule) print(fmt::format("  target    {}\n", schedule->target.empty() ? "?" : printable(schedule->target)));
   if (!configs) {
@@ -130,10 +134,10 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
     }
     const auto schedule = co_await tooling::describe_schedule(cluster, topic, configs ? &*configs : nullptr);
     if (context.is_json) {
-      show_json(topic, configs, offsets, schedule);
+      show_topic_json(topic, configs, offsets, schedule);
     } else {
       if (!std::exchange(is_first, false)) print("\n");
-      show(topic, configs, offsets, schedule, options.with_all_settings);
+      show_topic_text(topic, configs, offsets, schedule, options.with_all_settings);
     }
   }
   co_return exit_code;

@@ -22,23 +22,23 @@ using client::OpenTransaction;
 
 // Whether the coordinator still tracks this transaction and will complete it.
 task<client::client_result<bool>> is_tracked_by_coordinator(client::Cluster& cluster,
-                                                            const std::vector<client::ListedTransaction>& listings,
-                                                            const OpenTransaction& open) {
-  const auto found = std::ranges::find(listings, open.producer_id, &client::ListedTransaction::producer_id);
+                                                            const std::vector<client::TransactionListing>& listings,
+                                                            const OpenTransaction& txn) {
+  const auto found = std::ranges::find(listings, txn.producer_id, &client::TransactionListing::producer_id);
   if (found == listings.end()) co_return false;
   MOLDAU_CO_TRY(const auto description, co_await client::describe_transaction(cluster, found->id));
-  co_return description.producer_id == open.producer_id&& std::ranges::find(description.partitions, open.partition) !=
+  co_return description.producer_id == txn.producer_id&& std::ranges::find(description.partitions, txn.partition) !=
       description.partitions.end();
 }
 
 task<ExitCode> find_hanging(const Context& context, int64_t older_than_ms, client::Cluster& cluster) {
-  const auto open = co_await client::open_transactions(cluster);
-  if (!open) co_return fail_with(context, open.error());
+  const auto open_txns = co_await client::list_open_transactions(cluster);
+  if (!open_txns) co_return fail_with(context, open_txns.error());
   const auto listings = co_await client::list_transactions(cluster);
   if (!listings) co_return fail_with(context, listings.error());
   const int64_t now_ms = cluster.environment().wall_clock_ms();
   std::vector<OpenTransaction> hanging;
-  for (const OpenTransaction& txn : *open) {
+  for (const OpenTransaction& txn : *open_txns) {
     if (now_ms - txn.last_timestamp_ms < older_than_ms) continue;
     const auto is_tracked = co_await is_tracked_by_coordinator(cluster, *listings, txn);
     if (!is_tracked) co_return fail_with(context, is_tracked.error());
@@ -80,13 +80,13 @@ struct AbortOptions {
 
 task<ExitCode> abort_hanging(const Context& context, const AbortOptions& options, client::Cluster& cluster) {
   if (const auto topic = co_await cluster.topic(options.topic); !topic) co_return fail_with(context, topic.error());
-  const auto open = co_await client::open_transactions(cluster);
-  if (!open) co_return fail_with(context, open.error());
-  const auto found = std::ranges::find_if(*open, [&](const OpenTransaction& txn) {
+  const auto open_txns = co_await client::list_open_transactions(cluster);
+  if (!open_txns) co_return fail_with(context, open_txns.error());
+  const auto found = std::ranges::find_if(*open_txns, [&](const OpenTransaction& txn) {
     return txn.partition == client::TopicPartition{options.topic, options.partition} &&
            txn.start_offset == options.start_offset;
   });
-  if (found == open->end()) {
+  if (found == open_txns->end()) {
     print_error(context,
                 fmt::format("no open transaction starts at offset {} of {}-{}", options.start_offset, options.topic,
                             options.partition),

@@ -11,10 +11,10 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr int8_t any = 1;
+constexpr int8_t any_code = 1;
 
-Error acl_error(ErrorCode code, std::string_view what, const std::optional<std::string>& detail) {
-  Error error = server_error(code, what, detail.value_or(""));
+Error acl_error(ErrorCode code, std::string_view error_prefix, const std::optional<std::string>& detail) {
+  Error error = server_error(code, error_prefix, detail.value_or(""));
   if (code == ErrorCode::security_disabled)
     error.advice =
         "ACLs need an authorizer: set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer "
@@ -25,16 +25,16 @@ Error acl_error(ErrorCode code, std::string_view what, const std::optional<std::
 }  // namespace
 
 AclFilter any_acl_filter() {
-  return {.resource_type_filter = any,
+  return {.resource_type_filter = any_code,
           .resource_name_filter = std::nullopt,
-          .pattern_type_filter = any,
+          .pattern_type_filter = any_code,
           .principal_filter = std::nullopt,
           .host_filter = std::nullopt,
-          .operation = any,
-          .permission_type = any};
+          .operation = any_code,
+          .permission_type = any_code};
 }
 
-task<client_result<std::vector<Acl>>> find_acls(Cluster& cluster, const AclFilter& filter) {
+task<client_result<std::vector<Acl>>> describe_acls(Cluster& cluster, const AclFilter& filter) {
   protocol::DescribeAclsRequest request;
   request.resource_type_filter = filter.resource_type_filter;
   request.resource_name_filter = filter.resource_name_filter;

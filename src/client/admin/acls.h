@@ -16,7 +16,7 @@ using AclFilter = protocol::DeleteAclsRequest::DeleteAclsFilter;
 // Returns a filter that matches every ACL.
 [[nodiscard]] AclFilter any_acl_filter();
 
-task<client_result<std::vector<Acl>>> find_acls(Cluster& cluster, const AclFilter& filter);
+task<client_result<std::vector<Acl>>> describe_acls(Cluster& cluster, const AclFilter& filter);
 // Returns the error for the first rejected ACL; the others are still created. Creating an existing ACL is not an error.
 task<client_result<>> create_acls(Cluster& cluster, const std::vector<Acl>& acls);
 // Returns the deleted ACLs.

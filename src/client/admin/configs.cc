@@ -51,18 +51,18 @@ protocol::IncrementalAlterConfigsRequest request_for(int8_t type, std::string na
   return request;
 }
 
-client_result<> outcome_of(const protocol::IncrementalAlterConfigsResponse& response, const std::string& what) {
-  for (const auto& altered : response.responses)
-    if (altered.error_code != ErrorCode::none)
-      return fail(
-          server_error(altered.error_code, "cannot change settings of " + what, altered.error_message.value_or("")));
+client_result<> check_alter_configs_response(const protocol::IncrementalAlterConfigsResponse& response,
+                                             const std::string& resource_label) {
+  for (const auto& resource_response : response.responses)
+    if (resource_response.error_code != ErrorCode::none)
+      return fail(server_error(resource_response.error_code, "cannot change settings of " + resource_label,
+                               resource_response.error_message.value_or("")));
   return {};
 }
 
-task<client_result<std::map<std::string, ConfigEntries>>> configs_of(Cluster& cluster, int8_t type,
-                                                                     std::vector<std::string> resources,
-                                                                     std::vector<std::string> names,
-                                                                     std::vector<std::string>* rejected) {
+task<client_result<std::map<std::string, ConfigEntries>>> describe_resource_configs(
+    Cluster& cluster, int8_t type, std::vector<std::string> resources, std::vector<std::string> names,
+    std::vector<std::string>* rejected) {
   std::map<std::string, ConfigEntries> configs;
   if (resources.empty()) co_return configs;
   protocol::DescribeConfigsRequest request;
@@ -104,14 +104,14 @@ task<client_result<std::map<std::string, ConfigEntries>>> describe_topic_configs
                                                                                  std::vector<std::string> topics,
                                                                                  std::vector<std::string> names,
                                                                                  std::vector<std::string>* rejected) {
-  return configs_of(cluster, topic_type, std::move(topics), std::move(names), rejected);
+  return describe_resource_configs(cluster, topic_type, std::move(topics), std::move(names), rejected);
 }
 
 task<client_result<std::map<std::string, ConfigEntries>>> describe_group_configs(Cluster& cluster,
                                                                                  std::vector<std::string> groups,
                                                                                  std::vector<std::string> names,
                                                                                  std::vector<std::string>* rejected) {
-  return configs_of(cluster, group_type, std::move(groups), std::move(names), rejected);
+  return describe_resource_configs(cluster, group_type, std::move(groups), std::move(names), rejected);
 }
 
 task<client_result<ConfigEntries>> fetch_group_config(Cluster& cluster, std::string group) {
@@ -141,14 +141,14 @@ task<client_result<>> alter_broker_configs(Cluster& cluster, std::optional<int32
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await config_broker(cluster, broker_id));
   MOLDAU_CO_TRY(const auto response, co_await broker->call<protocol::IncrementalAlterConfigsResponse>(
                                          request_for(broker_type, name_of(broker_id), std::move(changes), is_dry_run)));
-  co_return outcome_of(response.message, broker_label(broker_id));
+  co_return check_alter_configs_response(response.message, broker_label(broker_id));
 }
 
 task<client_result<>> alter_group_configs(Cluster& cluster, std::string group, std::vector<ConfigChange> changes,
                                           bool is_dry_run) {
   MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::IncrementalAlterConfigsResponse>(
                                          request_for(group_type, group, std::move(changes), is_dry_run)));
-  auto outcome = outcome_of(response.message, "group " + group);
+  auto outcome = check_alter_configs_response(response.message, "group " + group);
   if (!outcome && outcome.error().code == ErrorCode::invalid_config)
     outcome.error().advice = "Group configs are listed on the configuration page of the manual";
   co_return outcome;

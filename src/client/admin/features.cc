@@ -9,7 +9,7 @@ namespace moldau::client {
 
 using protocol::ErrorCode;
 
-task<client_result<std::map<std::string, FeatureState>>> features(Cluster& cluster) {
+task<client_result<std::map<std::string, FeatureState>>> describe_features(Cluster& cluster) {
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.any_broker());
   std::map<std::string, FeatureState> states;
   for (const auto& entry : broker->api_versions().supported_features)
@@ -19,12 +19,12 @@ task<client_result<std::map<std::string, FeatureState>>> features(Cluster& clust
   co_return states;
 }
 
-task<client_result<>> change_features(Cluster& cluster, const std::vector<FeatureChange>& changes, bool is_dry_run) {
+task<client_result<>> update_features(Cluster& cluster, const std::vector<FeatureUpdate>& changes, bool is_dry_run) {
   constexpr int8_t upgrade = 1;
   constexpr int8_t safe_downgrade = 2;
   protocol::UpdateFeaturesRequest request;
   request.validate_only = is_dry_run;
-  for (const FeatureChange& change : changes) {
+  for (const FeatureUpdate& change : changes) {
     auto& update = request.feature_updates.emplace_back();
     update.feature = change.name;
     update.max_version_level = change.level;

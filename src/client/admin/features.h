@@ -15,14 +15,14 @@ struct FeatureState {
   protocol::VersionRange supported;  // as reported by the queried node
 };
 
-task<client_result<std::map<std::string, FeatureState>>> features(Cluster& cluster);
+task<client_result<std::map<std::string, FeatureState>>> describe_features(Cluster& cluster);
 
-struct FeatureChange {
+struct FeatureUpdate {
   std::string name;
   int16_t level = 0;
   bool is_downgrade = false;
 };
 // Applies all changes or none.
-task<client_result<>> change_features(Cluster& cluster, const std::vector<FeatureChange>& changes, bool is_dry_run);
+task<client_result<>> update_features(Cluster& cluster, const std::vector<FeatureUpdate>& changes, bool is_dry_run);
 
 }  // namespace moldau::client

@@ -11,13 +11,14 @@ namespace moldau::client {
 
 using protocol::DescribeLogDirsResponse;
 
-static protocol::DescribeLogDirsRequest all_directories() {
+static protocol::DescribeLogDirsRequest describe_all_log_dirs_request() {
   protocol::DescribeLogDirsRequest request;
   request.topics.reset();
   return request;
 }
 
-static client_result<std::vector<LogDirectoryMetadata>> directories_in(const DescribeLogDirsResponse& response) {
+static client_result<std::vector<LogDirectoryMetadata>> parse_log_dirs_response(
+    const DescribeLogDirsResponse& response) {
   if (response.error_code != protocol::ErrorCode::none)
     return fail(server_error(response.error_code, "cannot list the log directories"));
   std::vector<LogDirectoryMetadata> directories;
@@ -36,15 +37,16 @@ static client_result<std::vector<LogDirectoryMetadata>> directories_in(const Des
   return directories;
 }
 
-task<client_result<std::vector<LogDirectoryMetadata>>> log_directories(Cluster& cluster) {
-  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<DescribeLogDirsResponse>(all_directories()));
-  co_return directories_in(response.message);
+task<client_result<std::vector<LogDirectoryMetadata>>> describe_log_dirs(Cluster& cluster) {
+  MOLDAU_CO_TRY(const auto response,
+                co_await cluster.call_any<DescribeLogDirsResponse>(describe_all_log_dirs_request()));
+  co_return parse_log_dirs_response(response.message);
 }
 
-task<client_result<std::vector<LogDirectoryMetadata>>> log_directories_of(Cluster& cluster, int32_t broker_id) {
+task<client_result<std::vector<LogDirectoryMetadata>>> describe_broker_log_dirs(Cluster& cluster, int32_t broker_id) {
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
-  MOLDAU_CO_TRY(const auto response, co_await broker->call<DescribeLogDirsResponse>(all_directories()));
-  co_return directories_in(response.message);
+  MOLDAU_CO_TRY(const auto response, co_await broker->call<DescribeLogDirsResponse>(describe_all_log_dirs_request()));
+  co_return parse_log_dirs_response(response.message);
 }
 
 task<client_result<>> move_replica(Cluster& cluster, std::string topic, int32_t partition, std::string directory) {

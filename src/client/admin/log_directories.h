@@ -9,7 +9,7 @@
 
 namespace moldau::client {
 
-struct ReplicaInDirectory {
+struct LogDirReplicaInfo {
   std::string topic;
   int32_t partition = 0;
   int64_t size_bytes = 0;
@@ -23,11 +23,11 @@ struct LogDirectoryMetadata {
   int64_t total_bytes = -1;
   int64_t usable_bytes = -1;
   bool is_cordoned = false;  // accepts no new partitions
-  std::vector<ReplicaInDirectory> replicas;
+  std::vector<LogDirReplicaInfo> replicas;
 };
 
-task<client_result<std::vector<LogDirectoryMetadata>>> log_directories(Cluster& cluster);
-task<client_result<std::vector<LogDirectoryMetadata>>> log_directories_of(Cluster& cluster, int32_t broker_id);
+task<client_result<std::vector<LogDirectoryMetadata>>> describe_log_dirs(Cluster& cluster);
+task<client_result<std::vector<LogDirectoryMetadata>>> describe_broker_log_dirs(Cluster& cluster, int32_t broker_id);
 // Starts moving a replica to another log directory on the same broker. Does not wait for the move to finish.
 task<client_result<>> move_replica(Cluster& cluster, std::string topic, int32_t partition, std::string directory);
 

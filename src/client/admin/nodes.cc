@@ -75,15 +75,16 @@ task<client_result<QuorumDescription>> describe_quorum(Cluster& cluster) {
   protocol::DescribeQuorumRequest request;
   request.topics = {{.topic_name = "__cluster_metadata", .partitions = {{.partition_index = 0}}}};
   MOLDAU_CO_TRY(auto response, co_await cluster.call_any<DescribeQuorumResponse>(std::move(request)));
-  constexpr std::string_view what = "cannot describe the metadata quorum";
+  constexpr std::string_view error_prefix = "cannot describe the metadata quorum";
   if (response.message.error_code != ErrorCode::none)
-    co_return fail(server_error(response.message.error_code, what, response.message.error_message.value_or("")));
+    co_return fail(
+        server_error(response.message.error_code, error_prefix, response.message.error_message.value_or("")));
   if (response.message.topics.empty() || response.message.topics.front().partitions.empty())
     co_return fail(Error{.kind = Error::Kind::malformed,
                          .message = "the DescribeQuorum response has no entry for the metadata partition"});
   const auto& partition = response.message.topics.front().partitions.front();
   if (partition.error_code != ErrorCode::none)
-    co_return fail(server_error(partition.error_code, what, partition.error_message.value_or("")));
+    co_return fail(server_error(partition.error_code, error_prefix, partition.error_message.value_or("")));
   co_return QuorumDescription{.leader_id = partition.leader_id,
                               .leader_epoch = partition.leader_epoch,
                               .high_watermark = partition.high_watermark,

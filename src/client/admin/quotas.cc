@@ -9,7 +9,7 @@ namespace moldau::client {
 
 using protocol::ErrorCode;
 
-task<client_result<std::map<QuotaEntity, QuotaValues>>> quotas(Cluster& cluster) {
+task<client_result<std::map<QuotaEntity, QuotaValues>>> describe_client_quotas(Cluster& cluster) {
   MOLDAU_CO_TRY(auto response, co_await cluster.call_any<protocol::DescribeClientQuotasResponse>(
                                    protocol::DescribeClientQuotasRequest{}));
   if (response.message.error_code != ErrorCode::none)
@@ -26,8 +26,8 @@ task<client_result<std::map<QuotaEntity, QuotaValues>>> quotas(Cluster& cluster)
   co_return found;
 }
 
-task<client_result<>> change_quotas(Cluster& cluster, const QuotaEntity& entity,
-                                    const std::vector<QuotaChange>& changes, bool is_dry_run) {
+task<client_result<>> alter_client_quotas(Cluster& cluster, const QuotaEntity& entity,
+                                          const std::vector<QuotaChange>& changes, bool is_dry_run) {
   protocol::AlterClientQuotasRequest request;
   request.validate_only = is_dry_run;
   auto& entry = request.entries.emplace_back();
@@ -36,9 +36,10 @@ task<client_result<>> change_quotas(Cluster& cluster, const QuotaEntity& entity,
     entry.ops.push_back({.key = change.key, .value = change.value.value_or(0), .remove = !change.value});
   MOLDAU_CO_TRY(const auto response,
                 co_await cluster.call_any<protocol::AlterClientQuotasResponse>(std::move(request)));
-  for (const auto& altered : response.message.entries)
-    if (altered.error_code != ErrorCode::none)
-      co_return fail(server_error(altered.error_code, "cannot change the quota", altered.error_message.value_or("")));
+  for (const auto& entry_response : response.message.entries)
+    if (entry_response.error_code != ErrorCode::none)
+      co_return fail(server_error(entry_response.error_code, "cannot change the quota",
+                                  entry_response.error_message.value_or("")));
   co_return client_result<>{};
 }
 

@@ -14,13 +14,13 @@ namespace moldau::client {
 using QuotaEntity = std::map<std::string, std::optional<std::string>>;
 using QuotaValues = std::map<std::string, double>;  // by key, such as producer_byte_rate
 
-task<client_result<std::map<QuotaEntity, QuotaValues>>> quotas(Cluster& cluster);
+task<client_result<std::map<QuotaEntity, QuotaValues>>> describe_client_quotas(Cluster& cluster);
 
 struct QuotaChange {
   std::string key;
   std::optional<double> value;  // null removes the quota
 };
-task<client_result<>> change_quotas(Cluster& cluster, const QuotaEntity& entity,
-                                    const std::vector<QuotaChange>& changes, bool is_dry_run = false);
+task<client_result<>> alter_client_quotas(Cluster& cluster, const QuotaEntity& entity,
+                                          const std::vector<QuotaChange>& changes, bool is_dry_run = false);
 
 }  // namespace moldau::client

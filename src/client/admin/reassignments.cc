@@ -40,16 +40,16 @@ task<client_result<std::vector<Reassignment>>> list_reassignments(Cluster& clust
     for (auto& partition : topic.partitions)
       found.push_back({.partition = {topic.name, partition.partition_index},
                        .replicas = std::move(partition.replicas),
-                       .adding = std::move(partition.adding_replicas),
-                       .removing = std::move(partition.removing_replicas)});
+                       .adding_replicas = std::move(partition.adding_replicas),
+                       .removing_replicas = std::move(partition.removing_replicas)});
   std::ranges::sort(found, {}, &Reassignment::partition);
   co_return found;
 }
 
-static task<client_result<>> reassign_batch(Cluster& cluster, std::span<NewReplicas> targets,
+static task<client_result<>> reassign_batch(Cluster& cluster, std::span<NewPartitionReassignment> targets,
                                             std::vector<PartitionError>& rejected) {
   protocol::AlterPartitionReassignmentsRequest request;
-  for (NewReplicas& target : targets) {
+  for (NewPartitionReassignment& target : targets) {
     if (request.topics.empty() || request.topics.back().name != target.partition.topic)
       request.topics.emplace_back().name = target.partition.topic;
     request.topics.back().partitions.push_back(
@@ -68,10 +68,11 @@ static task<client_result<>> reassign_batch(Cluster& cluster, std::span<NewRepli
   co_return client_result<>{};
 }
 
-task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std::vector<NewReplicas> targets) {
-  std::ranges::sort(targets, {}, &NewReplicas::partition);
+task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster,
+                                                          std::vector<NewPartitionReassignment> targets) {
+  std::ranges::sort(targets, {}, &NewPartitionReassignment::partition);
   std::vector<PartitionError> rejected;
-  for (std::span<NewReplicas> rest = targets; !rest.empty();) {
+  for (std::span<NewPartitionReassignment> rest = targets; !rest.empty();) {
     const size_t count = std::min(rest.size(), max_partitions_per_request);
     MOLDAU_CO_CHECK(co_await reassign_batch(cluster, rest.first(count), rejected));
     rest = rest.subspan(count);
@@ -79,7 +80,7 @@ task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std:
   co_return rejected;
 }
 
-task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster, Election election,
+task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster, ElectionType election,
                                                                std::vector<TopicPartition> partitions) {
   std::ranges::sort(partitions);
   protocol::ElectLeadersRequest request;
@@ -101,7 +102,7 @@ task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster,
   co_return failed;
 }
 
-task<client_result<std::vector<int32_t>>> last_in_sync(Cluster& cluster, TopicPartition partition) {
+task<client_result<std::vector<int32_t>>> last_known_in_sync_replicas(Cluster& cluster, TopicPartition partition) {
   protocol::DescribeTopicPartitionsRequest request;
   request.topics.emplace_back().name = partition.topic;
   request.response_partition_limit = 1;

@@ -13,11 +13,11 @@ namespace moldau::client {
 struct Reassignment {
   TopicPartition partition;
   std::vector<int32_t> replicas;  // both old and new replicas
-  std::vector<int32_t> adding;
-  std::vector<int32_t> removing;
+  std::vector<int32_t> adding_replicas;
+  std::vector<int32_t> removing_replicas;
 };
 
-struct NewReplicas {
+struct NewPartitionReassignment {
   TopicPartition partition;
   std::optional<std::vector<int32_t>> replicas;  // the preferred leader first; null cancels a reassignment
 };
@@ -27,18 +27,19 @@ struct PartitionError {
   Error error;
 };
 
-enum class Election : int8_t { preferred = 0, unclean = 1 };  // as in ElectLeaders
+enum class ElectionType : int8_t { preferred = 0, unclean = 1 };  // as in ElectLeaders
 
 // Lists the reassignments in progress, sorted by partition.
 task<client_result<std::vector<Reassignment>>> list_reassignments(Cluster& cluster);
 // Starts or cancels reassignments, and returns those that were rejected.
-task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std::vector<NewReplicas> targets);
+task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster,
+                                                          std::vector<NewPartitionReassignment> targets);
 // Returns the partitions whose election failed. ELECTION_NOT_NEEDED does not count as a failure.
-task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster, Election election,
+task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster, ElectionType election,
                                                                std::vector<TopicPartition> partitions);
 
 // Returns the replicas that had all acknowledged records when they were last seen: the ISR and the eligible leader
 // replicas (ELR, KIP-966). If both are empty, returns the last known ELR.
-task<client_result<std::vector<int32_t>>> last_in_sync(Cluster& cluster, TopicPartition partition);
+task<client_result<std::vector<int32_t>>> last_known_in_sync_replicas(Cluster& cluster, TopicPartition partition);
 
 }  // namespace moldau::client

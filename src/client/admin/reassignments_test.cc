@@ -72,7 +72,7 @@ TEST(Reassignments, groups_partitions_by_topic_and_returns_rejected_partitions) 
 
 TEST(Reassignments, large_reassignment_is_split_into_several_requests) {
   CannedBroker<AlterPartitionReassignmentsResponse> broker;
-  std::vector<NewReplicas> targets;
+  std::vector<NewPartitionReassignment> targets;
   for (int32_t index = 0; index < 12'000; ++index) targets.push_back({{"a", index}, {{1}}});
   const auto result =
       broker.run<std::vector<PartitionError>>([&](Cluster& cluster) { return reassign(cluster, targets); });
@@ -97,7 +97,7 @@ TEST(Reassignments, election_not_needed_is_not_a_failure) {
     result.error_code = code;
   }
   const auto failed = broker.run<std::vector<PartitionError>>(
-      [](Cluster& cluster) { return elect_leaders(cluster, Election::preferred, {{"a", 0}, {"a", 1}, {"a", 2}}); });
+      [](Cluster& cluster) { return elect_leaders(cluster, ElectionType::preferred, {{"a", 0}, {"a", 1}, {"a", 2}}); });
   ASSERT_TRUE(failed);
   ASSERT_EQ(failed->size(), 1U);
   EXPECT_EQ(failed->front().partition.partition, 2);
@@ -111,7 +111,7 @@ TEST(Reassignments, last_known_in_sync_replicas_prefers_elr_over_last_known_elr)
   partition.partition_index = 3;
   partition.eligible_leader_replicas = {2};
   partition.last_known_elr = {1};
-  const auto query = [](Cluster& cluster) { return last_in_sync(cluster, {"a", 3}); };
+  const auto query = [](Cluster& cluster) { return last_known_in_sync_replicas(cluster, {"a", 3}); };
   EXPECT_THAT(broker.run<std::vector<int32_t>>(query).value(), ElementsAre(2));
   partition.eligible_leader_replicas.reset();
   EXPECT_THAT(broker.run<std::vector<int32_t>>(query).value(), ElementsAre(1));

@@ -33,12 +33,13 @@ Error with_unknown_outcome(Error error) {
 
 task<client_result<int64_t>> cancel_at_leader(Cluster& cluster, const TopicPartition& partition, int64_t from,
                                               int64_t end) {
-  const std::string what = "cannot cancel records of " + name_of(partition);
+  const std::string error_prefix = "cannot cancel records of " + name_of(partition);
   MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster.topic(partition.topic, false, false));
   const auto index = static_cast<size_t>(partition.partition);
-  if (index >= topic->partitions.size()) co_return fail(server_error(ErrorCode::unknown_topic_or_partition, what));
+  if (index >= topic->partitions.size())
+    co_return fail(server_error(ErrorCode::unknown_topic_or_partition, error_prefix));
   const int32_t leader_id = topic->partitions[index].leader_id;
-  if (leader_id < 0) co_return fail(server_error(ErrorCode::leader_not_available, what));
+  if (leader_id < 0) co_return fail(server_error(ErrorCode::leader_not_available, error_prefix));
   MOLDAU_CO_TRY(const BrokerPtr leader, co_await cluster.broker(leader_id));
   protocol::DeleteRecordsRequest request;
   request.timeout_ms = static_cast<int32_t>(std::min<int64_t>(cluster.options().retry_timeout_ms, INT32_MAX));
@@ -56,7 +57,7 @@ task<client_result<int64_t>> cancel_at_leader(Cluster& cluster, const TopicParti
   // topic instead rejects every DeleteRecords request with POLICY_VIOLATION.
   if (response.error_code == ErrorCode::none || response.error_code == ErrorCode::policy_violation)
     co_return fail(not_schedule_topic_error(partition));
-  const Error error = server_error(response.error_code, what);
+  const Error error = server_error(response.error_code, error_prefix);
   co_return fail(error.code == ErrorCode::request_timed_out ? with_unknown_outcome(error) : Error(error));
 }
 

@@ -9,7 +9,7 @@ namespace moldau::client {
 namespace {
 
 // The leader fails the first request with `error`, and cancels 7 records on the second.
-client_result<int64_t> cancel_after(protocol::ErrorCode error) {
+client_result<int64_t> cancel_with_initial_error(protocol::ErrorCode error) {
   ScriptedEnvironment environment([&](ScriptedConnection& connection, const ScriptedRequest& request) {
     if (request.key == protocol::ApiKey::api_versions) return connection.respond(request, all_api_versions());
     if (request.key == protocol::ApiKey::metadata) return connection.respond(request, single_topic_metadata({}));
@@ -29,13 +29,13 @@ client_result<int64_t> cancel_after(protocol::ErrorCode error) {
 }
 
 TEST(CancelPendingRecords, is_retried_after_a_leader_change) {
-  const auto count = cancel_after(protocol::ErrorCode::not_leader_or_follower);
+  const auto count = cancel_with_initial_error(protocol::ErrorCode::not_leader_or_follower);
   ASSERT_TRUE(count);
   EXPECT_EQ(*count, 7);
 }
 
 TEST(CancelPendingRecords, reports_an_unknown_outcome) {
-  const auto count = cancel_after(protocol::ErrorCode::request_timed_out);
+  const auto count = cancel_with_initial_error(protocol::ErrorCode::request_timed_out);
   ASSERT_FALSE(count);
   EXPECT_THAT(count.error().advice, ::testing::HasSubstr("may or may not"));
 }

@@ -11,7 +11,7 @@ namespace moldau::client {
 
 using protocol::ErrorCode;
 
-task<client_result<std::map<std::string, std::vector<ScramCredentialInfo>>>> scram_users(Cluster& cluster) {
+task<client_result<std::map<std::string, std::vector<ScramCredentialInfo>>>> describe_scram_users(Cluster& cluster) {
   protocol::DescribeUserScramCredentialsRequest request;
   request.users = std::nullopt;
   MOLDAU_CO_TRY(const auto response,
@@ -26,7 +26,8 @@ task<client_result<std::map<std::string, std::vector<ScramCredentialInfo>>>> scr
   co_return users;
 }
 
-static task<client_result<>> alter(Cluster& cluster, protocol::AlterUserScramCredentialsRequest request) {
+static task<client_result<>> alter_scram_credentials(Cluster& cluster,
+                                                     protocol::AlterUserScramCredentialsRequest request) {
   MOLDAU_CO_TRY(const auto response,
                 co_await cluster.call_any<protocol::AlterUserScramCredentialsResponse>(std::move(request)));
   for (const auto& result : response.message.results)
@@ -36,8 +37,8 @@ static task<client_result<>> alter(Cluster& cluster, protocol::AlterUserScramCre
   co_return client_result<>{};
 }
 
-task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::string password,
-                                     ScramCredentialInfo credential) {
+task<client_result<>> upsert_scram_user(Cluster& cluster, std::string user, std::string password,
+                                        ScramCredentialInfo credential) {
   protocol::AlterUserScramCredentialsRequest request;
   auto& upsertion = request.upsertions.emplace_back();
   upsertion.name = std::move(user);
@@ -46,7 +47,7 @@ task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::st
   upsertion.salt = sasl::scram_salt();
   upsertion.salted_password =
       sasl::salt_password(credential.mechanism, password, upsertion.salt, credential.iterations);
-  return alter(cluster, std::move(request));
+  return alter_scram_credentials(cluster, std::move(request));
 }
 
 task<client_result<>> remove_scram_user(Cluster& cluster, std::string user, sasl::ScramMechanism mechanism) {
@@ -54,7 +55,7 @@ task<client_result<>> remove_scram_user(Cluster& cluster, std::string user, sasl
   auto& deletion = request.deletions.emplace_back();
   deletion.name = std::move(user);
   deletion.mechanism = static_cast<int8_t>(mechanism);
-  return alter(cluster, std::move(request));
+  return alter_scram_credentials(cluster, std::move(request));
 }
 
 }  // namespace moldau::client

@@ -17,10 +17,10 @@ struct ScramCredentialInfo {
 };
 
 // Returns the SCRAM mechanisms and iteration counts of all users, keyed by user name.
-task<client_result<std::map<std::string, std::vector<ScramCredentialInfo>>>> scram_users(Cluster& cluster);
+task<client_result<std::map<std::string, std::vector<ScramCredentialInfo>>>> describe_scram_users(Cluster& cluster);
 // Creates the user, or replaces the user's password. Only the salted password is sent to the broker.
-task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::string password,
-                                     ScramCredentialInfo credential);
+task<client_result<>> upsert_scram_user(Cluster& cluster, std::string user, std::string password,
+                                        ScramCredentialInfo credential);
 task<client_result<>> remove_scram_user(Cluster& cluster, std::string user, sasl::ScramMechanism mechanism);
 
 }  // namespace moldau::client

@@ -48,15 +48,16 @@ task<client_result<CreatedTopic>> create_topic(Cluster& cluster, NewTopic topic)
   }
   MOLDAU_CO_TRY(auto response, co_await cluster.call_any<protocol::CreateTopicsResponse>(std::move(request)));
   if (response.message.topics.empty()) co_return fail(missing_topic_error(topic.name));
-  auto& created = response.message.topics.front();
-  if (created.error_code != ErrorCode::none) {
-    co_return fail(server_error(created.error_code, fmt::format("cannot create topic {}", topic.name),
-                                text_of(created.error_message)));
+  auto& topic_result = response.message.topics.front();
+  if (topic_result.error_code != ErrorCode::none) {
+    co_return fail(server_error(topic_result.error_code, fmt::format("cannot create topic {}", topic.name),
+                                text_of(topic_result.error_message)));
   }
-  CreatedTopic created_topic{
-      .id = created.topic_id, .partitions = created.num_partitions, .replication_factor = created.replication_factor};
-  if (created.configs)
-    for (auto& config : *created.configs)
+  CreatedTopic created_topic{.id = topic_result.topic_id,
+                             .partitions = topic_result.num_partitions,
+                             .replication_factor = topic_result.replication_factor};
+  if (topic_result.configs)
+    for (auto& config : *topic_result.configs)
       created_topic.configs.push_back({.name = std::move(config.name),
                                        .value = std::move(config.value),
                                        .source = static_cast<ConfigEntry::Source>(config.config_source),
@@ -72,11 +73,11 @@ task<client_result<>> delete_topic(Cluster& cluster, std::string name) {
   request.topic_names = {name};
   MOLDAU_CO_TRY(auto response, co_await cluster.call_any<protocol::DeleteTopicsResponse>(std::move(request)));
   if (response.message.responses.empty()) co_return fail(missing_topic_error(name));
-  const auto& deleted = response.message.responses.front();
+  const auto& topic_result = response.message.responses.front();
   cluster.invalidate_topic(name);
-  if (deleted.error_code != ErrorCode::none) {
-    co_return fail(
-        server_error(deleted.error_code, fmt::format("cannot delete topic {}", name), text_of(deleted.error_message)));
+  if (topic_result.error_code != ErrorCode::none) {
+    co_return fail(server_error(topic_result.error_code, fmt::format("cannot delete topic {}", name),
+                                text_of(topic_result.error_message)));
   }
   co_return client_result<>{};
 }
@@ -140,10 +141,10 @@ task<client_result<>> alter_topic_configs(Cluster& cluster, std::string name, st
   MOLDAU_CO_TRY(auto response,
                 co_await cluster.call_any<protocol::IncrementalAlterConfigsResponse>(std::move(request)));
   if (response.message.responses.empty()) co_return fail(missing_topic_error(name));
-  const auto& altered = response.message.responses.front();
-  if (altered.error_code != ErrorCode::none) {
-    co_return fail(server_error(altered.error_code, fmt::format("cannot change settings of topic {}", name),
-                                text_of(altered.error_message)));
+  const auto& resource_response = response.message.responses.front();
+  if (resource_response.error_code != ErrorCode::none) {
+    co_return fail(server_error(resource_response.error_code, fmt::format("cannot change settings of topic {}", name),
+                                text_of(resource_response.error_message)));
   }
   co_return client_result<>{};
 }

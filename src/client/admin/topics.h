@@ -25,8 +25,8 @@ struct ConfigEntry {
     topic = 1,
     broker_dynamic = 2,
     cluster_dynamic = 3,
-    file = 4,
-    fallback = 5,
+    static_broker_config = 4,
+    default_config = 5,
     group = 8
   };
   std::string name;

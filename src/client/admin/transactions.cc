@@ -19,9 +19,9 @@ namespace moldau::client {
 
 using protocol::ErrorCode;
 
-static task<client_result<std::vector<ListedTransaction>>> list_transactions_at(
+static task<client_result<std::vector<TransactionListing>>> list_transactions_on_brokers(
     Cluster& cluster, const protocol::MetadataResponse& metadata) {
-  std::vector<ListedTransaction> transactions;
+  std::vector<TransactionListing> transactions;
   for (const auto& broker : metadata.brokers) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
     MOLDAU_CO_TRY(auto response,
@@ -29,24 +29,23 @@ static task<client_result<std::vector<ListedTransaction>>> list_transactions_at(
     if (response.message.error_code != ErrorCode::none)
       co_return fail(server_error(response.message.error_code,
                                   fmt::format("cannot list the transactions at {}", connection->address())));
-    for (auto& listed : response.message.transaction_states)
-      transactions.push_back({.id = std::move(listed.transactional_id),
-                              .state = std::move(listed.transaction_state),
-                              .producer_id = listed.producer_id,
+    for (auto& listing : response.message.transaction_states)
+      transactions.push_back({.id = std::move(listing.transactional_id),
+                              .state = std::move(listing.transaction_state),
+                              .producer_id = listing.producer_id,
                               .coordinator = broker.node_id});
   }
-  std::ranges::sort(transactions, {}, &ListedTransaction::id);
+  std::ranges::sort(transactions, {}, &TransactionListing::id);
   co_return transactions;
 }
 
-task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& cluster) {
-  return query_brokers(cluster, std::vector<std::string>{}, list_transactions_at);
+task<client_result<std::vector<TransactionListing>>> list_transactions(Cluster& cluster) {
+  return query_brokers(cluster, std::vector<std::string>{}, list_transactions_on_brokers);
 }
 
 // FindCoordinator would auto-create the __transaction_state topic as a side effect, so query every broker instead.
-static task<client_result<TransactionDescription>> describe_transaction_at(Cluster& cluster,
-                                                                           const protocol::MetadataResponse& metadata,
-                                                                           std::string transactional_id) {
+static task<client_result<TransactionDescription>> describe_transaction_on_brokers(
+    Cluster& cluster, const protocol::MetadataResponse& metadata, std::string transactional_id) {
   protocol::DescribeTransactionsRequest request;
   request.transactional_ids = {transactional_id};
   for (const auto& broker : metadata.brokers) {
@@ -75,11 +74,11 @@ static task<client_result<TransactionDescription>> describe_transaction_at(Clust
 task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id) {
   return query_brokers(cluster, std::vector<std::string>{},
                        [id = std::move(transactional_id)](Cluster& target, const auto& metadata) {
-                         return describe_transaction_at(target, metadata, id);
+                         return describe_transaction_on_brokers(target, metadata, id);
                        });
 }
 
-static task<client_result<std::vector<OpenTransaction>>> open_transactions_at(
+static task<client_result<std::vector<OpenTransaction>>> list_open_transactions_on_leaders(
     Cluster& cluster, const protocol::MetadataResponse& metadata) {
   std::map<int32_t, protocol::DescribeProducersRequest> by_leader;
   for (const auto& topic : metadata.topics)
@@ -89,7 +88,7 @@ static task<client_result<std::vector<OpenTransaction>>> open_transactions_at(
       if (topics.empty() || topics.back().name != *topic.name) topics.emplace_back().name = *topic.name;
       topics.back().partition_indexes.push_back(partition.partition_index);
     }
-  std::vector<OpenTransaction> open;
+  std::vector<OpenTransaction> transactions;
   for (auto& [leader, request] : by_leader) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(leader));
     MOLDAU_CO_TRY(auto response, co_await connection->call<protocol::DescribeProducersResponse>(std::move(request)));
@@ -97,19 +96,19 @@ static task<client_result<std::vector<OpenTransaction>>> open_transactions_at(
       for (const auto& partition : topic.partitions)
         for (const auto& producer : partition.active_producers)
           if (producer.current_txn_start_offset >= 0)
-            open.push_back({.partition = {topic.name, partition.partition_index},
-                            .start_offset = producer.current_txn_start_offset,
-                            .last_timestamp_ms = producer.last_timestamp,
-                            .producer_id = producer.producer_id,
-                            .producer_epoch = producer.producer_epoch,
-                            .coordinator_epoch = producer.coordinator_epoch});
+            transactions.push_back({.partition = {topic.name, partition.partition_index},
+                                    .start_offset = producer.current_txn_start_offset,
+                                    .last_timestamp_ms = producer.last_timestamp,
+                                    .producer_id = producer.producer_id,
+                                    .producer_epoch = producer.producer_epoch,
+                                    .coordinator_epoch = producer.coordinator_epoch});
   }
-  std::ranges::sort(open, {}, &OpenTransaction::partition);
-  co_return open;
+  std::ranges::sort(transactions, {}, &OpenTransaction::partition);
+  co_return transactions;
 }
 
-task<client_result<std::vector<OpenTransaction>>> open_transactions(Cluster& cluster) {
-  return query_brokers(cluster, std::nullopt, open_transactions_at);
+task<client_result<std::vector<OpenTransaction>>> list_open_transactions(Cluster& cluster) {
+  return query_brokers(cluster, std::nullopt, list_open_transactions_on_leaders);
 }
 
 task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transaction) {

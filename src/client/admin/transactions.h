@@ -8,7 +8,7 @@
 
 namespace moldau::client {
 
-struct ListedTransaction {
+struct TransactionListing {
   std::string id;     // the transactional id
   std::string state;  // Empty, Ongoing, PrepareCommit, ...
   int64_t producer_id = -1;
@@ -37,11 +37,11 @@ struct OpenTransaction {
 };
 
 // Lists the transactions on all brokers, sorted by id.
-task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& cluster);
+task<client_result<std::vector<TransactionListing>>> list_transactions(Cluster& cluster);
 // Fails with TRANSACTIONAL_ID_NOT_FOUND if no coordinator knows the transactional id.
 task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id);
 // Lists the open transactions in all topics, sorted by partition.
-task<client_result<std::vector<OpenTransaction>>> open_transactions(Cluster& cluster);
+task<client_result<std::vector<OpenTransaction>>> list_open_transactions(Cluster& cluster);
 // Aborts a hanging transaction by writing an abort marker directly to its partition, bypassing the coordinator. Other
 // partitions of the transaction are not affected.
 task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transaction);

@@ -75,22 +75,23 @@ task<client_result<AnyRequest>> build_add_voter_request(Cluster& cluster, int32_
                                "Use kafka-metadata-quorum add-controller"));
 
   const auto& listener = leader->listeners.front();
-  runtime::Scope reader;
-  const auto connection = co_await BrokerConnection::open(cluster.environment(), reader,
+  runtime::Scope reader_scope;
+  const auto connection = co_await BrokerConnection::open(cluster.environment(), reader_scope,
                                                           {listener.host, static_cast<uint16_t>(listener.port)});
   if (!connection) {
-    co_await reader.join();
+    co_await reader_scope.join();
     co_return fail(connection.error());
   }
   protocol::DescribeClusterRequest request;
   request.endpoint_type = controllers_endpoint;
   auto controllers = co_await (*connection)->call<protocol::DescribeClusterResponse>(std::move(request));
   (*connection)->close();
-  co_await reader.join();
+  co_await reader_scope.join();
   if (!controllers) co_return fail(std::move(controllers).error());
-  const auto& known = controllers->message.brokers;
-  const auto added = std::ranges::find_if(known, [&](const auto& node) { return node.broker_id == node_id; });
-  if (added == known.end())
+  const auto& controller_nodes = controllers->message.brokers;
+  const auto new_voter =
+      std::ranges::find_if(controller_nodes, [&](const auto& node) { return node.broker_id == node_id; });
+  if (new_voter == controller_nodes.end())
     co_return fail(voter_error(fmt::format("node {} is not a controller", node_id),
                                "Only a node with controller in process.roles can become a voter",
                                Error::Kind::timed_out));
@@ -100,15 +101,15 @@ task<client_result<AnyRequest>> build_add_voter_request(Cluster& cluster, int32_
   add_request.timeout_ms = change_timeout_ms;
   add_request.voter_id = node_id;
   add_request.voter_directory_id = observer->replica_directory_id;
-  add_request.listeners.push_back({listener.name, added->host, static_cast<uint16_t>(added->port), {}});
+  add_request.listeners.push_back({listener.name, new_voter->host, static_cast<uint16_t>(new_voter->port), {}});
   co_return AnyRequest(std::move(add_request));
 }
 
 template <class Response>
-task<client_result<>> send_voter_change(Cluster& cluster, AnyRequest request, std::string what) {
+task<client_result<>> send_voter_change(Cluster& cluster, AnyRequest request, std::string error_prefix) {
   MOLDAU_CO_TRY(const auto decoded, co_await cluster.call_any<Response>(std::move(request), change_timeout_ms));
   if (decoded.message.error_code == ErrorCode::none) co_return client_result<>{};
-  Error error = server_error(decoded.message.error_code, what, decoded.message.error_message.value_or(""));
+  Error error = server_error(decoded.message.error_code, error_prefix, decoded.message.error_message.value_or(""));
   error.advice.clear();  // the broker's message already includes advice
   co_return fail(std::move(error));
 }

@@ -46,7 +46,7 @@ ConsumerGroupHeartbeatRequest ConsumerMembership::next_heartbeat() const {
 
 // Does not use Cluster::call_coordinator, which would resend an incremental heartbeat. After a lost response, the next
 // heartbeat must include all fields (KIP-848).
-task<client_result<ConsumerMembership::Response>> ConsumerMembership::send_once() {
+task<client_result<ConsumerMembership::Response>> ConsumerMembership::send_heartbeat() {
   MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster_.coordinator(options_.group_id));
   auto decoded = co_await coordinator->call<Response>(next_heartbeat());
   if (!decoded) co_return fail(std::move(decoded).error());
@@ -56,13 +56,13 @@ task<client_result<ConsumerMembership::Response>> ConsumerMembership::send_once(
   co_return std::move(decoded->message);
 }
 
-task<client_result<ConsumerMembership::Change>> ConsumerMembership::keep_alive() {
+task<client_result<ConsumerMembership::AssignmentChange>> ConsumerMembership::maybe_heartbeat() {
   const bool is_due = runtime::Shard::current().now_us() - last_heartbeat_us_ >= heartbeat_interval_ms_ * 1000;
-  if (epoch_ > 0 && !needs_full_heartbeat_ && !owned_changed_ && !is_due) co_return Change::none;
+  if (epoch_ > 0 && !needs_full_heartbeat_ && !owned_changed_ && !is_due) co_return AssignmentChange::none;
   const int64_t deadline_us = cluster_.retry_deadline_us();
   while (true) {
     const int64_t sent_us = runtime::Shard::current().now_us();
-    auto response = co_await send_once();
+    auto response = co_await send_heartbeat();
     if (response) {
       if (response->error_code == ErrorCode::none) last_heartbeat_us_ = sent_us;
       co_return co_await handle_response(*response);
@@ -74,7 +74,8 @@ task<client_result<ConsumerMembership::Change>> ConsumerMembership::keep_alive()
   }
 }
 
-task<client_result<ConsumerMembership::Change>> ConsumerMembership::handle_response(const Response& response) {
+task<client_result<ConsumerMembership::AssignmentChange>> ConsumerMembership::handle_response(
+    const Response& response) {
   if (is_membership_lost(response.error_code) && epoch_ > 0) co_return reset_membership();
   if (response.error_code != ErrorCode::none)
     co_return fail(server_error(response.error_code, "ConsumerGroupHeartbeat failed for group " + options_.group_id,
@@ -90,15 +91,15 @@ task<client_result<ConsumerMembership::Change>> ConsumerMembership::handle_respo
     needs_full_heartbeat_ = !resolved;  // the response to a full heartbeat repeats the assignment
     if (!resolved) co_return fail(std::move(resolved).error());
   }
-  co_return assigned_ == owned_ ? Change::none : Change::assigned;
+  co_return assigned_ == owned_ ? AssignmentChange::none : AssignmentChange::assigned;
 }
 
-ConsumerMembership::Change ConsumerMembership::reset_membership() {
+ConsumerMembership::AssignmentChange ConsumerMembership::reset_membership() {
   epoch_ = 0;
   assigned_.clear();
   owned_.clear();
   needs_full_heartbeat_ = true;
-  return Change::lost;
+  return AssignmentChange::lost;
 }
 
 task<client_result<>> ConsumerMembership::resolve_topic_names() {
@@ -115,7 +116,7 @@ task<client_result<>> ConsumerMembership::resolve_topic_names() {
   co_return client_result<>{};
 }
 
-void ConsumerMembership::accept() {
+void ConsumerMembership::acknowledge_assignment() {
   owned_changed_ = owned_changed_ || owned_ != assigned_;
   owned_ = assigned_;
 }

@@ -31,7 +31,7 @@ struct ConsumerMembershipOptions {
 
 class ConsumerMembership {
  public:
-  enum class Change : uint8_t {
+  enum class AssignmentChange : uint8_t {
     none,
     // The assignment has changed. Stop consuming the partitions that are no longer in assignment(), commit their
     // offsets, and call acknowledge_assignment().
@@ -45,10 +45,10 @@ class ConsumerMembership {
 
   // Sends a heartbeat if one is due; the first heartbeat joins the group. Retries until the cluster's retry timeout.
   // Fails with UNRELEASED_INSTANCE_ID if another process is using this member's instance id.
-  task<client_result<Change>> keep_alive();
+  task<client_result<AssignmentChange>> maybe_heartbeat();
   // Marks the assignment as reconciled; the next heartbeat reports this to the coordinator. The coordinator reassigns
   // revoked partitions only after that heartbeat, so that no partition has two owners.
-  void accept();
+  void acknowledge_assignment();
   // Leaves the group. A static member leaves only temporarily, and keeps its assignment until its session expires.
   task<client_result<>> leave();
 
@@ -56,7 +56,7 @@ class ConsumerMembership {
   [[nodiscard]] int32_t epoch() const { return epoch_; }
   // The identity to pass to commit_offsets(). If a commit fails with STALE_MEMBER_EPOCH, retry it after the next
   // heartbeat.
-  [[nodiscard]] CommittingMember self() const { return {epoch_, member_id_, options_.instance_id}; }
+  [[nodiscard]] CommittingMember member_identity() const { return {epoch_, member_id_, options_.instance_id}; }
   [[nodiscard]] std::vector<TopicPartition> assignment() const;  // sorted
   // The send time of the last successful heartbeat, on the shard's clock.
   [[nodiscard]] int64_t last_heartbeat_us() const { return last_heartbeat_us_; }
@@ -66,10 +66,10 @@ class ConsumerMembership {
   using Partitions = std::set<std::pair<Uuid, int32_t>>;
 
   [[nodiscard]] protocol::ConsumerGroupHeartbeatRequest next_heartbeat() const;
-  task<client_result<Response>> send_once();
-  task<client_result<Change>> handle_response(const Response& response);
+  task<client_result<Response>> send_heartbeat();
+  task<client_result<AssignmentChange>> handle_response(const Response& response);
   task<client_result<>> resolve_topic_names();
-  Change reset_membership();
+  AssignmentChange reset_membership();
 
   Cluster& cluster_;
   ConsumerMembershipOptions options_;

@@ -16,11 +16,11 @@ using protocol::ConsumerGroupHeartbeatResponse;
 using protocol::ErrorCode;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-using Change = ConsumerMembership::Change;
+using AssignmentChange = ConsumerMembership::AssignmentChange;
 
 constexpr Uuid topic_id{1, 2};
 
-ConsumerGroupHeartbeatResponse assign(int32_t epoch, std::vector<int32_t> partitions) {
+ConsumerGroupHeartbeatResponse assignment_response(int32_t epoch, std::vector<int32_t> partitions) {
   ConsumerGroupHeartbeatResponse response;
   response.member_epoch = epoch;
   response.assignment.emplace();
@@ -38,7 +38,7 @@ ConsumerGroupHeartbeatResponse heartbeat_error(ErrorCode error) {
 // fields.
 struct ConsumerCoordinator {
   std::deque<ConsumerGroupHeartbeatResponse> responses;
-  int lost_responses = 0;  // number of upcoming responses to drop by disconnecting
+  int responses_to_drop = 0;  // number of upcoming responses to drop by disconnecting
   std::vector<std::string> heartbeats;
 
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) {
@@ -51,13 +51,13 @@ struct ConsumerCoordinator {
         return connection.respond(request, scripted_coordinator());
       case ApiKey::consumer_group_heartbeat: {
         record(request);
-        if (lost_responses-- > 0) return connection.end();
+        if (responses_to_drop-- > 0) return connection.close_from_broker();
         const ConsumerGroupHeartbeatResponse response = responses.front();
         responses.pop_front();
         return connection.respond(request, response);
       }
       default:
-        return connection.end();
+        return connection.close_from_broker();
     }
   }
 
@@ -93,48 +93,51 @@ void run(ConsumerCoordinator& coordinator, Script script) {
   environment.run(main);
 }
 
-task<void> expect_change(ConsumerMembership& member, Change expected) {
-  const auto change = co_await member.keep_alive();
+task<void> expect_change(ConsumerMembership& member, AssignmentChange expected) {
+  const auto change = co_await member.maybe_heartbeat();
   EXPECT_TRUE(change) << change.error().message;
-  EXPECT_EQ(change.value_or(Change::none), expected);
+  EXPECT_EQ(change.value_or(AssignmentChange::none), expected);
 }
 
 TEST(ConsumerMembership, reports_owned_partitions_after_revocation) {
-  ConsumerCoordinator coordinator{.responses = {assign(2, {0, 1}), assign(2, {0, 1}), assign(2, {1}), assign(3, {1})}};
+  ConsumerCoordinator coordinator{.responses = {assignment_response(2, {0, 1}), assignment_response(2, {0, 1}),
+                                                assignment_response(2, {1}), assignment_response(3, {1})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
-    co_await expect_change(member, Change::assigned);
+    co_await expect_change(member, AssignmentChange::assigned);
     EXPECT_THAT(member.assignment(), ElementsAre(TopicPartition{"t", 0}, TopicPartition{"t", 1}));
-    member.accept();
-    co_await expect_change(member, Change::none);
-    co_await expect_change(member, Change::assigned);  // partition 0 is revoked
-    member.accept();
-    co_await expect_change(member, Change::none);
+    member.acknowledge_assignment();
+    co_await expect_change(member, AssignmentChange::none);
+    co_await expect_change(member, AssignmentChange::assigned);  // partition 0 is revoked
+    member.acknowledge_assignment();
+    co_await expect_change(member, AssignmentChange::none);
     EXPECT_EQ(member.epoch(), 3);
   });
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "2:-:01", "2:-:-", "2:-:1"));
 }
 
 TEST(ConsumerMembership, sends_full_heartbeat_after_lost_response) {
-  ConsumerCoordinator coordinator{.responses = {assign(2, {0}), assign(2, {0})}};
+  ConsumerCoordinator coordinator{.responses = {assignment_response(2, {0}), assignment_response(2, {0})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
-    co_await expect_change(member, Change::assigned);
-    co_await expect_change(member, Change::assigned);
+    co_await expect_change(member, AssignmentChange::assigned);
+    co_await expect_change(member, AssignmentChange::assigned);
   });
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "2:-:-"));
-  coordinator = {.responses = {assign(2, {0})}, .lost_responses = 1};
-  run(coordinator, [](ConsumerMembership& member) -> task<void> { co_await expect_change(member, Change::assigned); });
+  coordinator = {.responses = {assignment_response(2, {0})}, .responses_to_drop = 1};
+  run(coordinator,
+      [](ConsumerMembership& member) -> task<void> { co_await expect_change(member, AssignmentChange::assigned); });
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "0:t:"));
 }
 
 TEST(ConsumerMembership, rejoins_after_being_fenced) {
-  ConsumerCoordinator coordinator{
-      .responses = {assign(2, {0}), heartbeat_error(ErrorCode::fenced_member_epoch), assign(5, {})}};
+  ConsumerCoordinator coordinator{.responses = {assignment_response(2, {0}),
+                                                heartbeat_error(ErrorCode::fenced_member_epoch),
+                                                assignment_response(5, {})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
-    co_await expect_change(member, Change::assigned);
-    member.accept();
-    co_await expect_change(member, Change::lost);
+    co_await expect_change(member, AssignmentChange::assigned);
+    member.acknowledge_assignment();
+    co_await expect_change(member, AssignmentChange::lost);
     EXPECT_THAT(member.assignment(), IsEmpty());
-    co_await expect_change(member, Change::none);
+    co_await expect_change(member, AssignmentChange::none);
     EXPECT_EQ(member.epoch(), 5);
   });
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "2:-:0", "0:t:"));
@@ -143,7 +146,7 @@ TEST(ConsumerMembership, rejoins_after_being_fenced) {
 TEST(ConsumerMembership, reports_join_error) {
   ConsumerCoordinator coordinator{.responses = {heartbeat_error(ErrorCode::unreleased_instance_id)}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
-    const auto change = co_await member.keep_alive();
+    const auto change = co_await member.maybe_heartbeat();
     EXPECT_EQ(change ? ErrorCode::none : change.error().code, ErrorCode::unreleased_instance_id);
   });
 }

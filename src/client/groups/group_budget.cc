@@ -23,7 +23,7 @@ void GroupBudget::add(std::vector<TopicPartition>& to, const std::string& topic,
 
 std::optional<Error> GroupBudget::finish(GroupDescription& group) {
   for (const GroupMember& member : group.members)
-    charge(std::max(member.assignment.size(), member.target.size()), group.id.size() + member.id.size());
+    charge(std::max(member.assignment.size(), member.target_assignment.size()), group.id.size() + member.id.size());
   if (is_exceeded_) group.members = std::vector<GroupMember>();
   return finish(group.id);
 }

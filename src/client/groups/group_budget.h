@@ -16,7 +16,7 @@ class GroupBudget {
  public:
   explicit GroupBudget(size_t total_bytes = SIZE_MAX)
       : remaining_bytes_(total_bytes), group_max_bytes_(total_bytes / 8) {}
-  explicit GroupBudget(const Cluster& cluster) : GroupBudget(cluster.options().groups_max_bytes) {}
+  explicit GroupBudget(const Cluster& cluster) : GroupBudget(cluster.options().max_group_description_bytes) {}
 
   // The bytes still available to the current group.
   [[nodiscard]] size_t free_bytes() const;

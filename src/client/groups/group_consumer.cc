@@ -10,7 +10,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-bool is_out_of_group(const Error& error) {
+bool is_generation_error(const Error& error) {
   return error.code == ErrorCode::illegal_generation || error.code == ErrorCode::unknown_member_id ||
          error.code == ErrorCode::rebalance_in_progress;
 }
@@ -42,16 +42,16 @@ void GroupConsumer::mark_processed(const TopicPartition& partition, int64_t next
 }
 
 task<client_result<>> GroupConsumer::ensure_active() {
-  if (must_join_) co_return co_await join();
+  if (is_rejoin_needed_) co_return co_await join();
   if (!has_positions_) co_return co_await init_positions();
-  MOLDAU_CO_TRY(const bool is_member, co_await membership_.keep_alive());
+  MOLDAU_CO_TRY(const bool is_member, co_await membership_.maybe_heartbeat());
   if (!is_member) co_return co_await join();
   const int64_t now_us = runtime::Shard::current().now_us();
   if (now_us - last_commit_us_ >= options_.commit_interval_ms * 1000) {
     const auto committed = co_await commit(cluster_);
-    if (!committed) co_return is_out_of_group(committed.error()) ? co_await join() : committed;
+    if (!committed) co_return is_generation_error(committed.error()) ? co_await join() : committed;
   }
-  if (membership_.is_leader() && now_us - last_partition_check_us_ >= options_.new_partitions_interval_ms * 1000) {
+  if (membership_.is_leader() && now_us - last_partition_check_us_ >= options_.partition_check_interval_ms * 1000) {
     MOLDAU_CO_TRY(const bool has_new, co_await has_new_partitions());
     if (has_new) co_return co_await join();
   }
@@ -66,11 +66,11 @@ task<client_result<bool>> GroupConsumer::has_new_partitions() {
 }
 
 task<client_result<>> GroupConsumer::join() {
-  must_join_ = true;
+  is_rejoin_needed_ = true;
   has_positions_ = false;
   // Commit before rejoining: the coordinator still accepts commits from the old generation while it waits for members
   // to rejoin.
-  if (const auto committed = co_await commit(cluster_); !committed && !is_out_of_group(committed.error()))
+  if (const auto committed = co_await commit(cluster_); !committed && !is_generation_error(committed.error()))
     co_return committed;
   // Read the partition count before the new group leader does, so that a partition added in between is detected later.
   cluster_.invalidate_topic(options_.topic);
@@ -78,7 +78,7 @@ task<client_result<>> GroupConsumer::join() {
   partition_count_ = topic->partitions.size();
   if (initial_partition_count_ == 0) initial_partition_count_ = partition_count_;
   MOLDAU_CO_CHECK(co_await membership_.join());
-  must_join_ = false;
+  is_rejoin_needed_ = false;
   last_partition_check_us_ = runtime::Shard::current().now_us();
   co_return co_await init_positions();
 }
@@ -89,35 +89,36 @@ task<client_result<>> GroupConsumer::init_positions() {
   MOLDAU_CO_TRY(const auto committed, co_await committed_offsets(cluster_, options_.group_id, options_.isolation));
   std::map<TopicPartition, int64_t> offsets;
   for (const CommittedOffset& entry : committed) offsets[entry.partition] = entry.offset;
-  std::map<TopicPartition, Uncommitted> kept;
-  std::vector<TopicPartition> new_to_group;
+  std::map<TopicPartition, UncommittedOffset> retained_offsets;
+  std::vector<TopicPartition> partitions_to_reset;
   for (const TopicPartition& partition : assignment()) {
     // Keep this member's own progress even if the coordinator rejected its commit.
-    if (auto own = uncommitted_.extract(partition)) {
+    if (auto uncommitted_entry = uncommitted_.extract(partition)) {
       int64_t& offset = offsets[partition];
-      offset = std::max(offset, own.mapped().next_offset);
-      kept.insert(std::move(own));
+      offset = std::max(offset, uncommitted_entry.mapped().next_offset);
+      retained_offsets.insert(std::move(uncommitted_entry));
     }
-    const auto known = offsets.find(partition);
-    if (known == offsets.end())
-      new_to_group.push_back(partition);
+    const auto offset_it = offsets.find(partition);
+    if (offset_it == offsets.end())
+      partitions_to_reset.push_back(partition);
     else
-      fetcher_.assign(partition, known->second);
+      fetcher_.assign(partition, offset_it->second);
   }
-  for (const auto& [partition, lost] : uncommitted_) {
-    const auto known = offsets.find(partition);
-    if (lost.has_records && (known == offsets.end() || known->second < lost.next_offset))
+  for (const auto& [partition, revoked] : uncommitted_) {
+    const auto offset_it = offsets.find(partition);
+    if (revoked.has_records && (offset_it == offsets.end() || offset_it->second < revoked.next_offset))
       options_.on_warning(fmt::format(
           "{} was reassigned to another member before offset {} was committed; some records will be consumed again",
-          name_of(partition), lost.next_offset));
+          name_of(partition), revoked.next_offset));
   }
-  uncommitted_ = std::move(kept);
+  uncommitted_ = std::move(retained_offsets);
   committed_ = std::move(offsets);
-  if (!new_to_group.empty()) {
-    MOLDAU_CO_CHECK(co_await reset_offsets(std::move(new_to_group)));
+  if (!partitions_to_reset.empty()) {
+    MOLDAU_CO_CHECK(co_await reset_offsets(std::move(partitions_to_reset)));
     // Commit the starting positions. Otherwise a partition's next owner would reset to a later offset and skip the
     // records in between.
-    if (const auto commit_result = co_await commit(cluster_); !commit_result && !is_out_of_group(commit_result.error()))
+    if (const auto commit_result = co_await commit(cluster_);
+        !commit_result && !is_generation_error(commit_result.error()))
       co_return commit_result;
   }
   has_positions_ = true;
@@ -135,7 +136,7 @@ task<client_result<>> GroupConsumer::reset_offsets(std::vector<TopicPartition> p
     queries.push_back({std::move(partition), use_earliest ? earliest_offset : latest_offset});
   }
   MOLDAU_CO_TRY(const auto found, co_await find_offsets(cluster_, std::move(queries), options_.isolation));
-  for (const FoundOffset& entry : found) {
+  for (const ListOffsetsResult& entry : found) {
     if (entry.error) co_return fail(Error(*entry.error));
     fetcher_.assign(entry.partition, entry.offset);
     uncommitted_[entry.partition] = {entry.offset, false};
@@ -145,23 +146,23 @@ task<client_result<>> GroupConsumer::reset_offsets(std::vector<TopicPartition> p
 }
 
 task<client_result<>> GroupConsumer::reset_out_of_range(std::vector<FetchedPartition>& fetched) {
-  std::vector<TopicPartition> lost;
-  std::erase_if(fetched, [&lost](const FetchedPartition& entry) {
-    const bool is_lost = entry.error && entry.error->code == ErrorCode::offset_out_of_range;
-    if (is_lost) lost.push_back(entry.partition);
-    return is_lost;
+  std::vector<TopicPartition> out_of_range;
+  std::erase_if(fetched, [&out_of_range](const FetchedPartition& entry) {
+    const bool is_out_of_range = entry.error && entry.error->code == ErrorCode::offset_out_of_range;
+    if (is_out_of_range) out_of_range.push_back(entry.partition);
+    return is_out_of_range;
   });
-  if (lost.empty()) co_return client_result<>{};
-  std::map<TopicPartition, int64_t> before = positions();
-  if (auto reset_result = co_await reset_offsets(lost); !reset_result) {
+  if (out_of_range.empty()) co_return client_result<>{};
+  std::map<TopicPartition, int64_t> old_positions = positions();
+  if (auto reset_result = co_await reset_offsets(out_of_range); !reset_result) {
     // Report the failed reset only if nothing else was fetched; otherwise the records from other partitions would be
     // lost. The next poll gets OFFSET_OUT_OF_RANGE again and retries the reset.
     if (fetched.empty()) co_return reset_result;
     co_return client_result<>{};
   }
-  for (const TopicPartition& partition : lost)
+  for (const TopicPartition& partition : out_of_range)
     options_.on_warning(fmt::format("{}: offset {} is out of range; resetting to offset {}", name_of(partition),
-                                    before[partition], positions().at(partition)));
+                                    old_positions[partition], positions().at(partition)));
   co_return client_result<>{};
 }
 
@@ -170,13 +171,14 @@ task<client_result<>> GroupConsumer::commit(Cluster& cluster) {
   if (uncommitted_.empty()) co_return client_result<>{};
   std::vector<CommittedOffset> offsets;
   for (const auto& [partition, entry] : uncommitted_) offsets.push_back({partition, entry.next_offset});
-  MOLDAU_CO_CHECK(co_await commit_offsets(cluster, options_.group_id, std::move(offsets), membership_.self()));
+  MOLDAU_CO_CHECK(
+      co_await commit_offsets(cluster, options_.group_id, std::move(offsets), membership_.member_identity()));
   for (const auto& [partition, entry] : uncommitted_) committed_[partition] = entry.next_offset;
   uncommitted_.clear();
   co_return client_result<>{};
 }
 
-task<void> GroupConsumer::keep_alive() { (void)co_await membership_.keep_alive(); }
+task<void> GroupConsumer::maybe_heartbeat() { (void)co_await membership_.maybe_heartbeat(); }
 
 task<client_result<>> GroupConsumer::leave(Cluster& cluster) {
   auto committed = co_await commit(cluster);

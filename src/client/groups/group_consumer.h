@@ -26,7 +26,7 @@ struct GroupConsumerOptions {
   bool reset_to_earliest = false;
   int64_t heartbeat_interval_ms = 3000;
   int64_t commit_interval_ms = 5000;
-  int64_t new_partitions_interval_ms = 10'000;  // how often the group leader checks for new partitions
+  int64_t partition_check_interval_ms = 10'000;  // how often the group leader checks for new partitions
   // Receives warnings about non-fatal problems, such as records that will be consumed again.
   std::function<void(const std::string&)> on_warning = [](const std::string&) {};
 };
@@ -46,7 +46,7 @@ class GroupConsumer {
   void pause(const TopicPartition& partition) { fetcher_.unassign(partition); }
   // Sends a heartbeat if one is due, which keeps the member in the group for another session timeout unless the group
   // rebalances first.
-  task<void> keep_alive();
+  task<void> maybe_heartbeat();
   // Commits the processed offsets and leaves the group. Returns the result of the commit. Pass a different `cluster` if
   // the consumer's own Cluster has been canceled.
   task<client_result<>> leave(Cluster& cluster);
@@ -59,7 +59,7 @@ class GroupConsumer {
   [[nodiscard]] const std::map<TopicPartition, int64_t>& positions() const { return fetcher_.positions(); }
 
  private:
-  struct Uncommitted {
+  struct UncommittedOffset {
     int64_t next_offset = 0;
     bool has_records = false;  // if false, next_offset is only the member's starting position
   };
@@ -75,12 +75,12 @@ class GroupConsumer {
   GroupConsumerOptions options_;
   GroupMembership membership_;
   Fetcher fetcher_;
-  std::map<TopicPartition, Uncommitted> uncommitted_;
+  std::map<TopicPartition, UncommittedOffset> uncommitted_;
   std::map<TopicPartition, int64_t> committed_;  // last known committed offset of each partition
   size_t initial_partition_count_ = 0;           // 0 if not known yet
   size_t partition_count_ = 0;
   int assignment_count_ = 0;
-  bool must_join_ = true;
+  bool is_rejoin_needed_ = true;
   bool has_positions_ = false;
   int64_t last_commit_us_ = 0;
   int64_t last_partition_check_us_ = 0;

@@ -33,7 +33,7 @@ using ::testing::IsEmpty;
 
 const Uuid test_topic_id(0, 7);
 
-struct Range {
+struct OffsetRange {
   int64_t first = 0;
   int64_t end = 0;
 };
@@ -41,7 +41,7 @@ struct Range {
 // A fake broker that leads topic `t` and coordinates a group whose leader is the member under test. Each generation
 // gets the next canned assignment; the last assignment is repeated.
 struct GroupBroker {
-  std::vector<Range> logs;  // the offset range of each partition
+  std::vector<OffsetRange> logs;  // the offset range of each partition
   std::map<int32_t, int64_t> committed;
   std::deque<std::vector<int32_t>> assignments;
   std::deque<ErrorCode> heartbeat_errors, commit_errors;
@@ -89,7 +89,7 @@ struct GroupBroker {
       case ApiKey::fetch:
         return fetch(connection, request);
       default:
-        return connection.end();
+        return connection.close_from_broker();
     }
   }
 
@@ -133,7 +133,7 @@ struct GroupBroker {
     auto& topic = response.topics.emplace_back();
     topic.name = "t";
     for (const auto& query : request.topics.at(0).partitions) {
-      const Range& log = logs.at(static_cast<size_t>(query.partition_index));
+      const OffsetRange& log = logs.at(static_cast<size_t>(query.partition_index));
       auto& entry = topic.partitions.emplace_back();
       entry.partition_index = query.partition_index;
       entry.offset = query.timestamp == earliest_offset ? log.first : log.end;
@@ -148,7 +148,7 @@ struct GroupBroker {
     topic.topic_id = test_topic_id;
     std::deque<Bytes> batches;  // owns the record bytes that the response points to
     for (const auto& query : fetch_request.topics.at(0).partitions) {
-      const Range& log = logs.at(static_cast<size_t>(query.partition));
+      const OffsetRange& log = logs.at(static_cast<size_t>(query.partition));
       auto& entry = topic.partitions.emplace_back();
       entry.partition_index = query.partition;
       if (query.fetch_offset < log.first || query.fetch_offset > log.end)
@@ -190,21 +190,21 @@ void consume(GroupBroker& broker, const GroupScenario& scenario,
 }
 
 // Polls once, marks everything as processed, and returns the fetched ranges as "partition:first-last".
-task<std::vector<std::string>> read_once(GroupConsumer& consumer) {
-  std::vector<std::string> read;
+task<std::vector<std::string>> poll_once(GroupConsumer& consumer) {
+  std::vector<std::string> ranges;
   const auto active = co_await consumer.ensure_active();
   EXPECT_TRUE(active) << (active ? "" : active.error().to_string());
   const auto fetched = co_await consumer.poll(1);
   EXPECT_TRUE(fetched) << (fetched ? "" : fetched.error().to_string());
-  if (!fetched) co_return read;
+  if (!fetched) co_return ranges;
   for (const FetchedPartition& entry : *fetched) {
     if (entry.records.empty()) continue;
-    read.push_back(
+    ranges.push_back(
         fmt::format("{}:{}-{}", entry.partition.partition, entry.records.front().offset, entry.records.back().offset));
     consumer.mark_processed(entry.partition, entry.next_offset);
   }
-  std::ranges::sort(read);
-  co_return read;
+  std::ranges::sort(ranges);
+  co_return ranges;
 }
 
 TEST(GroupConsumer, starts_at_committed_offsets_and_commits_reset_positions) {
@@ -215,11 +215,11 @@ TEST(GroupConsumer, starts_at_committed_offsets_and_commits_reset_positions) {
     consume(
         broker,
         [use_earliest](GroupConsumer& consumer) -> task<void> {
-          const auto read = co_await read_once(consumer);
+          const auto ranges = co_await poll_once(consumer);
           if (use_earliest)
-            EXPECT_THAT(read, ElementsAre("0:3-4", "1:2-8"));
+            EXPECT_THAT(ranges, ElementsAre("0:3-4", "1:2-8"));
           else
-            EXPECT_THAT(read, ElementsAre("0:3-4"));
+            EXPECT_THAT(ranges, ElementsAre("0:3-4"));
         },
         options);
     // The reset position is committed, so that the partition's next owner does not start at a later offset.
@@ -233,9 +233,9 @@ TEST(GroupConsumer, commits_processed_offsets_before_rejoining_and_leaving) {
                      .assignments = {{0, 1}, {1}},
                      .heartbeat_errors = {ErrorCode::rebalance_in_progress}};
   consume(broker, [&broker](GroupConsumer& consumer) -> task<void> {
-    EXPECT_THAT(co_await read_once(consumer), ElementsAre("0:0-4", "1:0-4"));
+    EXPECT_THAT(co_await poll_once(consumer), ElementsAre("0:0-4", "1:0-4"));
     broker.logs[1].end = 7;
-    EXPECT_THAT(co_await read_once(consumer), ElementsAre("1:5-6"));
+    EXPECT_THAT(co_await poll_once(consumer), ElementsAre("1:5-6"));
     EXPECT_EQ(consumer.assignment_count(), 2);
     EXPECT_TRUE(co_await consumer.leave(consumer.cluster()));
   });
@@ -255,9 +255,9 @@ TEST(GroupConsumer, resumes_after_processed_records_when_commit_is_rejected) {
   consume(
       broker,
       [&broker](GroupConsumer& consumer) -> task<void> {
-        EXPECT_EQ((co_await read_once(consumer)).size(), 2U);
+        EXPECT_EQ((co_await poll_once(consumer)).size(), 2U);
         broker.logs[1].end = 7;
-        EXPECT_THAT(co_await read_once(consumer), ElementsAre("1:5-6"));
+        EXPECT_THAT(co_await poll_once(consumer), ElementsAre("1:5-6"));
         EXPECT_TRUE(co_await consumer.leave(consumer.cluster()));
       },
       options);
@@ -275,8 +275,8 @@ TEST(GroupConsumer, resets_to_log_start_when_committed_offset_is_out_of_range) {
   consume(
       broker,
       [](GroupConsumer& consumer) -> task<void> {
-        EXPECT_THAT(co_await read_once(consumer), ElementsAre("1:0-1"));
-        EXPECT_THAT(co_await read_once(consumer), ElementsAre("0:10-14"));
+        EXPECT_THAT(co_await poll_once(consumer), ElementsAre("1:0-1"));
+        EXPECT_THAT(co_await poll_once(consumer), ElementsAre("0:10-14"));
       },
       options);
   EXPECT_THAT(warnings, ElementsAre("t-0: offset 4 is out of range; resetting to offset 10"));
@@ -285,13 +285,13 @@ TEST(GroupConsumer, resets_to_log_start_when_committed_offset_is_out_of_range) {
 TEST(GroupConsumer, consumes_added_partitions_from_the_beginning) {
   GroupBroker broker{.logs = {{0, 5}}, .assignments = {{0}, {0, 1}}};
   GroupConsumerOptions options = default_options;
-  options.new_partitions_interval_ms = 0;
+  options.partition_check_interval_ms = 0;
   consume(
       broker,
       [&broker](GroupConsumer& consumer) -> task<void> {
-        EXPECT_THAT(co_await read_once(consumer), IsEmpty());  // starts at the latest offset
+        EXPECT_THAT(co_await poll_once(consumer), IsEmpty());  // starts at the latest offset
         broker.logs.push_back({0, 3});
-        EXPECT_THAT(co_await read_once(consumer), ElementsAre("1:0-2"));
+        EXPECT_THAT(co_await poll_once(consumer), ElementsAre("1:0-2"));
       },
       options);
 }

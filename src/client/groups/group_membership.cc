@@ -54,14 +54,14 @@ task<client_result<>> GroupMembership::join() {
   const int64_t deadline_us = cluster_.retry_deadline_us();
   has_joined_ = false;
   while (true) {
-    auto joined = co_await join_once();
-    if (joined) co_return joined;
-    const Error& error = joined.error();
+    auto join_result = co_await join_once();
+    if (join_result) co_return join_result;
+    const Error& error = join_result.error();
     const bool is_retriable = error.kind != Error::Kind::server || requires_rejoin(error.code) || should_retry(error);
-    if (!is_retriable) co_return joined;
+    if (!is_retriable) co_return join_result;
     // KIP-394: the first join only obtains a member id, so retry without backoff.
     if (error.code == ErrorCode::member_id_required) continue;
-    if (!co_await cluster_.back_off(deadline_us)) co_return joined;
+    if (!co_await cluster_.back_off(deadline_us)) co_return join_result;
   }
 }
 
@@ -79,17 +79,17 @@ task<client_result<>> GroupMembership::join_once() {
   MOLDAU_CO_TRY(auto response, co_await cluster_.call_coordinator<JoinGroupResponse>(
                                    options_.group_id, std::move(request), code_of<JoinGroupResponse>, INT16_MAX,
                                    options_.rebalance_timeout_ms));
-  const JoinGroupResponse& joined = response.message;
-  if (const ErrorCode code = code_of(joined); code != ErrorCode::none) {
+  const JoinGroupResponse& join_response = response.message;
+  if (const ErrorCode code = code_of(join_response); code != ErrorCode::none) {
     on_error(code);
-    if (code == ErrorCode::member_id_required) member_id_ = joined.member_id;
+    if (code == ErrorCode::member_id_required) member_id_ = join_response.member_id;
     co_return fail(server_error(code, "cannot join group " + options_.group_id));
   }
-  member_id_ = joined.member_id;
-  generation_ = joined.generation_id;
-  is_leader_ = joined.leader == member_id_;
+  member_id_ = join_response.member_id;
+  generation_ = join_response.generation_id;
+  is_leader_ = join_response.leader == member_id_;
   assignment_.clear();
-  co_return co_await sync(joined);
+  co_return co_await sync(join_response);
 }
 
 task<client_result<std::map<std::string, int32_t>>> GroupMembership::count_partitions(
@@ -109,17 +109,17 @@ task<client_result<std::map<std::string, int32_t>>> GroupMembership::count_parti
   co_return counts;
 }
 
-task<client_result<>> GroupMembership::sync(const JoinGroupResponse& joined) {
+task<client_result<>> GroupMembership::sync(const JoinGroupResponse& join_response) {
   protocol::SyncGroupRequest request;
   request.group_id = options_.group_id;
-  request.generation_id = joined.generation_id;
-  request.member_id = joined.member_id;
+  request.generation_id = join_response.generation_id;
+  request.member_id = join_response.member_id;
   request.group_instance_id = options_.instance_id;
   request.protocol_type = protocol_type;
-  request.protocol_name = joined.protocol_name.value_or(std::string(assignor_name));
-  if (joined.leader == joined.member_id && !joined.skip_assignment) {
+  request.protocol_name = join_response.protocol_name.value_or(std::string(assignor_name));
+  if (join_response.leader == join_response.member_id && !join_response.skip_assignment) {
     std::vector<Subscriber> subscribers;
-    for (const auto& member : joined.members)
+    for (const auto& member : join_response.members)
       subscribers.push_back({.member_id = member.member_id,
                              .instance_id = member.group_instance_id,
                              .topics = decode_subscription(member.metadata)});
@@ -143,7 +143,7 @@ task<client_result<>> GroupMembership::sync(const JoinGroupResponse& joined) {
   co_return client_result<>{};
 }
 
-task<client_result<bool>> GroupMembership::keep_alive() {
+task<client_result<bool>> GroupMembership::maybe_heartbeat() {
   if (!has_joined_) co_return false;
   const int64_t now_us = runtime::Shard::current().now_us();
   if (now_us - last_heartbeat_us_ < options_.heartbeat_interval_ms * 1000) co_return true;

@@ -35,7 +35,7 @@ class GroupMembership {
   // retry timeout. Fails with FENCED_INSTANCE_ID if another process is using this member's instance id.
   task<client_result<>> join();
   // Sends a heartbeat if one is due. Returns false if the generation has ended: stop consuming and call join().
-  task<client_result<bool>> keep_alive();
+  task<client_result<bool>> maybe_heartbeat();
   // Leaves the group. This also removes a static member, which otherwise stays until its session expires.
   task<client_result<>> leave() { return leave_via(cluster_); }
   // Like leave(), but sends the request through `cluster`. Use this when the member's own Cluster has been canceled.
@@ -49,7 +49,7 @@ class GroupMembership {
   [[nodiscard]] int32_t generation() const { return generation_; }
   // The identity to pass to commit_offsets(). If a commit fails with ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID or
   // REBALANCE_IN_PROGRESS, call join().
-  [[nodiscard]] CommittingMember self() const { return {generation_, member_id_, options_.instance_id}; }
+  [[nodiscard]] CommittingMember member_identity() const { return {generation_, member_id_, options_.instance_id}; }
   [[nodiscard]] const std::string& member_id() const { return member_id_; }
   [[nodiscard]] const std::vector<TopicPartition>& assignment() const { return assignment_; }
 
@@ -57,7 +57,7 @@ class GroupMembership {
   // Sends one JoinGroup and one SyncGroup. On a broker error, updates the membership state so that the caller can
   // rejoin.
   task<client_result<>> join_once();
-  task<client_result<>> sync(const protocol::JoinGroupResponse& joined);
+  task<client_result<>> sync(const protocol::JoinGroupResponse& join_response);
   task<client_result<std::map<std::string, int32_t>>> count_partitions(const std::vector<Subscriber>& subscribers);
   // Updates the membership state for an error code.
   void on_error(protocol::ErrorCode code);

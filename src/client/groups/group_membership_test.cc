@@ -36,16 +36,17 @@ Response with_code(ErrorCode code) {
 // requests succeed. A member receives `forced_assignment` if it is set, and the leader's assignment otherwise.
 struct Coordinator {
   std::map<std::string, int32_t> topics{{"t", 3}};
-  std::vector<protocol::JoinGroupResponse::JoinGroupResponseMember> others;  // the other members
+  std::vector<protocol::JoinGroupResponse::JoinGroupResponseMember> other_members;  // the other members
   std::string leader = "member-1";
   std::vector<TopicPartition> forced_assignment;
   std::deque<ErrorCode> join_errors, sync_errors, heartbeat_errors, leave_errors;
   ErrorCode member_leave_error = ErrorCode::none;
 
-  std::vector<std::string> joins;                               // member id of each join, "-" if empty
-  std::vector<std::string> leaves;                              // member id and instance id
-  std::map<std::string, std::vector<TopicPartition>> assigned;  // the leader's assignments in the last SyncGroup
-  int lookups = 0;
+  std::vector<std::string> joins;   // member id of each join, "-" if empty
+  std::vector<std::string> leaves;  // member id and instance id
+  std::map<std::string, std::vector<TopicPartition>>
+      leader_assignments;  // the leader's assignments in the last SyncGroup
+  int find_coordinator_requests = 0;
   int heartbeats = 0;
   int32_t generation = 0;
 
@@ -56,7 +57,7 @@ struct Coordinator {
       case ApiKey::metadata:
         return connection.respond(request, metadata(decode<protocol::MetadataRequest>(request)));
       case ApiKey::find_coordinator: {
-        ++lookups;
+        ++find_coordinator_requests;
         return connection.respond(request, scripted_coordinator());
       }
       case ApiKey::join_group:
@@ -78,7 +79,7 @@ struct Coordinator {
         return connection.respond(request, response);
       }
       default:
-        return connection.end();
+        return connection.close_from_broker();
     }
   }
 
@@ -108,7 +109,7 @@ struct Coordinator {
     response.protocol_name = request.protocols.at(0).name;
     response.leader = leader;
     if (leader != response.member_id) return response;
-    response.members = others;
+    response.members = other_members;
     auto& self = response.members.emplace_back();
     self.member_id = response.member_id;
     self.group_instance_id = request.group_instance_id;
@@ -117,11 +118,12 @@ struct Coordinator {
   }
 
   protocol::SyncGroupResponse sync(const protocol::SyncGroupRequest& request) {
-    assigned.clear();
-    for (const auto& entry : request.assignments) assigned[entry.member_id] = decode_assignment(entry.assignment);
+    leader_assignments.clear();
+    for (const auto& entry : request.assignments)
+      leader_assignments[entry.member_id] = decode_assignment(entry.assignment);
     auto response = with_code<protocol::SyncGroupResponse>(next_injected_error(sync_errors));
     response.assignment =
-        encode_assignment(forced_assignment.empty() ? assigned[request.member_id] : forced_assignment);
+        encode_assignment(forced_assignment.empty() ? leader_assignments[request.member_id] : forced_assignment);
     return response;
   }
 };
@@ -160,8 +162,8 @@ TEST(GroupMembership, rejoins_with_assigned_member_id_and_leads_single_member_gr
     EXPECT_TRUE(co_await member.join());
     EXPECT_TRUE(member.has_joined());
     EXPECT_EQ(member.assignment(), all_test_partitions);
-    EXPECT_EQ(member.self().generation, 1);
-    EXPECT_EQ(member.self().member_id, "member-1");
+    EXPECT_EQ(member.member_identity().generation, 1);
+    EXPECT_EQ(member.member_identity().member_id, "member-1");
   });
   EXPECT_THAT(coordinator.joins, ElementsAre("-", "member-1"));
 }
@@ -169,14 +171,14 @@ TEST(GroupMembership, rejoins_with_assigned_member_id_and_leads_single_member_gr
 TEST(GroupMembership, leader_assigns_existing_topics_to_all_members) {
   Coordinator coordinator;
   coordinator.topics = {{"t", 3}, {"u", 1}};
-  auto& other = coordinator.others.emplace_back();
+  auto& other = coordinator.other_members.emplace_back();
   other.member_id = "member-2";
   other.metadata = encode_subscription({"t", "u", "deleted"});
   as_member(coordinator, [](GroupMembership& member) -> task<void> {
     EXPECT_TRUE(co_await member.join());
     EXPECT_THAT(member.assignment(), ElementsAre(TopicPartition{"t", 0}, TopicPartition{"t", 1}));
   });
-  EXPECT_THAT(coordinator.assigned["member-2"], ElementsAre(TopicPartition{"t", 2}, TopicPartition{"u", 0}));
+  EXPECT_THAT(coordinator.leader_assignments["member-2"], ElementsAre(TopicPartition{"t", 2}, TopicPartition{"u", 0}));
 }
 
 TEST(GroupMembership, follower_receives_assignment_without_computing_one) {
@@ -187,14 +189,14 @@ TEST(GroupMembership, follower_receives_assignment_without_computing_one) {
     EXPECT_TRUE(co_await member.join());
     EXPECT_THAT(member.assignment(), ElementsAre(TopicPartition{"t", 2}));
   });
-  EXPECT_THAT(coordinator.assigned, IsEmpty());
+  EXPECT_THAT(coordinator.leader_assignments, IsEmpty());
 }
 
 TEST(GroupMembership, rediscovers_moved_coordinator_and_waits_while_it_loads) {
   Coordinator coordinator;
   coordinator.join_errors = {ErrorCode::not_coordinator, ErrorCode::coordinator_load_in_progress};
   as_member(coordinator, [](GroupMembership& member) -> task<void> { EXPECT_TRUE(co_await member.join()); });
-  EXPECT_EQ(coordinator.lookups, 3);
+  EXPECT_EQ(coordinator.find_coordinator_requests, 3);
 }
 
 TEST(GroupMembership, rejoins_after_rebalance_between_join_and_sync) {
@@ -222,16 +224,16 @@ TEST(GroupMembership, non_retriable_error_fails_join_immediately) {
 TEST(GroupMembership, sends_a_heartbeat_when_one_is_due_and_not_before) {
   Coordinator coordinator;
   as_member(coordinator, [&coordinator](GroupMembership& member) -> task<void> {
-    EXPECT_FALSE(*co_await member.keep_alive());  // has not joined
+    EXPECT_FALSE(*co_await member.maybe_heartbeat());  // has not joined
     EXPECT_TRUE(co_await member.join());
-    EXPECT_TRUE(*co_await member.keep_alive());
+    EXPECT_TRUE(*co_await member.maybe_heartbeat());
     EXPECT_EQ(coordinator.heartbeats, 1);
   });
   Coordinator idle_coordinator;
   as_member(idle_coordinator,
             [](GroupMembership& member) -> task<void> {
               EXPECT_TRUE(co_await member.join());
-              EXPECT_TRUE(*co_await member.keep_alive());
+              EXPECT_TRUE(*co_await member.maybe_heartbeat());
             },
             {.group_id = "g", .topics = {"t"}, .heartbeat_interval_ms = 3'600'000});
   EXPECT_EQ(idle_coordinator.heartbeats, 0);
@@ -247,7 +249,7 @@ TEST(GroupMembership, rejoins_when_generation_ends) {
     coordinator.heartbeat_errors = {code};
     as_member(coordinator, [](GroupMembership& member) -> task<void> {
       EXPECT_TRUE(co_await member.join());
-      EXPECT_FALSE(*co_await member.keep_alive());
+      EXPECT_FALSE(*co_await member.maybe_heartbeat());
       EXPECT_FALSE(member.has_joined());
       EXPECT_TRUE(co_await member.join());
       EXPECT_EQ(member.generation(), 2);
@@ -263,7 +265,7 @@ TEST(GroupMembership, fenced_static_member_does_not_reclaim_instance_id) {
   as_member(coordinator,
             [](GroupMembership& member) -> task<void> {
               EXPECT_TRUE(co_await member.join());
-              const auto heartbeat_result = co_await member.keep_alive();
+              const auto heartbeat_result = co_await member.maybe_heartbeat();
               EXPECT_FALSE(heartbeat_result.has_value());
               EXPECT_EQ(heartbeat_result.error().code, ErrorCode::fenced_instance_id);
               EXPECT_FALSE(co_await member.join());
@@ -280,7 +282,7 @@ TEST(GroupMembership, sends_leave_group_once_and_only_after_joining) {
               EXPECT_TRUE(co_await member.join());
               EXPECT_TRUE(co_await member.leave());
               EXPECT_FALSE(member.has_joined());
-              EXPECT_FALSE(*co_await member.keep_alive());
+              EXPECT_FALSE(*co_await member.maybe_heartbeat());
               EXPECT_TRUE(co_await member.leave());
             },
             {.group_id = "g", .instance_id = "i", .topics = {"t"}, .heartbeat_interval_ms = 0});

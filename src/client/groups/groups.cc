@@ -52,7 +52,7 @@ GroupDescription description_of(protocol::ConsumerGroupDescribeResponse::Describ
                                .type = "consumer",
                                .protocol = group.assignor_name,
                                .epoch = group.group_epoch,
-                               .target_epoch = group.assignment_epoch};
+                               .assignment_epoch = group.assignment_epoch};
   for (auto& member : group.members) {
     std::ranges::sort(member.subscribed_topic_names);
     // Clients may send an empty regex to indicate that they have no regex subscription.
@@ -64,9 +64,9 @@ GroupDescription description_of(protocol::ConsumerGroupDescribeResponse::Describ
                                    .topics = member.subscribed_topic_names,
                                    .topic_regex = member.subscribed_topic_regex,
                                    .assignment = partitions_of(member.assignment, budget),
-                                   .target = partitions_of(member.target_assignment, budget),
+                                   .target_assignment = partitions_of(member.target_assignment, budget),
                                    .epoch = member.member_epoch,
-                                   .has_classic_protocol = member.member_type == classic_member_type});
+                                   .uses_classic_protocol = member.member_type == classic_member_type});
   }
   return description;
 }
@@ -82,7 +82,7 @@ GroupDescription description_of(const protocol::DescribeGroupsResponse::Describe
                                    .host = member.client_host,
                                    .topics = decode_subscription(member.member_metadata, budget),
                                    .assignment = assignment,
-                                   .target = assignment});
+                                   .target_assignment = assignment});
   }
   return description;
 }
@@ -115,7 +115,7 @@ task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, 
   co_return description;
 }
 
-task<client_result<GroupList>> list_groups_at(Cluster& cluster, const protocol::MetadataResponse& metadata) {
+task<client_result<GroupList>> list_groups_on_brokers(Cluster& cluster, const protocol::MetadataResponse& metadata) {
   GroupList list;
   for (const auto& broker : metadata.brokers) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
@@ -134,14 +134,14 @@ task<client_result<GroupList>> list_groups_at(Cluster& cluster, const protocol::
                              .type = std::move(group.group_type)});
     }
   }
-  std::ranges::sort(list.groups, {}, &ListedGroup::id);
+  std::ranges::sort(list.groups, {}, &GroupListing::id);
   co_return list;
 }
 
 }  // namespace
 
 task<client_result<GroupList>> list_groups(Cluster& cluster) {
-  return query_brokers(cluster, std::vector<std::string>{}, list_groups_at);
+  return query_brokers(cluster, std::vector<std::string>{}, list_groups_on_brokers);
 }
 
 namespace {
@@ -149,7 +149,7 @@ namespace {
 // Describes a non-classic group, which DescribeGroups does not support.
 task<client_result<GroupDescription>> describe_non_classic_group(Cluster& cluster, std::string group_id) {
   Error not_found = server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id);
-  bool has_reason = false;
+  bool has_broker_error = false;
   for (const auto describe : {describe_consumer_group, describe_share_group, describe_streams_group}) {
     auto details = co_await describe(cluster, group_id);
     if (details) co_return details;
@@ -157,8 +157,8 @@ task<client_result<GroupDescription>> describe_non_classic_group(Cluster& cluste
     const Error& error = details.error();
     if (error.kind == Error::Kind::unsupported || error.code == ErrorCode::unsupported_version) continue;
     if (error.code != ErrorCode::group_id_not_found) co_return details;
-    if (!has_reason) not_found = error;
-    has_reason = true;
+    if (!has_broker_error) not_found = error;
+    has_broker_error = true;
   }
   co_return fail(std::move(not_found));
 }
@@ -209,7 +209,7 @@ std::vector<CommittedOffset> offsets_in(const Topics& topics, GroupBudget& budge
   return offsets;
 }
 
-bool has_unstable(const protocol::OffsetFetchResponse& response) {
+bool has_unstable_offsets(const protocol::OffsetFetchResponse& response) {
   const auto is_unstable = [](const auto& topic) {
     return std::ranges::any_of(topic.partitions,
                                [](const auto& entry) { return entry.error_code == ErrorCode::unstable_offset_commit; });
@@ -232,7 +232,7 @@ task<client_result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clu
   group_request.topics.reset();
   request.require_stable = isolation == Isolation::read_committed;
   const auto code_of = [](const Response& response) {
-    if (has_unstable(response)) return ErrorCode::unstable_offset_commit;
+    if (has_unstable_offsets(response)) return ErrorCode::unstable_offset_commit;
     return response.groups.empty() ? response.error_code : response.groups.front().error_code;
   };
   const int64_t deadline_us = cluster.retry_deadline_us();
@@ -253,9 +253,9 @@ task<client_result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clu
   co_return offsets;
 }
 
-static task<client_result<std::map<std::string, CoordinatedGroup>>> describe_listed(
-    BrokerPtr broker, std::span<const protocol::ListGroupsResponse::ListedGroup> listed, GroupBudget& budget) {
-  std::map<std::string, CoordinatedGroup> groups;
+static task<client_result<std::map<std::string, GroupWithOffsets>>> describe_group_batch(
+    BrokerPtr broker, std::span<const protocol::ListGroupsResponse::ListedGroup> listings, GroupBudget& budget) {
+  std::map<std::string, GroupWithOffsets> groups;
   protocol::DescribeGroupsRequest describe_classic;
   protocol::ConsumerGroupDescribeRequest describe_consumer;
   protocol::OffsetFetchRequest fetch_offsets;
@@ -266,7 +266,7 @@ static task<client_result<std::map<std::string, CoordinatedGroup>>> describe_lis
       {"consumer", &describe_consumer.group_ids},
       {std::string(share_group_type), &share_groups},
       {std::string(streams_group_type), &streams_groups}};
-  for (const auto& group : listed) {
+  for (const auto& group : listings) {
     const std::string type = group.group_type.empty() ? "classic" : group.group_type;
     const auto ids_for_type = by_type.find(type);
     if (ids_for_type == by_type.end()) continue;
@@ -278,7 +278,7 @@ static task<client_result<std::map<std::string, CoordinatedGroup>>> describe_lis
     group_request.topics.reset();
   }
   const auto describe = [&groups, &broker, &budget](auto& details) {
-    CoordinatedGroup& group = groups[details.group_id];
+    GroupWithOffsets& group = groups[details.group_id];
     if (details.error_code == ErrorCode::none)
       group.description = description_of(details, budget);
     else
@@ -297,13 +297,13 @@ static task<client_result<std::map<std::string, CoordinatedGroup>>> describe_lis
   }
   if (!streams_groups.empty()) {
     MOLDAU_CO_TRY(auto details, co_await streams_groups_coordinated_by(broker, std::move(streams_groups), budget));
-    for (CoordinatedGroup& group : details) groups[group.description.id] = std::move(group);
+    for (GroupWithOffsets& group : details) groups[group.description.id] = std::move(group);
   }
   if (!fetch_offsets.groups.empty()) {
     MOLDAU_CO_TRY(auto decoded, co_await broker->call<protocol::OffsetFetchResponse>(std::move(fetch_offsets), 0,
                                                                                      last_version_with_names));
     for (const auto& group_response : decoded.message.groups) {
-      CoordinatedGroup& group = groups[group_response.group_id];
+      GroupWithOffsets& group = groups[group_response.group_id];
       group.offsets = offsets_in(group_response.topics, budget);
       if (auto budget_error = budget.finish(group_response.group_id, group.offsets))
         group.error = std::move(budget_error);
@@ -313,31 +313,31 @@ static task<client_result<std::map<std::string, CoordinatedGroup>>> describe_lis
   }
   if (!share_groups.empty()) {
     MOLDAU_CO_TRY(auto details, co_await share_groups_coordinated_by(broker, std::move(share_groups), budget));
-    for (CoordinatedGroup& group : details) groups[group.description.id] = std::move(group);
+    for (GroupWithOffsets& group : details) groups[group.description.id] = std::move(group);
   }
   co_return groups;
 }
 
-task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id) {
+task<client_result<std::vector<GroupWithOffsets>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id) {
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
-  MOLDAU_CO_TRY(auto listed, co_await broker->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
-  if (listed.message.error_code != ErrorCode::none)
+  MOLDAU_CO_TRY(auto list_response, co_await broker->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
+  if (list_response.message.error_code != ErrorCode::none)
     co_return fail(
-        server_error(listed.message.error_code, fmt::format("cannot list the groups at {}", broker->address())));
-  std::ranges::sort(listed.message.groups, {}, &protocol::ListGroupsResponse::ListedGroup::group_id);
+        server_error(list_response.message.error_code, fmt::format("cannot list the groups at {}", broker->address())));
+  std::ranges::sort(list_response.message.groups, {}, &protocol::ListGroupsResponse::ListedGroup::group_id);
   // Describe the groups in batches, because a broker closes the connection if a request exceeds its memory limit.
   constexpr size_t max_request_bytes = 256 << 10, bytes_per_group = 256;
   GroupBudget budget(cluster);
-  std::vector<CoordinatedGroup> all;
-  for (std::span rest(listed.message.groups); !rest.empty();) {
+  std::vector<GroupWithOffsets> all_groups;
+  for (std::span rest(list_response.message.groups); !rest.empty();) {
     size_t count = 0;
     for (size_t bytes = 0; count < rest.size() && bytes < max_request_bytes; ++count)
       bytes += bytes_per_group + rest[count].group_id.size();
-    MOLDAU_CO_TRY(auto groups, co_await describe_listed(broker, rest.first(count), budget));
-    for (auto& [id, group] : groups) all.push_back(std::move(group));
+    MOLDAU_CO_TRY(auto groups, co_await describe_group_batch(broker, rest.first(count), budget));
+    for (auto& [id, group] : groups) all_groups.push_back(std::move(group));
     rest = rest.subspan(count);
   }
-  co_return all;
+  co_return all_groups;
 }
 
 task<client_result<>> commit_offsets(Cluster& cluster, std::string group_id, std::vector<CommittedOffset> offsets,

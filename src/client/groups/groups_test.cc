@@ -84,18 +84,18 @@ TEST(Groups, describe_a_consumer_group_with_its_epochs_subscriptions_and_both_as
   EXPECT_EQ(description->state, "Reconciling");
   EXPECT_EQ(description->protocol, "uniform");
   EXPECT_EQ(description->epoch, 7);
-  EXPECT_EQ(description->target_epoch, 6);
+  EXPECT_EQ(description->assignment_epoch, 6);
   EXPECT_EQ(description->coordinator, "script:9092");
   ASSERT_EQ(description->members.size(), 2U);
   const GroupMember& first = description->members.front();
   EXPECT_EQ(first.epoch, 5);
-  EXPECT_FALSE(first.has_classic_protocol);
+  EXPECT_FALSE(first.uses_classic_protocol);
   EXPECT_THAT(first.topics, ElementsAre("orders"));
   EXPECT_EQ(first.topic_regex, "pay.*");
   EXPECT_THAT(first.assignment,
               ElementsAre(TopicPartition{"orders", 0}, TopicPartition{"orders", 1}, TopicPartition{"payments", 0}));
-  EXPECT_THAT(first.target, ElementsAre(TopicPartition{"orders", 1}));
-  EXPECT_TRUE(description->members.back().has_classic_protocol);
+  EXPECT_THAT(first.target_assignment, ElementsAre(TopicPartition{"orders", 1}));
+  EXPECT_TRUE(description->members.back().uses_classic_protocol);
   EXPECT_EQ(description->members.back().topic_regex, std::nullopt) << "an empty regex means no regex subscription";
 }
 
@@ -113,7 +113,7 @@ TEST(Groups, describe_a_classic_group_with_the_subscriptions_of_its_members) {
   EXPECT_EQ(description->epoch, -1);
   EXPECT_THAT(description->members.at(0).topics, ElementsAre("orders"));
   EXPECT_THAT(description->members.at(0).assignment, ElementsAre(TopicPartition{"orders", 2}));
-  EXPECT_EQ(description->members.at(0).target, description->members.at(0).assignment);
+  EXPECT_EQ(description->members.at(0).target_assignment, description->members.at(0).assignment);
 }
 
 TEST(Groups, report_why_a_group_of_another_type_cannot_be_described) {

@@ -29,7 +29,7 @@ GroupDescription description_of(ShareGroupDescribeResponse::DescribedGroup& grou
                                .type = std::string(share_group_type),
                                .protocol = group.assignor_name,
                                .epoch = group.group_epoch,
-                               .target_epoch = group.assignment_epoch};
+                               .assignment_epoch = group.assignment_epoch};
   for (auto& member : group.members) {
     std::ranges::sort(member.subscribed_topic_names);
     std::vector<TopicPartition> assignment;
@@ -41,9 +41,9 @@ GroupDescription description_of(ShareGroupDescribeResponse::DescribedGroup& grou
                                    .host = member.client_host,
                                    .topics = member.subscribed_topic_names,
                                    .assignment = assignment,
-                                   .target = assignment,
+                                   .target_assignment = assignment,
                                    .epoch = member.member_epoch,
-                                   .has_classic_protocol = false});
+                                   .uses_classic_protocol = false});
   }
   return description;
 }
@@ -76,16 +76,16 @@ std::vector<CommittedOffset> offsets_in(
 }
 
 template <class Response>
-ErrorCode error_of_only_group(const Response& response) {
+ErrorCode single_group_error(const Response& response) {
   return response.groups.empty() ? ErrorCode::group_id_not_found : response.groups.front().error_code;
 }
 
-InFlight in_flight_of(const protocol::DescribeProducersResponse::PartitionResponse& partition) {
-  InFlight records{.count = partition.in_flight_count, .waiting_for_key = partition.waiting_for_key_count};
+InFlightRecords in_flight_of(const protocol::DescribeProducersResponse::PartitionResponse& partition) {
+  InFlightRecords records{.count = partition.in_flight_count, .blocked_by_key_count = partition.waiting_for_key_count};
   for (const auto& range : partition.in_flight_ranges)
     records.ranges.push_back({.first_offset = range.first_offset,
                               .last_offset = range.last_offset,
-                              .state = static_cast<InFlight::Range::State>(range.delivery_state),
+                              .state = static_cast<InFlightRecords::Range::State>(range.delivery_state),
                               .delivery_count = range.delivery_count,
                               .member_id = range.member_id,
                               .remaining_ms = range.remaining_ms});
@@ -94,8 +94,8 @@ InFlight in_flight_of(const protocol::DescribeProducersResponse::PartitionRespon
 
 }  // namespace
 
-task<std::map<TopicPartition, InFlight>> records_in_flight(Cluster& cluster, std::string group_id,
-                                                           std::vector<TopicPartition> partitions) {
+task<std::map<TopicPartition, InFlightRecords>> records_in_flight(Cluster& cluster, std::string group_id,
+                                                                  std::vector<TopicPartition> partitions) {
   std::map<std::string, std::vector<int32_t>> by_topic;
   for (const auto& [topic, index] : partitions) by_topic[topic].push_back(index);
   std::map<int32_t, protocol::DescribeProducersRequest> by_leader;
@@ -111,7 +111,7 @@ task<std::map<TopicPartition, InFlight>> records_in_flight(Cluster& cluster, std
       topics.back().partition_indexes.push_back(index);
     }
   }
-  std::map<TopicPartition, InFlight> found;
+  std::map<TopicPartition, InFlightRecords> found;
   for (auto& [leader, request] : by_leader) {
     request.share_group_id = group_id;
     const auto broker = co_await cluster.broker(leader);
@@ -129,8 +129,8 @@ task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std
   protocol::ShareGroupDescribeRequest request;
   request.group_ids = {group_id};
   MOLDAU_CO_TRY(auto response, co_await cluster.call_coordinator<ShareGroupDescribeResponse>(
-                                   group_id, std::move(request), error_of_only_group<ShareGroupDescribeResponse>));
-  if (const ErrorCode code = error_of_only_group(response.message); code != ErrorCode::none)
+                                   group_id, std::move(request), single_group_error<ShareGroupDescribeResponse>));
+  if (const ErrorCode code = single_group_error(response.message); code != ErrorCode::none)
     co_return fail(server_error(code, "cannot describe group " + group_id));
   GroupBudget budget(cluster);
   GroupDescription description = description_of(response.message.groups.front(), budget);
@@ -141,8 +141,8 @@ task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std
 task<client_result<std::vector<CommittedOffset>>> share_group_offsets(Cluster& cluster, std::string group_id) {
   MOLDAU_CO_TRY(const auto response, co_await cluster.call_coordinator<DescribeShareGroupOffsetsResponse>(
                                          group_id, all_share_offsets_request({group_id}),
-                                         error_of_only_group<DescribeShareGroupOffsetsResponse>));
-  if (const ErrorCode code = error_of_only_group(response.message); code != ErrorCode::none)
+                                         single_group_error<DescribeShareGroupOffsetsResponse>));
+  if (const ErrorCode code = single_group_error(response.message); code != ErrorCode::none)
     co_return fail(server_error(code, "offsets of group " + group_id));
   GroupBudget budget(cluster);
   std::vector<CommittedOffset> offsets = offsets_in(response.message.groups.front(), budget);
@@ -185,15 +185,15 @@ task<client_result<>> set_share_group_offsets(Cluster& cluster, std::string grou
   co_return client_result<>{};
 }
 
-task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(BrokerPtr broker,
+task<client_result<std::vector<GroupWithOffsets>>> share_groups_coordinated_by(BrokerPtr broker,
                                                                                std::vector<std::string> ids,
                                                                                GroupBudget& budget) {
-  std::map<std::string, CoordinatedGroup> groups;
+  std::map<std::string, GroupWithOffsets> groups;
   protocol::ShareGroupDescribeRequest describe;
   describe.group_ids = ids;
   MOLDAU_CO_TRY(auto response, co_await broker->call<ShareGroupDescribeResponse>(std::move(describe)));
   for (auto& group : response.message.groups) {
-    CoordinatedGroup& entry = groups[group.group_id];
+    GroupWithOffsets& entry = groups[group.group_id];
     entry.description = description_of(group, budget);
     entry.error = budget.finish(entry.description);
     entry.description.coordinator = broker->address();
@@ -203,15 +203,15 @@ task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(B
   MOLDAU_CO_TRY(const auto offsets,
                 co_await broker->call<DescribeShareGroupOffsetsResponse>(all_share_offsets_request(ids)));
   for (const auto& group : offsets.message.groups) {
-    CoordinatedGroup& entry = groups[group.group_id];
+    GroupWithOffsets& entry = groups[group.group_id];
     entry.offsets = offsets_in(group, budget);
     if (auto budget_error = budget.finish(group.group_id, entry.offsets)) entry.error = std::move(budget_error);
     if (group.error_code != ErrorCode::none)
       entry.error = server_error(group.error_code, "offsets of group " + group.group_id);
   }
-  std::vector<CoordinatedGroup> all;
-  for (auto& [id, group] : groups) all.push_back(std::move(group));
-  co_return all;
+  std::vector<GroupWithOffsets> all_groups;
+  for (auto& [id, group] : groups) all_groups.push_back(std::move(group));
+  co_return all_groups;
 }
 
 }  // namespace moldau::client

@@ -12,7 +12,7 @@ namespace moldau::client {
 
 // A share partition's in-flight records: records that the group has started to deliver, but that are not yet
 // acknowledged or archived.
-struct InFlight {
+struct InFlightRecords {
   struct Range {
     // The values match the delivery states stored in __share_group_state.
     enum class State : int8_t { available = 0, acquired = 1, archiving = 3 };
@@ -24,15 +24,15 @@ struct InFlight {
     int64_t remaining_ms = 0;  // time until the acquisition lock or the redelivery backoff expires
   };
   int64_t count = 0;
-  int64_t waiting_for_key = 0;  // records blocked by an earlier in-flight record with the same key
-  std::vector<Range> ranges;    // offset ranges of unblocked records; only the first ranges are listed
+  int64_t blocked_by_key_count = 0;  // records blocked by an earlier in-flight record with the same key
+  std::vector<Range> ranges;         // offset ranges of unblocked records; only the first ranges are listed
 };
 
 // Returns a share group's in-flight records, as reported by the partition leaders. A partition is omitted from the
 // result if its leader does not respond, runs Apache Kafka, or has not served the group since becoming leader, or if
 // the caller is not authorized to read the topic.
-task<std::map<TopicPartition, InFlight>> records_in_flight(Cluster& cluster, std::string group_id,
-                                                           std::vector<TopicPartition> partitions);
+task<std::map<TopicPartition, InFlightRecords>> records_in_flight(Cluster& cluster, std::string group_id,
+                                                                  std::vector<TopicPartition> partitions);
 // Fails with GROUP_ID_NOT_FOUND if the group is not a share group.
 task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std::string group_id);
 // The offsets of every partition that the group has started consuming, sorted by partition. `offset` is the
@@ -45,7 +45,7 @@ task<client_result<std::vector<CommittedOffset>>> offsets_of(Cluster& cluster, s
 task<client_result<>> set_share_group_offsets(Cluster& cluster, std::string group_id,
                                               std::vector<CommittedOffset> offsets);
 // Like groups_coordinated_by(), for the share groups with these ids.
-task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(BrokerPtr broker,
+task<client_result<std::vector<GroupWithOffsets>>> share_groups_coordinated_by(BrokerPtr broker,
                                                                                std::vector<std::string> ids,
                                                                                GroupBudget& budget);
 

@@ -17,11 +17,11 @@ using DescribedGroup = StreamsGroupDescribeResponse::DescribedGroup;
 
 namespace {
 
-using Counts = std::map<std::string, size_t>;                  // partition count by topic
-using Sources = std::map<std::string, std::set<std::string>>;  // the topics that each subtopology reads
+using PartitionCounts = std::map<std::string, size_t>;              // partition count by topic
+using SourceTopics = std::map<std::string, std::set<std::string>>;  // the topics that each subtopology reads
 
-Sources sources_of(const DescribedGroup& group) {
-  Sources sources;
+SourceTopics sources_of(const DescribedGroup& group) {
+  SourceTopics sources;
   if (!group.topology || !group.topology->subtopologies) return sources;
   for (const auto& entry : *group.topology->subtopologies) {
     std::set<std::string>& topics = sources[entry.subtopology_id];
@@ -44,21 +44,21 @@ protocol::MetadataRequest metadata_request_for(const std::set<std::string>& topi
   return request;
 }
 
-Counts counts_in(const protocol::MetadataResponse& metadata) {
-  Counts counts;
+PartitionCounts partition_counts_of(const protocol::MetadataResponse& metadata) {
+  PartitionCounts counts;
   for (const auto& topic : metadata.topics)
     if (topic.name) counts[*topic.name] = topic.partitions.size();
   return counts;
 }
 
-GroupDescription description_of(const DescribedGroup& group, const Counts& counts, GroupBudget& budget) {
+GroupDescription description_of(const DescribedGroup& group, const PartitionCounts& counts, GroupBudget& budget) {
   GroupDescription description{.id = group.group_id,
                                .state = group.group_state,
                                .type = std::string(streams_group_type),
                                .protocol = group.assignor_name.value_or(""),
                                .epoch = group.group_epoch,
-                               .target_epoch = group.assignment_epoch};
-  const Sources sources = sources_of(group);
+                               .assignment_epoch = group.assignment_epoch};
+  const SourceTopics sources = sources_of(group);
   // Maps active tasks to their source partitions. A source topic may have fewer partitions than its subtopology has
   // tasks, so skip partitions that do not exist.
   const auto source_partitions = [&](const StreamsGroupDescribeResponse::Assignment& assignment) {
@@ -78,7 +78,7 @@ GroupDescription description_of(const DescribedGroup& group, const Counts& count
     return partitions;
   };
   std::set<std::string> topics;
-  for (const auto& [subtopology, read] : sources) topics.insert(read.begin(), read.end());
+  for (const auto& [subtopology, source_topics] : sources) topics.insert(source_topics.begin(), source_topics.end());
   for (const auto& member : group.members) {
     if (!std::ranges::all_of(topics, [&budget](const std::string& topic) { return budget.charge(1, topic.size()); }))
       break;
@@ -88,9 +88,9 @@ GroupDescription description_of(const DescribedGroup& group, const Counts& count
                                    .host = member.client_host,
                                    .topics = {topics.begin(), topics.end()},
                                    .assignment = source_partitions(member.assignment),
-                                   .target = source_partitions(member.target_assignment),
+                                   .target_assignment = source_partitions(member.target_assignment),
                                    .epoch = member.member_epoch,
-                                   .has_classic_protocol = false});
+                                   .uses_classic_protocol = false});
   }
   return description;
 }
@@ -111,12 +111,12 @@ task<client_result<GroupDescription>> describe_streams_group(Cluster& cluster, s
   add_sources(response.message.groups, topics);
   MOLDAU_CO_TRY(const auto metadata, co_await cluster.metadata(std::vector<std::string>(topics.begin(), topics.end())));
   GroupBudget budget(cluster);
-  GroupDescription description = description_of(response.message.groups.front(), counts_in(metadata), budget);
+  GroupDescription description = description_of(response.message.groups.front(), partition_counts_of(metadata), budget);
   if (auto budget_error = budget.finish(description)) co_return fail(*std::move(budget_error));
   co_return description;
 }
 
-task<client_result<std::vector<CoordinatedGroup>>> streams_groups_coordinated_by(BrokerPtr broker,
+task<client_result<std::vector<GroupWithOffsets>>> streams_groups_coordinated_by(BrokerPtr broker,
                                                                                  std::vector<std::string> ids,
                                                                                  GroupBudget& budget) {
   protocol::StreamsGroupDescribeRequest describe;
@@ -125,17 +125,17 @@ task<client_result<std::vector<CoordinatedGroup>>> streams_groups_coordinated_by
   std::set<std::string> topics;
   add_sources(response.message.groups, topics);
   MOLDAU_CO_TRY(const auto metadata, co_await broker->call<protocol::MetadataResponse>(metadata_request_for(topics)));
-  const Counts counts = counts_in(metadata.message);
-  std::vector<CoordinatedGroup> all;
+  const PartitionCounts counts = partition_counts_of(metadata.message);
+  std::vector<GroupWithOffsets> all_groups;
   for (const DescribedGroup& group : response.message.groups) {
-    CoordinatedGroup& entry = all.emplace_back();
+    GroupWithOffsets& entry = all_groups.emplace_back();
     entry.description = description_of(group, counts, budget);
     entry.error = budget.finish(entry.description);
     entry.description.coordinator = broker->address();
     if (group.error_code != ErrorCode::none)
       entry.error = server_error(group.error_code, "cannot describe group " + group.group_id);
   }
-  co_return all;
+  co_return all_groups;
 }
 
 }  // namespace moldau::client

@@ -13,7 +13,7 @@ namespace moldau::client {
 // GROUP_ID_NOT_FOUND if the group is not a streams group.
 task<client_result<GroupDescription>> describe_streams_group(Cluster& cluster, std::string group_id);
 // Like groups_coordinated_by(), for the streams groups with these ids, but without offsets.
-task<client_result<std::vector<CoordinatedGroup>>> streams_groups_coordinated_by(BrokerPtr broker,
+task<client_result<std::vector<GroupWithOffsets>>> streams_groups_coordinated_by(BrokerPtr broker,
                                                                                  std::vector<std::string> ids,
                                                                                  GroupBudget& budget);
 

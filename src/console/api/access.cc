@@ -14,7 +14,7 @@ namespace moldau::console {
 namespace {
 
 // Maps a wildcard bind address to the loopback address.
-runtime::Address reachable(runtime::Address address) {
+runtime::Address connectable_address(runtime::Address address) {
   if (address.host.empty() || address.host == "0.0.0.0") address.host = "127.0.0.1";
   if (address.host == "::") address.host = "::1";
   return address;
@@ -40,36 +40,37 @@ std::vector<std::string> mechanisms_of(const metadata::ListenerEndpoint& listene
   return mechanisms;
 }
 
-struct Listener {
+struct UsableListener {
   Access access;
-  runtime::Address bound;
+  runtime::Address bound_address;
 };
 
 // Returns the listeners that the console can use: those that require no client certificate, and either require no SASL
 // or offer a password-based mechanism.
-std::vector<Listener> usable_listeners(const metadata::NodeConfig& node, const metadata::ConfigMap& config,
-                                       const std::vector<runtime::Address>& bound) {
-  std::vector<Listener> usable;
-  for (size_t i = 0; i < std::min(node.network.listeners.size(), bound.size()); ++i) {
+std::vector<UsableListener> usable_listeners(const metadata::NodeConfig& node, const metadata::ConfigMap& config,
+                                             const std::vector<runtime::Address>& bound_addresses) {
+  std::vector<UsableListener> usable;
+  for (size_t i = 0; i < std::min(node.network.listeners.size(), bound_addresses.size()); ++i) {
     const metadata::ListenerEndpoint& listener = node.network.listeners[i];
     if (needs_certificate(listener, config)) continue;
-    Access access{.listener = i, .address = reachable(bound[i])};
+    Access access{.listener_index = i, .address = connectable_address(bound_addresses[i])};
     if (uses_sasl(listener.protocol)) access.mechanisms = mechanisms_of(listener, config);
-    if (!uses_sasl(listener.protocol) || !access.mechanisms.empty()) usable.push_back({std::move(access), bound[i]});
+    if (!uses_sasl(listener.protocol) || !access.mechanisms.empty())
+      usable.push_back({std::move(access), bound_addresses[i]});
   }
   return usable;
 }
 
-bool needs_login(const Listener& listener) { return !listener.access.mechanisms.empty(); }
+bool needs_login(const UsableListener& listener) { return !listener.access.mechanisms.empty(); }
 
-bool listens_at(const Listener& listener, const IpAddress& address) {
-  const std::string& host = listener.bound.host;
+bool listens_at(const UsableListener& listener, const IpAddress& address) {
+  const std::string& host = listener.bound_address.host;
   if (host.empty() || host == "::" || (host == "0.0.0.0" && address.size == 4)) return true;
   const auto bound_ip = parse_ip_address(host == "localhost" ? "127.0.0.1" : host);
   return bound_ip && bound_ip->unmapped() == address;
 }
 
-result<Access, Denial> local_access(const metadata::NodeConfig& node, const std::vector<Listener>& usable) {
+result<Access, Denial> local_access(const metadata::NodeConfig& node, const std::vector<UsableListener>& usable) {
   if (node.network.listeners.empty())
     return fail(Denial{"this node is a dedicated controller", "Open the console on a broker"});
   if (usable.empty())
@@ -81,21 +82,21 @@ result<Access, Denial> local_access(const metadata::NodeConfig& node, const std:
   return (preferred == usable.end() ? usable.front() : *preferred).access;
 }
 
-result<Access, Denial> remote_access(const server::ListenerStatus& listeners, const std::vector<Listener>& usable,
+result<Access, Denial> remote_access(const server::ListenerStatus& listeners, const std::vector<UsableListener>& usable,
                                      const http::HttpRequest& request) {
-  constexpr const char* tunnel =
+  constexpr const char* tunnel_advice =
       "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or a TLS proxy on the node's host together with a listener that uses "
       "password authentication";
   // On a node with a secure listener, any PLAINTEXT listener may be firewalled, and ACLs may restrict client hosts. The
   // console connects from the node itself, so it would let remote users bypass both protections.
   if (listeners.node.authorizer || listeners.has_secure_listener) {
-    const auto with_login = std::ranges::find_if(usable, needs_login);
-    if (request.is_loopback && with_login != usable.end()) return with_login->access;
-    return fail(Denial{"this node uses TLS, SASL or ACLs, and its HTTP port is not encrypted", tunnel});
+    const auto login_listener = std::ranges::find_if(usable, needs_login);
+    if (request.is_loopback && login_listener != usable.end()) return login_listener->access;
+    return fail(Denial{"this node uses TLS, SASL or ACLs, and its HTTP port is not encrypted", tunnel_advice});
   }
-  for (const Listener& listener : usable)
+  for (const UsableListener& listener : usable)
     if (request.is_loopback || listens_at(listener, request.local_address)) return listener.access;
-  return fail(Denial{"no listener on this node is bound to this address", tunnel});
+  return fail(Denial{"no listener on this node is bound to this address", tunnel_advice});
 }
 
 }  // namespace
@@ -110,7 +111,7 @@ result<Access, Denial> decide_access(const server::ListenerStatus& listeners, co
     return fail(Denial{"remote access to the console is disabled",
                        "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or set moldau.console.remote.access to read-only or "
                        "read-write. For a container, pass -e KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS=read-write"});
-  const std::vector<Listener> usable = usable_listeners(listeners.node, config, listeners.addresses);
+  const std::vector<UsableListener> usable = usable_listeners(listeners.node, config, listeners.addresses);
   auto access = request.is_local() ? local_access(listeners.node, usable) : remote_access(listeners, usable, request);
   if (access) access->is_read_only = global_mode != "read-write" || mode != "read-write";
   return access;

@@ -17,7 +17,7 @@
 namespace moldau::console {
 
 struct Access {
-  size_t listener = 0;  // index into the node's listeners
+  size_t listener_index = 0;  // index into the node's listeners
   runtime::Address address;
   std::shared_ptr<tls::Context> tls;    // filled in by the caller of decide_access()
   std::vector<std::string> mechanisms;  // SASL mechanisms; empty if no login is required

@@ -60,11 +60,11 @@ TEST(ConsoleAccess, remote_clients_get_only_directly_reachable_listeners) {
 }
 
 TEST(ConsoleAccess, requires_login_if_listener_does) {
-  const std::vector<std::string> both{"SCRAM-SHA-512", "PLAIN"};
-  EXPECT_EQ(access_of(local_request, {{sasl_ssl, ""}})->mechanisms, both);
+  const std::vector<std::string> password_mechanisms{"SCRAM-SHA-512", "PLAIN"};
+  EXPECT_EQ(access_of(local_request, {{sasl_ssl, ""}})->mechanisms, password_mechanisms);
   EXPECT_TRUE(access_of(local_request, {{sasl_ssl, ""}, {plaintext, "127.0.0.1"}})->mechanisms.empty());
   EXPECT_EQ(access_of(local_request, {{plaintext, "127.0.0.1"}, {sasl_ssl, ""}}, remote_enabled, true)->mechanisms,
-            both);
+            password_mechanisms);
 }
 
 TEST(ConsoleAccess, requires_listener_without_mutual_tls) {

@@ -27,10 +27,10 @@ std::optional<ApiRequest> parse_api_request(std::string_view method, std::string
   if (!target.starts_with(prefix)) return std::nullopt;
   target.remove_prefix(prefix.size());
   ApiRequest request{.method = std::string(method)};
-  const size_t mark = std::min(target.find('?'), target.size());
-  for (const std::string_view part : nonempty_parts(target.substr(0, mark), '/'))
+  const size_t query_start = std::min(target.find('?'), target.size());
+  for (const std::string_view part : nonempty_parts(target.substr(0, query_start), '/'))
     request.path.push_back(decode_percent(part, false));
-  for (const std::string_view part : nonempty_parts(target.substr(std::min(mark + 1, target.size())), '&')) {
+  for (const std::string_view part : nonempty_parts(target.substr(std::min(query_start + 1, target.size())), '&')) {
     const size_t equals = std::min(part.find('='), part.size());
     request.query.insert_or_assign(decode_percent(part.substr(0, equals), true),
                                    decode_percent(part.substr(std::min(equals + 1, part.size())), true));
@@ -43,7 +43,8 @@ std::string_view ApiRequest::query_parameter(std::string_view name) const {
   return found == query.end() ? std::string_view() : found->second;
 }
 
-int64_t ApiRequest::number(std::string_view name, int64_t fallback, int64_t min_value, int64_t max_value) const {
+int64_t ApiRequest::int_query_parameter(std::string_view name, int64_t fallback, int64_t min_value,
+                                        int64_t max_value) const {
   const std::string_view text = query_parameter(name);
   int64_t value = fallback;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);

@@ -22,13 +22,14 @@ struct ApiRequest {
   std::string method;             // GET, POST, ...
   std::vector<std::string> path;  // decoded segments after /api/
   std::map<std::string, std::string, std::less<>> query;
-  boost::json::object body;   // empty if there is no body
-  std::stop_token cancelled;  // signaled when the client disconnects
+  boost::json::object body;  // empty if there is no body
+  std::stop_token canceled;  // signaled when the client disconnects
 
   // Returns a query parameter, or an empty string if it is missing.
   [[nodiscard]] std::string_view query_parameter(std::string_view name) const;
   // Returns a numeric query parameter clamped to the bounds, or `fallback` if it is missing or malformed.
-  [[nodiscard]] int64_t number(std::string_view name, int64_t fallback, int64_t min_value, int64_t max_value) const;
+  [[nodiscard]] int64_t int_query_parameter(std::string_view name, int64_t fallback, int64_t min_value,
+                                            int64_t max_value) const;
   // Returns a string field of the body, or null if it is missing or has another type.
   [[nodiscard]] std::optional<std::string> body_string(std::string_view name) const;
 };

@@ -15,12 +15,12 @@ namespace moldau::console {
 namespace {
 
 // The doctor samples the cluster state twice, `observation_ms` apart, so a doctor request takes at least that long.
-constexpr doctor::ExaminationOptions examination_options{
+constexpr doctor::CollectorOptions doctor_options{
     .observation_ms = 2'000, .sample_max_bytes = 8 << 20, .sample_max_ms = 4'000};
 
 task<boost::json::array> directories_of(client::Cluster& cluster, int32_t broker) {
   boost::json::array json;
-  const auto directories = co_await client::log_directories_of(cluster, broker);
+  const auto directories = co_await client::describe_broker_log_dirs(cluster, broker);
   if (!directories) co_return json;
   for (const auto& directory : *directories) {
     int64_t size_bytes = 0;
@@ -94,8 +94,8 @@ task<ApiResult> show_broker_settings(client::Cluster& cluster, const ApiRequest&
       boost::json::object{{"broker", id}, {"settings", tooling::settings_json(std::views::values(entries))}});
 }
 
-task<ApiResult> examine(client::Cluster& cluster, const ApiRequest&) {
-  MOLDAU_CO_TRY(const auto snapshot, co_await doctor::examine(cluster, examination_options));
+task<ApiResult> run_doctor(client::Cluster& cluster, const ApiRequest&) {
+  MOLDAU_CO_TRY(const auto snapshot, co_await doctor::collect_snapshot(cluster, doctor_options));
   boost::json::object json = tooling::doctor_json(snapshot, doctor::diagnose(snapshot));
   json["rebalances"] = rebalances_json(snapshot);
   co_return boost::json::value(std::move(json));

@@ -27,7 +27,7 @@ namespace {
 
 constexpr int64_t client_timeout_ms = 8'000;
 constexpr size_t login_max_bytes = 16 << 10;
-constexpr size_t json_expansion =
+constexpr size_t json_expansion_factor =
     32;  // memory per byte of JSON: the two bytes `0,` take 24 bytes on the parser stack and 24 in the array
 
 HttpResponse json_response(int status, const boost::json::value& body) {
@@ -94,7 +94,7 @@ class Console final : public http::PageHandler {
     const auto listeners = node_.listeners();
     auto access = decide_access(*listeners, request);
     if (!access) return callback(error_response(403, access.error().message, access.error().advice));
-    if (const auto& certificates = listeners->certificates[access->listener])
+    if (const auto& certificates = listeners->certificates[access->listener_index])
       access->tls = certificates->make_client_context();
     if (!thread_.joinable()) {
       environment_ = runtime::make_real_environment({.io_threads = 2});
@@ -123,7 +123,7 @@ class Console final : public http::PageHandler {
 
   task<HttpResponse> respond(const HttpRequest& request, const Access& access) {
     ApiRequest api_request = *parse_api_request(request.method, request.target);
-    api_request.cancelled = request.canceled;
+    api_request.canceled = request.canceled;
     const bool needs_login = !access.mechanisms.empty();
     const std::string resource = api_request.path.empty() ? "" : api_request.path.front();
     const int64_t now_ms = environment_->uptime_ms();
@@ -150,13 +150,13 @@ class Console final : public http::PageHandler {
       co_return error_response(403, "the console is read-only",
                                "Use the command line, or see moldau.console.access and moldau.console.remote.access");
     const std::shared_ptr<client::Credentials> credentials = session == nullptr ? nullptr : session->credentials;
-    auto handle = co_await execute(access, credentials, api_request, request.body, default_response_max_bytes);
+    auto response = co_await execute(access, credentials, api_request, request.body, default_response_max_bytes);
     // If a broker response exceeded the default limit, for example because of a very large record batch, retry the read
     // with the console's whole memory budget.
-    if (!handle && handle.error().code == protocol::ErrorCode::message_too_large && request.is_read_only())
-      handle = co_await execute(access, credentials, api_request, request.body,
-                                RequestBudget::total_bytes - decoded_records_bytes);
-    co_return handle ? *std::move(handle) : error_response(handle.error());
+    if (!response && response.error().code == protocol::ErrorCode::message_too_large && request.is_read_only())
+      response = co_await execute(access, credentials, api_request, request.body,
+                                  RequestBudget::total_bytes - decoded_records_bytes);
+    co_return response ? *std::move(response) : error_response(response.error());
   }
 
   task<client_result<HttpResponse>> execute(const Access& access, std::shared_ptr<client::Credentials> credentials,
@@ -170,27 +170,27 @@ class Console final : public http::PageHandler {
                                             .response_max_bytes = static_cast<uint32_t>(response_max_bytes),
                                             .security = std::make_shared<const client::Security>(std::move(security))},
                              .retry_timeout_ms = client_timeout_ms,
-                             .groups_max_bytes = node_.memory_limit_bytes() / 16});
+                             .max_group_description_bytes = node_.memory_limit_bytes() / 16});
     if (is_stopping_) cluster.cancel();
     active_clients_.insert(&cluster);
-    auto handle = co_await run_handler(cluster, std::move(api_request), body);
+    auto response = co_await run_handler(cluster, std::move(api_request), body);
     active_clients_.erase(&cluster);
     co_await cluster.close();
-    co_return handle;
+    co_return response;
   }
 
   task<client_result<HttpResponse>> run_handler(client::Cluster& cluster, ApiRequest api_request,
                                                 std::string_view body) {
     const Route* route = find_route(api_request);
     if (route == nullptr) co_return fail(bad_request("unknown API endpoint"));
-    if (route->wait != nullptr) co_await route->wait(cluster, api_request);
-    const size_t extra_bytes =
-        cluster.options().connection.response_max_bytes - default_response_max_bytes + json_expansion * body.size();
+    if (route->long_poll != nullptr) co_await route->long_poll(cluster, api_request);
+    const size_t extra_bytes = cluster.options().connection.response_max_bytes - default_response_max_bytes +
+                               json_expansion_factor * body.size();
     const auto reservation =
         co_await budget_.reserve(std::min(route->memory_bytes + extra_bytes, RequestBudget::total_bytes));
     // Skip a read if the client has disconnected. Writes are still applied, because the client may only have
     // half-closed the connection.
-    if (api_request.method == "GET" && api_request.cancelled.stop_requested())
+    if (api_request.method == "GET" && api_request.canceled.stop_requested())
       co_return fail(bad_request("the client has closed the connection"));
     MOLDAU_CO_CHECK(parse_body(body, api_request));
     MOLDAU_CO_TRY(const auto outcome, co_await route->handler(cluster, api_request));
@@ -211,13 +211,14 @@ class Console final : public http::PageHandler {
         last_error = bad_request(credentials.error());
         continue;
       }
-      const auto shared = std::make_shared<client::Credentials>(*std::move(credentials));
-      const auto outcome = co_await execute(access, shared, probe, {}, default_response_max_bytes);
+      const auto shared_credentials = std::make_shared<client::Credentials>(*std::move(credentials));
+      const auto outcome = co_await execute(access, shared_credentials, probe, {}, default_response_max_bytes);
       if (outcome) {
-        const std::string secret = sessions_.begin({.user = user, .credentials = shared, .last_used_ms = now_ms});
-        HttpResponse handle = json_response(200, boost::json::object{{"user", user}});
-        handle.headers = {{"Set-Cookie", fmt::format("moldau={}; Path=/; HttpOnly; SameSite=Strict", secret)}};
-        co_return handle;
+        const std::string secret =
+            sessions_.create({.user = user, .credentials = shared_credentials, .last_used_ms = now_ms});
+        HttpResponse response = json_response(200, boost::json::object{{"user", user}});
+        response.headers = {{"Set-Cookie", fmt::format("moldau={}; Path=/; HttpOnly; SameSite=Strict", secret)}};
+        co_return response;
       }
       last_error = outcome.error();
     }

@@ -23,7 +23,7 @@ struct LogOffsets {
 };
 
 task<client_result<std::map<TopicPartition, LogOffsets>>> fetch_log_offsets(
-    client::Cluster& cluster, const std::vector<client::CoordinatedGroup>& groups) {
+    client::Cluster& cluster, const std::vector<client::GroupWithOffsets>& groups) {
   std::map<TopicPartition, LogOffsets> log_offsets;
   for (const auto& group : groups)
     for (const auto& committed : group.offsets) log_offsets[committed.partition];
@@ -40,7 +40,7 @@ task<client_result<std::map<TopicPartition, LogOffsets>>> fetch_log_offsets(
   co_return log_offsets;
 }
 
-boost::json::object summary(const client::CoordinatedGroup& group,
+boost::json::object summary(const client::GroupWithOffsets& group,
                             const std::map<TopicPartition, LogOffsets>& log_offsets) {
   std::set<std::string> topics;
   int64_t lag = 0;
@@ -77,7 +77,7 @@ client_result<tooling::SeekTarget> parse_seek_target(const ApiRequest& request) 
 
 task<ApiResult> list_groups(client::Cluster& cluster, const ApiRequest&) {
   MOLDAU_CO_TRY(const auto description, co_await client::describe_cluster(cluster));
-  std::vector<client::CoordinatedGroup> groups;
+  std::vector<client::GroupWithOffsets> groups;
   for (const auto& broker : description.brokers) {
     if (broker.is_fenced) continue;
     MOLDAU_CO_TRY(auto broker_groups, co_await client::groups_coordinated_by(cluster, broker.id));
@@ -126,7 +126,7 @@ task<ApiResult> reset_group_offsets(client::Cluster& cluster, const ApiRequest& 
   const bool is_dry_run = dry_run != nullptr && dry_run->is_bool() && dry_run->get_bool();
   if (!is_dry_run) MOLDAU_CO_CHECK(co_await tooling::seek_group(cluster, group, moves));
   co_return boost::json::value(
-      boost::json::object{{"group", group}, {"dry_run", is_dry_run}, {"offsets", tooling::moves_json(moves)}});
+      boost::json::object{{"group", group}, {"dry_run", is_dry_run}, {"offsets", tooling::offset_changes_json(moves)}});
 }
 
 task<ApiResult> show_group_settings(client::Cluster& cluster, const ApiRequest& request) {

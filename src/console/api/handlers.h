@@ -18,7 +18,7 @@ struct Route {
   task<ApiResult> (*handler)(client::Cluster&, const ApiRequest&);
   size_t memory_bytes;  // memory to reserve for the handler and its response
   // Optional long-poll step. It runs before memory is reserved, so that a waiting request does not hold a reservation.
-  task<void> (*wait)(client::Cluster&, const ApiRequest&) = nullptr;
+  task<void> (*long_poll)(client::Cluster&, const ApiRequest&) = nullptr;
 };
 
 // Returns null if no route matches the path and method.
@@ -26,7 +26,7 @@ struct Route {
 
 [[nodiscard]] task<ApiResult> show_cluster(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> show_broker_settings(client::Cluster& cluster, const ApiRequest& request);
-[[nodiscard]] task<ApiResult> examine(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> run_doctor(client::Cluster& cluster, const ApiRequest& request);
 
 [[nodiscard]] task<ApiResult> list_topics(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> create_topic(client::Cluster& cluster, const ApiRequest& request);

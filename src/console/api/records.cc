@@ -29,10 +29,10 @@ using client::TopicPartition;
 constexpr int64_t max_read_time_us = 3'000'000;
 constexpr int64_t max_searched_bytes = 32 << 20;  // key and value bytes searched per read
 constexpr size_t max_result_bytes = 2 << 20;      // per response; at least one record is always returned
-constexpr size_t preview_headers = 100;           // headers per record; ten times as many for a full record
-constexpr int64_t follow_interval_ms = 200;
-constexpr size_t preview_bytes = 8 * 1024;  // per key or value, unless the full record is requested
-constexpr int64_t max_step = 20'000;        // records per partition in one backward step
+constexpr size_t max_preview_headers = 100;       // headers per record; ten times as many for a full record
+constexpr int64_t tail_poll_interval_ms = 200;
+constexpr size_t preview_bytes = 8 * 1024;     // per key or value, unless the full record is requested
+constexpr int64_t max_backward_step = 20'000;  // records per partition in one backward step
 
 // Offsets by partition, encoded as "0:120,2:7" in requests and responses.
 using Positions = std::map<int32_t, int64_t>;
@@ -72,15 +72,15 @@ struct Filter {
   std::string_view header;  // a name, or NAME=VALUE
 
   [[nodiscard]] bool matches(const FetchedRecord& record) const {
-    const auto has = [](const std::optional<Bytes>& bytes, std::string_view part) {
+    const auto contains = [](const std::optional<Bytes>& bytes, std::string_view part) {
       return part.empty() || (bytes && as_text(*bytes).contains(part));
     };
     const auto matches_header = [&](const auto& entry) {
       const size_t equals = header.find('=');
       return entry.first == header.substr(0, equals) &&
-             (equals == std::string_view::npos || has(entry.second, header.substr(equals + 1)));
+             (equals == std::string_view::npos || contains(entry.second, header.substr(equals + 1)));
     };
-    return has(record.key, key) && has(record.value, value) &&
+    return contains(record.key, key) && contains(record.value, value) &&
            (header.empty() || std::ranges::any_of(record.headers, matches_header));
   }
 };
@@ -94,16 +94,16 @@ Bytes utf8_prefix(ByteView bytes, size_t size) {
 
 // Adds a record key or value to `json`, truncated for a preview, along with its original size. Returns the number of
 // bytes added.
-size_t put_part(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes,
-                size_t omitted_bytes, bool is_full_record) {
+size_t put_field(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes,
+                 size_t omitted_bytes, bool is_full_record) {
   const size_t max_bytes = is_full_record ? SIZE_MAX : preview_bytes;
-  const size_t shown = bytes ? std::min(bytes->size(), max_bytes) : 0;
-  if (bytes && shown < bytes->size() + omitted_bytes)
-    tooling::put_bytes(json, name, utf8_prefix(*bytes, shown));
+  const size_t included_bytes = bytes ? std::min(bytes->size(), max_bytes) : 0;
+  if (bytes && included_bytes < bytes->size() + omitted_bytes)
+    tooling::put_bytes(json, name, utf8_prefix(*bytes, included_bytes));
   else
     tooling::put_bytes(json, name, bytes);
   json[fmt::format("{}_size", name)] = bytes ? boost::json::value(bytes->size() + omitted_bytes) : nullptr;
-  return shown;
+  return included_bytes;
 }
 
 // Converts a record to JSON, and adds the JSON object's estimated size to `memory_bytes`.
@@ -112,14 +112,14 @@ boost::json::object record_json(int32_t partition, const FetchedRecord& record, 
   constexpr size_t object_bytes = 512;
   boost::json::object json{
       {"partition", partition}, {"offset", record.offset}, {"timestamp", number_or_null(record.timestamp_ms)}};
-  memory_bytes += object_bytes + put_part(json, "key", record.key, record.omitted_key_bytes, is_full_record);
-  memory_bytes += put_part(json, "value", record.value, record.omitted_value_bytes, is_full_record);
+  memory_bytes += object_bytes + put_field(json, "key", record.key, record.omitted_key_bytes, is_full_record);
+  memory_bytes += put_field(json, "value", record.value, record.omitted_value_bytes, is_full_record);
   boost::json::array headers;
   for (const auto& [name, value] : record.headers) {
-    if (headers.size() == preview_headers * (is_full_record ? 10 : 1)) break;
-    const std::string shown = printable(std::string_view(name).substr(0, preview_bytes));
-    boost::json::object header{{"name", shown}};
-    memory_bytes += object_bytes + shown.size() + put_part(header, "value", value, 0, is_full_record);
+    if (headers.size() == max_preview_headers * (is_full_record ? 10 : 1)) break;
+    const std::string header_name = printable(std::string_view(name).substr(0, preview_bytes));
+    boost::json::object header{{"name", header_name}};
+    memory_bytes += object_bytes + header_name.size() + put_field(header, "value", value, 0, is_full_record);
     headers.push_back(std::move(header));
   }
   json["headers"] = std::move(headers);
@@ -127,16 +127,16 @@ boost::json::object record_json(int32_t partition, const FetchedRecord& record, 
   return json;
 }
 
-struct Range {
+struct ScanRange {
   int64_t next = 0;
   int64_t end = 0;         // exclusive
   int64_t scanned = 0;     // records scanned
   size_t match_count = 0;  // records that matched the filter
   int64_t time_ms = -1;    // largest timestamp among the matches
   // If matches were dropped from the response, the offset at which the next request must resume.
-  std::optional<int64_t> resume;
+  std::optional<int64_t> resume_offset;
 };
-using Ranges = std::map<int32_t, Range>;
+using ScanRanges = std::map<int32_t, ScanRange>;
 
 struct Match {
   int32_t partition = -1;
@@ -146,14 +146,14 @@ struct Match {
   size_t memory_bytes = 0;
   boost::json::object json;
 
-  [[nodiscard]] auto order() const { return std::tuple(time_ms, partition, offset); }
+  [[nodiscard]] auto sort_key() const { return std::tuple(time_ms, partition, offset); }
 };
 
 class RecordScanner {
  public:
   RecordScanner(client::Cluster& cluster, const ApiRequest& request)
       : cluster_(cluster),
-        cancelled_(request.cancelled),
+        canceled_(request.canceled),
         topic_(request.path[1]),
         filter_{.key = request.query_parameter("key"),
                 .value = request.query_parameter("value"),
@@ -161,30 +161,30 @@ class RecordScanner {
         isolation_(request.query_parameter("committed") == "1" ? client::Isolation::read_committed
                                                                : client::Isolation::read_uncommitted),
         is_full_record_(request.query_parameter("whole") == "1"),
-        limit_(static_cast<size_t>(request.number("limit", 50, 1, 1000))),
+        limit_(static_cast<size_t>(request.int_query_parameter("limit", 50, 1, 1000))),
         deadline_us_(runtime::Shard::current().now_us() + max_read_time_us) {}
 
-  task<ApiResult> forward(Positions from);
-  task<ApiResult> backward(Positions before);
-  task<client_result<Positions>> find(int64_t timestamp, const std::string& partitions);
+  task<ApiResult> read_forward(Positions from);
+  task<ApiResult> read_backward(Positions before);
+  task<client_result<Positions>> lookup_offsets(int64_t timestamp, const std::string& partitions);
 
  private:
   // Scans `ranges` and collects matching records in `matches_`, until no range can contribute more records or the byte
   // or time limit is reached. Returns false if a limit was reached.
-  task<client_result<bool>> read(Ranges& ranges);
+  task<client_result<bool>> scan(ScanRanges& ranges);
   // Applies the filter to one record. Returns false, without consuming the record, if its range cannot contribute any
   // more records.
-  bool visit(Ranges& ranges, int32_t partition, const FetchedRecord& record);
+  bool scan_record(ScanRanges& ranges, int32_t partition, const FetchedRecord& record);
   // Sorts `matches_` in read order and drops the matches that do not fit in the response. Sets the resume offset of
   // each range that lost a match.
-  void trim(Ranges& ranges);
+  void trim_matches(ScanRanges& ranges);
   // Moves `matches_` into the response.
-  void accept(Ranges& ranges);
-  [[nodiscard]] bool is_out_of_time() const { return runtime::Shard::current().read_clock_us() >= deadline_us_; }
+  void append_matches_to_response(ScanRanges& ranges);
+  [[nodiscard]] bool is_past_deadline() const { return runtime::Shard::current().read_clock_us() >= deadline_us_; }
   [[nodiscard]] boost::json::object take_json();
 
   client::Cluster& cluster_;
-  std::stop_token cancelled_;
+  std::stop_token canceled_;
   std::string topic_;
   Filter filter_;
   client::Isolation isolation_;
@@ -198,7 +198,7 @@ class RecordScanner {
   boost::json::array records_;          // response records
   size_t response_bytes_ = 0;
   int64_t scanned_ = 0;
-  int64_t bytes_ = 0;
+  int64_t scanned_bytes_ = 0;
 };
 
 boost::json::object RecordScanner::take_json() {
@@ -207,25 +207,26 @@ boost::json::object RecordScanner::take_json() {
   return json;
 }
 
-task<client_result<bool>> RecordScanner::read(Ranges& ranges) {
-  const auto share = (4 << 20) / static_cast<int32_t>(std::max<size_t>(1, ranges.size()));
-  client::Fetcher fetcher(cluster_, client::for_preview({.isolation = isolation_,
-                                                         .partition_max_bytes = std::clamp(share, 16 << 10, 1 << 20)}));
+task<client_result<bool>> RecordScanner::scan(ScanRanges& ranges) {
+  const auto bytes_per_partition = (4 << 20) / static_cast<int32_t>(std::max<size_t>(1, ranges.size()));
+  client::Fetcher fetcher(
+      cluster_, client::for_preview({.isolation = isolation_,
+                                     .partition_max_bytes = std::clamp(bytes_per_partition, 16 << 10, 1 << 20)}));
   for (const auto& [partition, range] : ranges)
     if (range.next < range.end) fetcher.assign({topic_, partition}, range.next);
-  bytes_ = 0;
+  scanned_bytes_ = 0;
   // Always poll at least once, so that every request makes progress.
   for (bool is_first = true; !fetcher.positions().empty(); is_first = false) {
-    if (cancelled_.stop_requested()) co_return fail(bad_request("the client has closed the connection"));
-    if (!is_first && (bytes_ >= max_searched_bytes || is_out_of_time())) co_return false;
+    if (canceled_.stop_requested()) co_return fail(bad_request("the client has closed the connection"));
+    if (!is_first && (scanned_bytes_ >= max_searched_bytes || is_past_deadline())) co_return false;
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(100));
     for (const client::FetchedPartition& entry : fetched) {
-      Range& range = ranges.at(entry.partition.partition);
+      ScanRange& range = ranges.at(entry.partition.partition);
       // The records may have been deleted since the range was chosen.
       const bool is_deleted = entry.error && entry.error->code == protocol::ErrorCode::offset_out_of_range;
       if (entry.error && !is_deleted) co_return fail(client::Error(*entry.error));
       const auto unread = std::ranges::find_if(entry.records, [&](const FetchedRecord& record) {
-        return !visit(ranges, entry.partition.partition, record);
+        return !scan_record(ranges, entry.partition.partition, record);
       });
       const bool has_enough = unread != entry.records.end();
       range.next = is_deleted ? range.end : std::min(has_enough ? unread->offset : entry.next_offset, range.end);
@@ -236,10 +237,10 @@ task<client_result<bool>> RecordScanner::read(Ranges& ranges) {
   co_return true;
 }
 
-bool RecordScanner::visit(Ranges& ranges, int32_t partition, const FetchedRecord& record) {
-  Range& range = ranges.at(partition);
-  if (record.offset >= range.end || (is_forward_ && (range.resume || range.match_count >= limit_))) return false;
-  bytes_ += static_cast<int64_t>(record.key_bytes() + record.value_bytes());
+bool RecordScanner::scan_record(ScanRanges& ranges, int32_t partition, const FetchedRecord& record) {
+  ScanRange& range = ranges.at(partition);
+  if (record.offset >= range.end || (is_forward_ && (range.resume_offset || range.match_count >= limit_))) return false;
+  scanned_bytes_ += static_cast<int64_t>(record.key_bytes() + record.value_bytes());
   if (filter_.matches(record)) {
     range.time_ms = std::max(range.time_ms, record.timestamp_ms);
     Match entry{
@@ -250,24 +251,24 @@ bool RecordScanner::visit(Ranges& ranges, int32_t partition, const FetchedRecord
     ++range.match_count;
   }
   ++range.scanned;
-  if (match_bytes_ > 2 * max_result_bytes) trim(ranges);
+  if (match_bytes_ > 2 * max_result_bytes) trim_matches(ranges);
   return true;
 }
 
-void RecordScanner::trim(Ranges& ranges) {
+void RecordScanner::trim_matches(ScanRanges& ranges) {
   const auto precedes = [this](const Match& a, const Match& b) {
-    return is_forward_ ? a.order() < b.order() : a.order() > b.order();
+    return is_forward_ ? a.sort_key() < b.sort_key() : a.sort_key() > b.sort_key();
   };
   std::ranges::sort(matches_, precedes);
   while (matches_.size() > 1) {
     Match& last = matches_.back();
     const bool fits = response_bytes_ + match_bytes_ <= max_result_bytes && (!is_forward_ || matches_.size() <= limit_);
     if (fits && (!first_dropped_ || precedes(last, *first_dropped_))) return;
-    Range& range = ranges.at(last.partition);
+    ScanRange& range = ranges.at(last.partition);
     if (!is_forward_) {
-      range.resume = std::max(range.resume.value_or(0), last.offset + 1);
-    } else if (!range.resume || last.offset < *range.resume) {
-      range.resume = last.offset;
+      range.resume_offset = std::max(range.resume_offset.value_or(0), last.offset + 1);
+    } else if (!range.resume_offset || last.offset < *range.resume_offset) {
+      range.resume_offset = last.offset;
       range.scanned = last.scanned_before;
     }
     match_bytes_ -= last.memory_bytes;
@@ -277,25 +278,25 @@ void RecordScanner::trim(Ranges& ranges) {
   }
 }
 
-void RecordScanner::accept(Ranges& ranges) {
-  trim(ranges);
+void RecordScanner::append_matches_to_response(ScanRanges& ranges) {
+  trim_matches(ranges);
   if (!is_forward_) std::ranges::reverse(matches_);
   for (Match& entry : std::exchange(matches_, {})) records_.push_back(std::move(entry.json));
   response_bytes_ += std::exchange(match_bytes_, 0);
   for (const auto& [partition, range] : ranges) scanned_ += range.scanned;
 }
 
-task<ApiResult> RecordScanner::forward(Positions from) {
-  MOLDAU_CO_TRY(const auto ends, co_await find(client::latest_offset, ""));
-  Ranges ranges;
+task<ApiResult> RecordScanner::read_forward(Positions from) {
+  MOLDAU_CO_TRY(const auto ends, co_await lookup_offsets(client::latest_offset, ""));
+  ScanRanges ranges;
   for (const auto& [partition, offset] : from)
     if (const auto end = ends.find(partition); end != ends.end())
       ranges[partition] = {offset, std::max(offset, end->second)};
-  MOLDAU_CO_CHECK(co_await read(ranges));
-  accept(ranges);
+  MOLDAU_CO_CHECK(co_await scan(ranges));
+  append_matches_to_response(ranges);
   bool is_at_end = true;
   for (const auto& [partition, range] : ranges) {
-    from[partition] = range.resume.value_or(range.next);
+    from[partition] = range.resume_offset.value_or(range.next);
     is_at_end = is_at_end && from[partition] >= range.end;
   }
   boost::json::object response = take_json();
@@ -304,20 +305,20 @@ task<ApiResult> RecordScanner::forward(Positions from) {
   co_return boost::json::value(std::move(response));
 }
 
-task<ApiResult> RecordScanner::backward(Positions before) {
+task<ApiResult> RecordScanner::read_backward(Positions before) {
   is_forward_ = false;
-  MOLDAU_CO_TRY(const auto starts, co_await find(client::earliest_offset, ""));
-  MOLDAU_CO_TRY(const auto ends, co_await find(client::latest_offset, ""));
+  MOLDAU_CO_TRY(const auto starts, co_await lookup_offsets(client::earliest_offset, ""));
+  MOLDAU_CO_TRY(const auto ends, co_await lookup_offsets(client::latest_offset, ""));
   for (auto& [partition, offset] : before)
     if (const auto end = ends.find(partition); end != ends.end()) offset = std::min(offset, end->second);
   int64_t step = std::max<int64_t>(1, static_cast<int64_t>(limit_ / std::max<size_t>(1, before.size())));
   bool is_at_start = false;
   bool has_progressed = false;
   while (!has_progressed ||
-         (records_.size() < limit_ && response_bytes_ < max_result_bytes && !first_dropped_ && !is_out_of_time())) {
-    Ranges ranges;
-    Positions reached = before;
-    for (auto& [partition, offset] : reached) {
+         (records_.size() < limit_ && response_bytes_ < max_result_bytes && !first_dropped_ && !is_past_deadline())) {
+    ScanRanges ranges;
+    Positions next_positions = before;
+    for (auto& [partition, offset] : next_positions) {
       const auto start = starts.find(partition);
       if (start == starts.end() || offset <= start->second) continue;
       ranges[partition] = {std::max(start->second, offset - step), offset};
@@ -325,7 +326,7 @@ task<ApiResult> RecordScanner::backward(Positions before) {
     }
     is_at_start = ranges.empty();
     if (is_at_start) break;
-    MOLDAU_CO_TRY(const bool is_done, co_await read(ranges));
+    MOLDAU_CO_TRY(const bool is_done, co_await scan(ranges));
     if (!is_done && step > 1) {
       // The scan hit its byte or time limit, so only the older records of this step were read. The newest records must
       // be returned first, so discard the matches and retry with a smaller step.
@@ -335,16 +336,16 @@ task<ApiResult> RecordScanner::backward(Positions before) {
       step = std::max<int64_t>(1, step / 8);
       continue;
     }
-    accept(ranges);
+    append_matches_to_response(ranges);
     for (const auto& [partition, range] : ranges)
       if (range.next < range.end)
-        reached[partition] = range.end;  // this step's only record was not read; leave it for the next page
-      else if (range.resume)
-        reached[partition] = *range.resume;
-    before = std::move(reached);
+        next_positions[partition] = range.end;  // this step's only record was not read; leave it for the next page
+      else if (range.resume_offset)
+        next_positions[partition] = *range.resume_offset;
+    before = std::move(next_positions);
     if (!is_done) break;
     has_progressed = true;
-    step = std::min(step * 4, max_step);
+    step = std::min(step * 4, max_backward_step);
   }
   boost::json::object response = take_json();
   response["before"] = positions_text(before);
@@ -353,19 +354,19 @@ task<ApiResult> RecordScanner::backward(Positions before) {
 }
 
 // Looks up offsets for all partitions, or for those in a list such as "0,2".
-task<client_result<Positions>> RecordScanner::find(int64_t timestamp, const std::string& partitions) {
+task<client_result<Positions>> RecordScanner::lookup_offsets(int64_t timestamp, const std::string& partitions) {
   MOLDAU_CO_TRY(const auto topic, co_await cluster_.topic(topic_, false, false));
-  const auto chosen = tooling::parse_partition_list(partitions.empty() ? "x" : "x:" + partitions);
-  if (!chosen) co_return fail(bad_request("'partitions' must have the form 0,2,5-7"));
+  const auto selection = tooling::parse_partition_list(partitions.empty() ? "x" : "x:" + partitions);
+  if (!selection) co_return fail(bad_request("'partitions' must have the form 0,2,5-7"));
   std::vector<client::OffsetQuery> queries;
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const auto index = static_cast<int32_t>(i);
-    const bool is_selected = chosen->partitions.empty() || std::ranges::binary_search(chosen->partitions, index);
+    const bool is_selected = selection->partitions.empty() || std::ranges::binary_search(selection->partitions, index);
     if (is_selected && topic->partitions[i].leader_id >= 0) queries.push_back({{topic_, index}, timestamp});
   }
   MOLDAU_CO_TRY(auto found, co_await client::find_offsets(cluster_, queries, isolation_));
   Positions positions;
-  for (const client::FoundOffset& entry : found) {
+  for (const client::ListOffsetsResult& entry : found) {
     if (entry.error) co_return fail(client::Error(*entry.error));
     if (entry.offset >= 0) positions[entry.partition.partition] = entry.offset;
   }
@@ -389,13 +390,13 @@ task<void> wait_for_records(client::Cluster& cluster, const ApiRequest& request)
   if (!positions || positions->empty()) co_return;
   RecordScanner scanner(cluster, request);
   runtime::Shard& shard = runtime::Shard::current();
-  const int64_t deadline_ms = shard.now_ms() + request.number("wait_ms", 0, 0, 20'000);
-  while (shard.now_ms() < deadline_ms && !request.cancelled.stop_requested()) {
-    const auto ends = co_await scanner.find(client::latest_offset, "");
+  const int64_t deadline_ms = shard.now_ms() + request.int_query_parameter("wait_ms", 0, 0, 20'000);
+  while (shard.now_ms() < deadline_ms && !request.canceled.stop_requested()) {
+    const auto ends = co_await scanner.lookup_offsets(client::latest_offset, "");
     if (!ends) co_return;  // read_records() will report the error
     for (const auto& [partition, offset] : *positions)
       if (const auto end = ends->find(partition); end != ends->end() && offset < end->second) co_return;
-    co_await runtime::sleep_ms(follow_interval_ms);
+    co_await runtime::sleep_ms(tail_poll_interval_ms);
   }
 }
 
@@ -409,27 +410,27 @@ task<ApiResult> read_records(client::Cluster& cluster, const ApiRequest& request
     if (text.empty()) continue;
     const auto positions = parse_positions(text);
     if (!positions) co_return fail(bad_request(fmt::format("'{}' must have the form 0:120,1:7", direction)));
-    co_return co_await (direction == "next" ? scanner.forward(*positions) : scanner.backward(*positions));
+    co_return co_await (direction == "next" ? scanner.read_forward(*positions) : scanner.read_backward(*positions));
   }
   const std::string_view from = request.query_parameter("from");
   if (from.empty()) {
-    MOLDAU_CO_TRY(auto ends, co_await scanner.find(client::latest_offset, partitions));
+    MOLDAU_CO_TRY(auto ends, co_await scanner.lookup_offsets(client::latest_offset, partitions));
     const std::string next = positions_text(ends);
-    MOLDAU_CO_TRY(auto response, co_await scanner.backward(std::move(ends)));
+    MOLDAU_CO_TRY(auto response, co_await scanner.read_backward(std::move(ends)));
     response.get_object()["next"] = next;
     co_return response;
   }
-  MOLDAU_CO_TRY(Positions starts, co_await scanner.find(client::earliest_offset, partitions));
+  MOLDAU_CO_TRY(Positions starts, co_await scanner.lookup_offsets(client::earliest_offset, partitions));
   if (from != "start") {
     int64_t number = -1;
     const std::string_view digits = from.substr(from.starts_with('@') ? 1 : 0);
     if (std::from_chars(digits.data(), digits.data() + digits.size(), number).ptr != digits.data() + digits.size() ||
         number < 0)
       co_return fail(bad_request("'from' must be start, a timestamp in milliseconds, or an offset such as @17"));
-    MOLDAU_CO_TRY(const Positions ends, co_await scanner.find(client::latest_offset, partitions));
+    MOLDAU_CO_TRY(const Positions ends, co_await scanner.lookup_offsets(client::latest_offset, partitions));
     Positions by_time;
     if (!from.starts_with('@')) {
-      MOLDAU_CO_TRY(by_time, co_await scanner.find(number, partitions));
+      MOLDAU_CO_TRY(by_time, co_await scanner.lookup_offsets(number, partitions));
     }
     for (auto& [partition, offset] : starts) {
       const auto end = ends.find(partition);
@@ -439,7 +440,7 @@ task<ApiResult> read_records(client::Cluster& cluster, const ApiRequest& request
       offset = std::clamp(target, offset, std::max(offset, end->second));
     }
   }
-  co_return co_await scanner.forward(std::move(starts));
+  co_return co_await scanner.read_forward(std::move(starts));
 }
 
 task<ApiResult> produce_record(client::Cluster& cluster, const ApiRequest& request) {
@@ -453,10 +454,10 @@ task<ApiResult> produce_record(client::Cluster& cluster, const ApiRequest& reque
       if (name == nullptr || !name->is_string()) co_return fail(bad_request("a header has no name"));
       record.headers.emplace_back(std::string(name->get_string()), bytes_field(header.get_object(), "value"));
     }
-  std::optional<client_result<client::Delivery>> outcome;
+  std::optional<client_result<client::RecordMetadata>> outcome;
   client::Producer producer(cluster, {.linger_ms = 0, .delivery_timeout_ms = 10'000, .allow_auto_create = false});
   const auto queued =
-      co_await producer.send(std::move(record), [&outcome](const auto& delivered) { outcome = delivered; });
+      co_await producer.send(std::move(record), [&outcome](const auto& send_result) { outcome = send_result; });
   co_await producer.close();
   if (!queued) co_return fail(client::Error(queued.error()));
   MOLDAU_ASSERT_MSG(outcome.has_value(), "the producer closed without invoking the delivery callback");

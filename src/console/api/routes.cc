@@ -7,30 +7,30 @@ namespace moldau::console {
 
 namespace {
 
-constexpr size_t small_bytes = 4 << 20;  // for routes that handle a single topic, broker or update
+constexpr size_t small_route_bytes = 4 << 20;  // for routes that handle a single topic, broker or update
 constexpr size_t read_route_bytes = default_response_max_bytes + decoded_records_bytes;  // also used for listings
 // For routes that also hold the doctor's cluster snapshot, or a second broker response and the producer buffer.
-constexpr size_t large_bytes = read_route_bytes + (16 << 20);
+constexpr size_t large_route_bytes = read_route_bytes + (16 << 20);
 
 const Route routes[] = {
-    {"GET", {"cluster"}, show_cluster, small_bytes},
-    {"GET", {"brokers", "*"}, show_broker_settings, small_bytes},
-    {"GET", {"doctor"}, examine, large_bytes},
+    {"GET", {"cluster"}, show_cluster, small_route_bytes},
+    {"GET", {"brokers", "*"}, show_broker_settings, small_route_bytes},
+    {"GET", {"doctor"}, run_doctor, large_route_bytes},
     {"GET", {"topics"}, list_topics, read_route_bytes},
-    {"POST", {"topics"}, create_topic, small_bytes},
-    {"GET", {"topics", "*"}, show_topic, small_bytes},
-    {"PATCH", {"topics", "*"}, alter_topic, small_bytes},
-    {"DELETE", {"topics", "*"}, delete_topic, small_bytes},
+    {"POST", {"topics"}, create_topic, small_route_bytes},
+    {"GET", {"topics", "*"}, show_topic, small_route_bytes},
+    {"PATCH", {"topics", "*"}, alter_topic, small_route_bytes},
+    {"DELETE", {"topics", "*"}, delete_topic, small_route_bytes},
     {"GET", {"topics", "*", "records"}, read_records, read_route_bytes, wait_for_records},
-    {"POST", {"topics", "*", "records"}, produce_record, small_bytes},
+    {"POST", {"topics", "*", "records"}, produce_record, small_route_bytes},
     {"GET", {"topics", "*", "dead-letters"}, list_dead_letters, read_route_bytes},
-    {"POST", {"topics", "*", "dead-letters"}, resend_topic_dead_letters, large_bytes},
+    {"POST", {"topics", "*", "dead-letters"}, resend_topic_dead_letters, large_route_bytes},
     {"GET", {"groups"}, list_groups, read_route_bytes},
     {"GET", {"groups", "*"}, show_group, read_route_bytes},
     {"POST", {"groups", "*"}, reset_group_offsets, read_route_bytes},
-    {"GET", {"groups", "*", "settings"}, show_group_settings, small_bytes},
-    {"PATCH", {"groups", "*"}, alter_group, small_bytes},
-    {"DELETE", {"groups", "*"}, delete_group, small_bytes},
+    {"GET", {"groups", "*", "settings"}, show_group_settings, small_route_bytes},
+    {"PATCH", {"groups", "*"}, alter_group, small_route_bytes},
+    {"DELETE", {"groups", "*"}, delete_group, small_route_bytes},
 };
 
 }  // namespace

@@ -22,7 +22,7 @@ static std::string_view parse_session_cookie(std::string_view cookie) {
   return {};
 }
 
-std::string Sessions::begin(Session session) {
+std::string Sessions::create(Session session) {
   if (by_secret_.size() >= max_sessions)
     by_secret_.erase(
         std::ranges::min_element(by_secret_, {}, [](const auto& entry) { return entry.second.last_used_ms; }));

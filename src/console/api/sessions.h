@@ -21,7 +21,7 @@ class Sessions {
  public:
   // Creates a session and returns its cookie value. If there are already 1,000 sessions, evicts the least recently used
   // session.
-  [[nodiscard]] std::string begin(Session session);
+  [[nodiscard]] std::string create(Session session);
   // `cookie` is the Cookie header. Returns null if there is no such session or it has been idle for eight hours.
   [[nodiscard]] const Session* find(std::string_view cookie, int64_t now_ms);
   void end(std::string_view cookie);

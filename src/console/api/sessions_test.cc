@@ -8,8 +8,8 @@ namespace {
 TEST(Sessions, found_by_cookie_until_logout_or_expiration) {
   Sessions sessions;
   const std::string cookie =
-      "theme=dark; moldau=" + sessions.begin({.user = "alice", .credentials = nullptr, .last_used_ms = 0});
-  const std::string other = "moldau=" + sessions.begin({.user = "bob", .credentials = nullptr, .last_used_ms = 0});
+      "theme=dark; moldau=" + sessions.create({.user = "alice", .credentials = nullptr, .last_used_ms = 0});
+  const std::string other = "moldau=" + sessions.create({.user = "bob", .credentials = nullptr, .last_used_ms = 0});
   constexpr int64_t hour = 3'600'000;
   ASSERT_NE(sessions.find(cookie, 7 * hour), nullptr);
   EXPECT_EQ(sessions.find(cookie, 14 * hour)->user, "alice") << "each use extends the session";

@@ -22,9 +22,9 @@ using client::TopicMetadata;
 using client::TopicPartition;
 
 struct PartitionSize {
-  int64_t start = -1;
-  int64_t end = -1;
-  int64_t bytes = -1;  // log size on the leader's disk
+  int64_t start_offset = -1;
+  int64_t end_offset = -1;
+  int64_t size_bytes = -1;  // log size on the leader's disk
 };
 using Sizes = std::map<TopicPartition, PartitionSize>;
 
@@ -42,28 +42,28 @@ task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<To
   for (size_t i = 0; i < found.size(); ++i) {
     if (found[i].error) continue;
     PartitionSize& size = sizes[found[i].partition];
-    (queries[i].timestamp == client::earliest_offset ? size.start : size.end) = found[i].offset;
+    (queries[i].timestamp == client::earliest_offset ? size.start_offset : size.end_offset) = found[i].offset;
   }
   co_return client_result<>{};
 }
 
 // Adds each partition's log size, using DescribeLogDirs, which requires a cluster ACL. Sizes that cannot be fetched
 // remain -1.
-task<void> add_bytes(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
+task<void> add_log_sizes(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
   std::map<int32_t, std::vector<TopicPartition>> by_leader;
   for (const TopicMetadata& topic : topics)
     for (size_t i = 0; i < topic.partitions.size(); ++i)
       by_leader[topic.partitions[i].leader_id].push_back({topic.name, static_cast<int32_t>(i)});
   for (const auto& [broker, partitions] : by_leader) {
     if (broker < 0) continue;
-    const auto directories = co_await client::log_directories_of(cluster, broker);
+    const auto directories = co_await client::describe_broker_log_dirs(cluster, broker);
     if (!directories) continue;
     std::map<TopicPartition, int64_t> bytes;
     for (const auto& directory : *directories)
       for (const auto& replica : directory.replicas)
         if (!replica.is_future) bytes[{replica.topic, replica.partition}] = replica.size_bytes;
     for (const TopicPartition& partition : partitions)
-      if (const auto found = bytes.find(partition); found != bytes.end()) sizes[partition].bytes = found->second;
+      if (const auto found = bytes.find(partition); found != bytes.end()) sizes[partition].size_bytes = found->second;
   }
 }
 
@@ -79,9 +79,9 @@ boost::json::object topic_json(const TopicMetadata& topic, const Sizes& sizes) {
                                              {"leader", number_or_null(partition.leader_id)},
                                              {"replicas", list_of(partition.replicas)},
                                              {"isr", list_of(partition.isr)},
-                                             {"start_offset", number_or_null(size.start)},
-                                             {"end_offset", number_or_null(size.end)},
-                                             {"size_bytes", number_or_null(size.bytes)}});
+                                             {"start_offset", number_or_null(size.start_offset)},
+                                             {"end_offset", number_or_null(size.end_offset)},
+                                             {"size_bytes", number_or_null(size.size_bytes)}});
   }
   return {{"topic", topic.name},
           {"id", topic.id.to_string()},
@@ -105,7 +105,7 @@ task<ApiResult> list_topics(client::Cluster& cluster, const ApiRequest&) {
   MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
   Sizes sizes;
   MOLDAU_CO_CHECK(co_await add_offsets(cluster, topics, sizes));
-  co_await add_bytes(cluster, topics, sizes);
+  co_await add_log_sizes(cluster, topics, sizes);
   boost::json::array list;
   for (const TopicMetadata& topic : topics) list.push_back(topic_json(topic, sizes));
   co_return boost::json::value(std::move(list));
@@ -117,7 +117,7 @@ task<ApiResult> show_topic(client::Cluster& cluster, const ApiRequest& request) 
   Sizes sizes;
   const std::vector<TopicMetadata> topics{*topic};
   MOLDAU_CO_CHECK(co_await add_offsets(cluster, topics, sizes));
-  co_await add_bytes(cluster, topics, sizes);
+  co_await add_log_sizes(cluster, topics, sizes);
   boost::json::object json = topic_json(*topic, sizes);
   const auto configs = co_await client::topic_configs(cluster, name);
   const auto schedule = co_await tooling::describe_schedule(cluster, *topic, configs ? &*configs : nullptr);

@@ -12,29 +12,30 @@ namespace {
 
 // Share groups do not commit offsets to __consumer_offsets, so their consumption rate is measured from the offsets seen
 // in the two collection passes.
-void record_progress(ReadPosition& position, int64_t now_ms) {
+void record_progress(ConsumerPosition& position, int64_t now_ms) {
   if (position.commits.empty() || position.commits.back().offset != position.committed)
     position.commits.push_back({now_ms, position.committed});
 }
 
-task<void> fetch_groups(Examination& examination, int32_t broker) {
-  auto groups = co_await client::groups_coordinated_by(examination.cluster, broker);
-  if (!groups) co_return examination.record_failure(broker, groups.error());
-  for (client::CoordinatedGroup& group : *groups) {
+task<void> fetch_groups(CollectorContext& context, int32_t broker) {
+  auto groups = co_await client::groups_coordinated_by(context.cluster, broker);
+  if (!groups) co_return context.record_failure(broker, groups.error());
+  for (client::GroupWithOffsets& group : *groups) {
     const std::string& id = group.description.id;
     if (group.error) {  // skip the group, or it would appear to have no members or offsets
-      examination.record_skipped(std::string(protocol::error_name(group.error->code)), "group " + id);
-      examination.snapshot.groups.erase(id);
+      context.record_skipped(std::string(protocol::error_name(group.error->code)), "group " + id);
+      context.snapshot.groups.erase(id);
       continue;
     }
-    GroupSnapshot& snapshot = examination.snapshot.groups[id];
+    GroupSnapshot& snapshot = context.snapshot.groups[id];
     snapshot.description = std::move(group.description);
-    std::map<TopicPartition, ReadPosition> before = std::exchange(snapshot.positions, {});
+    std::map<TopicPartition, ConsumerPosition> previous_positions = std::exchange(snapshot.positions, {});
     for (const client::CommittedOffset& offset : group.offsets) {
-      ReadPosition& position = snapshot.positions[offset.partition] = std::move(before[offset.partition]);
-      position.committed_before = std::exchange(position.committed, offset.offset);
+      ConsumerPosition& position = snapshot.positions[offset.partition] =
+          std::move(previous_positions[offset.partition]);
+      position.first_pass_committed = std::exchange(position.committed, offset.offset);
       position.share_lag = offset.lag;
-      if (snapshot.is_share_group()) record_progress(position, examination.cluster.environment().wall_clock_ms());
+      if (snapshot.is_share_group()) record_progress(position, context.cluster.environment().wall_clock_ms());
     }
   }
 }
@@ -81,16 +82,16 @@ class GroupHistory {
   }
 
   // KIP-848 and KIP-1071 groups write member records, followed by a record for the resulting group epoch.
-  template <class Member, class Epoch, class RecordOfGroup>
-  void add(const RecordOfGroup& record, int64_t time_ms) {
+  template <class Member, class Epoch, class ParsedGroupRecord>
+  void add(const ParsedGroupRecord& record, int64_t time_ms) {
     const auto group = snapshot_.groups.find(record.group);
     if (group == snapshot_.groups.end()) return;
     std::map<std::string, GenerationMember>& members = members_[record.group];
-    if (record.record.type == Member::record_type && !record.record.value) members.erase(record.record.part);
+    if (record.record.type == Member::record_type && !record.record.value) members.erase(record.record.subkey);
     if (!record.record.value) return;
     if (const auto* member = std::get_if<Member>(&*record.record.value))
-      members[record.record.part] = {record.record.part, stable_client_id(member->client_id), member->client_host,
-                                     member->rebalance_timeout_ms};
+      members[record.record.subkey] = {record.record.subkey, stable_client_id(member->client_id), member->client_host,
+                                       member->rebalance_timeout_ms};
     if (const auto* epoch = std::get_if<Epoch>(&*record.record.value)) {
       Generation generation{.number = epoch->epoch, .time_ms = time_ms};
       for (const auto& [id, member] : members) generation.members.push_back(member);
@@ -118,39 +119,40 @@ constexpr int64_t offsets_record_bytes = 200;  // estimated size of a __consumer
 
 }  // namespace
 
-task<void> collect_groups(Examination& examination) {
+task<void> collect_groups(CollectorContext& context) {
   runtime::Scope scope;
-  for (const auto& broker : examination.snapshot.brokers)
-    if (!broker.is_fenced && !examination.snapshot.unresponsive_brokers.contains(broker.id))
-      scope.spawn(fetch_groups(examination, broker.id));
+  for (const auto& broker : context.snapshot.brokers)
+    if (!broker.is_fenced && !context.snapshot.unresponsive_brokers.contains(broker.id))
+      scope.spawn(fetch_groups(context, broker.id));
   co_await scope.join();
 }
 
-task<void> collect_group_history(Examination& examination) {
-  ClusterSnapshot& snapshot = examination.snapshot;
+task<void> collect_group_history(CollectorContext& context) {
+  ClusterSnapshot& snapshot = context.snapshot;
   if (snapshot.groups.empty()) co_return;
   const std::string name(protocol::offsets_topic);
   const auto topic = snapshot.topics.find(name);
   if (topic != snapshot.topics.end()) {
-    std::map<TopicPartition, int64_t> starts;
-    const int64_t max_bytes = examination.options.sample_max_bytes / 2;
+    std::map<TopicPartition, int64_t> start_offsets;
+    const int64_t max_bytes = context.options.sample_max_bytes / 2;
     const auto partitions = static_cast<int64_t>(std::max<size_t>(topic->second.partitions.size(), 1));
     const int64_t max_records = max_bytes / partitions / offsets_record_bytes;
     for (size_t index = 0; index < topic->second.partitions.size(); ++index) {
       const PartitionSnapshot& partition = topic->second.partitions[index];
       if (partition.recent_records() > 0)
-        starts[{name, static_cast<int32_t>(index)}] = std::max(partition.recent_start, partition.end - max_records);
+        start_offsets[{name, static_cast<int32_t>(index)}] =
+            std::max(partition.window_start_offset, partition.end - max_records);
     }
     GroupHistory history(snapshot);
-    snapshot.has_history = true;
+    snapshot.has_group_history = true;
     co_await read_records(
-        examination, std::move(starts), 2 * max_bytes,
+        context, std::move(start_offsets), 2 * max_bytes,
         [&history](const TopicPartition&, client::FetchedRecord& record) { return history.add(record); });
-    const auto unreadable = snapshot.not_examined.find(unreadable_topic);
+    const auto unreadable = snapshot.not_examined.find(unreadable_topic_reason);
     if (unreadable == snapshot.not_examined.end() || !unreadable->second.contains("topic " + name)) co_return;
   }
-  snapshot.has_history = false;
-  examination.record_skipped(
+  snapshot.has_group_history = false;
+  context.record_skipped(
       "not authorized to read it (DESCRIBE, READ), so rebalances and stalled consumers were not examined",
       "topic " + name);
 }

@@ -15,11 +15,11 @@ bool is_lagging(const client::PartitionMetadata& partition, int32_t broker) {
     return std::ranges::find(ids, broker) != ids.end();
   };
   return partition.leader_id >= 0 && contains_broker(partition.replicas) && !contains_broker(partition.isr) &&
-         !contains_broker(partition.offline);
+         !contains_broker(partition.offline_replicas);
 }
 
-task<void> measure_lagging_replicas(Examination& examination) {
-  ClusterSnapshot& snapshot = examination.snapshot;
+task<void> measure_lagging_replicas(CollectorContext& context) {
+  ClusterSnapshot& snapshot = context.snapshot;
   const auto leader_of = [&snapshot](const TopicPartition& entry) {
     return snapshot.topics.at(entry.topic).metadata.partitions[static_cast<size_t>(entry.partition)].leader_id;
   };
@@ -29,9 +29,9 @@ task<void> measure_lagging_replicas(Examination& examination) {
   std::map<int32_t, std::map<TopicPartition, int64_t>> sizes;
   for (const int32_t broker : brokers) {
     if (!snapshot.is_running(broker)) continue;
-    const auto directories = co_await client::log_directories_of(examination.cluster, broker);
+    const auto directories = co_await client::describe_broker_log_dirs(context.cluster, broker);
     if (!directories) {
-      examination.record_failure(broker, directories.error());
+      context.record_failure(broker, directories.error());
       continue;
     }
     auto& broker_sizes = sizes[broker];
@@ -41,16 +41,16 @@ task<void> measure_lagging_replicas(Examination& examination) {
   }
   for (LaggingReplica& entry : snapshot.lagging_replicas) {
     const int32_t leader = leader_of(entry.partition);
-    entry.bytes_behind_before = std::exchange(entry.bytes_behind, -1);
+    entry.first_pass_lag_bytes = std::exchange(entry.lag_bytes, -1);
     if (sizes.contains(leader) && sizes.contains(entry.broker))
-      entry.bytes_behind = std::max<int64_t>(sizes[leader][entry.partition] - sizes[entry.broker][entry.partition], 0);
+      entry.lag_bytes = std::max<int64_t>(sizes[leader][entry.partition] - sizes[entry.broker][entry.partition], 0);
   }
 }
 
 }  // namespace
 
-task<void> collect_lagging_replicas(Examination& examination) {
-  ClusterSnapshot& snapshot = examination.snapshot;
+task<void> collect_lagging_replicas(CollectorContext& context) {
+  ClusterSnapshot& snapshot = context.snapshot;
   for (const auto& [name, topic] : snapshot.topics)
     for (int32_t index = 0; const client::PartitionMetadata& partition : topic.metadata.partitions) {
       for (const int32_t broker : partition.replicas)
@@ -58,20 +58,20 @@ task<void> collect_lagging_replicas(Examination& examination) {
           snapshot.lagging_replicas.push_back({.partition = {name, index}, .broker = broker});
       ++index;
     }
-  return measure_lagging_replicas(examination);
+  return measure_lagging_replicas(context);
 }
 
-task<void> recheck_lagging_replicas(Examination& examination) {
-  if (examination.snapshot.lagging_replicas.empty()) co_return;
-  const auto topics = co_await examination.cluster.all_topics();
-  std::erase_if(examination.snapshot.lagging_replicas, [&topics](const LaggingReplica& entry) {
+task<void> recheck_lagging_replicas(CollectorContext& context) {
+  if (context.snapshot.lagging_replicas.empty()) co_return;
+  const auto topics = co_await context.cluster.all_topics();
+  std::erase_if(context.snapshot.lagging_replicas, [&topics](const LaggingReplica& entry) {
     if (!topics) return true;
     const auto topic = std::ranges::lower_bound(*topics, entry.partition.topic, {}, &client::TopicMetadata::name);
     const auto index = static_cast<size_t>(entry.partition.partition);
     return topic == topics->end() || topic->name != entry.partition.topic || index >= topic->partitions.size() ||
            !is_lagging(topic->partitions[index], entry.broker);
   });
-  co_await measure_lagging_replicas(examination);
+  co_await measure_lagging_replicas(context);
 }
 
 }  // namespace moldau::doctor

@@ -18,14 +18,14 @@ using protocol::ListOffsetsResponse;
 constexpr size_t partitions_per_request = 2'000;
 constexpr size_t topics_per_request = 1'000;
 
-int64_t timestamp_of(const Examination& examination, OffsetKind kind) {
+int64_t timestamp_of(const CollectorContext& context, OffsetKind kind) {
   switch (kind) {
     case OffsetKind::start:
       return client::earliest_offset;
     case OffsetKind::end:
       return client::latest_offset;
     case OffsetKind::first_in_window:
-      return examination.cluster.environment().wall_clock_ms() - examination.options.window_ms;
+      return context.cluster.environment().wall_clock_ms() - context.options.window_ms;
   }
   MOLDAU_UNREACHABLE("unknown offset kind");
 }
@@ -39,28 +39,28 @@ void record_offset(PartitionSnapshot& partition, OffsetKind kind, int64_t offset
       partition.end = offset;
       return;
     case OffsetKind::first_in_window:
-      partition.recent_start = offset >= 0 ? offset : partition.end;
+      partition.window_start_offset = offset >= 0 ? offset : partition.end;
   }
 }
 
 // A sole replica remains leader even if its log cannot be opened, so the Metadata response does not list the replica as
 // offline. Mark it offline when ListOffsets returns KAFKA_STORAGE_ERROR.
 void mark_leader_offline(client::PartitionMetadata& partition) {
-  if (std::ranges::find(partition.offline, partition.leader_id) == partition.offline.end())
-    partition.offline.push_back(partition.leader_id);
+  if (std::ranges::find(partition.offline_replicas, partition.leader_id) == partition.offline_replicas.end())
+    partition.offline_replicas.push_back(partition.leader_id);
 }
 
 // The partitions are split across several ListOffsets requests, so that one large request does not delay the broker's
 // other clients.
-task<void> fetch_offsets(Examination& examination, int32_t leader, std::vector<ListOffsetsRequest> requests,
+task<void> fetch_offsets(CollectorContext& context, int32_t leader, std::vector<ListOffsetsRequest> requests,
                          OffsetKind kind) {
-  const auto broker = co_await examination.cluster.broker(leader);
-  if (!broker) co_return examination.record_failure(leader, broker.error());
+  const auto broker = co_await context.cluster.broker(leader);
+  if (!broker) co_return context.record_failure(leader, broker.error());
   for (ListOffsetsRequest& request : requests) {
     const auto response = co_await (*broker)->call<ListOffsetsResponse>(std::move(request));
-    if (!response) co_return examination.record_failure(leader, response.error());
+    if (!response) co_return context.record_failure(leader, response.error());
     for (const auto& topic_response : response->message.topics) {
-      TopicSnapshot& topic = examination.snapshot.topics[topic_response.name];
+      TopicSnapshot& topic = context.snapshot.topics[topic_response.name];
       for (const auto& partition : topic_response.partitions) {
         const auto index = static_cast<size_t>(partition.partition_index);
         if (partition.error_code == ErrorCode::none && index < topic.partitions.size())
@@ -68,20 +68,20 @@ task<void> fetch_offsets(Examination& examination, int32_t leader, std::vector<L
         else if (partition.error_code == ErrorCode::kafka_storage_error && index < topic.metadata.partitions.size())
           mark_leader_offline(topic.metadata.partitions[index]);
         else if (partition.error_code == ErrorCode::topic_authorization_failed)
-          examination.record_skipped("not authorized to list its offsets (DESCRIBE)", "topic " + topic_response.name);
+          context.record_skipped("not authorized to list its offsets (DESCRIBE)", "topic " + topic_response.name);
       }
     }
   }
 }
 
-task<void> fetch_sizes(Examination& examination, int32_t broker) {
-  const auto directories = co_await client::log_directories_of(examination.cluster, broker);
-  if (!directories) co_return examination.record_failure(broker, directories.error());
+task<void> fetch_sizes(CollectorContext& context, int32_t broker) {
+  const auto directories = co_await client::describe_broker_log_dirs(context.cluster, broker);
+  if (!directories) co_return context.record_failure(broker, directories.error());
   for (const auto& directory : *directories)
     for (const auto& replica : directory.replicas) {
-      const auto topic = examination.snapshot.topics.find(replica.topic);
+      const auto topic = context.snapshot.topics.find(replica.topic);
       const auto index = static_cast<size_t>(replica.partition);
-      if (topic == examination.snapshot.topics.end() || index >= topic->second.partitions.size()) continue;
+      if (topic == context.snapshot.topics.end() || index >= topic->second.partitions.size()) continue;
       if (topic->second.metadata.partitions[index].leader_id == broker && !replica.is_future)
         topic->second.partitions[index].bytes = replica.size_bytes;
     }
@@ -89,17 +89,17 @@ task<void> fetch_sizes(Examination& examination, int32_t broker) {
 
 }  // namespace
 
-task<void> collect_offsets(Examination& examination, OffsetKind kind) {
-  const int64_t timestamp = timestamp_of(examination, kind);
+task<void> collect_offsets(CollectorContext& context, OffsetKind kind) {
+  const int64_t timestamp = timestamp_of(context, kind);
   std::map<int32_t, std::vector<ListOffsetsRequest>> requests;
   std::map<int32_t, size_t> partition_counts;  // by leader
-  for (auto& [name, topic] : examination.snapshot.topics) {
+  for (auto& [name, topic] : context.snapshot.topics) {
     for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
       const int32_t leader = topic.metadata.partitions[index].leader_id;
-      if (leader < 0 || examination.snapshot.unresponsive_brokers.contains(leader)) continue;
+      if (leader < 0 || context.snapshot.unresponsive_brokers.contains(leader)) continue;
       PartitionSnapshot& partition = topic.partitions[index];
       if (kind == OffsetKind::first_in_window && partition.start == partition.end) {
-        partition.recent_start = partition.end;
+        partition.window_start_offset = partition.end;
         continue;
       }
       if (partition_counts[leader]++ % partitions_per_request == 0)
@@ -113,11 +113,11 @@ task<void> collect_offsets(Examination& examination, OffsetKind kind) {
   }
   runtime::Scope scope;
   for (auto& [leader, leader_requests] : requests)
-    scope.spawn(fetch_offsets(examination, leader, std::move(leader_requests), kind));
+    scope.spawn(fetch_offsets(context, leader, std::move(leader_requests), kind));
   co_await scope.join();
 }
 
-task<void> collect_configs(Examination& examination) {
+task<void> collect_configs(CollectorContext& context) {
   std::vector<std::string> config_names{"min.insync.replicas",
                                         "unclean.leader.election.enable",
                                         "cleanup.policy",
@@ -128,25 +128,25 @@ task<void> collect_configs(Examination& examination) {
   for (const std::string& name : schedule_config_names()) config_names.push_back(name);
   for (const char* name : retired_delivery_configs) config_names.emplace_back(name);
   std::vector<std::string> unauthorized;
-  auto next = examination.snapshot.topics.begin();
-  while (next != examination.snapshot.topics.end()) {
+  auto next = context.snapshot.topics.begin();
+  while (next != context.snapshot.topics.end()) {
     std::vector<std::string> names;
-    for (; next != examination.snapshot.topics.end() && names.size() < topics_per_request; ++next)
+    for (; next != context.snapshot.topics.end() && names.size() < topics_per_request; ++next)
       names.push_back(next->first);
     auto configs =
-        co_await client::describe_topic_configs(examination.cluster, std::move(names), config_names, &unauthorized);
-    if (!configs) co_return examination.record_skipped(configs.error().message, "topic configs");
-    for (auto& [name, settings] : *configs) examination.snapshot.topics[name].settings = std::move(settings);
+        co_await client::describe_topic_configs(context.cluster, std::move(names), config_names, &unauthorized);
+    if (!configs) co_return context.record_skipped(configs.error().message, "topic configs");
+    for (auto& [name, settings] : *configs) context.snapshot.topics[name].settings = std::move(settings);
   }
   for (const std::string& name : unauthorized)
-    examination.record_skipped("not authorized to describe its configs (DESCRIBE_CONFIGS)", "topic " + name);
+    context.record_skipped("not authorized to describe its configs (DESCRIBE_CONFIGS)", "topic " + name);
 }
 
-task<void> collect_sizes(Examination& examination) {
+task<void> collect_sizes(CollectorContext& context) {
   runtime::Scope scope;
-  for (const auto& broker : examination.snapshot.brokers)
-    if (!broker.is_fenced && !examination.snapshot.unresponsive_brokers.contains(broker.id))
-      scope.spawn(fetch_sizes(examination, broker.id));
+  for (const auto& broker : context.snapshot.brokers)
+    if (!broker.is_fenced && !context.snapshot.unresponsive_brokers.contains(broker.id))
+      scope.spawn(fetch_sizes(context, broker.id));
   co_await scope.join();
 }
 

@@ -20,20 +20,21 @@ struct PartitionOffset {
 struct Backlog {
   PartitionOffset location;
   int64_t records = 0;
-  std::vector<ReadPosition*> positions;
+  std::vector<ConsumerPosition*> positions;
 };
 
 // Returns the positions at which a group may be stalled or lagging, largest lag first.
-std::vector<Backlog> find_backlogs(Examination& examination) {
-  ClusterSnapshot& snapshot = examination.snapshot;
+std::vector<Backlog> find_backlogs(CollectorContext& context) {
+  ClusterSnapshot& snapshot = context.snapshot;
   std::map<PartitionOffset, Backlog> found;
   for (auto& [id, group] : snapshot.groups)
     for (auto& [partition, position] : group.positions) {
       const PartitionSnapshot* offsets = snapshot.find(partition);
-      if (offsets == nullptr || offsets->end < 0 || examination.is_leader_unresponsive(partition)) continue;
+      if (offsets == nullptr || offsets->end < 0 || context.is_leader_unresponsive(partition)) continue;
       const PartitionOffset location{partition, std::max(position.committed, offsets->start)};
-      const bool is_stalled = position.committed == position.committed_before;
-      if (location.offset >= offsets->end || (!is_stalled && position.committed >= offsets->recent_start)) continue;
+      const bool is_stalled = position.committed == position.first_pass_committed;
+      if (location.offset >= offsets->end || (!is_stalled && position.committed >= offsets->window_start_offset))
+        continue;
       Backlog& backlog = found[location];
       backlog.location = location;
       backlog.records = offsets->end - location.offset;
@@ -43,8 +44,8 @@ std::vector<Backlog> find_backlogs(Examination& examination) {
   for (auto& [location, backlog] : found) backlogs.push_back(std::move(backlog));
   std::ranges::sort(backlogs, std::greater<>{}, &Backlog::records);
   if (backlogs.size() > max_positions) {
-    examination.record_skipped("too many lagging groups; only those with the largest lag were examined",
-                               pluralize(backlogs.size() - max_positions, "position"));
+    context.record_skipped("too many lagging groups; only those with the largest lag were examined",
+                           pluralize(backlogs.size() - max_positions, "position"));
     backlogs.resize(max_positions);
   }
   return backlogs;
@@ -59,11 +60,11 @@ UnreadRecord to_unread_record(const client::FetchedRecord& record) {
 }
 
 // Fetches the first record at or after each position, with at most one position per partition.
-task<void> read_first_records(Examination& examination, std::map<TopicPartition, Backlog> by_partition) {
-  client::Fetcher fetcher(examination.cluster, client::for_preview({.isolation = client::Isolation::read_committed,
-                                                                    .partition_max_bytes = 64 << 10,
-                                                                    .first_record_only = true},
-                                                                   shown_value_bytes));
+task<void> read_first_records(CollectorContext& context, std::map<TopicPartition, Backlog> by_partition) {
+  client::Fetcher fetcher(context.cluster, client::for_preview({.isolation = client::Isolation::read_committed,
+                                                                .partition_max_bytes = 64 << 10,
+                                                                .first_record_only = true},
+                                                               max_value_prefix_bytes));
   for (const auto& [partition, backlog] : by_partition) fetcher.assign(partition, backlog.location.offset);
   for (int round = 0; round < max_fetch_rounds && !fetcher.positions().empty();
        round += fetcher.has_buffered_records() ? 0 : 1) {
@@ -71,9 +72,9 @@ task<void> read_first_records(Examination& examination, std::map<TopicPartition,
     if (!fetched) co_return;
     for (const client::FetchedPartition& entry : *fetched) {
       if (!entry.records.empty())
-        for (ReadPosition* position : by_partition[entry.partition].positions)
-          position->next = to_unread_record(entry.records.front());
-      const int64_t end = std::min(entry.last_stable_offset, examination.snapshot.find(entry.partition)->end);
+        for (ConsumerPosition* position : by_partition[entry.partition].positions)
+          position->next_record = to_unread_record(entry.records.front());
+      const int64_t end = std::min(entry.last_stable_offset, context.snapshot.find(entry.partition)->end);
       if (!entry.records.empty() || entry.error || entry.next_offset >= end) fetcher.unassign(entry.partition);
     }
   }
@@ -81,13 +82,13 @@ task<void> read_first_records(Examination& examination, std::map<TopicPartition,
 
 }  // namespace
 
-task<void> collect_unread_records(Examination& examination) {
-  std::vector<Backlog> pending = find_backlogs(examination);
+task<void> collect_unread_records(CollectorContext& context) {
+  std::vector<Backlog> pending = find_backlogs(context);
   while (!pending.empty()) {  // runs more than once only if groups are at different offsets of one partition
     std::map<TopicPartition, Backlog> by_partition;
     std::erase_if(pending,
                   [&](const Backlog& entry) { return by_partition.emplace(entry.location.partition, entry).second; });
-    co_await read_first_records(examination, std::move(by_partition));
+    co_await read_first_records(context, std::move(by_partition));
   }
 }
 

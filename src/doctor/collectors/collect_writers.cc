@@ -12,9 +12,9 @@ using protocol::DescribeProducersResponse;
 
 // Fetches the broker's flagged producers and memory alarm, and adds the broker to `supporting_brokers` if it supports
 // this DescribeProducers extension. Errors are ignored, because other collectors report unresponsive brokers.
-static task<void> fetch_writers(Examination& examination, int32_t broker, std::set<int32_t>& supporting_brokers,
-                                std::vector<NotableWriter>& writers) {
-  const auto connection = co_await examination.cluster.broker(broker);
+static task<void> fetch_producers(CollectorContext& context, int32_t broker, std::set<int32_t>& supporting_brokers,
+                                  std::vector<FlaggedProducer>& producers) {
+  const auto connection = co_await context.cluster.broker(broker);
   if (!connection) co_return;
   DescribeProducersRequest request;
   request.lists_notable_writers = true;
@@ -22,26 +22,26 @@ static task<void> fetch_writers(Examination& examination, int32_t broker, std::s
   if (!response || !response->message.notable_writers) co_return;
   supporting_brokers.insert(broker);
   if (response->message.memory_alarm > 0)
-    examination.snapshot.memory_alarms[broker] = static_cast<AlarmLevel>(response->message.memory_alarm);
-  std::ranges::copy(*response->message.notable_writers, std::back_inserter(writers));
+    context.snapshot.memory_alarms[broker] = static_cast<AlarmLevel>(response->message.memory_alarm);
+  std::ranges::copy(*response->message.notable_writers, std::back_inserter(producers));
 }
 
-task<void> collect_writers(Examination& examination) {
-  ClusterSnapshot& snapshot = examination.snapshot;
+task<void> collect_producers(CollectorContext& context) {
+  ClusterSnapshot& snapshot = context.snapshot;
   std::set<int32_t> supporting_brokers;
-  std::vector<NotableWriter> writers;
+  std::vector<FlaggedProducer> producers;
   runtime::Scope scope;
   for (const auto& broker : snapshot.brokers)
     if (!broker.is_fenced && !snapshot.unresponsive_brokers.contains(broker.id))
-      scope.spawn(fetch_writers(examination, broker.id, supporting_brokers, writers));
+      scope.spawn(fetch_producers(context, broker.id, supporting_brokers, producers));
   co_await scope.join();
   for (auto& [name, topic] : snapshot.topics)
-    topic.are_writers_known = std::ranges::all_of(topic.metadata.partitions, [&](const auto& partition) {
+    topic.are_producers_known = std::ranges::all_of(topic.metadata.partitions, [&](const auto& partition) {
       return supporting_brokers.contains(partition.leader_id);
     });
-  for (NotableWriter& writer : writers)
-    if (const auto topic = snapshot.topics.find(writer.topic); topic != snapshot.topics.end())
-      topic->second.notable_writers.push_back(std::move(writer));
+  for (FlaggedProducer& producer : producers)
+    if (const auto topic = snapshot.topics.find(producer.topic); topic != snapshot.topics.end())
+      topic->second.flagged_producers.push_back(std::move(producer));
 }
 
 }  // namespace moldau::doctor

@@ -14,9 +14,9 @@ namespace moldau::doctor {
 using client::task;
 using client::TopicPartition;
 
-struct Examination {
+struct CollectorContext {
   client::Cluster& cluster;
-  ExaminationOptions options;
+  CollectorOptions options;
   ClusterSnapshot snapshot;
 
   void record_skipped(const std::string& reason, const std::string& name) {
@@ -25,49 +25,49 @@ struct Examination {
   // Records a failed request to a broker. If the broker was unresponsive, it is not queried again.
   void record_failure(int32_t broker_id, const client::Error& error);
   [[nodiscard]] bool is_leader_unresponsive(const TopicPartition& partition) const {
-    const auto& leaders = snapshot.topics.at(partition.topic).metadata.partitions;
-    return snapshot.unresponsive_brokers.contains(leaders[static_cast<size_t>(partition.partition)].leader_id);
+    const auto& partitions = snapshot.topics.at(partition.topic).metadata.partitions;
+    return snapshot.unresponsive_brokers.contains(partitions[static_cast<size_t>(partition.partition)].leader_id);
   }
 };
 
 enum class OffsetKind : uint8_t { end, start, first_in_window };
 // Collects offsets for every partition that has a leader. Call in OffsetKind declaration order.
-task<void> collect_offsets(Examination& examination, OffsetKind kind);
-task<void> collect_configs(Examination& examination);
+task<void> collect_offsets(CollectorContext& context, OffsetKind kind);
+task<void> collect_configs(CollectorContext& context);
 // Collects the size of each partition on its leader's disk.
-task<void> collect_sizes(Examination& examination);
+task<void> collect_sizes(CollectorContext& context);
 // Collects out-of-sync replicas on running brokers. recheck_lagging_replicas() later drops the replicas that have
 // rejoined the ISR.
-task<void> collect_lagging_replicas(Examination& examination);
-task<void> recheck_lagging_replicas(Examination& examination);
+task<void> collect_lagging_replicas(CollectorContext& context);
+task<void> recheck_lagging_replicas(CollectorContext& context);
 // Collects producers that use acks=0, acks=1 or large batches. Only Moldau brokers track them.
-task<void> collect_writers(Examination& examination);
+task<void> collect_producers(CollectorContext& context);
 // Collects the status of schedule topics. Call after collect_configs() and collect_producers().
-task<void> collect_schedules(Examination& examination);
+task<void> collect_schedules(CollectorContext& context);
 
 // Collects members and committed offsets of all groups. A second call moves the earlier offsets to
 // `first_pass_committed`.
-task<void> collect_groups(Examination& examination);
+task<void> collect_groups(CollectorContext& context);
 // Collects the offset commits and rebalances within the lookback window from __consumer_offsets.
-task<void> collect_group_history(Examination& examination);
+task<void> collect_group_history(CollectorContext& context);
 // Collects dead letters and the dead-letter configs of share groups.
-task<void> collect_dead_letters(Examination& examination);
+task<void> collect_dead_letters(CollectorContext& context);
 // Collects the next unconsumed record of stalled or lagging groups.
-task<void> collect_unread_records(Examination& examination);
+task<void> collect_unread_records(CollectorContext& context);
 
 // Samples the newest records of the busiest topics.
-task<void> sample_records(Examination& examination);
+task<void> sample_records(CollectorContext& context);
 
-inline constexpr size_t shown_value_bytes = 200;  // longer values are truncated in the snapshot
+inline constexpr size_t max_value_prefix_bytes = 200;  // longer values are truncated in the snapshot
 // Returns the combined size of key and value.
 [[nodiscard]] int64_t size_of(const client::FetchedRecord& record);
-inline constexpr const char* unreadable_topic = "not authorized to read its records (READ)";
+inline constexpr const char* unreadable_topic_reason = "not authorized to read its records (READ)";
 
 // Reads partitions from `start_offsets` to their current end offsets, until the snapshot has grown by `max_bytes` or
 // the sampling time limit is reached. The visitor receives truncated records (client::for_preview) and returns the
 // bytes of memory that it retains for each record. read_records() returns the number of bytes read.
 using RecordVisitor = std::function<size_t(const TopicPartition&, client::FetchedRecord&)>;
-task<int64_t> read_records(Examination& examination, std::map<TopicPartition, int64_t> starts, int64_t max_bytes,
-                           RecordVisitor visit);
+task<int64_t> read_records(CollectorContext& context, std::map<TopicPartition, int64_t> start_offsets,
+                           int64_t max_bytes, RecordVisitor visit);
 
 }  // namespace moldau::doctor

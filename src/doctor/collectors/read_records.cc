@@ -15,12 +15,12 @@ int64_t size_of(const client::FetchedRecord& record) {
   return static_cast<int64_t>(record.key_bytes() + record.value_bytes());
 }
 
-task<int64_t> read_records(Examination& examination, std::map<TopicPartition, int64_t> starts, int64_t max_bytes,
-                           RecordVisitor visit) {
-  client::Fetcher fetcher(examination.cluster, client::for_preview({.partition_max_bytes = partition_max_bytes}));
-  for (const auto& [partition, start] : starts)
-    if (!examination.is_leader_unresponsive(partition)) fetcher.assign(partition, start);
-  const int64_t deadline_us = runtime::Shard::current().now_us() + examination.options.sample_max_ms * 1000;
+task<int64_t> read_records(CollectorContext& context, std::map<TopicPartition, int64_t> start_offsets,
+                           int64_t max_bytes, RecordVisitor visit) {
+  client::Fetcher fetcher(context.cluster, client::for_preview({.partition_max_bytes = partition_max_bytes}));
+  for (const auto& [partition, start] : start_offsets)
+    if (!context.is_leader_unresponsive(partition)) fetcher.assign(partition, start);
+  const int64_t deadline_us = runtime::Shard::current().now_us() + context.options.sample_max_ms * 1000;
   int64_t bytes = 0;
   int64_t retained_bytes = 0;
   while (!fetcher.positions().empty() && bytes < max_bytes * max_compression_ratio &&
@@ -34,11 +34,11 @@ task<int64_t> read_records(Examination& examination, std::map<TopicPartition, in
         if (retained_bytes >= max_bytes) co_return bytes;
       }
       if (entry.error && entry.error->code == protocol::ErrorCode::topic_authorization_failed)
-        examination.record_skipped(unreadable_topic, "topic " + entry.partition.topic);
+        context.record_skipped(unreadable_topic_reason, "topic " + entry.partition.topic);
       if (entry.error && entry.error->kind == client::Error::Kind::malformed)
-        examination.record_skipped("some records were not read because a batch is corrupt or too large",
-                                   "topic " + entry.partition.topic);
-      const PartitionSnapshot* snapshot = examination.snapshot.find(entry.partition);
+        context.record_skipped("some records were not read because a batch is corrupt or too large",
+                               "topic " + entry.partition.topic);
+      const PartitionSnapshot* snapshot = context.snapshot.find(entry.partition);
       if (entry.error || snapshot == nullptr || entry.next_offset >= snapshot->end) fetcher.unassign(entry.partition);
     }
   }

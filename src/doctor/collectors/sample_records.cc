@@ -34,20 +34,20 @@ struct SampleRequest {
 // that a small partition does not need goes to the other partitions.
 std::map<TopicPartition, int64_t> divide_budget(std::vector<SampleRequest> requests, int64_t bytes) {
   std::ranges::sort(requests, {}, [](const SampleRequest& request) { return request.records * request.record_bytes; });
-  std::map<TopicPartition, int64_t> starts;
+  std::map<TopicPartition, int64_t> start_offsets;
   for (const SampleRequest& request : requests) {
-    const int64_t share = bytes / static_cast<int64_t>(requests.size() - starts.size());
+    const int64_t share = bytes / static_cast<int64_t>(requests.size() - start_offsets.size());
     const int64_t records = std::clamp<int64_t>(share / request.record_bytes, 1, request.records);
-    starts[request.partition] = request.end - records;
+    start_offsets[request.partition] = request.end - records;
     bytes = std::max<int64_t>(0, bytes - records * request.record_bytes);
   }
-  return starts;
+  return start_offsets;
 }
 
 }  // namespace
 
-task<void> sample_records(Examination& examination) {
-  ClusterSnapshot& snapshot = examination.snapshot;
+task<void> sample_records(CollectorContext& context) {
+  ClusterSnapshot& snapshot = context.snapshot;
   std::vector<Candidate> candidates;
   for (const auto& [name, topic] : snapshot.topics) {
     if (protocol::is_internal_topic(name)) continue;
@@ -69,9 +69,10 @@ task<void> sample_records(Examination& examination) {
                             .record_bytes = std::max(typical_retained_bytes,
                                                      topic.partitions[index].bytes_per_record(default_record_bytes))});
   }
-  std::map<TopicPartition, int64_t> starts = divide_budget(std::move(requests), examination.options.sample_max_bytes);
+  std::map<TopicPartition, int64_t> start_offsets =
+      divide_budget(std::move(requests), context.options.sample_max_bytes);
   snapshot.sampled_bytes = co_await read_records(
-      examination, std::move(starts), examination.options.sample_max_bytes,
+      context, std::move(start_offsets), context.options.sample_max_bytes,
       [&snapshot](const TopicPartition& partition, client::FetchedRecord& record) -> size_t {
         if (record.omitted_key_bytes > 0) return 0;  // a truncated key cannot be hashed
         ++snapshot.sampled_records;

@@ -20,6 +20,6 @@ struct ConsumerStall {
 [[nodiscard]] std::optional<ConsumerStall> find_consumer_stall(const ClusterSnapshot& snapshot,
                                                                const GroupSnapshot& group,
                                                                const client::TopicPartition& partition,
-                                                               const ReadPosition& position);
+                                                               const ConsumerPosition& position);
 
 }  // namespace moldau::doctor

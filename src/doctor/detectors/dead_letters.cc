@@ -34,12 +34,12 @@ Finding finding_of(const ClusterSnapshot& snapshot, const Origin& origin, const 
       .summary = fmt::format("Group {} has dead-lettered {}{} from topic {} in the last {}", origin.group,
                              snapshot.has_more_dead_letters ? "at least " : "", pluralize(stats.records, "record"),
                              origin.topic, format_duration(snapshot.window_ms)),
-      .evidence = {fmt::format("Reasons: {}", list_of(reasons)),
+      .evidence = {fmt::format("Reasons: {}", format_list(reasons)),
                    fmt::format("Most recent: offset {} of {}, deliveries: {}", newest.source_offset,
-                               text_of(newest.source), newest.deliveries)},
+                               format_partition(newest.source), newest.delivery_count)},
       .remedies = {fmt::format("List them: moldau dead-letter list {}", origin.dead_letter_topic),
                    fmt::format("Once the cause is fixed: moldau dead-letter resend {}", origin.dead_letter_topic)}};
-  if (newest.has_copy())
+  if (newest.has_record_copy())
     finding.evidence.back() +=
         fmt::format(", key {}, value {}", quoted(newest.record.key), quoted(newest.record.value, 200));
   return finding;
@@ -58,17 +58,17 @@ std::optional<DeadLetterTopicError> check_dead_letter_topic(const ClusterSnapsho
         fmt::format("does not begin with \"{}\"", snapshot.dead_letter_prefix),
         fmt::format("moldau group alter {} --set {}={}{}", group, client::dead_letter_topic_config,
                     snapshot.dead_letter_prefix, dead_letter_topic)};
-  const auto enable = [&dead_letter_topic](std::string_view verb) {
+  const auto enable_command = [&dead_letter_topic](std::string_view verb) {
     return fmt::format("moldau topic {} {} --set {}=true", verb, dead_letter_topic, client::dead_letter_enable_config);
   };
   const auto topic = snapshot.topics.find(dead_letter_topic);
   if (topic == snapshot.topics.end())
-    return snapshot.creates_dead_letter_topics
+    return snapshot.auto_creates_dead_letter_topics
                ? std::nullopt
-               : std::optional(DeadLetterTopicError{"does not exist", enable("create")});
+               : std::optional(DeadLetterTopicError{"does not exist", enable_command("create")});
   const auto setting = topic->second.settings.find(std::string(client::dead_letter_enable_config));
   if (setting == topic->second.settings.end() || setting->second.value == "true") return std::nullopt;
-  return DeadLetterTopicError{"is not enabled as a dead-letter topic", enable("alter")};
+  return DeadLetterTopicError{"is not enabled as a dead-letter topic", enable_command("alter")};
 }
 
 // Moldau retains failed records until their dead letters can be written. Apache Kafka drops them.
@@ -100,15 +100,15 @@ bool lacks_dead_letter_topic(const GroupSnapshot& group) {
 }  // namespace
 
 Findings find_dead_letters(const ClusterSnapshot& snapshot) {
-  std::map<Origin, DeadLetterStats> all;
+  std::map<Origin, DeadLetterStats> stats_by_origin;
   for (const client::DeadLetter& dead_letter : snapshot.dead_letters) {
-    DeadLetterStats& stats = all[{dead_letter.group, dead_letter.source.topic, dead_letter.topic.topic}];
+    DeadLetterStats& stats = stats_by_origin[{dead_letter.group, dead_letter.source.topic, dead_letter.topic.topic}];
     ++stats.records;
     ++stats.reasons[dead_letter.reason];
     if (stats.newest == nullptr || stats.newest->timestamp_ms <= dead_letter.timestamp_ms) stats.newest = &dead_letter;
   }
   Findings findings;
-  for (const auto& [origin, stats] : all) findings.push_back(finding_of(snapshot, origin, stats));
+  for (const auto& [origin, stats] : stats_by_origin) findings.push_back(finding_of(snapshot, origin, stats));
   for (const auto& [id, group] : snapshot.groups) {
     add_blocked_dead_letters(findings, snapshot, id, group);
     if (!lacks_dead_letter_topic(group)) continue;

@@ -27,7 +27,7 @@ struct DeadLettersTest : ::testing::Test {
     dead_letter.source = test_partition;
     dead_letter.source_offset = offset;
     dead_letter.group = "workers";
-    dead_letter.deliveries = "5";
+    dead_letter.delivery_count = "5";
     dead_letter.reason = reason;
     dead_letter.record.key = to_bytes("user-7");
   }
@@ -58,7 +58,7 @@ TEST_F(DeadLettersTest, reports_unwritable_dead_letter_topic) {
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::warning);
   EXPECT_THAT(found[0].summary, HasSubstr("group workers cannot be written: topic failed does not exist"));
-  snapshot.creates_dead_letter_topics = true;
+  snapshot.auto_creates_dead_letter_topics = true;
   EXPECT_THAT(find_dead_letters(snapshot), IsEmpty());
   snapshot.add_topic("failed", 1).settings[std::string(client::dead_letter_enable_config)].value = "false";
   EXPECT_THAT(find_dead_letters(snapshot)[0].remedies[0], HasSubstr("moldau topic alter failed --set errors."));

@@ -6,15 +6,15 @@
 
 namespace moldau::doctor {
 
-std::string text_of(const client::TopicPartition& partition) {
+std::string format_partition(const client::TopicPartition& partition) {
   return fmt::format("{}-{}", partition.topic, partition.partition);
 }
 
-std::string list_of(const std::vector<std::string>& names, size_t shown) {
+std::string format_list(const std::vector<std::string>& names, size_t max_names) {
   std::string text;
-  for (size_t i = 0; i < std::min(names.size(), shown); ++i) text += (i == 0 ? "" : ", ") + names[i];
-  if (names.size() > shown)
-    text += fmt::format(" and {} more", format_count(static_cast<int64_t>(names.size() - shown)));
+  for (size_t i = 0; i < std::min(names.size(), max_names); ++i) text += (i == 0 ? "" : ", ") + names[i];
+  if (names.size() > max_names)
+    text += fmt::format(" and {} more", format_count(static_cast<int64_t>(names.size() - max_names)));
   return text;
 }
 
@@ -27,13 +27,15 @@ std::string percentage(int64_t part, int64_t whole) {
 
 std::string quoted(const std::optional<Bytes>& bytes, size_t max_bytes) {
   if (!bytes) return "null";
-  size_t shown = std::min(bytes->size(), max_bytes);
+  size_t prefix_bytes = std::min(bytes->size(), max_bytes);
   // Do not split a UTF-8 character.
-  while (shown > 0 && shown < bytes->size() && ((*bytes)[shown] & std::byte{0xC0}) == std::byte{0x80}) --shown;
-  const std::string_view text = as_text(ByteView(*bytes).first(shown));
-  const std::string_view more = shown < bytes->size() ? "..." : "";
-  return is_utf8(text) ? fmt::format("\"{}{}\"", printable(text), more)
-                       : fmt::format("0x{}{}", to_hex(ByteView(*bytes).first(shown)), more);
+  while (prefix_bytes > 0 && prefix_bytes < bytes->size() &&
+         ((*bytes)[prefix_bytes] & std::byte{0xC0}) == std::byte{0x80})
+    --prefix_bytes;
+  const std::string_view text = as_text(ByteView(*bytes).first(prefix_bytes));
+  const std::string_view ellipsis = prefix_bytes < bytes->size() ? "..." : "";
+  return is_utf8(text) ? fmt::format("\"{}{}\"", printable(text), ellipsis)
+                       : fmt::format("0x{}{}", to_hex(ByteView(*bytes).first(prefix_bytes)), ellipsis);
 }
 
 }  // namespace moldau::doctor

@@ -12,9 +12,9 @@
 namespace moldau::doctor {
 
 // Formats a partition as "orders-3".
-[[nodiscard]] std::string text_of(const client::TopicPartition& partition);
+[[nodiscard]] std::string format_partition(const client::TopicPartition& partition);
 // Joins the first `max_names` names, as in "a, b, c and 17 more".
-[[nodiscard]] std::string list_of(const std::vector<std::string>& names, size_t shown = 5);
+[[nodiscard]] std::string format_list(const std::vector<std::string>& names, size_t max_names = 5);
 // Formats a ratio as "37%". A ratio strictly between 0 and 1 is never rounded to 0% or 100%.
 [[nodiscard]] std::string percentage(int64_t part, int64_t whole);
 // Formats a key or value prefix as a quoted string, as hexadecimal if it is not UTF-8, or as "null".

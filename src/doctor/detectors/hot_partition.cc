@@ -20,7 +20,7 @@ constexpr size_t max_reported_keys = 5;
 
 // The fraction of a topic's records at which a partition counts as hot: three times its fair share, clamped to between
 // 10% and 80%.
-double hot_share(size_t partitions) { return std::clamp(3.0 / static_cast<double>(partitions), 0.1, 0.8); }
+double hot_share_threshold(size_t partitions) { return std::clamp(3.0 / static_cast<double>(partitions), 0.1, 0.8); }
 
 struct KeyLoad {
   std::optional<Bytes> key;
@@ -48,15 +48,15 @@ void add_key_evidence(Finding& finding, const std::vector<SampledRecord>& sample
         "For rsyslog's omkafka, set partitions.auto=\"on\""};
     return;
   }
-  int64_t covered = 0;
+  int64_t top_key_records = 0;
   std::vector<std::string> top_keys;
   for (const KeyLoad& load : keys) {
     if (top_keys.size() == max_reported_keys || load.records * 20 < total) break;
-    covered += load.records;
+    top_key_records += load.records;
     top_keys.push_back(fmt::format("{} {}", quoted(load.key), percentage(load.records, total)));
   }
-  if (covered * 2 > total) {
-    finding.evidence.push_back(fmt::format("Top sampled keys: {}", list_of(top_keys)));
+  if (top_key_records * 2 > total) {
+    finding.evidence.push_back(fmt::format("Top sampled keys: {}", format_list(top_keys)));
     // Hashing spreads the load evenly only if there are several salted keys per partition.
     finding.remedies = {
         fmt::format("If ordering is not required, salt these keys, for example with a suffix from 1 to {}",
@@ -82,14 +82,16 @@ Findings find_hot_partitions(const ClusterSnapshot& snapshot) {
     const int64_t window_s = std::max<int64_t>(1, snapshot.window_ms / 1000);
     if (records < hot_records_per_s * window_s && records * hottest->bytes_per_record(0) < hot_bytes_per_s * window_s)
       continue;
-    if (static_cast<double>(records) < hot_share(topic.partitions.size()) * static_cast<double>(total)) continue;
+    if (static_cast<double>(records) < hot_share_threshold(topic.partitions.size()) * static_cast<double>(total))
+      continue;
     const client::TopicPartition topic_partition{name, static_cast<int32_t>(hottest - topic.partitions.begin())};
     Finding& finding = findings.emplace_back(Finding{
         .severity = Severity::warning,
         .pitfall = "hot partition",
         .subject = {.topic = name, .partition = topic_partition.partition},
-        .summary = fmt::format("{} receives {} of the records in topic {}, which has {} partitions",
-                               text_of(topic_partition), percentage(records, total), name, topic.partitions.size()),
+        .summary =
+            fmt::format("{} receives {} of the records in topic {}, which has {} partitions",
+                        format_partition(topic_partition), percentage(records, total), name, topic.partitions.size()),
         .evidence = {fmt::format("{} of {} records in the last {}", format_count(records), format_count(total),
                                  format_duration(snapshot.window_ms))}});
     add_key_evidence(finding, hottest->sample, topic.partitions.size());

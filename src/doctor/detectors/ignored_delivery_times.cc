@@ -14,13 +14,13 @@ namespace {
 
 constexpr std::string_view ignored_delivery_times = "ignored delivery times";
 
-std::optional<Finding> retired_settings_of(const std::string& name, const TopicSnapshot& topic) {
+std::optional<Finding> check_retired_settings(const std::string& name, const TopicSnapshot& topic) {
   std::vector<std::string> found;
-  std::string removal = "moldau topic alter " + name;
+  std::string unset_command = "moldau topic alter " + name;
   for (const char* setting : retired_delivery_configs) {
     if (!topic.settings.contains(setting)) continue;
     found.emplace_back(setting);
-    removal += fmt::format(" --unset {}", setting);
+    unset_command += fmt::format(" --unset {}", setting);
   }
   if (found.empty()) return std::nullopt;
   return Finding{
@@ -28,14 +28,14 @@ std::optional<Finding> retired_settings_of(const std::string& name, const TopicS
       .subject = {.topic = name},
       .summary = fmt::format(
           "Topic {} has settings that no longer have any effect: its records are delivered immediately", name),
-      .evidence = {list_of(found)},
+      .evidence = {format_list(found)},
       .remedies = {
-          removal,
+          unset_command,
           fmt::format("Produce to a schedule topic instead: moldau topic create {0}.scheduled --deliver-to {0}",
                       name)}};
 }
 
-std::optional<Finding> ignored_headers_of(const std::string& name, const TopicSnapshot& topic) {
+std::optional<Finding> check_ignored_headers(const std::string& name, const TopicSnapshot& topic) {
   const ScheduleSettings settings = schedule_settings(topic.settings);
   if (topic.settings.empty() || settings.is_mirror) return std::nullopt;
   Finding finding{.pitfall = ignored_delivery_times,
@@ -57,8 +57,8 @@ std::optional<Finding> ignored_headers_of(const std::string& name, const TopicSn
 Findings find_ignored_delivery_times(const ClusterSnapshot& snapshot) {
   Findings findings;
   for (const auto& [name, topic] : snapshot.topics) {
-    std::optional<Finding> finding = retired_settings_of(name, topic);
-    if (!finding) finding = ignored_headers_of(name, topic);
+    std::optional<Finding> finding = check_retired_settings(name, topic);
+    if (!finding) finding = check_ignored_headers(name, topic);
     if (finding) findings.push_back(std::move(*finding));
   }
   return findings;

@@ -15,8 +15,8 @@ constexpr int64_t lag_threshold_ms = 300'000;  // a smaller lag is normal: some 
 constexpr int64_t abandoned_ms = 86'400'000;   // an empty group with this much lag counts as abandoned
 
 // When retention will delete a group's first unconsumed record, and the config that controls it.
-struct Deletion {
-  int64_t in_ms = INT64_MAX;
+struct RetentionDeadline {
+  int64_t remaining_ms = INT64_MAX;
   std::string_view setting;
   int64_t value = 0;
 };
@@ -24,18 +24,18 @@ struct Deletion {
 // A group's lag in one topic.
 struct TopicLag {
   int64_t records = 0;
-  int64_t deleted = 0;     // records deleted before being consumed
-  int64_t oldest_ms = -1;  // the timestamp of the oldest unread record
-  int32_t partition = -1;  // the partition that holds the oldest unread record
-  size_t partitions = 0;   // number of lagging partitions
-  size_t stalled = 0;      // lagging partitions stuck on a poison record, which is reported separately
-  double read_per_s = 0;   // summed over lagging partitions
-  double written_per_s = 0;
-  Deletion deletion;                // the earliest upcoming deletion
-  bool has_recent_commits = false;  // the group committed offsets within the lookback window
+  int64_t deleted = 0;        // records deleted before being consumed
+  int64_t oldest_ms = -1;     // the timestamp of the oldest unread record
+  int32_t partition = -1;     // the partition that holds the oldest unread record
+  size_t partitions = 0;      // number of lagging partitions
+  size_t stalled = 0;         // lagging partitions stuck on a poison record, which is reported separately
+  double consumed_per_s = 0;  // summed over lagging partitions
+  double produced_per_s = 0;
+  RetentionDeadline retention_deadline;  // the earliest upcoming deletion
+  bool has_recent_commits = false;       // the group committed offsets within the lookback window
 };
 
-double committed_per_s(const ReadPosition& position) {
+double committed_per_s(const ConsumerPosition& position) {
   if (position.commits.size() < 2) return 0;
   const Commit& first = position.commits.front();
   const Commit& last = position.commits.back();
@@ -49,25 +49,26 @@ bool is_no_longer_assigned(const GroupSnapshot& group, const client::TopicPartit
   return group.description.state == "Stable" && !is_assigned(group, partition);
 }
 
-Deletion deletion_of(const ClusterSnapshot& snapshot, const TopicSnapshot& topic, const PartitionSnapshot& partition,
-                     const UnreadRecord& record) {
+RetentionDeadline retention_deadline_of(const ClusterSnapshot& snapshot, const TopicSnapshot& topic,
+                                        const PartitionSnapshot& partition, const UnreadRecord& record) {
   const auto policy = topic.settings.find("cleanup.policy");
   if (policy == topic.settings.end() || !policy->second.value.value_or("").contains("delete")) return {};
-  Deletion first;
+  RetentionDeadline earliest;
   const int64_t retention_ms = client::config_as_number(topic.settings, "retention.ms").value_or(-1);
   const int64_t age_ms = std::max<int64_t>(0, snapshot.now_ms - record.timestamp_ms);
-  if (retention_ms >= 0) first = {std::max<int64_t>(0, retention_ms - age_ms), "retention.ms", retention_ms};
+  if (retention_ms >= 0) earliest = {std::max<int64_t>(0, retention_ms - age_ms), "retention.ms", retention_ms};
   // Size-based retention keeps a segment if deleting it would take the log below retention.bytes.
   const int64_t retention_bytes = client::config_as_number(topic.settings, "retention.bytes").value_or(-1);
   const int64_t segment_bytes = client::config_as_number(topic.settings, "segment.bytes").value_or(0);
   const int64_t record_bytes = partition.bytes_per_record(0);
   const int64_t recent_bytes = partition.recent_records() * record_bytes;
-  if (retention_bytes < 0 || recent_bytes == 0) return first;
+  if (retention_bytes < 0 || recent_bytes == 0) return earliest;
   const int64_t lag_bytes = (partition.end - record.offset) * record_bytes;
   const double headroom_bytes = static_cast<double>(retention_bytes) + static_cast<double>(segment_bytes - lag_bytes);
-  const double windows = std::clamp(headroom_bytes / static_cast<double>(recent_bytes), 0.0, 1e6);
-  const auto in_ms = static_cast<int64_t>(windows * static_cast<double>(snapshot.window_ms));
-  return in_ms < first.in_ms ? Deletion{in_ms, "retention.bytes", retention_bytes} : first;
+  const double windows_until_deletion = std::clamp(headroom_bytes / static_cast<double>(recent_bytes), 0.0, 1e6);
+  const auto remaining_ms = static_cast<int64_t>(windows_until_deletion * static_cast<double>(snapshot.window_ms));
+  return remaining_ms < earliest.remaining_ms ? RetentionDeadline{remaining_ms, "retention.bytes", retention_bytes}
+                                              : earliest;
 }
 
 std::map<std::string, TopicLag> lags_of(const ClusterSnapshot& snapshot, const GroupSnapshot& group) {
@@ -79,26 +80,29 @@ std::map<std::string, TopicLag> lags_of(const ClusterSnapshot& snapshot, const G
     TopicLag& lag = lags[partition.topic];
     lag.has_recent_commits = lag.has_recent_commits || !position.commits.empty();
     lag.deleted += std::max<int64_t>(0, offsets->start - position.committed);
-    if (!position.next || position.share_lag == 0) continue;
+    if (!position.next_record || position.share_lag == 0) continue;
     ++lag.partitions;
     if (find_consumer_stall(snapshot, group, partition, position)) ++lag.stalled;
-    lag.records += position.share_lag.value_or(-1) > 0 ? *position.share_lag : offsets->end - position.next->offset;
-    lag.read_per_s += committed_per_s(position);
-    lag.written_per_s +=
+    lag.records +=
+        position.share_lag.value_or(-1) > 0 ? *position.share_lag : offsets->end - position.next_record->offset;
+    lag.consumed_per_s += committed_per_s(position);
+    lag.produced_per_s +=
         static_cast<double>(offsets->recent_records()) * 1000 / static_cast<double>(snapshot.window_ms);
-    const Deletion deletion = deletion_of(snapshot, snapshot.topics.at(partition.topic), *offsets, *position.next);
-    if (deletion.in_ms < lag.deletion.in_ms) lag.deletion = deletion;
-    if (lag.oldest_ms >= 0 && lag.oldest_ms <= position.next->timestamp_ms) continue;
-    lag.oldest_ms = position.next->timestamp_ms;
+    const RetentionDeadline retention_deadline =
+        retention_deadline_of(snapshot, snapshot.topics.at(partition.topic), *offsets, *position.next_record);
+    if (retention_deadline.remaining_ms < lag.retention_deadline.remaining_ms)
+      lag.retention_deadline = retention_deadline;
+    if (lag.oldest_ms >= 0 && lag.oldest_ms <= position.next_record->timestamp_ms) continue;
+    lag.oldest_ms = position.next_record->timestamp_ms;
     lag.partition = partition.partition;
   }
   return lags;
 }
 
 // Returns the time to catch up at current rates, or null if the group is not catching up.
-std::optional<int64_t> catches_up_in_ms(const TopicLag& lag) {
-  if (lag.read_per_s <= lag.written_per_s * 1.05) return std::nullopt;
-  return static_cast<int64_t>(static_cast<double>(lag.records) * 1000 / (lag.read_per_s - lag.written_per_s));
+std::optional<int64_t> estimate_catch_up_ms(const TopicLag& lag) {
+  if (lag.consumed_per_s <= lag.produced_per_s * 1.05) return std::nullopt;
+  return static_cast<int64_t>(static_cast<double>(lag.records) * 1000 / (lag.consumed_per_s - lag.produced_per_s));
 }
 
 void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const GroupSnapshot& group,
@@ -135,23 +139,24 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
   else
     finding.remedies = {"Start the group's consumers",
                         fmt::format("If the group is no longer needed: moldau group delete {}", id)};
-  const auto catches_up_ms = has_members ? catches_up_in_ms(lag) : std::nullopt;
-  if (catches_up_ms)
+  const auto catch_up_ms = has_members ? estimate_catch_up_ms(lag) : std::nullopt;
+  if (catch_up_ms)
     finding.evidence.push_back(
-        fmt::format("At the current rate, the group catches up in {}", format_duration(*catches_up_ms)));
+        fmt::format("At the current rate, the group catches up in {}", format_duration(*catch_up_ms)));
 
-  const int64_t remaining_ms = lag.deletion.in_ms;
-  if (remaining_ms < age_ms / 3 && catches_up_ms.value_or(INT64_MAX) > remaining_ms) {
+  const int64_t remaining_ms = lag.retention_deadline.remaining_ms;
+  if (remaining_ms < age_ms / 3 && catch_up_ms.value_or(INT64_MAX) > remaining_ms) {
     if (!is_abandoned) finding.severity = Severity::critical;
     finding.summary =
         fmt::format("Retention will delete records in topic {} that group {} has not consumed{}", name, id,
                     remaining_ms == 0 ? "" : fmt::format(", starting in {}", format_duration(remaining_ms)));
-    finding.remedies.insert(finding.remedies.begin(), fmt::format("To buy time: moldau topic alter {} --set {}={}",
-                                                                  name, lag.deletion.setting, lag.deletion.value * 2));
+    finding.remedies.insert(finding.remedies.begin(),
+                            fmt::format("To buy time: moldau topic alter {} --set {}={}", name,
+                                        lag.retention_deadline.setting, lag.retention_deadline.value * 2));
   } else if (age_ms < lag_threshold_ms || lag.stalled == lag.partitions) {
     return;
   } else if (has_members) {
-    if (catches_up_ms) finding.severity = Severity::notice;
+    if (catch_up_ms) finding.severity = Severity::notice;
     finding.summary = fmt::format("Group {} is lagging {} behind on topic {}", id, format_duration(age_ms), name);
   } else if (group.is_share_group()) {
     finding.summary = fmt::format("Group {} has no members, and has not processed {} in topic {}", id,
@@ -169,7 +174,7 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
 Findings find_lag(const ClusterSnapshot& snapshot) {
   Findings findings;
   for (const auto& [id, group] : snapshot.groups) {
-    if (id == client::resending_group) continue;  // this group's offsets only track which dead letters were resent
+    if (id == client::resend_group_id) continue;  // this group's offsets only track which dead letters were resent
     for (const auto& [topic, lag] : lags_of(snapshot, group)) add_findings(findings, snapshot, group, topic, lag);
   }
   return findings;

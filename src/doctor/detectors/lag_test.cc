@@ -14,17 +14,17 @@ struct LagTest : ::testing::Test {
   SnapshotForTest snapshot;
   TopicSnapshot& topic = snapshot.add_topic("orders", 1);
   GroupSnapshot& group = snapshot.add_group("billing", test_partition, 900);
-  ReadPosition& position = group.positions[test_partition];
+  ConsumerPosition& position = group.positions[test_partition];
 };
 
 TEST_F(LagTest, ignores_small_lag) {
-  position.next = unread(900, minute_ms);
+  position.next_record = make_unread_record(900, minute_ms);
   EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 TEST_F(LagTest, reports_large_lag) {
-  position.next = unread(900, 6 * minute_ms);
-  position.committed_before = 890;
+  position.next_record = make_unread_record(900, 6 * minute_ms);
+  position.first_pass_committed = 890;
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::warning);
@@ -34,8 +34,8 @@ TEST_F(LagTest, reports_large_lag) {
 }
 
 TEST_F(LagTest, shrinking_lag_is_a_notice) {
-  position.next = unread(900, 6 * minute_ms);
-  position.committed_before = 890;
+  position.next_record = make_unread_record(900, 6 * minute_ms);
+  position.first_pass_committed = 890;
   position.commits = {{test_now_ms - 10'000, 800}, {test_now_ms, 900}};  // 10 records/s consumed, 1.7 produced
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
@@ -45,7 +45,7 @@ TEST_F(LagTest, shrinking_lag_is_a_notice) {
 
 TEST_F(LagTest, warns_before_retention_ms_deletes_unconsumed_records) {
   topic.settings["retention.ms"].value = "60000";
-  position.next = unread(900, 50'000);
+  position.next_record = make_unread_record(900, 50'000);
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::critical);
@@ -56,7 +56,7 @@ TEST_F(LagTest, warns_before_retention_ms_deletes_unconsumed_records) {
 
 TEST_F(LagTest, warns_before_retention_bytes_deletes_unconsumed_records) {
   // 1,000 records of 100 bytes in ten minutes, with a lag of 900 records.
-  position.next = unread(100, 4 * minute_ms);
+  position.next_record = make_unread_record(100, 4 * minute_ms);
   topic.settings["retention.bytes"] = {.value = "200000"};
   EXPECT_THAT(find_lag(snapshot), IsEmpty());
   topic.settings["retention.bytes"] = {.value = "95000"};
@@ -84,26 +84,26 @@ TEST_F(LagTest, reports_records_deleted_before_consumption) {
 TEST_F(LagTest, warns_about_empty_group_until_it_is_abandoned) {
   group.description.members.clear();
   group.description.state = "Empty";
-  position.next = unread(900, 20 * minute_ms);
+  position.next_record = make_unread_record(900, 20 * minute_ms);
   Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::warning);
   EXPECT_THAT(found[0].summary, HasSubstr("has no members"));
-  position.next = unread(900, 25 * 60 * minute_ms);
+  position.next_record = make_unread_record(900, 25 * 60 * minute_ms);
   found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::notice);
 }
 
 TEST_F(LagTest, ignores_unassigned_topics) {
-  position.next = unread(900, 20 * minute_ms);
+  position.next_record = make_unread_record(900, 20 * minute_ms);
   group.description.members[0].assignment.clear();
   EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 TEST_F(LagTest, share_group_lag_counts_only_unprocessed_records) {
   group.description.type = client::share_group_type;
-  position.next = unread(900, 6 * minute_ms);
+  position.next_record = make_unread_record(900, 6 * minute_ms);
   position.share_lag = 3;
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
@@ -116,10 +116,10 @@ TEST_F(LagTest, share_group_lag_counts_only_unprocessed_records) {
 
 TEST_F(LagTest, ignores_dead_letter_resend_group) {
   GroupSnapshot resending = group;
-  resending.description.id = client::resending_group;
+  resending.description.id = client::resend_group_id;
   resending.description.members.clear();
-  resending.positions[test_partition].next = unread(900, 6 * minute_ms);
-  snapshot.groups.emplace(client::resending_group, resending);
+  resending.positions[test_partition].next_record = make_unread_record(900, 6 * minute_ms);
+  snapshot.groups.emplace(client::resend_group_id, resending);
   EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 

@@ -36,7 +36,7 @@ Findings unsafe_settings(const ClusterSnapshot& snapshot) {
     if (!topic.settings.empty()) settings[name] = topic.settings;
   }
   std::map<std::string, std::vector<Deviation>> by_setting;
-  for (Deviation& deviation : deviations(topics, settings))
+  for (Deviation& deviation : topic_deviations(topics, settings))
     if (!data_loss_risk(deviation, snapshot.brokers.size()).empty())
       by_setting[deviation.setting].push_back(std::move(deviation));
   Findings findings;
@@ -48,7 +48,7 @@ Findings unsafe_settings(const ClusterSnapshot& snapshot) {
                 .pitfall = lost_acknowledgments,
                 .summary = fmt::format("{} with {}={}: {}", pluralize(found.size(), "topic"), setting,
                                        found.front().value, data_loss_risk(found.front(), snapshot.brokers.size())),
-                .evidence = {list_of(names)},
+                .evidence = {format_list(names)},
                 .remedies = {found.front().remedy}});
     if (found.size() == 1) finding.subject.topic = found.front().topic;
     if (found.size() > 1) finding.remedies.emplace_back("moldau cluster check lists the command for each topic");
@@ -67,15 +67,15 @@ std::string_view acks_risk(int16_t acks) {
 std::optional<Finding> observed_unsafe_producers(const ClusterSnapshot& snapshot, const std::string& name,
                                                  const TopicSnapshot& topic, bool is_replicated) {
   std::map<int16_t, std::set<std::string>> clients;  // by acks
-  for (const NotableWriter& writer : topic.notable_writers)
-    if (writer.last_unsafe_timestamp >= snapshot.now_ms - snapshot.window_ms && (is_replicated || writer.acks == 0))
-      clients[writer.acks].insert(writer.client_id);
+  for (const FlaggedProducer& producer : topic.flagged_producers)
+    if (producer.last_unsafe_timestamp >= snapshot.now_ms - snapshot.window_ms && (is_replicated || producer.acks == 0))
+      clients[producer.acks].insert(producer.client_id);
   if (clients.empty()) return std::nullopt;
   // min.insync.replicas >= 2 shows that acknowledged records are meant to survive a failure. With a lower value, acks=0
   // or acks=1 may be intentional.
-  const bool is_intended = client::config_as_number(topic.settings, "min.insync.replicas").value_or(1) < 2;
+  const bool may_be_intentional = client::config_as_number(topic.settings, "min.insync.replicas").value_or(1) < 2;
   Finding finding{
-      .severity = is_intended ? Severity::notice : Severity::warning,
+      .severity = may_be_intentional ? Severity::notice : Severity::warning,
       .pitfall = lost_acknowledgments,
       .subject = {.topic = name},
       .summary = fmt::format("Topic {} is written with {}", name,
@@ -83,7 +83,7 @@ std::optional<Finding> observed_unsafe_producers(const ClusterSnapshot& snapshot
       .remedies = {std::string(safe_producer_advice)}};
   for (const auto& [acks, names] : clients)
     finding.evidence.push_back(
-        fmt::format("{}; client ids: {}", acks_risk(acks), list_of({names.begin(), names.end()})));
+        fmt::format("{}; client ids: {}", acks_risk(acks), format_list({names.begin(), names.end()})));
   return finding;
 }
 
@@ -114,7 +114,7 @@ Findings unsafe_producers(const ClusterSnapshot& snapshot) {
                                                    [](const auto& partition) { return partition.replicas.size() > 1; });
     std::optional<Finding> finding = observed_unsafe_producers(snapshot, name, topic, is_replicated);
     // With one replica, acks=1 is equivalent to acks=all.
-    if (!finding && is_replicated && !topic.are_writers_known) finding = suspected_unsafe_producers(name, topic);
+    if (!finding && is_replicated && !topic.are_producers_known) finding = suspected_unsafe_producers(name, topic);
     if (finding) findings.push_back(std::move(*finding));
   }
   return findings;

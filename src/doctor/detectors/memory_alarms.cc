@@ -12,7 +12,7 @@ Findings find_memory_alarms(const ClusterSnapshot& snapshot) {
         {.severity = Severity::critical,
          .pitfall = "low memory",
          .summary = fmt::format("Broker {} has a memory alarm", broker),
-         .evidence = {fmt::format("It rejects {}", rejected_at(level))},
+         .evidence = {fmt::format("It rejects {}", describe_rejected_operations(level))},
          .remedies = {
              "Stop the application that creates a group or a producer for each task, then: moldau group delete NAME",
              "Or restart the broker with a higher memory limit"}});

@@ -26,7 +26,7 @@ struct KeyPlacement {
 };
 
 // A hypothesis about how keys were partitioned: a partitioner, and the topic's current or an earlier partition count.
-struct Explanation {
+struct PartitioningHypothesis {
   const Partitioner* partitioner = nullptr;
   int32_t partition_count = 0;
 
@@ -35,10 +35,10 @@ struct Explanation {
   }
 };
 
-Explanation best_explanation(const std::vector<KeyPlacement>& placements, int32_t partition_count) {
-  Explanation best;
+PartitioningHypothesis best_hypothesis(const std::vector<KeyPlacement>& placements, int32_t partition_count) {
+  PartitioningHypothesis best;
   int64_t best_count = -1;
-  const auto consider = [&](const Explanation& candidate) {
+  const auto consider = [&](const PartitioningHypothesis& candidate) {
     const auto match_count = std::ranges::count_if(
         placements, [&candidate](const KeyPlacement& placement) { return candidate.matches(placement); });
     if (match_count > best_count) {
@@ -48,26 +48,27 @@ Explanation best_explanation(const std::vector<KeyPlacement>& placements, int32_
   };
   for (const Partitioner& candidate : partitioners) consider({&candidate, partition_count});
   // Records produced before partitions were added were hashed with the old partition count.
-  for (int32_t earlier = partition_count - 1; earlier > 0; --earlier)
-    for (const Partitioner& candidate : partitioners) consider({&candidate, earlier});
+  for (int32_t earlier_count = partition_count - 1; earlier_count > 0; --earlier_count)
+    for (const Partitioner& candidate : partitioners) consider({&candidate, earlier_count});
   return best;
 }
 
 // Greedily selects the hypotheses that together explain the key placements; returns an empty list if there are none.
 // Each key appears in several partitions, so one hypothesis can never explain all placements. The last hypothesis must
 // explain at least 90% of the remaining placements, because any hash function matches some placements by chance.
-std::vector<Explanation> explain(std::vector<KeyPlacement> placements, int32_t partition_count) {
-  std::vector<Explanation> explanations;
-  while (explanations.size() < partitioners.size()) {
+std::vector<PartitioningHypothesis> infer_partitioners(std::vector<KeyPlacement> placements, int32_t partition_count) {
+  std::vector<PartitioningHypothesis> hypotheses;
+  while (hypotheses.size() < partitioners.size()) {
     const size_t unexplained = placements.size();
-    const Explanation best = explanations.emplace_back(best_explanation(placements, partition_count));
+    const PartitioningHypothesis best = hypotheses.emplace_back(best_hypothesis(placements, partition_count));
     const size_t explained =
         std::erase_if(placements, [&best](const KeyPlacement& placement) { return best.matches(placement); });
     if (explained * 10 < unexplained * 9) continue;
-    const double tried = static_cast<double>(partitioners.size()) * partition_count;
-    const double chance = tried * std::pow(partition_count, -static_cast<double>(explained));
-    if (chance > 0.01) break;
-    return explanations;
+    const double hypothesis_count = static_cast<double>(partitioners.size()) * partition_count;
+    const double coincidence_probability =
+        hypothesis_count * std::pow(partition_count, -static_cast<double>(explained));
+    if (coincidence_probability > 0.01) break;
+    return hypotheses;
   }
   return {};
 }
@@ -77,11 +78,13 @@ using PartitionsByKey = std::map<Bytes, std::set<int32_t>>;
 std::string example_of(const Bytes& key, const std::set<int32_t>& partitions) {
   std::vector<std::string> numbers;
   for (const int32_t partition : partitions) numbers.push_back(std::to_string(partition));
-  return fmt::format("{} in partitions {}", quoted(key), list_of(numbers));
+  return fmt::format("{} in partitions {}", quoted(key), format_list(numbers));
 }
 
 // Whether most repeated keys appear in several partitions, which suggests that the producer ignores keys.
-bool ignores_keys(const PartitionsByKey& split, size_t repeated_keys) { return split.size() * 2 > repeated_keys; }
+bool ignores_keys(const PartitionsByKey& split_keys, size_t repeated_keys) {
+  return split_keys.size() * 2 > repeated_keys;
+}
 
 }  // namespace
 
@@ -90,36 +93,36 @@ Findings find_mixed_partitioners(const ClusterSnapshot& snapshot) {
   for (const auto& [name, topic] : snapshot.topics) {
     const auto partition_count = static_cast<int32_t>(topic.partitions.size());
     std::map<Bytes, int64_t> key_counts;
-    PartitionsByKey split;
+    PartitionsByKey split_keys;
     for (int32_t index = 0; index < partition_count; ++index)
       for (const SampledRecord& record : topic.partitions[static_cast<size_t>(index)].sample)
         if (record.key && !record.key->empty()) {  // librdkafka sends records with empty keys to random partitions
           ++key_counts[*record.key];
-          split[*record.key].insert(index);
+          split_keys[*record.key].insert(index);
         }
-    std::erase_if(split, [](const auto& candidate) { return candidate.second.size() < 2; });
-    if (split.size() < min_split_keys) continue;
+    std::erase_if(split_keys, [](const auto& candidate) { return candidate.second.size() < 2; });
+    if (split_keys.size() < min_split_keys) continue;
     std::vector<KeyPlacement> placements;
     std::vector<std::string> examples;
-    for (const auto& [key, partitions] : split) {
+    for (const auto& [key, partitions] : split_keys) {
       if (examples.size() < max_examples) examples.push_back(example_of(key, partitions));
       for (const int32_t partition : partitions)
         if (placements.size() < max_key_placements) placements.push_back({&key, partition});
     }
-    const std::vector<Explanation> explanations = explain(std::move(placements), partition_count);
+    const std::vector<PartitioningHypothesis> hypotheses = infer_partitioners(std::move(placements), partition_count);
     std::set<std::string_view> clients;
-    for (const Explanation& candidate : explanations) clients.insert(candidate.partitioner->clients);
+    for (const PartitioningHypothesis& candidate : hypotheses) clients.insert(candidate.partitioner->clients);
     if (clients.size() == 1) continue;  // only one partitioner: the keys moved because partitions were added
     const auto repeated = static_cast<size_t>(
         std::ranges::count_if(key_counts, [](const auto& candidate) { return candidate.second > 1; }));
-    if (clients.empty() && !ignores_keys(split, repeated)) continue;
+    if (clients.empty() && !ignores_keys(split_keys, repeated)) continue;
     Finding& finding = findings.emplace_back(
         Finding{.severity = clients.empty() ? Severity::notice : Severity::warning,
                 .pitfall = "mixed partitioners",
                 .subject = {.topic = name},
                 .summary = fmt::format("{} in topic {} appear in multiple partitions, which breaks per-key ordering",
-                                       pluralize(split.size(), "key"), name),
-                .evidence = {list_of(examples)}});
+                                       pluralize(split_keys.size(), "key"), name),
+                .evidence = {format_list(examples)}});
     if (clients.empty()) {
       finding.evidence.emplace_back(
           "No known partitioner explains this: the producer ignores keys, as kafka-go does by default, or assigns "

@@ -13,12 +13,12 @@ static constexpr int64_t oversized_bytes = 1'000'000;  // just below the default
 static constexpr int64_t default_max_poll_records = 500;
 
 // The size of the largest batch, by client id.
-static std::map<std::string, int32_t> writers_of_large_batches(const ClusterSnapshot& snapshot,
-                                                               const TopicSnapshot& topic) {
+static std::map<std::string, int32_t> largest_batch_by_client(const ClusterSnapshot& snapshot,
+                                                              const TopicSnapshot& topic) {
   std::map<std::string, int32_t> largest;
-  for (const NotableWriter& writer : topic.notable_writers)
-    if (writer.last_oversized_timestamp >= snapshot.now_ms - snapshot.window_ms)
-      largest[writer.client_id] = std::max(largest[writer.client_id], writer.largest_batch_bytes);
+  for (const FlaggedProducer& producer : topic.flagged_producers)
+    if (producer.last_oversized_timestamp >= snapshot.now_ms - snapshot.window_ms)
+      largest[producer.client_id] = std::max(largest[producer.client_id], producer.largest_batch_bytes);
   return largest;
 }
 
@@ -54,19 +54,19 @@ Findings find_oversized_records(const ClusterSnapshot& snapshot) {
         .evidence = {fmt::format("{} of {} sampled records are larger than 1 MB; they account for {} of the bytes",
                                  format_count(large_records), format_count(records), percentage(large_bytes, bytes)),
                      fmt::format("Largest record: {} at offset {}; keys of oversized records: {}",
-                                 text_of(topic_partition), largest->offset, list_of(keys)),
+                                 format_partition(topic_partition), largest->offset, format_list(keys)),
                      fmt::format(
                          "A consumer that receives {} of them in one poll needs {} of memory", default_max_poll_records,
                          format_size(static_cast<uint64_t>(large_bytes / large_records * default_max_poll_records)))},
         .remedies = {"Store the payload in an object store, and put a reference to it in the record"}});
-    std::vector<std::string> writers;
-    for (const auto& [client, batch_bytes] : writers_of_large_batches(snapshot, topic))
-      writers.push_back(fmt::format("{} (up to {})", client, format_size(static_cast<uint64_t>(batch_bytes))));
-    if (writers.empty())
+    std::vector<std::string> producers;
+    for (const auto& [client, batch_bytes] : largest_batch_by_client(snapshot, topic))
+      producers.push_back(fmt::format("{} (up to {})", client, format_size(static_cast<uint64_t>(batch_bytes))));
+    if (producers.empty())
       finding.remedies.push_back(fmt::format("To identify the producer: moldau consume {}:{} -o {} -n 1 -f json", name,
                                              topic_partition.partition, largest->offset));
     else
-      finding.evidence.push_back(fmt::format("Client ids that write batches of this size: {}", list_of(writers)));
+      finding.evidence.push_back(fmt::format("Client ids that write batches of this size: {}", format_list(producers)));
   }
   return findings;
 }

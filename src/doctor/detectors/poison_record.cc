@@ -13,14 +13,14 @@ Findings find_poison_records(const ClusterSnapshot& snapshot) {
     for (const auto& [partition, position] : group.positions) {
       const auto stall = find_consumer_stall(snapshot, group, partition, position);
       if (!stall) continue;
-      const UnreadRecord& record = *position.next;
+      const UnreadRecord& record = *position.next_record;
       const bool is_membership_stable = stall->rejoins == 0 && stall->exceeded_poll_interval_ms == 0;
       Finding& finding = findings.emplace_back(Finding{
           .severity = is_membership_stable ? Severity::warning : Severity::critical,
           .pitfall = "poison record",
           .subject = {.topic = partition.topic, .partition = partition.partition, .group = id},
           .summary = fmt::format("Group {} has been stuck at offset {} of {} for at least {}", id, position.committed,
-                                 text_of(partition), format_duration(snapshot.now_ms - stall->since_ms))});
+                                 format_partition(partition), format_duration(snapshot.now_ms - stall->since_ms))});
       finding.evidence.push_back(fmt::format(
           "The record at offset {}: {}, {}, key {}, value {}", record.offset, format_timestamp(record.timestamp_ms),
           format_size(static_cast<uint64_t>(record.size_bytes)), quoted(record.key), quoted(record.value_prefix, 200)));

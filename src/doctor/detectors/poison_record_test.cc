@@ -12,7 +12,7 @@ using ::testing::SizeIs;
 
 struct PoisonTest : ::testing::Test {
   PoisonTest() {
-    position.next = unread(900, 9 * minute_ms);
+    position.next_record = make_unread_record(900, 9 * minute_ms);
     position.commits = {{test_now_ms - 8 * minute_ms, 890}, {test_now_ms - 7 * minute_ms, 900}, {test_now_ms, 900}};
   }
   // Each restart replaces the member with a new one that has the same client id.
@@ -26,7 +26,7 @@ struct PoisonTest : ::testing::Test {
   SnapshotForTest snapshot;
   TopicSnapshot& topic = snapshot.add_topic("orders", 1);
   GroupSnapshot& group = snapshot.add_group("billing", test_partition, 900);
-  ReadPosition& position = group.positions[test_partition];
+  ConsumerPosition& position = group.positions[test_partition];
 };
 
 TEST_F(PoisonTest, reports_record_at_which_group_is_stuck) {
@@ -41,7 +41,7 @@ TEST_F(PoisonTest, reports_record_at_which_group_is_stuck) {
 }
 
 TEST_F(PoisonTest, ignores_slow_group_that_makes_progress) {
-  position.committed_before = 899;
+  position.first_pass_committed = 899;
   EXPECT_THAT(find_poison_records(snapshot), IsEmpty());
 }
 
@@ -58,7 +58,7 @@ TEST_F(PoisonTest, ignores_stall_within_max_poll_interval) {
 }
 
 TEST_F(PoisonTest, ignores_idle_group_whose_next_record_just_arrived) {
-  position.next = unread(900, 1'000);
+  position.next_record = make_unread_record(900, 1'000);
   EXPECT_THAT(find_poison_records(snapshot), IsEmpty());
 }
 

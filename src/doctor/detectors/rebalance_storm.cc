@@ -14,7 +14,7 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr size_t storm_rebalances = 6;  // within the lookback window
+constexpr size_t min_storm_rebalances = 6;  // within the lookback window
 
 struct CauseDescription {
   RebalanceCause cause;
@@ -36,10 +36,10 @@ bool is_crash_loop(const ClusterSnapshot& snapshot, const GroupSnapshot& group) 
 }
 
 // Clients whose members were all replaced at most once, as in a rolling restart.
-std::set<Identity> replaced_once(const GroupSnapshot& group) {
-  std::set<Identity> stable_clients;
-  for (const auto& [client, turnover] : turnover_since(group, 0))
-    if (turnover.members.size() <= 2 * turnover.max_concurrent) stable_clients.insert(client);
+std::set<MemberIdentity> clients_restarted_at_most_once(const GroupSnapshot& group) {
+  std::set<MemberIdentity> stable_clients;
+  for (const auto& [client, member_churn] : member_churn_since(group, 0))
+    if (member_churn.members.size() <= 2 * member_churn.max_concurrent) stable_clients.insert(client);
   return stable_clients;
 }
 
@@ -69,12 +69,12 @@ Findings find_rebalance_storms(const ClusterSnapshot& snapshot) {
   for (const auto& [id, group] : snapshot.groups) {
     const std::vector<Rebalance> rebalances = rebalances_of(group);
     // Neither scaling up nor a rolling restart counts as a storm.
-    const std::set<Identity> stable_clients = replaced_once(group);
-    const auto churn = std::ranges::count_if(rebalances, [&stable_clients](const Rebalance& entry) {
+    const std::set<MemberIdentity> stable_clients = clients_restarted_at_most_once(group);
+    const auto unexpected_rebalances = std::ranges::count_if(rebalances, [&stable_clients](const Rebalance& entry) {
       return entry.cause == RebalanceCause::unchanged ||
              (entry.cause != RebalanceCause::joined && !stable_clients.contains(identity_of(entry.member)));
     });
-    if (static_cast<size_t>(churn) < storm_rebalances || is_crash_loop(snapshot, group)) continue;
+    if (static_cast<size_t>(unexpected_rebalances) < min_storm_rebalances || is_crash_loop(snapshot, group)) continue;
     const int64_t first_ms = rebalances.front().time_ms;
     const int64_t last_ms = rebalances.back().time_ms;
     // The storm is over if the time since the last rebalance far exceeds the average interval.
@@ -102,7 +102,7 @@ Findings find_rebalance_storms(const ClusterSnapshot& snapshot) {
       if (description.cause != RebalanceCause::unchanged)
         for (const auto& [name, times] : members) names.push_back(name);
       finding.evidence.push_back(fmt::format("{}: {}{}{}", pluralize(count, "time"), description.text,
-                                             names.empty() ? "" : ": ", list_of(names)));
+                                             names.empty() ? "" : ": ", format_list(names)));
       if (count <= max_count) continue;
       max_count = count;
       finding.remedies = {rebalance_remedy(description.cause, last->member)};

@@ -27,7 +27,7 @@ struct ScheduleTopic {
     std::vector<std::string> lines;
     for (const auto& [index, status] : snapshot.schedules)
       if (!(status.*field).empty() && lines.size() < max_shown_reasons)
-        lines.push_back(fmt::format("{}: {}", text_of({name, index}), status.*field));
+        lines.push_back(fmt::format("{}: {}", format_partition({name, index}), status.*field));
     return lines;
   }
 };
@@ -35,7 +35,7 @@ struct ScheduleTopic {
 // Only the partition leaders can confirm that delivery has stalled. Other evidence is unreliable: the broker that
 // served DescribeConfigs may have dropped the schedule configs, and ACLs may hide the target topic. Once a stall is
 // confirmed, configs and metadata are used to refine the advice.
-std::optional<Finding> stall_of(const ClusterSnapshot& snapshot, const ScheduleTopic& topic) {
+std::optional<Finding> check_delivery_stall(const ClusterSnapshot& snapshot, const ScheduleTopic& topic) {
   Finding finding{.pitfall = stalled_delivery,
                   .subject = {.topic = topic.name},
                   .evidence = topic.reasons(&client::ScheduleStatus::stall)};
@@ -75,11 +75,11 @@ std::optional<Finding> stall_of(const ClusterSnapshot& snapshot, const ScheduleT
   return finding;
 }
 
-std::optional<Finding> kafka_leaders_of(const ClusterSnapshot&, const ScheduleTopic& topic) {
+std::optional<Finding> check_kafka_leaders(const ClusterSnapshot&, const ScheduleTopic& topic) {
   std::vector<std::string> kafka_partitions;
   for (const auto& [index, status] : topic.snapshot.schedules)
     if (!status.is_known)
-      kafka_partitions.push_back(fmt::format("{} on broker {}", text_of({topic.name, index}),
+      kafka_partitions.push_back(fmt::format("{} on broker {}", format_partition({topic.name, index}),
                                              topic.snapshot.metadata.partitions[static_cast<size_t>(index)].leader_id));
   if (kafka_partitions.empty()) return std::nullopt;
   Finding finding{
@@ -87,7 +87,7 @@ std::optional<Finding> kafka_leaders_of(const ClusterSnapshot&, const ScheduleTo
       .subject = {.topic = topic.name},
       .summary = fmt::format("Apache Kafka leads {} of schedule topic {}, and does not deliver scheduled records",
                              pluralize(kafka_partitions.size(), "partition"), topic.name),
-      .evidence = {list_of(kafka_partitions)},
+      .evidence = {format_list(kafka_partitions)},
       .remedies = {
           fmt::format("Reassign it to Moldau brokers: moldau cluster reassign --topic {} --to BROKERS", topic.name)}};
   for (const char* limit : {"retention.ms", "retention.bytes"}) {
@@ -104,7 +104,7 @@ std::optional<Finding> kafka_leaders_of(const ClusterSnapshot&, const ScheduleTo
   return finding;
 }
 
-std::optional<Finding> undeliverable_records_of(const ClusterSnapshot&, const ScheduleTopic& topic) {
+std::optional<Finding> check_undeliverable_records(const ClusterSnapshot&, const ScheduleTopic& topic) {
   int64_t count = 0;
   for (const auto& [index, status] : topic.snapshot.schedules) count += status.undeliverable_count;
   if (count <= 0) return std::nullopt;
@@ -121,19 +121,19 @@ std::optional<Finding> undeliverable_records_of(const ClusterSnapshot&, const Sc
 // Consumers with manual partition assignment commit offsets without being members.
 bool has_committed_recently(const ClusterSnapshot& snapshot, const GroupSnapshot& group) {
   return std::ranges::any_of(group.positions, [&](const auto& entry) {
-    const ReadPosition& position = entry.second;
-    return position.committed != position.committed_before ||
+    const ConsumerPosition& position = entry.second;
+    return position.committed != position.first_pass_committed ||
            (!group.is_share_group() && !position.commits.empty() &&
             position.commits.back().time_ms > snapshot.now_ms - recent_commit_ms);
   });
 }
 
-std::optional<Finding> absent_group_of(const ClusterSnapshot& snapshot, const ScheduleTopic& topic) {
+std::optional<Finding> check_schedule_group(const ClusterSnapshot& snapshot, const ScheduleTopic& topic) {
   const std::string& id = topic.settings.group;
-  int64_t due = 0;
+  int64_t due_records = 0;
   for (const auto& [index, status] : topic.snapshot.schedules)
-    if (status.awaits_group) due += status.due_count;
-  if (due <= 0 || id.empty()) return std::nullopt;
+    if (status.awaits_group) due_records += status.due_count;
+  if (due_records <= 0 || id.empty()) return std::nullopt;
   Severity severity = Severity::warning;
   std::string_view state;
   const auto is_target = [&](const auto& position) { return position.first.topic == topic.settings.target; };
@@ -156,7 +156,7 @@ std::optional<Finding> absent_group_of(const ClusterSnapshot& snapshot, const Sc
       .subject = {.topic = topic.name, .group = id},
       .summary =
           fmt::format("Schedule topic {} is waiting for offset commits from group {}, which {}", topic.name, id, state),
-      .evidence = {"Due: " + pluralize(static_cast<size_t>(due), "record")},
+      .evidence = {"Due: " + pluralize(static_cast<size_t>(due_records), "record")},
       .remedies = {
           fmt::format("Have the group consume {} from the earliest offset and commit its offsets",
                       topic.settings.target),
@@ -171,7 +171,8 @@ Findings find_stalled_schedules(const ClusterSnapshot& snapshot) {
   Findings findings;
   for (const auto& [name, topic] : snapshot.topics) {
     const ScheduleTopic schedule{name, topic, schedule_settings(topic.settings)};
-    for (const auto detector : {kafka_leaders_of, stall_of, undeliverable_records_of, absent_group_of})
+    for (const auto detector :
+         {check_kafka_leaders, check_delivery_stall, check_undeliverable_records, check_schedule_group})
       if (auto finding = detector(snapshot, schedule)) findings.push_back(std::move(*finding));
   }
   return findings;

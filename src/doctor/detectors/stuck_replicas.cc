@@ -19,15 +19,16 @@ void add_offline_replicas(Findings& findings, const ClusterSnapshot& snapshot) {
   PartitionsByBroker offline;
   for (const auto& [name, topic] : snapshot.topics)
     for (size_t index = 0; index < topic.metadata.partitions.size(); ++index)
-      for (const int32_t broker : topic.metadata.partitions[index].offline)
-        if (snapshot.is_running(broker)) offline[broker].push_back(text_of({name, static_cast<int32_t>(index)}));
+      for (const int32_t broker : topic.metadata.partitions[index].offline_replicas)
+        if (snapshot.is_running(broker))
+          offline[broker].push_back(format_partition({name, static_cast<int32_t>(index)}));
   for (const auto& [broker, partitions] : offline)
     findings.push_back(
         {.severity = Severity::warning,
          .pitfall = stuck_replicas,
          .summary =
              fmt::format("Broker {} is running but has {}", broker, pluralize(partitions.size(), "offline replica")),
-         .evidence = {list_of(partitions)},
+         .evidence = {format_list(partitions)},
          .remedies = {
              "Check its log and /health: a log directory has failed or was replaced, or the replica is corrupt",
              "If moldau directory list shows an offline directory, repair or replace it and restart the broker"}});
@@ -35,21 +36,21 @@ void add_offline_replicas(Findings& findings, const ClusterSnapshot& snapshot) {
 
 void add_lagging_replicas(Findings& findings, const ClusterSnapshot& snapshot) {
   PartitionsByBroker lagging;
-  std::map<int32_t, int64_t> gained_bytes;  // summed per broker, since its replicas may catch up one at a time
+  std::map<int32_t, int64_t> lag_decrease_bytes;  // summed per broker, since its replicas may catch up one at a time
   for (const LaggingReplica& replica : snapshot.lagging_replicas) {
     if (!snapshot.is_running(replica.broker)) continue;
-    lagging[replica.broker].push_back(text_of(replica.partition));
-    if (replica.bytes_behind >= 0 && replica.bytes_behind_before >= 0)
-      gained_bytes[replica.broker] += replica.bytes_behind_before - replica.bytes_behind;
+    lagging[replica.broker].push_back(format_partition(replica.partition));
+    if (replica.lag_bytes >= 0 && replica.first_pass_lag_bytes >= 0)
+      lag_decrease_bytes[replica.broker] += replica.first_pass_lag_bytes - replica.lag_bytes;
   }
   for (const auto& [broker, partitions] : lagging) {
-    const bool is_catching_up = gained_bytes[broker] > 0;
+    const bool is_catching_up = lag_decrease_bytes[broker] > 0;
     Finding finding{.severity = is_catching_up ? Severity::notice : Severity::warning,
                     .pitfall = stuck_replicas,
                     .summary = fmt::format("Broker {} has {} outside the ISR, and {}", broker,
                                            pluralize(partitions.size(), "replica"),
                                            is_catching_up ? "is catching up" : "is not catching up"),
-                    .evidence = {list_of(partitions)},
+                    .evidence = {format_list(partitions)},
                     .remedies = {"Wait: this is normal after a restart and during a reassignment"}};
     if (!is_catching_up)
       finding.remedies = {

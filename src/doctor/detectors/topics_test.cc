@@ -92,7 +92,7 @@ TEST_F(TopicsTest, reports_records_above_default_size_limits) {
   EXPECT_THAT(found[0].evidence[0], HasSubstr("1 of 2 sampled records"));
   EXPECT_THAT(found[0].evidence[1], HasSubstr(R"("photo")"));
   EXPECT_THAT(found[0].remedies, Contains(HasSubstr("To identify the producer")));
-  topic.notable_writers = {
+  topic.flagged_producers = {
       {.client_id = "gallery", .largest_batch_bytes = 4'000'100, .last_oversized_timestamp = snapshot.now_ms}};
   EXPECT_THAT(find_oversized_records(snapshot)[0].evidence, Contains(EndsWith("gallery (up to 3.8 MiB)")));
 }
@@ -123,14 +123,14 @@ TEST_F(TopicsTest, reports_missing_controller_first) {
 TEST_F(TopicsTest, reports_producers_without_acks_all) {
   write(to_bytes("k"), 0);
   topic.partitions[0].sample[0].is_idempotent = false;
-  topic.are_writers_known = true;
-  topic.notable_writers = {
+  topic.are_producers_known = true;
+  topic.flagged_producers = {
       {.client_id = "cured", .acks = 1, .last_unsafe_timestamp = snapshot.now_ms - 11 * minute_ms}};
   EXPECT_THAT(find_lost_acknowledgments(snapshot), IsEmpty()) << "the leaders report no recent unsafe producers";
 
-  topic.notable_writers.push_back(
+  topic.flagged_producers.push_back(
       {.client_id = "hasty", .acks = 1, .last_unsafe_timestamp = snapshot.now_ms - minute_ms});
-  topic.notable_writers.push_back(
+  topic.flagged_producers.push_back(
       {.client_id = "deaf", .acks = 0, .last_unsafe_timestamp = snapshot.now_ms - minute_ms});
   Findings found = find_lost_acknowledgments(snapshot);
   ASSERT_THAT(found, SizeIs(1));
@@ -165,7 +165,7 @@ TEST_F(TopicsTest, suggests_unclean_election_if_all_replica_brokers_are_running)
 }
 
 TEST_F(TopicsTest, reports_offline_replicas_only_on_running_brokers) {
-  topic.metadata.partitions[1].offline = {2, 3};
+  topic.metadata.partitions[1].offline_replicas = {2, 3};
   const Findings found = find_stuck_replicas(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].summary, "Broker 2 is running but has 1 offline replica");
@@ -175,9 +175,9 @@ TEST_F(TopicsTest, reports_offline_replicas_only_on_running_brokers) {
 
 TEST_F(TopicsTest, warns_about_out_of_sync_replicas_unless_catching_up) {
   snapshot.lagging_replicas = {
-      {.partition = test_partition, .broker = 2, .bytes_behind = 500, .bytes_behind_before = 500}};
+      {.partition = test_partition, .broker = 2, .lag_bytes = 500, .first_pass_lag_bytes = 500}};
   EXPECT_EQ(find_stuck_replicas(snapshot).at(0).severity, Severity::warning);
-  snapshot.lagging_replicas[0].bytes_behind = 400;
+  snapshot.lagging_replicas[0].lag_bytes = 400;
   EXPECT_EQ(find_stuck_replicas(snapshot).at(0).severity, Severity::notice);
 }
 

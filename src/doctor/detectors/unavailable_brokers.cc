@@ -12,28 +12,28 @@ namespace {
 
 constexpr std::string_view unavailable_brokers = "unavailable brokers";
 
-void add_partitions(Findings& findings, std::string_view problem, std::string_view consequence,
-                    const std::vector<std::string>& partitions) {
+void add_partition_finding(Findings& findings, std::string_view problem, std::string_view consequence,
+                           const std::vector<std::string>& partitions) {
   if (partitions.empty()) return;
   findings.push_back(
       {.severity = Severity::critical,
        .pitfall = unavailable_brokers,
        .summary = fmt::format("{} {}: {}", pluralize(partitions.size(), "partition"), problem, consequence),
-       .evidence = {list_of(partitions)},
+       .evidence = {format_list(partitions)},
        .remedies = {"Start the missing brokers; moldau cluster status lists them"}});
 }
 
-void add_lost_partitions(Findings& findings, const std::vector<client::TopicPartition>& partitions) {
+void add_lost_partition_finding(Findings& findings, const std::vector<client::TopicPartition>& partitions) {
   if (partitions.empty()) return;
   std::vector<std::string> names;
-  for (const client::TopicPartition& partition : partitions) names.push_back(text_of(partition));
+  for (const client::TopicPartition& partition : partitions) names.push_back(format_partition(partition));
   findings.push_back(
       {.severity = Severity::critical,
        .pitfall = unavailable_brokers,
        .summary =
            fmt::format("{} without a leader, although the brokers are running: no replica is known to have all records",
                        pluralize(partitions.size(), "partition")),
-       .evidence = {list_of(names)},
+       .evidence = {format_list(names)},
        .remedies = {
            "If a failed or replaced disk can be restored, restart its broker with that disk",
            fmt::format("Otherwise, accept data loss with an unclean leader election for each partition: moldau "
@@ -41,7 +41,7 @@ void add_lost_partitions(Findings& findings, const std::vector<client::TopicPart
                        partitions.front().topic, partitions.front().partition)}});
 }
 
-void add_broker(Findings& findings, const ClusterSnapshot& snapshot, const client::BrokerDescription& broker) {
+void add_broker_finding(Findings& findings, const ClusterSnapshot& snapshot, const client::BrokerDescription& broker) {
   const bool is_unresponsive = snapshot.unresponsive_brokers.contains(broker.id);
   if (!is_unresponsive && !broker.is_fenced) return;
   size_t replicas = 0;
@@ -77,13 +77,13 @@ Findings find_unavailable_brokers(const ClusterSnapshot& snapshot) {
         static_cast<size_t>(client::config_as_number(topic.settings, "min.insync.replicas").value_or(1));
     for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
       const client::PartitionMetadata& partition = topic.metadata.partitions[index];
-      const std::string text = text_of({name, static_cast<int32_t>(index)});
+      const std::string partition_name = format_partition({name, static_cast<int32_t>(index)});
       if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running))
         lost.push_back({name, static_cast<int32_t>(index)});
       else if (partition.leader_id < 0)
-        leaderless.push_back(text);
+        leaderless.push_back(partition_name);
       else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // the effective min ISR
-        under_min_isr.push_back(text);
+        under_min_isr.push_back(partition_name);
     }
   }
   Findings findings;
@@ -94,11 +94,11 @@ Findings find_unavailable_brokers(const ClusterSnapshot& snapshot) {
          .summary = "No active controller is responding: leaders cannot be elected and topics cannot be created",
          .evidence = {"The remaining findings may be out of date"},
          .remedies = {"Start controllers until a majority is running"}});
-  for (const client::BrokerDescription& broker : snapshot.brokers) add_broker(findings, snapshot, broker);
-  add_partitions(findings, "without a leader", "produce and fetch requests fail", leaderless);
-  add_lost_partitions(findings, lost);
-  add_partitions(findings, "with an ISR smaller than min.insync.replicas",
-                 "writes with acks=all fail with NOT_ENOUGH_REPLICAS", under_min_isr);
+  for (const client::BrokerDescription& broker : snapshot.brokers) add_broker_finding(findings, snapshot, broker);
+  add_partition_finding(findings, "without a leader", "produce and fetch requests fail", leaderless);
+  add_lost_partition_finding(findings, lost);
+  add_partition_finding(findings, "with an ISR smaller than min.insync.replicas",
+                        "writes with acks=all fail with NOT_ENOUGH_REPLICAS", under_min_isr);
   return findings;
 }
 

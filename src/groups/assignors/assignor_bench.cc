@@ -12,7 +12,7 @@ namespace {
 constexpr int members = 1'000;
 constexpr int partitions = 3'000;
 
-enum class Subscriptions : uint8_t { same, few, half };
+enum class Subscriptions : uint8_t { homogeneous, few, half };
 enum class Event : uint8_t { start, join };
 
 AssignorInput new_group(int topics, Subscriptions subscriptions) {
@@ -20,10 +20,12 @@ AssignorInput new_group(int topics, Subscriptions subscriptions) {
   AssignorInput input;
   for (int i = 0; i < topics; ++i)
     input.partition_counts.emplace(Uuid{static_cast<int64_t>(random()), i}, partitions / topics);
-  const uint32_t percent = subscriptions == Subscriptions::same ? 100 : subscriptions == Subscriptions::half ? 50 : 5;
+  const uint32_t percent = subscriptions == Subscriptions::homogeneous ? 100
+                           : subscriptions == Subscriptions::half      ? 50
+                                                                       : 5;
   std::shared_ptr<const std::vector<Uuid>> subscribed;
   for (int i = 0; i < members; ++i) {
-    if (!subscribed || subscriptions != Subscriptions::same) {
+    if (!subscribed || subscriptions != Subscriptions::homogeneous) {
       std::vector<Uuid> subset;
       for (const auto& [topic, count] : input.partition_counts)
         if (random() % 100 < percent) subset.push_back(topic);
@@ -53,13 +55,13 @@ void topics(benchmark::internal::Benchmark* bench) {
   bench->ArgName("topics")->Arg(1)->Arg(30)->Arg(1'000)->Unit(benchmark::kMillisecond);
 }
 
-BENCHMARK_CAPTURE(rebalance, uniform_start, Assignor::uniform, Subscriptions::same, Event::start)->Apply(topics);
+BENCHMARK_CAPTURE(rebalance, uniform_start, Assignor::uniform, Subscriptions::homogeneous, Event::start)->Apply(topics);
 BENCHMARK_CAPTURE(rebalance, uniform_start_few, Assignor::uniform, Subscriptions::few, Event::start)->Apply(topics);
 BENCHMARK_CAPTURE(rebalance, uniform_start_half, Assignor::uniform, Subscriptions::half, Event::start)->Apply(topics);
-BENCHMARK_CAPTURE(rebalance, uniform_join, Assignor::uniform, Subscriptions::same, Event::join)->Apply(topics);
+BENCHMARK_CAPTURE(rebalance, uniform_join, Assignor::uniform, Subscriptions::homogeneous, Event::join)->Apply(topics);
 BENCHMARK_CAPTURE(rebalance, uniform_join_few, Assignor::uniform, Subscriptions::few, Event::join)->Apply(topics);
 BENCHMARK_CAPTURE(rebalance, uniform_join_half, Assignor::uniform, Subscriptions::half, Event::join)->Apply(topics);
-BENCHMARK_CAPTURE(rebalance, range_start, Assignor::range, Subscriptions::same, Event::start)->Apply(topics);
+BENCHMARK_CAPTURE(rebalance, range_start, Assignor::range, Subscriptions::homogeneous, Event::start)->Apply(topics);
 BENCHMARK_CAPTURE(rebalance, range_start_few, Assignor::range, Subscriptions::few, Event::start)->Apply(topics);
 BENCHMARK_CAPTURE(rebalance, range_start_half, Assignor::range, Subscriptions::half, Event::start)->Apply(topics);
 

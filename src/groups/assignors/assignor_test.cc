@@ -231,10 +231,10 @@ void check_minimal_moves(const AssignorInput& input, const std::vector<Partition
     std::size_t& load = loads.emplace_back();
     for (const auto& [topic, before] : *input.members[i].current) {
       if (input.partition_counts.contains(topic)) load += before.size();
-      const auto now = assignment[i]->find(topic);
-      if (now == assignment[i]->end()) continue;
+      const auto after = assignment[i]->find(topic);
+      if (after == assignment[i]->end()) continue;
       kept += static_cast<std::size_t>(
-          std::ranges::count_if(before, [&](int32_t partition) { return has(now->second, partition); }));
+          std::ranges::count_if(before, [&](int32_t partition) { return has(after->second, partition); }));
     }
   }
   std::ranges::sort(loads, std::greater<>());

@@ -11,7 +11,7 @@ using protocol::DescribeGroupsResponse;
 
 DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const ClassicGroup& group,
                                                 protocol::ResponseBudget* budget) {
-  protocol::ResponseBudget::Part part(budget);
+  protocol::ResponseBudget::Part budget_part(budget);
   DescribeGroupsResponse::DescribedGroup description;
   description.group_id = id;
   description.group_state = state_name(group.state);
@@ -20,9 +20,9 @@ DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const Cla
   // change them.
   const bool is_stable = group.state == ClassicState::stable;
   if (is_stable) description.protocol_data = group.protocol_name.value_or("");
-  part.add(description);
+  budget_part.add(description);
   for (const auto& [member_id, member] : group.members) {
-    if (part.is_full()) break;
+    if (budget_part.is_full()) break;
     auto& entry = description.members.emplace_back();
     entry.member_id = member_id;
     entry.group_instance_id = member.instance_id;
@@ -31,9 +31,9 @@ DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const Cla
     entry.member_assignment = member.assignment;
     const Bytes* metadata = is_stable ? member.metadata(description.protocol_data) : nullptr;
     if (metadata != nullptr) entry.member_metadata = *metadata;
-    part.add(entry);
+    budget_part.add(entry);
   }
-  return part.finish(std::move(description));
+  return budget_part.finish(std::move(description));
 }
 
 DescribeGroupsResponse::DescribedGroup not_found(const std::string& id, bool exists, int16_t version) {
@@ -50,17 +50,17 @@ DescribeGroupsResponse::DescribedGroup not_found(const std::string& id, bool exi
 
 }  // namespace
 
-void describe_groups(Turn& turn, const Call& call, const protocol::DescribeGroupsRequest& request) {
+void describe_groups(EventContext& context, const Call& call, const protocol::DescribeGroupsRequest& request) {
   DescribeGroupsResponse response;
   response.groups.reserve(request.groups.size());
   for (const std::string& id : request.groups) {
-    Group* group = find_group(turn.shard, id);
+    Group* group = find_group(context.shard, id);
     const bool exists = group != nullptr && is_visible(*group);
     const ClassicGroup* classic = exists ? as_classic(group) : nullptr;
     response.groups.push_back(classic != nullptr ? describe(id, *classic, call.budget)
                                                  : not_found(id, exists, call.version));
   }
-  reply(turn, call.token, std::move(response));
+  reply(context, call.token, std::move(response));
 }
 
 }  // namespace moldau::groups

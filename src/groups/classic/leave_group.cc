@@ -30,43 +30,44 @@ ErrorCode resolve(const ClassicGroup& group, const LeaveGroupRequest::MemberIden
   return validate_member(group, member_id, identity.group_instance_id);
 }
 
-ErrorCode leave(Turn& turn, const ClassicRef& ref, const LeaveGroupRequest::MemberIdentity& identity) {
+ErrorCode leave(EventContext& context, const ClassicRef& ref, const LeaveGroupRequest::MemberIdentity& identity) {
   std::string member_id;
   const ErrorCode error = resolve(ref.group, identity, member_id);
   if (error != ErrorCode::none) return error;
   log_info("group {}: member {} left; reason: {}", ref.id, member_id, identity.reason.value_or("not provided"));
   if (ClassicMember* member = find_member(ref.group, member_id)) {
-    complete_parked_join(turn, ref, *member, join_error("", ErrorCode::unknown_member_id));
-    complete_parked_sync(turn, *member, {.error_code = ErrorCode::unknown_member_id});
+    complete_parked_join(context, ref, *member, join_error("", ErrorCode::unknown_member_id));
+    complete_parked_sync(context, *member, {.error_code = ErrorCode::unknown_member_id});
   }
-  cancel_session(turn, ref, member_id);
+  cancel_session(context, ref, member_id);
   remove_member(ref.group, member_id);
   return ErrorCode::none;
 }
 
 }  // namespace
 
-void leave_group(Turn& turn, const Call& call, const LeaveGroupRequest& request) {
+void leave_group(EventContext& context, const Call& call, const LeaveGroupRequest& request) {
   LeaveGroupResponse response;
   if (request.group_id.empty()) {
     response.error_code = ErrorCode::invalid_group_id;
-    return reply(turn, call.token, std::move(response));
+    return reply(context, call.token, std::move(response));
   }
-  Group* found = find_group(turn.shard, request.group_id);
-  if (const ConsumerGroup* consumer = as_consumer(found)) return leave_consumer_group(turn, call, request, *consumer);
+  Group* found = find_group(context.shard, request.group_id);
+  if (const ConsumerGroup* consumer = as_consumer(found))
+    return leave_consumer_group(context, call, request, *consumer);
   ClassicGroup* group = as_classic(found);
   bool any_removed = false;
   for (const auto& identity : leaving_members(request, call.version)) {
     const ErrorCode error =
-        group == nullptr ? ErrorCode::unknown_member_id : leave(turn, {found->id, *group}, identity);
+        group == nullptr ? ErrorCode::unknown_member_id : leave(context, {found->id, *group}, identity);
     auto& member_response = response.members.emplace_back();
     member_response.member_id = identity.member_id;
     member_response.group_instance_id = identity.group_instance_id;
     member_response.error_code = error;
     any_removed |= error == ErrorCode::none;
   }
-  if (any_removed && group->state != ClassicState::empty) rebalance_or_complete(turn, {found->id, *group});
-  reply_after_commit(turn, call, to_response_version(std::move(response), call.version));
+  if (any_removed && group->state != ClassicState::empty) rebalance_or_complete(context, {found->id, *group});
+  reply_after_commit(context, call, to_response_version(std::move(response), call.version));
 }
 
 }  // namespace moldau::groups

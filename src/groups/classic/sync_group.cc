@@ -13,8 +13,8 @@ namespace {
 
 using enum ClassicState;
 
-bool differs(const std::optional<std::string>& claimed, const std::optional<std::string>& actual) {
-  return claimed && actual && *claimed != *actual;
+bool differs(const std::optional<std::string>& requested, const std::optional<std::string>& actual) {
+  return requested && actual && *requested != *actual;
 }
 
 ErrorCode validate(const ClassicGroup& group, const protocol::SyncGroupRequest& request) {
@@ -27,7 +27,7 @@ ErrorCode validate(const ClassicGroup& group, const protocol::SyncGroupRequest& 
   return group.state == preparing_rebalance ? ErrorCode::rebalance_in_progress : ErrorCode::none;
 }
 
-void store_assignment(Turn& turn, const ClassicRef& ref, const protocol::SyncGroupRequest& request) {
+void store_assignment(EventContext& context, const ClassicRef& ref, const protocol::SyncGroupRequest& request) {
   PendingAssignment pending{.group = ref.id, .generation = ref.group.generation};
   std::size_t missing = ref.group.members.size();
   for (const auto& entry : request.assignments) {
@@ -36,30 +36,31 @@ void store_assignment(Turn& turn, const ClassicRef& ref, const protocol::SyncGro
   }
   if (missing > 0) log_warning("group {}: the leader provided no assignment for {} members", ref.id, missing);
   if (MOLDAU_MUTANT("assignment-told-before-append")) {
-    append(turn, {group_record(ref.id, ref.group, pending.assignments)});
-    return propagate_assignment(turn, ref, pending.assignments);
+    append(context, {group_record(ref.id, ref.group, pending.assignments)});
+    return propagate_assignment(context, ref, pending.assignments);
   }
-  append(turn, {group_record(ref.id, ref.group, pending.assignments)}).then = std::move(pending);
+  append(context, {group_record(ref.id, ref.group, pending.assignments)}).continuation = std::move(pending);
 }
 
 }  // namespace
 
-void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& request) {
+void sync_group(EventContext& context, const Call& call, const protocol::SyncGroupRequest& request) {
   const ParkedRequest parked{call.token, call.version};
-  const auto reject_sync = [&](ErrorCode error) { send_sync_response(turn, parked, {.error_code = error}); };
+  const auto reject_sync = [&](ErrorCode error) { send_sync_response(context, parked, {.error_code = error}); };
   if (call.version >= 5 && (!request.protocol_type || !request.protocol_name)) {
     return reject_sync(ErrorCode::inconsistent_group_protocol);
   }
   if (request.group_id.empty()) return reject_sync(ErrorCode::invalid_group_id);
-  Group* found = find_group(turn.shard, request.group_id);
-  if (const ConsumerGroup* consumer = as_consumer(found)) return sync_in_consumer_group(turn, call, request, *consumer);
+  Group* found = find_group(context.shard, request.group_id);
+  if (const ConsumerGroup* consumer = as_consumer(found))
+    return sync_in_consumer_group(context, call, request, *consumer);
   ClassicGroup* group = as_classic(found);
   if (group == nullptr || group->state == empty) return reject_sync(ErrorCode::unknown_member_id);
   const ErrorCode error = validate(*group, request);
   if (error != ErrorCode::none) return reject_sync(error);
   const ClassicRef ref{found->id, *group};
   ClassicMember& member = *find_member(*group, request.member_id);
-  mark_synced(turn, ref, member.id);
+  mark_synced(context, ref, member.id);
   if (group->state == stable) {
     protocol::SyncGroupResponse response;
     response.protocol_type = group->protocol_type;
@@ -68,15 +69,15 @@ void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& 
     // After a failover, this generation's group metadata record may exist only in the new partition leader's log. If
     // that record were lost, the generation id would be reused for a different assignment, so wait until the record is
     // committed.
-    if (turn.shard.uncommitted_tail == 0) return send_sync_response(turn, parked, std::move(response));
-    if (turn.shard.is_tail_timed_out) return reject_sync(ErrorCode::coordinator_not_available);
-    return reply_after_commit(turn, call, std::move(response));
+    if (context.shard.uncommitted_tail == 0) return send_sync_response(context, parked, std::move(response));
+    if (context.shard.is_tail_timed_out) return reject_sync(ErrorCode::coordinator_not_available);
+    return reply_after_commit(context, call, std::move(response));
   }
   // If the member already has a pending SyncGroup request from another connection, the older request gets
   // REBALANCE_IN_PROGRESS.
-  complete_parked_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});
+  complete_parked_sync(context, member, {.error_code = ErrorCode::rebalance_in_progress});
   member.awaiting_sync = parked;
-  if (is_leader(*group, member.id)) store_assignment(turn, ref, request);
+  if (is_leader(*group, member.id)) store_assignment(context, ref, request);
 }
 
 }  // namespace moldau::groups

@@ -15,7 +15,7 @@ namespace moldau::groups {
 struct ConsumerClient {
   using Request = protocol::ConsumerGroupHeartbeatRequest;
   using Response = protocol::ConsumerGroupHeartbeatResponse;
-  using Owned = std::set<std::pair<Uuid, int32_t>>;
+  using OwnedPartitions = std::set<std::pair<Uuid, int32_t>>;
 
   TestWorld& world;
   std::string id;
@@ -26,8 +26,8 @@ struct ConsumerClient {
   std::optional<std::string> assignor = std::nullopt;
   int32_t rebalance_timeout_ms = 60'000;
   int32_t epoch = 0;
-  Owned owned{};
-  bool must_report = false;  // `owned` has changed since the last heartbeat
+  OwnedPartitions owned{};
+  bool must_report_owned = false;  // `owned` has changed since the last heartbeat
 
   Request request() const {
     Request request;
@@ -41,7 +41,7 @@ struct ConsumerClient {
       request.subscribed_topic_regex = regex;
       request.server_assignor = assignor;
     }
-    if (epoch == 0 || must_report) {
+    if (epoch == 0 || must_report_owned) {
       request.topic_partitions.emplace();
       for (const auto& [topic_id, partition] : owned) {
         auto& topics_owned = *request.topic_partitions;
@@ -55,7 +55,7 @@ struct ConsumerClient {
   ReplyToken send() { return world.send(ConsumerHeartbeat{request()}, 1, "client"); }
   // Handles a response. A fenced client drops all of its partitions and rejoins with the next heartbeat.
   void handle_response(const Response& response) {
-    must_report = false;
+    must_report_owned = false;
     if (response.error_code != ErrorCode::none) {
       const bool is_fenced = response.error_code == ErrorCode::fenced_member_epoch ||
                              response.error_code == ErrorCode::unknown_member_id ||
@@ -65,10 +65,10 @@ struct ConsumerClient {
     }
     epoch = response.member_epoch;
     if (!response.assignment) return;
-    Owned assigned;
+    OwnedPartitions assigned;
     for (const auto& topic : response.assignment->topic_partitions)
       for (const int32_t partition : topic.partitions) assigned.emplace(topic.topic_id, partition);
-    must_report = assigned != owned;
+    must_report_owned = assigned != owned;
     owned = std::move(assigned);
   }
   Response heartbeat() {
@@ -89,7 +89,7 @@ struct ConsumerClient {
   void reset_membership() {
     epoch = 0;
     owned.clear();
-    must_report = false;
+    must_report_owned = false;
   }
 };
 

@@ -5,7 +5,7 @@
 namespace moldau::groups {
 namespace {
 
-std::optional<int32_t> owned_since(const PartitionEpochs& partitions, const TopicIdPartition& key) {
+std::optional<int32_t> partition_assignment_epoch(const PartitionEpochs& partitions, const TopicIdPartition& key) {
   const auto topic = partitions.find(key.topic_id);
   if (topic == partitions.end()) return std::nullopt;
   const auto partition = topic->second.find(key.partition);
@@ -26,15 +26,15 @@ ErrorCode validate_commit(const ConsumerGroup& group, const OffsetCommitContext&
   if (member == nullptr) return ErrorCode::unknown_member_id;
   if (!commit.supports_member_epoch && !member->classic) return ErrorCode::unsupported_version;
   if (commit.epoch == member->epoch) return ErrorCode::none;
-  const bool owned_at_epoch = commit.epoch < member->epoch && std::ranges::all_of(
-                                                                  commit.partitions(),
-                                                                  [&](const TopicIdPartition& partition) {
-                                                                    auto since =
-                                                                        owned_since(member->assigned, partition);
-                                                                    if (!since)
-                                                                      since = owned_since(member->revoking, partition);
-                                                                    return since && commit.epoch >= *since;
-                                                                  });
+  const bool owned_at_epoch = commit.epoch < member->epoch &&
+                              std::ranges::all_of(
+                                  commit.partitions(),
+                                  [&](const TopicIdPartition& partition) {
+                                    auto assignment_epoch = partition_assignment_epoch(member->assigned, partition);
+                                    if (!assignment_epoch)
+                                      assignment_epoch = partition_assignment_epoch(member->revoking, partition);
+                                    return assignment_epoch && commit.epoch >= *assignment_epoch;
+                                  });
   return owned_at_epoch ? ErrorCode::none : epoch_mismatch_error(*member);
 }
 

@@ -28,7 +28,7 @@ void ConsumerGroup::put(ConsumerMember member) {
   if (const ConsumerMemberPtr before = find(member.id)) remove_from_indexes(*before);
   count_subscription(member);
   if (member.instance_id) static_members_.insert_or_assign(*member.instance_id, member.id);
-  if (member.classic) ++classic_members_;
+  if (member.classic) ++classic_member_count_;
   update_owner_counts(member.assigned, 1);
   update_owner_counts(member.revoking, 1);
   std::string id = member.id;
@@ -62,7 +62,7 @@ void ConsumerGroup::remove_from_indexes(const ConsumerMember& member) {
     const std::string* holder = static_members_.find(*member.instance_id);
     if (holder != nullptr && *holder == member.id) static_members_.erase(*member.instance_id);
   }
-  if (member.classic) --classic_members_;
+  if (member.classic) --classic_member_count_;
   update_owner_counts(member.assigned, -1);
   update_owner_counts(member.revoking, -1);
 }

@@ -110,7 +110,7 @@ class ConsumerGroup {
 
   [[nodiscard]] PartitionsPtr target_of(std::string_view member_id) const;
   // Whether no member has this partition assigned or pending revocation.
-  [[nodiscard]] bool is_free(const TopicIdPartition& partition) const { return !owner_counts_.contains(partition); }
+  [[nodiscard]] bool is_unowned(const TopicIdPartition& partition) const { return !owner_counts_.contains(partition); }
   [[nodiscard]] bool is_subscribed(std::string_view topic) const;
   // Number of members that subscribe with this regular expression.
   [[nodiscard]] int32_t regex_subscriber_count(std::string_view regex) const;
@@ -120,7 +120,7 @@ class ConsumerGroup {
   [[nodiscard]] std::vector<std::string> topics_of(const Subscription& subscription) const;
   // The assignor that most members prefer; null if no member has a preference.
   [[nodiscard]] std::optional<std::string> preferred_assignor() const;
-  [[nodiscard]] size_t classic_members() const { return classic_members_; }
+  [[nodiscard]] size_t classic_member_count() const { return classic_member_count_; }
   // Whether all classic protocol members, if any, support this client-side assignor.
   [[nodiscard]] bool classic_members_support(std::string_view protocol) const;
 
@@ -138,7 +138,7 @@ class ConsumerGroup {
   PersistentMap<std::string, std::string> static_members_;            // instance id to member id
   PersistentMap<SubscriptionPtr, int32_t, ByContent> subscriptions_;  // member count per distinct subscription
   PersistentMap<TopicIdPartition, int32_t> owner_counts_;             // number of owners per partition
-  size_t classic_members_ = 0;
+  size_t classic_member_count_ = 0;
 };
 
 // Kafka's name for the group state: Empty, Assigning, Reconciling or Stable.

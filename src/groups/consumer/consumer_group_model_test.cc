@@ -103,7 +103,7 @@ class ConsumerScenario {
     if (client.pending_token != 0) return;
     auto request = client.consumer.request();
     if (client.needs_full_request && client.consumer.epoch != 0) {
-      client.consumer.must_report = true;
+      client.consumer.must_report_owned = true;
       request = client.consumer.request();
       request.rebalance_timeout_ms = client.consumer.rebalance_timeout_ms;
       request.subscribed_topic_names = client.consumer.topics;
@@ -127,7 +127,7 @@ class ConsumerScenario {
   // Simulates a crash: held appends are never written, and pending requests get no response.
   void restart() {
     is_holding_ = false;
-    world_.release_hold_without_writing();
+    world_.discard_held_appends();
     world_.restart();
     for (Client& client : clients_) {
       if (client.pending_token != 0) client.needs_full_request = true;

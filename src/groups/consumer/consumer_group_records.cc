@@ -10,11 +10,11 @@ namespace {
 
 using namespace protocol;
 
-using Owned = std::vector<ConsumerGroupCurrentMemberAssignmentValue::TopicPartitions>;
+using TopicPartitionsList = std::vector<ConsumerGroupCurrentMemberAssignmentValue::TopicPartitions>;
 
 // Kafka releases before 4.2 do not store per-partition assignment epochs. The member epoch is a safe default, because
 // it rejects all offset commits with an older epoch.
-PartitionEpochs epochs_of(const Owned& topics, int32_t member_epoch) {
+PartitionEpochs epochs_of(const TopicPartitionsList& topics, int32_t member_epoch) {
   PartitionEpochs all;
   for (const auto& topic : topics) {
     const auto& epochs = topic.assignment_epochs;
@@ -25,8 +25,8 @@ PartitionEpochs epochs_of(const Owned& topics, int32_t member_epoch) {
   return all;
 }
 
-Owned owned_of(const PartitionEpochs& partitions) {
-  Owned topics;
+TopicPartitionsList to_topic_partitions(const PartitionEpochs& partitions) {
+  TopicPartitionsList topics;
   for (const auto& [topic_id, epochs] : partitions) {
     auto& topic = topics.emplace_back();
     topic.topic_id = topic_id;
@@ -39,14 +39,14 @@ Owned owned_of(const PartitionEpochs& partitions) {
   return topics;
 }
 
-ConsumerMember member_or_new(const ConsumerGroup& group, const std::string& id) {
+ConsumerMember existing_or_new_member(const ConsumerGroup& group, const std::string& id) {
   const ConsumerMemberPtr member = group.find(id);
   return member != nullptr ? *member : ConsumerMember{.id = id};
 }
 
-struct Change {
+struct ConsumerRecordApplier {
   ConsumerGroup& group;
-  const std::string& part;
+  const std::string& subkey;
 
   void operator()(const ConsumerGroupMetadataValue& value) const {
     group.epoch = value.epoch;
@@ -54,7 +54,7 @@ struct Change {
   }
   void operator()(const ConsumerGroupPartitionMetadataValue&) const { group.has_partition_metadata = true; }
   void operator()(const ConsumerGroupMemberMetadataValue& value) const {
-    ConsumerMember member = member_or_new(group, part);
+    ConsumerMember member = existing_or_new_member(group, subkey);
     member.instance_id = value.instance_id;
     member.rack_id = value.rack_id;
     member.client_id = value.client_id;
@@ -77,10 +77,10 @@ struct Change {
       assigned = topic.partitions;
       std::ranges::sort(assigned);
     }
-    group.target.insert_or_assign(part, std::make_shared<const Partitions>(std::move(partitions)));
+    group.target.insert_or_assign(subkey, std::make_shared<const Partitions>(std::move(partitions)));
   }
   void operator()(const ConsumerGroupCurrentMemberAssignmentValue& value) const {
-    ConsumerMember member = member_or_new(group, part);
+    ConsumerMember member = existing_or_new_member(group, subkey);
     member.epoch = value.member_epoch;
     member.previous_epoch = value.previous_member_epoch;
     const bool is_known = value.state >= 0 && value.state <= 2;
@@ -92,7 +92,7 @@ struct Change {
   void operator()(const ConsumerGroupRegularExpressionValue& value) const {
     ResolvedRegex resolved{value.topics, value.version, value.timestamp};
     std::ranges::sort(resolved.topics);
-    group.resolved_regexes.insert_or_assign(part, std::make_shared<const ResolvedRegex>(std::move(resolved)));
+    group.resolved_regexes.insert_or_assign(subkey, std::make_shared<const ResolvedRegex>(std::move(resolved)));
   }
 };
 
@@ -102,17 +102,17 @@ void apply_tombstone(ConsumerGroup& group, const ConsumerGroupRecord& record) {
       group.has_partition_metadata = false;
       break;
     case ConsumerGroupMemberMetadataValue::record_type:
-      group.remove(record.part);
+      group.remove(record.subkey);
       break;
     case ConsumerGroupTargetAssignmentMetadataValue::record_type:
       group.target_epoch = -1;
       group.target_computed_ms = 0;
       break;
     case ConsumerGroupTargetAssignmentMemberValue::record_type:
-      group.target.erase(record.part);
+      group.target.erase(record.subkey);
       break;
     case ConsumerGroupCurrentMemberAssignmentValue::record_type:
-      if (const ConsumerMemberPtr existing = group.find(record.part)) {
+      if (const ConsumerMemberPtr existing = group.find(record.subkey)) {
         ConsumerMember member = *existing;
         member.epoch = member.previous_epoch = -1;
         member.assigned.clear();
@@ -121,7 +121,7 @@ void apply_tombstone(ConsumerGroup& group, const ConsumerGroupRecord& record) {
       }
       break;
     case ConsumerGroupRegularExpressionValue::record_type:
-      group.resolved_regexes.erase(record.part);
+      group.resolved_regexes.erase(record.subkey);
       break;
     default:
       break;
@@ -132,21 +132,21 @@ void apply_tombstone(ConsumerGroup& group, const ConsumerGroupRecord& record) {
 
 void apply(ConsumerGroup& group, const ConsumerGroupRecord& record) {
   if (record.value)
-    std::visit(Change{group, record.part}, *record.value);
+    std::visit(ConsumerRecordApplier{group, record.subkey}, *record.value);
   else
     apply_tombstone(group, record);
 }
 
-void GroupChange::write(ConsumerGroupRecord record) {
+void ConsumerGroupChange::write(ConsumerGroupRecord record) {
   apply(group_, record);
   records_.push_back(encode_typed_record(id_, record));
 }
 
-void GroupChange::prepend_records(std::vector<CoordinatorRecord> records) {
+void ConsumerGroupChange::prepend_records(std::vector<CoordinatorRecord> records) {
   records_.insert(records_.begin(), std::make_move_iterator(records.begin()), std::make_move_iterator(records.end()));
 }
 
-void GroupChange::write_member(const ConsumerMember& member) {
+void ConsumerGroupChange::write_member(const ConsumerMember& member) {
   ConsumerGroupMemberMetadataValue value;
   value.instance_id = member.instance_id;
   value.rack_id = member.rack_id;
@@ -160,24 +160,24 @@ void GroupChange::write_member(const ConsumerMember& member) {
   write({value.record_type, member.id, std::move(value)});
 }
 
-void GroupChange::write_assignment(const ConsumerMember& member) {
+void ConsumerGroupChange::write_assignment(const ConsumerMember& member) {
   ConsumerGroupCurrentMemberAssignmentValue value;
   value.member_epoch = member.epoch;
   value.previous_member_epoch = member.previous_epoch;
   value.state = static_cast<int8_t>(member.state);
-  value.assigned_partitions = owned_of(member.assigned);
-  value.partitions_pending_revocation = owned_of(member.revoking);
+  value.assigned_partitions = to_topic_partitions(member.assigned);
+  value.partitions_pending_revocation = to_topic_partitions(member.revoking);
   write({value.record_type, member.id, std::move(value)});
 }
 
-void GroupChange::write_epoch(int32_t epoch, int64_t metadata_hash) {
+void ConsumerGroupChange::write_epoch(int32_t epoch, int64_t metadata_hash) {
   ConsumerGroupMetadataValue value;
   value.epoch = epoch;
   value.metadata_hash = metadata_hash;
   write({value.record_type, "", std::move(value)});
 }
 
-void GroupChange::write_target(const std::string& member_id, const Partitions& partitions) {
+void ConsumerGroupChange::write_target(const std::string& member_id, const Partitions& partitions) {
   ConsumerGroupTargetAssignmentMemberValue value;
   for (const auto& [topic_id, assigned] : partitions) {
     auto& topic = value.topic_partitions.emplace_back();
@@ -187,14 +187,14 @@ void GroupChange::write_target(const std::string& member_id, const Partitions& p
   write({value.record_type, member_id, std::move(value)});
 }
 
-void GroupChange::write_target_epoch(int32_t epoch, int64_t computed_ms) {
+void ConsumerGroupChange::write_target_epoch(int32_t epoch, int64_t computed_ms) {
   ConsumerGroupTargetAssignmentMetadataValue value;
   value.assignment_epoch = epoch;
   value.assignment_timestamp = computed_ms;
   write({value.record_type, "", std::move(value)});
 }
 
-void GroupChange::write_regex(const std::string& regex, const ResolvedRegex& resolved) {
+void ConsumerGroupChange::write_regex(const std::string& regex, const ResolvedRegex& resolved) {
   ConsumerGroupRegularExpressionValue value;
   value.topics = resolved.topics;
   value.version = resolved.version;
@@ -202,25 +202,27 @@ void GroupChange::write_regex(const std::string& regex, const ResolvedRegex& res
   write({value.record_type, regex, std::move(value)});
 }
 
-void GroupChange::delete_regex(const std::string& regex) { erase<ConsumerGroupRegularExpressionValue>(regex); }
-
-void GroupChange::delete_partition_metadata() { erase<ConsumerGroupPartitionMetadataValue>(); }
-
-// Order matters: Kafka fails to load a log in which a member's tombstone precedes the tombstones of its assignments.
-void GroupChange::delete_member(const std::string& member_id) {
-  erase<ConsumerGroupCurrentMemberAssignmentValue>(member_id);
-  erase<ConsumerGroupTargetAssignmentMemberValue>(member_id);
-  erase<ConsumerGroupMemberMetadataValue>(member_id);
+void ConsumerGroupChange::delete_regex(const std::string& regex) {
+  write_tombstone<ConsumerGroupRegularExpressionValue>(regex);
 }
 
-void GroupChange::delete_group() {
+void ConsumerGroupChange::delete_partition_metadata() { write_tombstone<ConsumerGroupPartitionMetadataValue>(); }
+
+// Order matters: Kafka fails to load a log in which a member's tombstone precedes the tombstones of its assignments.
+void ConsumerGroupChange::delete_member(const std::string& member_id) {
+  write_tombstone<ConsumerGroupCurrentMemberAssignmentValue>(member_id);
+  write_tombstone<ConsumerGroupTargetAssignmentMemberValue>(member_id);
+  write_tombstone<ConsumerGroupMemberMetadataValue>(member_id);
+}
+
+void ConsumerGroupChange::delete_group() {
   const auto members = group_.members();
   for (const auto& [id, member] : members) delete_member(id);
-  erase<ConsumerGroupTargetAssignmentMetadataValue>();
+  write_tombstone<ConsumerGroupTargetAssignmentMetadataValue>();
   const auto regexes = group_.resolved_regexes;
   for (const auto& [regex, resolved] : regexes) delete_regex(regex);
-  erase<ConsumerGroupPartitionMetadataValue>();
-  erase<ConsumerGroupMetadataValue>();
+  write_tombstone<ConsumerGroupPartitionMetadataValue>();
+  write_tombstone<ConsumerGroupMetadataValue>();
 }
 
 }  // namespace moldau::groups

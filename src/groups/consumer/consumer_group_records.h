@@ -25,7 +25,7 @@ class Reader;
 namespace moldau::groups {
 
 // The tombstone of this record type deletes the group, so it is written last.
-inline constexpr int16_t consumer_group_epoch_record = protocol::ConsumerGroupMetadataValue::record_type;
+inline constexpr int16_t consumer_group_metadata_record_type = protocol::ConsumerGroupMetadataValue::record_type;
 
 struct ConsumerGroupRecord {
   using Value =
@@ -33,12 +33,12 @@ struct ConsumerGroupRecord {
                    protocol::ConsumerGroupMemberMetadataValue, protocol::ConsumerGroupTargetAssignmentMetadataValue,
                    protocol::ConsumerGroupTargetAssignmentMemberValue,
                    protocol::ConsumerGroupCurrentMemberAssignmentValue, protocol::ConsumerGroupRegularExpressionValue>;
-  static constexpr std::array types_with_part = {protocol::ConsumerGroupMemberMetadataValue::record_type,
-                                                 protocol::ConsumerGroupTargetAssignmentMemberValue::record_type,
-                                                 protocol::ConsumerGroupCurrentMemberAssignmentValue::record_type,
-                                                 protocol::ConsumerGroupRegularExpressionValue::record_type};
+  static constexpr std::array types_with_subkey = {protocol::ConsumerGroupMemberMetadataValue::record_type,
+                                                   protocol::ConsumerGroupTargetAssignmentMemberValue::record_type,
+                                                   protocol::ConsumerGroupCurrentMemberAssignmentValue::record_type,
+                                                   protocol::ConsumerGroupRegularExpressionValue::record_type};
   int16_t type = 0;
-  std::string part;            // member id or regular expression; empty for group-level records
+  std::string subkey;          // member id or regular expression; empty for group-level records
   std::optional<Value> value;  // null: tombstone
 };
 
@@ -46,9 +46,9 @@ struct ConsumerGroupRecord {
 void apply(ConsumerGroup& group, const ConsumerGroupRecord& record);
 
 // A pending change: the resulting group state and the records that produce it.
-class GroupChange {
+class ConsumerGroupChange {
  public:
-  GroupChange(std::string group_id, ConsumerGroup from) : id_(std::move(group_id)), group_(std::move(from)) {}
+  ConsumerGroupChange(std::string group_id, ConsumerGroup from) : id_(std::move(group_id)), group_(std::move(from)) {}
 
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] const ConsumerGroup& group() const { return group_; }
@@ -74,8 +74,8 @@ class GroupChange {
  private:
   void write(ConsumerGroupRecord record);
   template <class Value>
-  void erase(std::string part = "") {
-    write({Value::record_type, std::move(part), std::nullopt});
+  void write_tombstone(std::string subkey = "") {
+    write({Value::record_type, std::move(subkey), std::nullopt});
   }
 
   std::string id_;

@@ -265,7 +265,7 @@ TEST_F(ConsumerGroupTest, accepts_offset_commits_only_from_the_partition_owner) 
 
 TEST_F(ConsumerGroupTest, supports_list_groups_and_delete_groups) {
   a.heartbeat();
-  const auto listings = world.round_trip<protocol::ListGroupsResponse>(GroupPage(), 5).groups;
+  const auto listings = world.round_trip<protocol::ListGroupsResponse>(ListGroupsPageRequest(), 5).groups;
   ASSERT_EQ(listings.size(), 1u);
   EXPECT_EQ(listings[0].group_type, "consumer");
   EXPECT_EQ(listings[0].group_state, "Stable");

@@ -19,7 +19,7 @@ using protocol::ConsumerGroupHeartbeatResponse;
 
 // The heartbeat interval for a member that is waiting for partitions. Frequent heartbeats shorten the time that those
 // partitions go unconsumed.
-constexpr int32_t waiting_interval_ms = 1'000;
+constexpr int32_t waiting_heartbeat_interval_ms = 1'000;
 
 bool waits_for_partitions(const ConsumerGroup& group, const ConsumerMember& member) {
   return member.state == MemberState::unreleased_partitions || group.epoch > group.target_epoch;
@@ -54,7 +54,7 @@ result<void, GroupError> validate(const ConsumerGroupHeartbeatRequest& request, 
   return {};
 }
 
-std::optional<Partitions> owned_by(const ConsumerGroupHeartbeatRequest& request) {
+std::optional<Partitions> reported_partitions(const ConsumerGroupHeartbeatRequest& request) {
   if (!request.topic_partitions) return std::nullopt;
   Partitions owned;
   for (const auto& topic : *request.topic_partitions)
@@ -63,19 +63,20 @@ std::optional<Partitions> owned_by(const ConsumerGroupHeartbeatRequest& request)
 }
 
 // Starts a change to the request's group. A joining member may create the group or convert it from a classic group.
-result<GroupChange, GroupError> open_group(Turn& turn, const ConsumerGroupHeartbeatRequest& request) {
+result<ConsumerGroupChange, GroupError> begin_group_change(EventContext& context,
+                                                           const ConsumerGroupHeartbeatRequest& request) {
   const std::string& id = request.group_id;
   const bool is_joining = request.member_epoch == 0;
-  Group* group = find_group(turn.shard, id);
+  Group* group = find_group(context.shard, id);
   if (group == nullptr) {
-    if (is_joining) return GroupChange(id, {});
+    if (is_joining) return ConsumerGroupChange(id, {});
     return reject(ErrorCode::group_id_not_found, fmt::format("Consumer group {} not found.", id));
   }
-  if (const ConsumerGroup* consumer = as_consumer(group)) return GroupChange(id, *consumer);
+  if (const ConsumerGroup* consumer = as_consumer(group)) return ConsumerGroupChange(id, *consumer);
   ClassicGroup* classic = as_classic(group);
   if (classic != nullptr && is_joining) {
-    if (classic->state != ClassicState::empty) return upgrade(turn, id, *classic);
-    GroupChange change(id, {});
+    if (classic->state != ClassicState::empty) return upgrade(context, id, *classic);
+    ConsumerGroupChange change(id, {});
     change.prepend_records({group_tombstone(id)});
     return change;
   }
@@ -96,7 +97,7 @@ result<void, GroupError> check_epoch(const ConsumerMember& member, const Consume
   // The response with the current epoch may have been lost. Accepting the previous epoch is safe as long as the member
   // owns nothing outside its current assignment. Any other mismatch, except for a rejoin with epoch 0, is fenced: the
   // member might be consuming partitions that have moved.
-  const bool is_retry = epoch == member.previous_epoch && is_subset(owned_by(request), member.assigned);
+  const bool is_retry = epoch == member.previous_epoch && is_subset(reported_partitions(request), member.assigned);
   if (epoch == 0 || epoch == member.epoch || (epoch < member.epoch && is_retry)) return {};
   return reject(ErrorCode::fenced_member_epoch,
                 fmt::format("The consumer group member has a {} member epoch ({}) than the one known by the group "
@@ -116,7 +117,7 @@ result<ConsumerMemberPtr, GroupError> find_static(const ConsumerGroup& group, co
   return member;
 }
 
-result<ConsumerMember, GroupError> find_or_create_static(GroupChange& change,
+result<ConsumerMember, GroupError> find_or_create_static(ConsumerGroupChange& change,
                                                          const ConsumerGroupHeartbeatRequest& request,
                                                          const std::string& member_id) {
   const std::string& instance_id = *request.instance_id;
@@ -140,7 +141,7 @@ std::unexpected<GroupError> unknown_member(const std::string& group_id, const st
                 fmt::format("Member {} is not a member of group {}.", member_id, group_id));
 }
 
-result<ConsumerMember, GroupError> find_or_create_member(GroupChange& change,
+result<ConsumerMember, GroupError> find_or_create_member(ConsumerGroupChange& change,
                                                          const ConsumerGroupHeartbeatRequest& request,
                                                          const std::string& member_id) {
   if (request.instance_id) return find_or_create_static(change, request, member_id);
@@ -153,7 +154,8 @@ result<ConsumerMember, GroupError> find_or_create_member(GroupChange& change,
 }
 
 // Returns the member with the request's fields applied. Null fields mean no change.
-ConsumerMember updated(const ConsumerMember& before, const ConsumerGroupHeartbeatRequest& request, const Call& call) {
+ConsumerMember apply_heartbeat_request(const ConsumerMember& before, const ConsumerGroupHeartbeatRequest& request,
+                                       const Call& call) {
   ConsumerMember member = before;
   if (request.instance_id) member.instance_id = request.instance_id;
   if (request.rack_id) member.rack_id = request.rack_id;
@@ -178,19 +180,19 @@ void add_assignment(ConsumerGroupHeartbeatResponse& response, const PartitionEpo
   }
 }
 
-result<ConsumerMemberPtr, GroupError> find_leaving(const ConsumerGroup& group,
-                                                   const ConsumerGroupHeartbeatRequest& request) {
+result<ConsumerMemberPtr, GroupError> find_leaving_member(const ConsumerGroup& group,
+                                                          const ConsumerGroupHeartbeatRequest& request) {
   if (request.instance_id) return find_static(group, *request.instance_id, request.member_id);
   const ConsumerMemberPtr member = group.find(request.member_id);
   if (member == nullptr) return unknown_member(request.group_id, request.member_id);
   return member;
 }
 
-result<void, GroupError> leave(Turn& turn, const Call& call, const ConsumerGroupHeartbeatRequest& request) {
-  const ConsumerGroup* group = find_consumer(turn.shard, request.group_id);
+result<void, GroupError> leave(EventContext& context, const Call& call, const ConsumerGroupHeartbeatRequest& request) {
+  const ConsumerGroup* group = find_consumer(context.shard, request.group_id);
   if (group == nullptr)
     return reject(ErrorCode::group_id_not_found, fmt::format("Group {} is not a consumer group.", request.group_id));
-  MOLDAU_TRY(const ConsumerMemberPtr member, find_leaving(*group, request));
+  MOLDAU_TRY(const ConsumerMemberPtr member, find_leaving_member(*group, request));
   ConsumerGroupHeartbeatResponse response;
   response.member_id = request.member_id;
   response.member_epoch = request.member_epoch;
@@ -201,25 +203,25 @@ result<void, GroupError> leave(Turn& turn, const Call& call, const ConsumerGroup
     leaving_member.revoking.clear();
     for (auto& [topic_id, epochs] : leaving_member.assigned)
       for (auto& [partition, epoch] : epochs) epoch = 0;  // lets the replacement member commit offsets (KIP-1251)
-    GroupChange change(request.group_id, *group);
+    ConsumerGroupChange change(request.group_id, *group);
     change.write_assignment(leaving_member);
-    reply_when_committed(turn, call, std::move(change), std::move(response));
+    reply_when_committed(context, call, std::move(change), std::move(response));
     return {};
   }
   log_info("group {}: member {} left", request.group_id, member->id);
-  InFlightAppend* in_flight = remove_members(turn, request.group_id, {member->id});
+  InFlightAppend* in_flight = remove_members(context, request.group_id, {member->id});
   in_flight->replies.push_back({{call.token, std::move(response)}, call.version});
   return {};
 }
 
-result<void, GroupError> serve(Turn& turn, const Call& call, const ConsumerHeartbeat& heartbeat) {
+result<void, GroupError> handle_heartbeat(EventContext& context, const Call& call, const ConsumerHeartbeat& heartbeat) {
   const ConsumerGroupHeartbeatRequest& request = heartbeat.request;
-  const metadata::ConsumerGroupsConfig& config = turn.shard.config.consumer;
+  const metadata::ConsumerGroupsConfig& config = context.shard.config.consumer;
   MOLDAU_CHECK(validate(request, call.version, config.assignors));
-  if (request.member_epoch < 0) return leave(turn, call, request);
-  const ConsumerSettings settings = refresh_view(turn, request.group_id);
-  MOLDAU_TRY(GroupChange change, open_group(turn, request));
-  const std::string member_id = request.member_id.empty() ? new_consumer_member_id(turn.shard) : request.member_id;
+  if (request.member_epoch < 0) return leave(context, call, request);
+  const ConsumerSettings settings = refresh_metadata(context, request.group_id);
+  MOLDAU_TRY(ConsumerGroupChange change, begin_group_change(context, request));
+  const std::string member_id = request.member_id.empty() ? new_consumer_member_id(context.shard) : request.member_id;
   const bool is_known =
       change.group().find(member_id) != nullptr || change.group().find_static(request.instance_id) != nullptr;
   if (!is_known && std::cmp_greater_equal(change.group().members().size(), config.max_size))
@@ -227,20 +229,20 @@ result<void, GroupError> serve(Turn& turn, const Call& call, const ConsumerHeart
                   fmt::format("The consumer group has reached its maximum capacity of {} members.", config.max_size));
 
   MOLDAU_TRY(const ConsumerMember before, find_or_create_member(change, request, member_id));
-  const ConsumerMember after = updated(before, request, call);
+  const ConsumerMember after = apply_heartbeat_request(before, request, call);
   const MatchedTopics* matched = nullptr;
-  if (const std::string& regex = after.subscription->regex; needs_regex_resolution(turn, change.group(), regex)) {
+  if (const std::string& regex = after.subscription->regex; needs_regex_resolution(context, change.group(), regex)) {
     if (!heartbeat.matched || heartbeat.matched->regex != regex) {
-      reply(turn, call.token, RegexToMatch{regex});
+      reply(context, call.token, UnresolvedRegex{regex});
       return {};
     }
     matched = &*heartbeat.matched;
   }
-  MOLDAU_CHECK(
-      update_member(turn, change, {.before = before, .after = after, .matched = matched, .owned = owned_by(request)}));
+  MOLDAU_CHECK(update_member(
+      context, change, {.before = before, .after = after, .matched = matched, .owned = reported_partitions(request)}));
   if (!is_known) log_info("group {}: member {} joined", request.group_id, member_id);
-  release_classic_members(turn, request.group_id);
-  restart_consumer_session(turn, request.group_id, member_id, settings.session_timeout_ms);
+  prepare_members_for_upgrade(context, request.group_id);
+  restart_consumer_session(context, request.group_id, member_id, settings.session_timeout_ms);
 
   const ConsumerMemberPtr member = change.group().find(member_id);
   ConsumerGroupHeartbeatResponse response;
@@ -248,24 +250,24 @@ result<void, GroupError> serve(Turn& turn, const Call& call, const ConsumerHeart
   response.member_epoch = member->epoch;
   response.heartbeat_interval_ms = settings.heartbeat_interval_ms;
   if (waits_for_partitions(change.group(), *member))
-    response.heartbeat_interval_ms = std::min(settings.heartbeat_interval_ms, waiting_interval_ms);
+    response.heartbeat_interval_ms = std::min(settings.heartbeat_interval_ms, waiting_heartbeat_interval_ms);
   const bool is_full_request = request.rebalance_timeout_ms != -1 && request.topic_partitions &&
                                (request.subscribed_topic_names || request.subscribed_topic_regex);
   if (request.member_epoch == 0 || is_full_request || before.assigned != member->assigned)
     add_assignment(response, member->assigned);
-  reply_when_committed(turn, call, std::move(change), std::move(response));
+  reply_when_committed(context, call, std::move(change), std::move(response));
   return {};
 }
 
 }  // namespace
 
-void consumer_heartbeat(Turn& turn, const Call& call, const ConsumerHeartbeat& heartbeat) {
-  const auto status = serve(turn, call, heartbeat);
+void consumer_heartbeat(EventContext& context, const Call& call, const ConsumerHeartbeat& heartbeat) {
+  const auto status = handle_heartbeat(context, call, heartbeat);
   if (status) return;
   ConsumerGroupHeartbeatResponse response;
   response.error_code = status.error().error;
   response.error_message = status.error().message;
-  reply(turn, call.token, std::move(response));
+  reply(context, call.token, std::move(response));
 }
 
 }  // namespace moldau::groups

@@ -20,14 +20,15 @@ struct GroupError {
 };
 
 // Updates the coordinator's TopicView from the latest metadata image, and returns the group's settings.
-ConsumerSettings refresh_view(Turn& turn, const std::string& group_id);
+ConsumerSettings refresh_metadata(EventContext& context, const std::string& group_id);
 
 // Whether a regular expression is unresolved or its resolved topics are stale.
-[[nodiscard]] bool needs_regex_resolution(const Turn& turn, const ConsumerGroup& group, const std::string& regex);
+[[nodiscard]] bool needs_regex_resolution(const EventContext& context, const ConsumerGroup& group,
+                                          const std::string& regex);
 
 // Replaces a static member with a joining member that has the same instance id (KIP-345). The new member inherits the
 // assignment, which avoids a rebalance. Returns the new member.
-ConsumerMember replace_static_consumer(GroupChange& change, const ConsumerMember& replaced,
+ConsumerMember replace_static_consumer(ConsumerGroupChange& change, const ConsumerMember& replaced,
                                        const std::string& member_id);
 
 struct MemberUpdate {
@@ -38,24 +39,26 @@ struct MemberUpdate {
 };
 // Runs all rebalance steps for a joining or heartbeating member. The caller must not have written `update.after` to
 // `change` yet. Fails with FENCED_MEMBER_EPOCH if the member is in an unknown state and may still own partitions.
-[[nodiscard]] result<void, GroupError> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update);
+[[nodiscard]] result<void, GroupError> update_member(EventContext& context, ConsumerGroupChange& change,
+                                                     const MemberUpdate& update);
 
 // Appends the records of a change. If there are none, updates only the non-persistent state and returns null.
-InFlightAppend* commit(Turn& turn, GroupChange change);
+InFlightAppend* append_consumer_change(EventContext& context, ConsumerGroupChange change);
 // Appends the change and sends the response once the change is committed.
-void reply_when_committed(Turn& turn, const Call& call, GroupChange change, Response response);
+void reply_when_committed(EventContext& context, const Call& call, ConsumerGroupChange change, Response response);
 
 // Removes members and bumps the group epoch. If only classic protocol members remain, the group may be downgraded to a
 // classic group. Returns null if there was nothing to write.
-InFlightAppend* remove_members(Turn& turn, const std::string& group_id, const std::vector<std::string>& member_ids);
+InFlightAppend* remove_members(EventContext& context, const std::string& group_id,
+                               const std::vector<std::string>& member_ids);
 
-void restart_consumer_session(Turn& turn, const std::string& group_id, const std::string& member_id,
+void restart_consumer_session(EventContext& context, const std::string& group_id, const std::string& member_id,
                               int64_t timeout_ms);
 // Restarts the session timers of all members, for any group type. Called after loading and after a failed append.
-void restart_sessions(Turn& turn, Group& group);
+void restart_sessions(EventContext& context, Group& group);
 
 // Removes a member whose session timeout or rebalance timeout has expired.
-void on_consumer_timeout(Turn& turn, const DeadlineKey& key);
+void on_consumer_timeout(EventContext& context, const DeadlineKey& key);
 
 [[nodiscard]] inline std::unexpected<GroupError> reject(ErrorCode error, std::string message) {
   return fail(GroupError{error, std::move(message)});

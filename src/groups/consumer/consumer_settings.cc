@@ -6,7 +6,7 @@ namespace moldau::groups {
 
 ConsumerSettings consumer_settings(const GroupConfig& config, const metadata::MetadataImage& image,
                                    const std::string& group_id) {
-  const auto read = [&](const std::string& name, const metadata::LimitedSetting& broker) {
+  const auto read = [&](const std::string& name, const metadata::BoundedSetting& broker) {
     return metadata::group_setting(image, group_id, name, broker);
   };
   return {.session_timeout_ms = read("consumer.session.timeout.ms", config.consumer.session_timeout_ms),

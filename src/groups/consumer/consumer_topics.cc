@@ -11,14 +11,14 @@ using metadata::MetadataImage;
 using metadata::MetadataImagePtr;
 using metadata::Topic;
 
-bool have_same_names(const MetadataImage& a, const MetadataImage& b) {
+bool have_same_topics(const MetadataImage& a, const MetadataImage& b) {
   return a.topics_by_name.size() == b.topics_by_name.size() &&
          std::ranges::equal(
              a.topics_by_name, b.topics_by_name, {}, [](const auto& entry) { return entry.second->id; },
              [](const auto& entry) { return entry.second->id; });
 }
 
-HashedTopic to_hash(const Topic& topic, const MetadataImage& image) {
+HashedTopic to_hashed_topic(const Topic& topic, const MetadataImage& image) {
   HashedTopic hashed{.id = topic.id, .name = topic.name, .racks = {}};
   for (const metadata::Partition& partition : topic.partitions) {
     auto& racks = hashed.racks.emplace_back();
@@ -34,11 +34,11 @@ HashedTopic to_hash(const Topic& topic, const MetadataImage& image) {
 
 void TopicView::update(MetadataImagePtr image) {
   if (image == image_) return;
-  const bool has_new_brokers = !image->brokers.shares_root_with(image_->brokers);
-  if (has_new_brokers) hashes_.clear();
-  if (has_new_brokers || !image->topics_by_name.shares_root_with(image_->topics_by_name)) {
+  const bool brokers_changed = !image->brokers.shares_root_with(image_->brokers);
+  if (brokers_changed) hashes_.clear();
+  if (brokers_changed || !image->topics_by_name.shares_root_with(image_->topics_by_name)) {
     ++version_;
-    if (!have_same_names(*image, *image_)) names_changed_at_ = image->offset.value();
+    if (!have_same_topics(*image, *image_)) last_topic_change_offset_ = image->offset.value();
   }
   image_ = std::move(image);
 }
@@ -49,7 +49,7 @@ int64_t TopicView::hash_of(const std::set<std::string>& topics) {
     const metadata::TopicPtr* topic = image_->topics_by_name.find(name);
     if (topic == nullptr) continue;
     CachedHash& cached = hashes_[name];
-    if (cached.topic != *topic) cached = {*topic, topic_hash(to_hash(**topic, *image_))};
+    if (cached.topic != *topic) cached = {*topic, topic_hash(to_hashed_topic(**topic, *image_))};
     hashes.emplace(name, cached.hash);
   }
   return group_hash(hashes);

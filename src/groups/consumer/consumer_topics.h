@@ -23,7 +23,7 @@ class TopicView {
   // Incremented on any change to a topic or broker. Never 0.
   [[nodiscard]] uint64_t version() const { return version_; }
   // The offset of the latest metadata image in which update() detected a topic creation or deletion.
-  [[nodiscard]] int64_t names_changed_at() const { return names_changed_at_; }
+  [[nodiscard]] int64_t last_topic_change_offset() const { return last_topic_change_offset_; }
   [[nodiscard]] const metadata::MetadataImage& image() const { return *image_; }
 
   // The group metadata hash for the given subscribed topics. Unknown topics are skipped.
@@ -38,7 +38,7 @@ class TopicView {
   };
   metadata::MetadataImagePtr image_ = std::make_shared<const metadata::MetadataImage>();
   uint64_t version_ = 1;
-  int64_t names_changed_at_ = 0;
+  int64_t last_topic_change_offset_ = 0;
   std::map<std::string, CachedHash> hashes_;
 };
 

@@ -38,7 +38,7 @@ Partitions assigned_or_revoking(const ConsumerMember& member) {
 
 DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& group, const ShardState& shard,
                                 protocol::ResponseBudget* budget) {
-  protocol::ResponseBudget::Part part(budget);
+  protocol::ResponseBudget::Part budget_part(budget);
   const metadata::MetadataImage& image = shard.topics.image();
   DescribedConsumerGroup description;
   description.group_id = id;
@@ -46,9 +46,9 @@ DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& grou
   description.group_epoch = group.epoch;
   description.assignment_epoch = group.target_epoch;
   description.assignor_name = group.preferred_assignor().value_or(shard.config.consumer.assignors.front());
-  part.add(description);
+  budget_part.add(description);
   for (const auto& [member_id, member] : group.members()) {
-    if (part.is_full()) break;
+    if (budget_part.is_full()) break;
     auto& entry = description.members.emplace_back();
     entry.member_id = member_id;
     entry.instance_id = member->instance_id;
@@ -61,9 +61,9 @@ DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& grou
     entry.assignment = with_topic_names(assigned_or_revoking(*member), image);
     entry.target_assignment = with_topic_names(*group.target_of(member_id), image);
     entry.member_type = member->classic ? classic_member : consumer_member;
-    part.add(entry);
+    budget_part.add(entry);
   }
-  return part.finish(std::move(description));
+  return budget_part.finish(std::move(description));
 }
 
 DescribedConsumerGroup missing_consumer_group(const std::string& id, bool exists) {
@@ -77,18 +77,19 @@ DescribedConsumerGroup missing_consumer_group(const std::string& id, bool exists
 
 }  // namespace
 
-void describe_consumer_groups(Turn& turn, const Call& call, const protocol::ConsumerGroupDescribeRequest& request) {
+void describe_consumer_groups(EventContext& context, const Call& call,
+                              const protocol::ConsumerGroupDescribeRequest& request) {
   ConsumerGroupDescribeResponse response;
   for (const std::string& id : request.group_ids) {
-    refresh_view(turn, id);
-    Group* group = find_group(turn.shard, id);
+    refresh_metadata(context, id);
+    Group* group = find_group(context.shard, id);
     const bool exists = group != nullptr && is_visible(*group);
     const ConsumerGroup* consumer = exists ? as_consumer(group) : nullptr;
     response.groups.push_back(consumer == nullptr ? missing_consumer_group(id, exists)
-                                                  : describe(id, *consumer, turn.shard, call.budget));
+                                                  : describe(id, *consumer, context.shard, call.budget));
   }
   // The description may reflect uncommitted records, so respond only after they are committed.
-  reply_after_commit(turn, call, std::move(response));
+  reply_after_commit(context, call, std::move(response));
 }
 
 }  // namespace moldau::groups

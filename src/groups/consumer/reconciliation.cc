@@ -55,7 +55,7 @@ ConsumerMember next_assignment(const ConsumerMember& member, const Reconciliatio
       if (contains_partition(kept, topic_id, partition)) continue;
       // Withhold a partition until its previous owner has released it, or both members would consume it.
       const bool is_free =
-          context.group.is_free({topic_id, partition}) || contains_partition(member.revoking, topic_id, partition);
+          context.group.is_unowned({topic_id, partition}) || contains_partition(member.revoking, topic_id, partition);
       if (is_free || MOLDAU_MUTANT("partition-assigned-while-held"))
         kept[topic_id][partition] = context.target_epoch;
       else

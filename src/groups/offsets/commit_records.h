@@ -12,8 +12,8 @@ namespace moldau::groups {
 
 // Returns the offset records for a commit, and adds each partition's result to `response`.
 template <class Request, class Response>
-std::vector<CoordinatorRecord> make_commit_records(const Turn& turn, const Request& request, Response& response,
-                                                   int64_t expire_timestamp_ms = -1) {
+std::vector<CoordinatorRecord> make_commit_records(const EventContext& context, const Request& request,
+                                                   Response& response, int64_t expire_timestamp_ms = -1) {
   std::vector<CoordinatorRecord> records;
   for (const auto& topic : request.topics) {
     auto& topic_response = response.topics.emplace_back();
@@ -24,7 +24,7 @@ std::vector<CoordinatorRecord> make_commit_records(const Turn& turn, const Reque
       auto& partition_response = topic_response.partitions.emplace_back();
       partition_response.partition_index = partition.partition_index;
       const std::string metadata = partition.committed_metadata.value_or("");
-      if (java_length(metadata) > turn.shard.config.offset_metadata_max_length) {
+      if (java_length(metadata) > context.shard.config.offset_metadata_max_length) {
         partition_response.error_code = ErrorCode::offset_metadata_too_large;
         continue;
       }
@@ -32,7 +32,7 @@ std::vector<CoordinatorRecord> make_commit_records(const Turn& turn, const Reque
                                       {.offset = partition.committed_offset,
                                        .leader_epoch = partition.committed_leader_epoch,
                                        .metadata = metadata,
-                                       .commit_timestamp_ms = turn.now_ms,
+                                       .commit_timestamp_ms = context.now_ms,
                                        .expire_timestamp_ms = expire_timestamp_ms,
                                        .topic_id = topic_id}));
     }

@@ -23,28 +23,28 @@ std::optional<int64_t> unused_since_ms(const Group& group, const std::string& to
   return std::nullopt;
 }
 
-bool is_expired(const Turn& turn, const Group& group, const OffsetKey& key, const CommittedOffset& offset) {
+bool is_expired(const EventContext& context, const Group& group, const OffsetKey& key, const CommittedOffset& offset) {
   const auto since = unused_since_ms(group, key.topic, offset);
-  if (!since || turn.shard.offsets.has_pending(key.group, key.topic, key.partition)) return false;
-  if (offset.expire_timestamp_ms != -1) return turn.now_ms >= offset.expire_timestamp_ms;
+  if (!since || context.shard.offsets.has_pending(key.group, key.topic, key.partition)) return false;
+  if (offset.expire_timestamp_ms != -1) return context.now_ms >= offset.expire_timestamp_ms;
   // The timestamp comes from a record and may have any value, so subtract as unsigned to avoid signed overflow.
-  const auto unused_ms = static_cast<int64_t>(static_cast<uint64_t>(turn.now_ms) - static_cast<uint64_t>(*since));
-  return unused_ms >= turn.shard.config.offsets_retention_ms;
+  const auto unused_ms = static_cast<int64_t>(static_cast<uint64_t>(context.now_ms) - static_cast<uint64_t>(*since));
+  return unused_ms >= context.shard.config.offsets_retention_ms;
 }
 
 bool is_group_expirable(const Group& group) { return type_of(group) != GroupType::share && is_empty(group); }
 
 // Adds tombstones for the group's expired offsets, and for the group itself if it is empty and has no offsets left.
 // Returns false if the limit on in-flight tombstones was reached.
-bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
+bool expire_group(EventContext& context, const Group& group, Tombstones& tombstones) {
   bool all_expired = true;
   size_t expired = 0;
-  if (const TopicOffsets* topics = turn.shard.offsets.group_offsets(group.id)) {
+  if (const TopicOffsets* topics = context.shard.offsets.group_offsets(group.id)) {
     for (const auto& [topic, partitions] : *topics) {
       for (const auto& [partition, entry] : partitions) {
         if (!entry.latest) continue;
         const OffsetKey key{group.id, topic, partition};
-        if (is_expired(turn, group, key, *entry.latest) && tombstones.add(key)) {
+        if (is_expired(context, group, key, *entry.latest) && tombstones.add(key)) {
           ++expired;
         } else {
           all_expired = false;
@@ -52,16 +52,16 @@ bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
       }
     }
   }
-  turn.shard.expired_offsets += expired;
+  context.shard.expired_offsets += expired;
   if (expired > 0) log_info("group {}: writing {} tombstones for expired offsets", group.id, expired);
   if (tombstones.is_full()) return false;
-  if (all_expired && is_group_expirable(group) && !turn.shard.offsets.has_pending(group.id)) tombstones.add(group);
+  if (all_expired && is_group_expirable(group) && !context.shard.offsets.has_pending(group.id)) tombstones.add(group);
   return true;
 }
 
 // Adds tombstones for the offsets of deleted topics. Returns false if the limit on in-flight tombstones was reached
 // before all groups were scanned.
-bool add_offsets_of_deleted_topics(ShardState& shard, Tombstones& tombstones) {
+bool add_deleted_topic_tombstones(ShardState& shard, Tombstones& tombstones) {
   // Delete pending transactional offsets first. Otherwise a transaction could commit such an offset to a group that has
   // already been scanned, and the offset would never get a tombstone.
   if (shard.cleanup.deleted_topics_cursor.empty())
@@ -84,39 +84,39 @@ bool add_offsets_of_deleted_topics(ShardState& shard, Tombstones& tombstones) {
 
 }  // namespace
 
-void schedule_expiry(Turn& turn) {
-  turn.shard.deadlines.set({DeadlineKind::expire_offsets, "", ""},
-                           turn.now_ms + turn.shard.config.offsets_retention_check_interval_ms);
+void schedule_expiry(EventContext& context) {
+  context.shard.deadlines.set({DeadlineKind::expire_offsets, "", ""},
+                              context.now_ms + context.shard.config.offsets_retention_check_interval_ms);
 }
 
-void expire_offsets(Turn& turn) {
-  if (!turn.shard.cleanup.expiry_cursor) turn.shard.cleanup.expiry_cursor.emplace();
-  continue_cleanup(turn);
-  schedule_expiry(turn);
+void expire_offsets(EventContext& context) {
+  if (!context.shard.cleanup.expiry_cursor) context.shard.cleanup.expiry_cursor.emplace();
+  continue_cleanup(context);
+  schedule_expiry(context);
 }
 
-void continue_expiry(Turn& turn, Tombstones& tombstones) {
-  std::optional<std::string>& from = turn.shard.cleanup.expiry_cursor;
-  if (!from || tombstones.is_full()) return;
-  const auto& groups = turn.shard.groups;
-  auto next = groups.lower_bound(*from);
-  while (next != groups.end() && expire_group(turn, *next->second, tombstones)) ++next;
-  from = next == groups.end() ? std::nullopt : std::optional(next->first);
+void continue_expiry(EventContext& context, Tombstones& tombstones) {
+  std::optional<std::string>& cursor = context.shard.cleanup.expiry_cursor;
+  if (!cursor || tombstones.is_full()) return;
+  const auto& groups = context.shard.groups;
+  auto next = groups.lower_bound(*cursor);
+  while (next != groups.end() && expire_group(context, *next->second, tombstones)) ++next;
+  cursor = next == groups.end() ? std::nullopt : std::optional(next->first);
   tombstones.flush();
 }
 
-void delete_topics(Turn& turn, std::span<const DeletedTopic> topics) {
-  for (const DeletedTopic& topic : topics) turn.shard.cleanup.deleted_topics.emplace(topic.name, topic.topic_id);
-  turn.shard.cleanup.deleted_topics_cursor.clear();
-  continue_cleanup(turn);
+void delete_topics(EventContext& context, std::span<const DeletedTopic> topics) {
+  for (const DeletedTopic& topic : topics) context.shard.cleanup.deleted_topics.emplace(topic.name, topic.topic_id);
+  context.shard.cleanup.deleted_topics_cursor.clear();
+  continue_cleanup(context);
 }
 
-void continue_deleting_topics(Turn& turn, Tombstones& tombstones) {
-  if (turn.shard.cleanup.deleted_topics.empty() || tombstones.is_full()) return;
+void continue_deleting_topics(EventContext& context, Tombstones& tombstones) {
+  if (context.shard.cleanup.deleted_topics.empty() || tombstones.is_full()) return;
   // Keep the list of deleted topics until no tombstones are in flight: if an append fails, its tombstones must be
   // written again.
-  if (add_offsets_of_deleted_topics(turn.shard, tombstones) && tombstones.is_idle())
-    turn.shard.cleanup.deleted_topics.clear();
+  if (add_deleted_topic_tombstones(context.shard, tombstones) && tombstones.is_idle())
+    context.shard.cleanup.deleted_topics.clear();
   tombstones.flush();
 }
 

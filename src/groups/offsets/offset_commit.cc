@@ -31,7 +31,7 @@ ErrorCode validate_classic(const ClassicGroup& group, const OffsetCommitRequest&
   return group.state == ClassicState::completing_rebalance ? ErrorCode::rebalance_in_progress : ErrorCode::none;
 }
 
-ErrorCode validate(Turn& turn, const Group* group, const OffsetCommitRequest& request, int16_t version) {
+ErrorCode validate(EventContext& context, const Group* group, const OffsetCommitRequest& request, int16_t version) {
   if (group == nullptr) {
     if (request.generation_id_or_member_epoch < 0) return ErrorCode::none;
     return version >= 9 ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
@@ -43,7 +43,7 @@ ErrorCode validate(Turn& turn, const Group* group, const OffsetCommitRequest& re
     return validate_commit(*consumer, {.member_id = request.member_id,
                                        .instance_id = request.group_instance_id,
                                        .epoch = request.generation_id_or_member_epoch,
-                                       .partitions = [&] { return partitions_of(request, *turn.shard.image()); },
+                                       .partitions = [&] { return partitions_of(request, *context.shard.image()); },
                                        .supports_member_epoch = version >= first_version_with_epochs});
   return validate_commit(std::get<StreamsGroup>(group->kind),
                          {.member_id = request.member_id,
@@ -59,30 +59,30 @@ int64_t expiry_of(int64_t now_ms, int64_t retention_ms) {
   return static_cast<int64_t>(static_cast<uint64_t>(now_ms) + static_cast<uint64_t>(retention_ms));
 }
 
-void extend_session(Turn& turn, Group* found, const std::string& member_id) {
+void extend_session(EventContext& context, Group* found, const std::string& member_id) {
   ClassicGroup* group = as_classic(found);
   if (group == nullptr) return;
   if (group->state != ClassicState::stable && group->state != ClassicState::preparing_rebalance) return;
   if (const ClassicMember* member = find_member(*group, member_id)) {
-    restart_session(turn, {found->id, *group}, *member);
+    restart_session(context, {found->id, *group}, *member);
   }
 }
 
 }  // namespace
 
-void offset_commit(Turn& turn, const Call& call, const OffsetCommitRequest& request) {
-  Group* group = find_group(turn.shard, request.group_id);
-  const ErrorCode error = validate(turn, group, request, call.version);
-  if (error != ErrorCode::none) return reply(turn, call.token, make_error_response(request, call.version, error));
-  extend_session(turn, group, request.member_id);
+void offset_commit(EventContext& context, const Call& call, const OffsetCommitRequest& request) {
+  Group* group = find_group(context.shard, request.group_id);
+  const ErrorCode error = validate(context, group, request, call.version);
+  if (error != ErrorCode::none) return reply(context, call.token, make_error_response(request, call.version, error));
+  extend_session(context, group, request.member_id);
 
   OffsetCommitResponse response;
   std::vector<CoordinatorRecord> records =
-      make_commit_records(turn, request, response, expiry_of(turn.now_ms, request.retention_time_ms));
-  turn.shard.committed_offsets += records.size();
-  if (!records.empty()) append(turn, std::move(records));
-  if (MOLDAU_MUTANT("commit-answered-before-append")) return reply(turn, call.token, std::move(response));
-  reply_after_commit(turn, call, std::move(response));
+      make_commit_records(context, request, response, expiry_of(context.now_ms, request.retention_time_ms));
+  context.shard.committed_offsets += records.size();
+  if (!records.empty()) append(context, std::move(records));
+  if (MOLDAU_MUTANT("commit-answered-before-append")) return reply(context, call.token, std::move(response));
+  reply_after_commit(context, call, std::move(response));
 }
 
 }  // namespace moldau::groups

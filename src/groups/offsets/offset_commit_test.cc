@@ -50,9 +50,9 @@ TEST(OffsetCommit, failed_append_has_no_effect) {
   Member simple{world};
   simple.commit("t", 0, 1);
   world.hold();
-  const auto lost = world.send(simple.commit_request("t", 0, 2), 9);
+  const auto failed_token = world.send(simple.commit_request("t", 0, 2), 9);
   world.fail(ErrorCode::message_too_large);
-  EXPECT_EQ(world.take_response<OffsetCommitResponse>(lost).topics[0].partitions[0].error_code,
+  EXPECT_EQ(world.take_response<OffsetCommitResponse>(failed_token).topics[0].partitions[0].error_code,
             ErrorCode::unknown_server_error);
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
   EXPECT_EQ(committed(world, "g", "t", 0, true), 1);

@@ -20,13 +20,13 @@ ErrorCode validate(const Group* group) {
 
 }  // namespace
 
-void offset_delete(Turn& turn, const Call& call, const protocol::OffsetDeleteRequest& request) {
+void offset_delete(EventContext& context, const Call& call, const protocol::OffsetDeleteRequest& request) {
   if (request.group_id.empty()) {
-    return reply(turn, call.token, make_error_response(request, call.version, ErrorCode::invalid_group_id));
+    return reply(context, call.token, make_error_response(request, call.version, ErrorCode::invalid_group_id));
   }
-  const Group* group = find_group(turn.shard, request.group_id);
+  const Group* group = find_group(context.shard, request.group_id);
   const ErrorCode error = validate(group);
-  if (error != ErrorCode::none) return reply(turn, call.token, make_error_response(request, call.version, error));
+  if (error != ErrorCode::none) return reply(context, call.token, make_error_response(request, call.version, error));
 
   protocol::OffsetDeleteResponse response;
   std::vector<CoordinatorRecord> records;
@@ -41,15 +41,15 @@ void offset_delete(Turn& turn, const Call& call, const protocol::OffsetDeleteReq
         partition_response.error_code = ErrorCode::group_subscribed_to_topic;
         continue;
       }
-      const OffsetEntry* entry = turn.shard.offsets.find(request.group_id, topic.name, partition.partition_index);
+      const OffsetEntry* entry = context.shard.offsets.find(request.group_id, topic.name, partition.partition_index);
       const bool has_offset = entry != nullptr && entry->latest;
-      if (has_offset || turn.shard.offsets.has_pending(request.group_id, topic.name, partition.partition_index)) {
+      if (has_offset || context.shard.offsets.has_pending(request.group_id, topic.name, partition.partition_index)) {
         records.push_back(offset_tombstone({request.group_id, topic.name, partition.partition_index}));
       }
     }
   }
-  if (!records.empty()) append(turn, std::move(records));
-  reply_after_commit(turn, call, std::move(response));
+  if (!records.empty()) append(context, std::move(records));
+  reply_after_commit(context, call, std::move(response));
 }
 
 }  // namespace moldau::groups

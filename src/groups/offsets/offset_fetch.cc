@@ -52,53 +52,53 @@ const std::optional<CommittedOffset>& visible_offset(const ShardState& shard, co
 }
 
 void fetch_requested(const ShardState& shard, const OffsetFetchGroup& request, bool exists,
-                     OffsetFetchGroupResponse& response, protocol::ResponseBudget::Part& part) {
+                     OffsetFetchGroupResponse& response, protocol::ResponseBudget::Part& budget_part) {
   const std::string& id = request.group.group_id;
   for (const auto& topic : *request.group.topics) {
-    auto& out = response.topics.emplace_back();
-    out.name = topic.name;
-    out.topic_id = topic.topic_id;
+    auto& topic_response = response.topics.emplace_back();
+    topic_response.name = topic.name;
+    topic_response.topic_id = topic.topic_id;
     const TopicOffsetFilter filter(shard, topic.name, topic.topic_id);
-    out.partitions.reserve(topic.partition_indexes.size());
+    topic_response.partitions.reserve(topic.partition_indexes.size());
     for (const int32_t partition : topic.partition_indexes) {
-      if (part.is_full()) return;
+      if (budget_part.is_full()) return;
       const OffsetEntry* entry = exists ? shard.offsets.find(id, topic.name, partition) : nullptr;
       const CommittedOffset* offset = nullptr;
       if (entry != nullptr && visible_offset(shard, request, *entry)) offset = &*visible_offset(shard, request, *entry);
       // KIP-447: the client must retry until the transaction ends. If it resumed from the older offset and the
       // transaction then committed, records would be processed twice.
       if (request.require_stable && shard.offsets.has_pending(id, topic.name, partition)) {
-        out.partitions.push_back(no_offset(partition, ErrorCode::unstable_offset_commit));
+        topic_response.partitions.push_back(no_offset(partition, ErrorCode::unstable_offset_commit));
       } else if (offset == nullptr || !filter.includes(*offset)) {
-        out.partitions.push_back(no_offset(partition, ErrorCode::none));
+        topic_response.partitions.push_back(no_offset(partition, ErrorCode::none));
       } else {
-        out.partitions.push_back(offset_response(partition, *offset));
+        topic_response.partitions.push_back(offset_response(partition, *offset));
       }
-      part.add(out.partitions.back());
+      budget_part.add(topic_response.partitions.back());
     }
   }
 }
 
 void fetch_all(const ShardState& shard, const OffsetFetchGroup& request, bool exists,
-               OffsetFetchGroupResponse& response, protocol::ResponseBudget::Part& part) {
+               OffsetFetchGroupResponse& response, protocol::ResponseBudget::Part& budget_part) {
   const std::string& id = request.group.group_id;
   const TopicOffsets* topics = exists ? shard.offsets.group_offsets(id) : nullptr;
   if (topics == nullptr) return;
   for (const auto& [topic, partitions] : *topics) {
-    OffsetFetchResponse::OffsetFetchResponseTopics out;
-    out.name = topic;
-    part.add(out);
+    OffsetFetchResponse::OffsetFetchResponseTopics topic_response;
+    topic_response.name = topic;
+    budget_part.add(topic_response);
     const TopicOffsetFilter filter(shard, topic);
     for (const auto& [partition, entry] : partitions) {
-      if (part.is_full()) return;
+      if (budget_part.is_full()) return;
       const auto& offset = visible_offset(shard, request, entry);
       if (!offset || !filter.includes(*offset)) continue;
       const bool is_unstable = request.require_stable && shard.offsets.has_pending(id, topic, partition);
-      out.partitions.push_back(is_unstable ? no_offset(partition, ErrorCode::unstable_offset_commit)
-                                           : offset_response(partition, *offset));
-      part.add(out.partitions.back());
+      topic_response.partitions.push_back(is_unstable ? no_offset(partition, ErrorCode::unstable_offset_commit)
+                                                      : offset_response(partition, *offset));
+      budget_part.add(topic_response.partitions.back());
     }
-    if (!out.partitions.empty()) response.topics.push_back(std::move(out));
+    if (!topic_response.partitions.empty()) response.topics.push_back(std::move(topic_response));
   }
 }
 
@@ -114,31 +114,31 @@ ErrorCode validate(const Group& group, const OffsetFetchGroup& request) {
 
 }  // namespace
 
-void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request) {
-  const Group* group = find_group(turn.shard, request.group.group_id);
+void offset_fetch(EventContext& context, const Call& call, const OffsetFetchGroup& request) {
+  const Group* group = find_group(context.shard, request.group.group_id);
   // Offsets survive a change of group type, so return them even while the group is being recreated for another
   // protocol.
   bool exists = group != nullptr;
-  const bool is_known = exists && (reads_latest(turn.shard, request) || is_visible(*group));
+  const bool is_known = exists && (reads_latest(context.shard, request) || is_visible(*group));
   const ErrorCode error = is_known ? validate(*group, request) : ErrorCode::none;
   if (error == ErrorCode::group_id_not_found)
     exists = false;
   else if (error != ErrorCode::none)
-    return reply(turn, call.token, offset_fetch_error(request.group, call.version, error));
+    return reply(context, call.token, offset_fetch_error(request.group, call.version, error));
   OffsetFetchGroupResponse response;
   response.group_id = request.group.group_id;
-  protocol::ResponseBudget::Part part(call.budget);
+  protocol::ResponseBudget::Part budget_part(call.budget);
   if (request.group.topics) {
-    fetch_requested(turn.shard, request, exists, response, part);
+    fetch_requested(context.shard, request, exists, response, budget_part);
   } else {
-    fetch_all(turn.shard, request, exists, response, part);
+    fetch_all(context.shard, request, exists, response, budget_part);
   }
-  if (const ErrorCode budget_error = part.reserve(); budget_error != ErrorCode::none)
-    return reply(turn, call.token, offset_fetch_error(request.group, call.version, budget_error));
-  if (waits_for_latest(turn.shard, request)) {
-    reply_after_commit(turn, call, std::move(response));
+  if (const ErrorCode budget_error = budget_part.reserve(); budget_error != ErrorCode::none)
+    return reply(context, call.token, offset_fetch_error(request.group, call.version, budget_error));
+  if (waits_for_latest(context.shard, request)) {
+    reply_after_commit(context, call, std::move(response));
   } else {
-    reply(turn, call.token, std::move(response));
+    reply(context, call.token, std::move(response));
   }
 }
 

@@ -15,7 +15,7 @@ using protocol::TxnOffsetCommitResponse;
 
 // Like Kafka, this accepts commits during a rebalance: the offsets must commit atomically with the transaction's
 // records.
-ErrorCode validate(Turn& turn, const Group* group, const TxnOffsetCommitRequest& request, int16_t version) {
+ErrorCode validate(EventContext& context, const Group* group, const TxnOffsetCommitRequest& request, int16_t version) {
   // Versions before 6 report both STALE_MEMBER_EPOCH and an unknown group as ILLEGAL_GENERATION.
   const bool has_precise_errors = version >= 6;  // KIP-1319
   const auto for_version = [&](ErrorCode error) {
@@ -42,7 +42,7 @@ ErrorCode validate(Turn& turn, const Group* group, const TxnOffsetCommitRequest&
         validate_commit(*consumer, {.member_id = request.member_id,
                                     .instance_id = request.group_instance_id,
                                     .epoch = generation,
-                                    .partitions = [&] { return partitions_of(request, *turn.shard.image()); },
+                                    .partitions = [&] { return partitions_of(request, *context.shard.image()); },
                                     .is_transactional = true});
     return for_version(error);
   }
@@ -55,26 +55,26 @@ ErrorCode validate(Turn& turn, const Group* group, const TxnOffsetCommitRequest&
 
 }  // namespace
 
-void txn_offset_commit(Turn& turn, const Call& call, const TransactionalCommit& commit) {
+void txn_offset_commit(EventContext& context, const Call& call, const TransactionalCommit& commit) {
   const TxnOffsetCommitRequest& request = commit.request;
-  const ErrorCode error = validate(turn, find_group(turn.shard, request.group_id), request, call.version);
-  if (error != ErrorCode::none) return reply(turn, call.token, make_error_response(commit, call.version, error));
+  const ErrorCode error = validate(context, find_group(context.shard, request.group_id), request, call.version);
+  if (error != ErrorCode::none) return reply(context, call.token, make_error_response(commit, call.version, error));
 
   TxnOffsetCommitResponse response;
-  std::vector<CoordinatorRecord> records = make_commit_records(turn, request, response);
-  turn.shard.committed_offsets += records.size();
+  std::vector<CoordinatorRecord> records = make_commit_records(context, request, response);
+  context.shard.committed_offsets += records.size();
   if (!records.empty()) {
-    append(turn, std::move(records),
+    append(context, std::move(records),
            TransactionalProducer{.id = ProducerId(request.producer_id),
                                  .epoch = ProducerEpoch(request.producer_epoch),
                                  .verification_guard = commit.verification_guard});
   }
-  reply_after_commit(turn, call, std::move(response));
+  reply_after_commit(context, call, std::move(response));
 }
 
-void end_transaction(Turn& turn, const Call& call, const protocol::TransactionMarker& marker) {
-  append_marker(turn, marker);
-  reply_after_commit(turn, call, MarkerWritten{});
+void end_transaction(EventContext& context, const Call& call, const protocol::TransactionMarker& marker) {
+  append_marker(context, marker);
+  reply_after_commit(context, call, WriteMarkerResult{});
 }
 
 }  // namespace moldau::groups

@@ -60,7 +60,7 @@ TEST(TxnOffsetCommit, failed_append_has_no_effect) {
   const auto partitions = world.take_response<protocol::TxnOffsetCommitResponse>(commit_token).topics[0].partitions;
   EXPECT_EQ(partitions.size(), 3u);
   for (const auto& partition : partitions) EXPECT_EQ(partition.error_code, ErrorCode::invalid_producer_epoch);
-  EXPECT_EQ(world.take_response<MarkerWritten>(marker_token).error_code, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(world.take_response<WriteMarkerResult>(marker_token).error_code, ErrorCode::coordinator_not_available);
   EXPECT_EQ(world.shard().durable_state(), before);
 }
 
@@ -73,7 +73,7 @@ TEST(TxnOffsetCommit, a_marker_takes_effect_once_it_is_committed) {
   EXPECT_FALSE(world.has_response(marker_token));
   EXPECT_EQ(committed(world, "g", "t", 0), -1);
   world.commit();
-  EXPECT_EQ(world.take_response<MarkerWritten>(marker_token).error_code, ErrorCode::none);
+  EXPECT_EQ(world.take_response<WriteMarkerResult>(marker_token).error_code, ErrorCode::none);
   EXPECT_EQ(committed(world, "g", "t", 0), 5);
 }
 

@@ -13,23 +13,23 @@ namespace {
 using protocol::ShareGroupDescribeResponse;
 using DescribedShareGroup = ShareGroupDescribeResponse::DescribedGroup;
 
-const ShareGroup* find_share(Turn& turn, const std::string& id) {
-  const Group* group = find_group(turn.shard, id);
+const ShareGroup* find_share(EventContext& context, const std::string& id) {
+  const Group* group = find_group(context.shard, id);
   return group == nullptr || !is_visible(*group) ? nullptr : std::get_if<ShareGroup>(&group->kind);
 }
 
 DescribedShareGroup describe(const std::string& id, const ShareGroup& group, const metadata::MetadataImage& image,
                              protocol::ResponseBudget* budget) {
-  protocol::ResponseBudget::Part part(budget);
+  protocol::ResponseBudget::Part budget_part(budget);
   DescribedShareGroup description;
   description.group_id = id;
   description.group_state = state_name(group);
   description.group_epoch = group.epoch;
   description.assignment_epoch = group.target_epoch;
   description.assignor_name = "simple";
-  part.add(description);
+  budget_part.add(description);
   for (const auto& [member_id, member] : group.members) {
-    if (part.is_full()) break;
+    if (budget_part.is_full()) break;
     auto& entry = description.members.emplace_back();
     entry.member_id = member_id;
     entry.rack_id = member->rack_id;
@@ -45,42 +45,44 @@ DescribedShareGroup describe(const std::string& id, const ShareGroup& group, con
       assigned.topic_name = topic->name;
       assigned.partitions = partitions;
     }
-    part.add(entry);
+    budget_part.add(entry);
   }
-  return part.finish(std::move(description));
+  return budget_part.finish(std::move(description));
 }
 
 }  // namespace
 
-void describe_share_groups(Turn& turn, const Call& call, const protocol::ShareGroupDescribeRequest& request) {
-  turn.shard.topics.update(turn.shard.image());
+void describe_share_groups(EventContext& context, const Call& call,
+                           const protocol::ShareGroupDescribeRequest& request) {
+  context.shard.topics.update(context.shard.image());
   ShareGroupDescribeResponse response;
   for (const std::string& id : request.group_ids) {
-    if (const ShareGroup* share = find_share(turn, id)) {
-      response.groups.push_back(describe(id, *share, turn.shard.topics.image(), call.budget));
+    if (const ShareGroup* share = find_share(context, id)) {
+      response.groups.push_back(describe(id, *share, context.shard.topics.image(), call.budget));
       continue;
     }
     auto& missing = response.groups.emplace_back();
     missing.group_id = id;
     missing.error_code = ErrorCode::group_id_not_found;
-    const Group* other = find_group(turn.shard, id);
+    const Group* other = find_group(context.shard, id);
     missing.error_message = other != nullptr && is_visible(*other) ? fmt::format("Group {} is not a share group.", id)
                                                                    : fmt::format("Group {} not found.", id);
   }
-  reply_after_commit(turn, call, std::move(response));
+  reply_after_commit(context, call, std::move(response));
 }
 
-void share_group_topics(Turn& turn, const Call& call, const ShareGroupTopicsRequest& request) {
-  const Group* group = find_group(turn.shard, request.group);
+void share_group_topics(EventContext& context, const Call& call, const ShareGroupTopicsRequest& request) {
+  const Group* group = find_group(context.shard, request.group);
   const auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind);
   const bool has_changes = !request.add.empty() || !request.remove.empty();
   const bool creates_group = group == nullptr && !request.add.empty();
   if (share == nullptr && !creates_group)
-    return reply(turn, call.token, ShareGroupTopicsResponse{.error_code = ErrorCode::group_id_not_found, .topics = {}});
+    return reply(context, call.token,
+                 ShareGroupTopicsResponse{.error_code = ErrorCode::group_id_not_found, .topics = {}});
   const ShareGroup before = share == nullptr ? ShareGroup{} : *share;
   if (has_changes && !before.members.empty())
-    return reply(turn, call.token, ShareGroupTopicsResponse{.error_code = ErrorCode::non_empty_group, .topics = {}});
-  if (!has_changes) return reply_after_commit(turn, call, ShareGroupTopicsResponse{.topics = before.initialized});
+    return reply(context, call.token, ShareGroupTopicsResponse{.error_code = ErrorCode::non_empty_group, .topics = {}});
+  if (!has_changes) return reply_after_commit(context, call, ShareGroupTopicsResponse{.topics = before.initialized});
   ShareGroupTopicMap topics = before.initialized;
   for (const Uuid& id : request.remove) topics.erase(id);
   for (const auto& [id, added] : request.add) {
@@ -93,7 +95,7 @@ void share_group_topics(Turn& turn, const Call& call, const ShareGroupTopicsRequ
   ShareGroupChange change(request.group, before);
   if (creates_group) change.write_epoch(1, 0);
   change.write_initialized(topics);
-  InFlightAppend& in_flight = append_group(turn, request.group, change.take_records(), change.group());
+  InFlightAppend& in_flight = append_group(context, request.group, change.take_records(), change.group());
   in_flight.replies.push_back({{call.token, ShareGroupTopicsResponse{.topics = std::move(topics)}}, call.version});
 }
 

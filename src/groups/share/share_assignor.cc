@@ -9,15 +9,15 @@ namespace {
 using AssignablePartition = std::pair<Uuid, int32_t>;  // topic id and partition index
 
 // Distributes a set of partitions among members that subscribe to all of them.
-class Pool {
+class PartitionPool {
  public:
-  Pool(std::vector<AssignablePartition> pool_partitions, std::vector<size_t> members)
+  PartitionPool(std::vector<AssignablePartition> pool_partitions, std::vector<size_t> members)
       : partitions_(std::move(pool_partitions)), members_(std::move(members)) {
     if (partitions_.empty() || members_.empty()) return;
     members_per_partition_ = (members_.size() + partitions_.size() - 1) / partitions_.size();
     const size_t total = members_per_partition_ * partitions_.size();
     min_quota_ = total / members_.size();
-    extra_ = total % members_.size();
+    extra_partitions_ = total % members_.size();
   }
 
   void distribute(const std::vector<SubscribedMember>& all_members,
@@ -27,10 +27,10 @@ class Pool {
     std::map<size_t, std::set<AssignablePartition>> assigned;
     const auto has_capacity = [&](size_t member) {
       const size_t count = assigned[member].size();
-      return count < min_quota_ || (count == min_quota_ && extra_ > 0);
+      return count < min_quota_ || (count == min_quota_ && extra_partitions_ > 0);
     };
     const auto assign = [&](size_t member, const AssignablePartition& partition) {
-      if (assigned[member].size() == min_quota_) --extra_;
+      if (assigned[member].size() == min_quota_) --extra_partitions_;
       assigned[member].insert(partition);
       ++member_counts[partition];
     };
@@ -64,13 +64,14 @@ class Pool {
   std::vector<AssignablePartition> partitions_;
   std::vector<size_t> members_;
   size_t members_per_partition_ = 0;
-  size_t min_quota_ = 0;  // minimum partitions per member
-  size_t extra_ = 0;      // number of members that get one extra partition
+  size_t min_quota_ = 0;         // minimum partitions per member
+  size_t extra_partitions_ = 0;  // number of members that get one extra partition
 };
 
 }  // namespace
 
-std::vector<PartitionsPtr> assign_shared(const std::vector<SubscribedMember>& members, const Partitions& partitions) {
+std::vector<PartitionsPtr> assign_share_partitions(const std::vector<SubscribedMember>& members,
+                                                   const Partitions& partitions) {
   // Topics with the same subscribers are assigned together, so that a member does not need a partition of every topic.
   std::map<std::vector<size_t>, std::vector<AssignablePartition>> pools;
   for (const auto& [topic, indexes] : partitions) {
@@ -81,7 +82,7 @@ std::vector<PartitionsPtr> assign_shared(const std::vector<SubscribedMember>& me
   }
   std::vector<std::set<AssignablePartition>> assigned(members.size());
   for (const auto& [subscribers, pool_partitions] : pools)
-    Pool(pool_partitions, subscribers).distribute(members, assigned);
+    PartitionPool(pool_partitions, subscribers).distribute(members, assigned);
   std::vector<PartitionsPtr> result;
   for (size_t i = 0; i < members.size(); ++i) {
     Partitions assignment;

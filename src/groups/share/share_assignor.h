@@ -11,7 +11,7 @@ namespace moldau::groups {
 
 // `partitions` holds the sorted assignable partitions of every subscribed topic. Returns each member's assignment, in
 // input order.
-[[nodiscard]] std::vector<PartitionsPtr> assign_shared(const std::vector<SubscribedMember>& members,
-                                                       const Partitions& partitions);
+[[nodiscard]] std::vector<PartitionsPtr> assign_share_partitions(const std::vector<SubscribedMember>& members,
+                                                                 const Partitions& partitions);
 
 }  // namespace moldau::groups

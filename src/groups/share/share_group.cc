@@ -96,20 +96,20 @@ PartitionsPtr ShareGroup::target_of(std::string_view member_id) const {
 std::string_view state_name(const ShareGroup& group) { return group.members.empty() ? "Empty" : "Stable"; }
 
 void apply(ShareGroup& group, const ShareGroupRecord& record) {
-  if (record.value) return std::visit(ShareRecordApplier{group, record.part}, *record.value);
+  if (record.value) return std::visit(ShareRecordApplier{group, record.subkey}, *record.value);
   switch (record.type) {
     case ShareGroupMemberMetadataValue::record_type:
-      group.members.erase(record.part);
+      group.members.erase(record.subkey);
       break;
     case ShareGroupTargetAssignmentMetadataValue::record_type:
       group.target_epoch = -1;
       group.target_computed_ms = 0;
       break;
     case ShareGroupTargetAssignmentMemberValue::record_type:
-      group.target.erase(record.part);
+      group.target.erase(record.subkey);
       break;
     case ShareGroupCurrentMemberAssignmentValue::record_type:
-      if (const ShareMemberPtr existing = group.find(record.part)) {
+      if (const ShareMemberPtr existing = group.find(record.subkey)) {
         ShareMember member = *existing;
         member.epoch = member.previous_epoch = -1;
         member.assigned = std::make_shared<const Partitions>();
@@ -168,11 +168,11 @@ void ShareGroupChange::write_target_epoch(int32_t epoch, int64_t computed_ms) {
 
 void ShareGroupChange::write_initialized(const ShareGroupTopicMap& topics) {
   ShareGroupStatePartitionMetadataValue value;
-  for (const auto& [topic_id, shared] : topics) {
+  for (const auto& [topic_id, share_topic] : topics) {
     auto& topic = value.initialized_topics.emplace_back();
     topic.topic_id = topic_id;
-    topic.topic_name = shared.name;
-    topic.partitions = shared.partitions;
+    topic.topic_name = share_topic.name;
+    topic.partitions = share_topic.partitions;
   }
   write({value.record_type, "", std::move(value)});
 }

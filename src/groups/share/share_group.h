@@ -66,16 +66,16 @@ struct ShareGroupRecord {
       std::variant<protocol::ShareGroupMetadataValue, protocol::ShareGroupMemberMetadataValue,
                    protocol::ShareGroupTargetAssignmentMetadataValue, protocol::ShareGroupTargetAssignmentMemberValue,
                    protocol::ShareGroupCurrentMemberAssignmentValue, protocol::ShareGroupStatePartitionMetadataValue>;
-  static constexpr std::array types_with_part = {protocol::ShareGroupMemberMetadataValue::record_type,
-                                                 protocol::ShareGroupTargetAssignmentMemberValue::record_type,
-                                                 protocol::ShareGroupCurrentMemberAssignmentValue::record_type};
+  static constexpr std::array types_with_subkey = {protocol::ShareGroupMemberMetadataValue::record_type,
+                                                   protocol::ShareGroupTargetAssignmentMemberValue::record_type,
+                                                   protocol::ShareGroupCurrentMemberAssignmentValue::record_type};
   int16_t type = 0;
-  std::string part;            // the member id; empty for group-level records
+  std::string subkey;          // the member id; empty for group-level records
   std::optional<Value> value;  // null: tombstone
 };
 
 // A tombstone of this record type deletes the group, so it is written last.
-inline constexpr int16_t share_group_epoch_record = protocol::ShareGroupMetadataValue::record_type;
+inline constexpr int16_t share_group_metadata_record_type = protocol::ShareGroupMetadataValue::record_type;
 
 // The only function that modifies a group's persisted state, both during loading and at runtime.
 void apply(ShareGroup& group, const ShareGroupRecord& record);

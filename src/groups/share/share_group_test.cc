@@ -24,7 +24,7 @@ struct ShareWorld : TestWorld {
     if (!topics.empty()) request.subscribed_topic_names = std::move(topics);
     const Call call{++last_token, 1, "client", "/127.0.0.1"};
     Output output = shard().step(call, request, now_ms);
-    init_requests = std::exchange(output.initialize, {});
+    init_requests = std::exchange(output.share_states_to_initialize, {});
     handle_output(std::move(output));
     for (const InitializeShareState& init : init_requests)
       if (!is_unresponsive) handle_output(shard().on_initialized(init.group, init.partitions, now_ms));
@@ -117,13 +117,13 @@ TEST(ShareGroup, members_share_partitions) {
   EXPECT_EQ(descriptions[0].group_state, "Stable");
   EXPECT_EQ(descriptions[1].error_message, "Group other not found.");
   ASSERT_THAT(descriptions[0].members, SizeIs(5));
-  std::map<int32_t, int> readers;
+  std::map<int32_t, int> member_counts;
   for (const auto& member : descriptions[0].members) {
     ASSERT_THAT(member.assignment.topic_partitions, SizeIs(1));
-    for (const int32_t partition : member.assignment.topic_partitions[0].partitions) ++readers[partition];
+    for (const int32_t partition : member.assignment.topic_partitions[0].partitions) ++member_counts[partition];
   }
-  EXPECT_EQ(readers[0] + readers[1], 6);
-  EXPECT_EQ(readers[0], 3);
+  EXPECT_EQ(member_counts[0] + member_counts[1], 6);
+  EXPECT_EQ(member_counts[0], 3);
   EXPECT_EQ(descriptions[1].error_code, ErrorCode::group_id_not_found);
 }
 
@@ -145,13 +145,13 @@ TEST(ShareGroup, removes_members_on_leave_or_session_timeout) {
   (void)world.heartbeat("b", 0, {"t"});
   EXPECT_EQ(world.heartbeat("a", -1).error_code, ErrorCode::none);
   EXPECT_EQ(world.heartbeat("a", -1).error_code, ErrorCode::unknown_member_id);
-  protocol::DeleteGroupsRequest remove;
-  remove.groups_names = {"g"};
-  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code,
+  protocol::DeleteGroupsRequest delete_request;
+  delete_request.groups_names = {"g"};
+  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(delete_request, 2).results[0].error_code,
             ErrorCode::non_empty_group);
   world.advance(46'000);
   EXPECT_EQ(world.heartbeat("b", 1).error_code, ErrorCode::unknown_member_id);
-  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code, ErrorCode::none);
+  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(delete_request, 2).results[0].error_code, ErrorCode::none);
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
@@ -177,13 +177,13 @@ TEST(ShareAssignor, is_sticky_and_balanced) {
                                         {"b", {}, topics, empty_share_assignment()}};
   Partitions partitions;
   for (int32_t i = 0; i < 7; ++i) partitions[topic].push_back(i);
-  const auto first = assign_shared(members, partitions);
+  const auto first = assign_share_partitions(members, partitions);
   EXPECT_EQ(first[0]->at(topic).size() + first[1]->at(topic).size(), 7U);
   members[0].current = first[0];
   members[1].current = first[1];
-  EXPECT_EQ(assign_shared(members, partitions), first);
+  EXPECT_EQ(assign_share_partitions(members, partitions), first);
   members.push_back({"c", {}, topics, empty_share_assignment()});
-  const auto second = assign_shared(members, partitions);
+  const auto second = assign_share_partitions(members, partitions);
   for (const PartitionsPtr& assignment : second) EXPECT_GE(assignment->at(topic).size(), 2U);
   for (const int32_t kept : second[0]->at(topic)) EXPECT_THAT(first[0]->at(topic), testing::Contains(kept));
 }
@@ -197,13 +197,13 @@ TEST(ShareAssignor, assigns_every_member_a_subscribed_partition) {
     for (size_t i = 0; i < count; ++i)
       members.push_back({std::to_string(i), {}, i % 3 == 0 ? both : orders_only, empty_share_assignment()});
     const Partitions partitions{{orders, {0, 1, 2, 3}}, {clicks, {0, 1}}};
-    std::map<std::pair<Uuid, int32_t>, int> readers;
-    for (const PartitionsPtr& assigned : assign_shared(members, partitions)) {
+    std::map<std::pair<Uuid, int32_t>, int> member_counts;
+    for (const PartitionsPtr& assigned : assign_share_partitions(members, partitions)) {
       EXPECT_TRUE(count > 4 ? assigned->contains(orders) : true) << count;
       for (const auto& [topic, indexes] : *assigned)
-        for (const int32_t index : indexes) ++readers[{topic, index}];
+        for (const int32_t index : indexes) ++member_counts[{topic, index}];
     }
-    EXPECT_EQ(readers.size(), 6U) << count;
+    EXPECT_EQ(member_counts.size(), 6U) << count;
   }
 }
 

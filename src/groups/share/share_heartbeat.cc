@@ -29,14 +29,15 @@ std::unexpected<GroupError> reject_member(ErrorCode error, std::string message) 
   return fail(GroupError{error, std::move(message)});
 }
 
-int32_t setting(const Turn& turn, const std::string& group_id, const std::string& name,
-                const metadata::LimitedSetting& broker_default) {
-  return metadata::group_setting(turn.shard.topics.image(), group_id, "share." + name, broker_default);
+int32_t setting(const EventContext& context, const std::string& group_id, const std::string& name,
+                const metadata::BoundedSetting& broker_default) {
+  return metadata::group_setting(context.shard.topics.image(), group_id, "share." + name, broker_default);
 }
 
-void restart_session(Turn& turn, const std::string& group_id, const std::string& member_id) {
-  const int32_t timeout_ms = setting(turn, group_id, "session.timeout.ms", turn.shard.config.share.session_timeout_ms);
-  turn.shard.deadlines.set({DeadlineKind::session, group_id, member_id}, turn.now_ms + timeout_ms);
+void restart_session(EventContext& context, const std::string& group_id, const std::string& member_id) {
+  const int32_t timeout_ms =
+      setting(context, group_id, "session.timeout.ms", context.shard.config.share.session_timeout_ms);
+  context.shard.deadlines.set({DeadlineKind::session, group_id, member_id}, context.now_ms + timeout_ms);
 }
 
 result<void, GroupError> validate(const ShareGroupHeartbeatRequest& request) {
@@ -52,8 +53,9 @@ result<void, GroupError> validate(const ShareGroupHeartbeatRequest& request) {
   return {};
 }
 
-result<ShareGroup, GroupError> open_share_group(Turn& turn, const ShareGroupHeartbeatRequest& request) {
-  const Group* group = find_group(turn.shard, request.group_id);
+result<ShareGroup, GroupError> find_or_create_share_group(EventContext& context,
+                                                          const ShareGroupHeartbeatRequest& request) {
+  const Group* group = find_group(context.shard, request.group_id);
   if (group == nullptr && request.member_epoch == 0) return ShareGroup{};
   const auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind);
   if (share != nullptr) return *share;
@@ -95,8 +97,8 @@ InitializeShareState make_initialize_request(const ShareGroupChange& change, Par
   return {change.id(), std::move(partitions), std::move(known_topics)};
 }
 
-void update_share_epoch(Turn& turn, ShareGroupChange& change, bool force_bump) {
-  TopicView& topics = turn.shard.topics;
+void update_share_epoch(EventContext& context, ShareGroupChange& change, bool force_bump) {
+  TopicView& topics = context.shard.topics;
   const ShareGroup& group = change.group();
   if (!force_bump && group.checked_topics_version == topics.version()) return;
   std::set<std::string> names;
@@ -104,60 +106,63 @@ void update_share_epoch(Turn& turn, ShareGroupChange& change, bool force_bump) {
   const int64_t hash = topics.hash_of(names);
   if (force_bump || hash != group.metadata_hash) {
     change.write_epoch(group.epoch + 1, hash);
-    ++turn.shard.rebalances;
+    ++context.shard.rebalances;
   }
   change.set_transient_state(topics.version(), group.initializing_until_ms);
 }
 
-void update_share_target(Turn& turn, ShareGroupChange& change, const Partitions& partitions) {
+void update_share_target(EventContext& context, ShareGroupChange& change, const Partitions& partitions) {
   const ShareGroup& group = change.group();
-  if (group.target_epoch >= group.epoch || !turn.may_assign()) return;
-  const int64_t age_ms = turn.now_ms - group.target_computed_ms;
+  if (group.target_epoch >= group.epoch || !context.may_assign()) return;
+  const int64_t age_ms = context.now_ms - group.target_computed_ms;
   const int32_t interval_ms =
-      setting(turn, change.id(), "assignment.interval.ms", turn.shard.config.share.assignment_interval_ms);
+      setting(context, change.id(), "assignment.interval.ms", context.shard.config.share.assignment_interval_ms);
   if (age_ms >= 0 && age_ms < interval_ms) return;
   std::vector<SubscribedMember> members;
   for (const auto& [id, member] : group.members) {
-    const std::set<Uuid> ids = turn.shard.topics.ids_of(member->topics);
+    const std::set<Uuid> ids = context.shard.topics.ids_of(member->topics);
     members.push_back(
         {id, std::nullopt, std::make_shared<const std::vector<Uuid>>(ids.begin(), ids.end()), group.target_of(id)});
   }
-  const std::vector<PartitionsPtr> assigned = assign_shared(members, filter_initialized(group, partitions, true));
+  const std::vector<PartitionsPtr> assigned =
+      assign_share_partitions(members, filter_initialized(group, partitions, true));
   for (size_t i = 0; i < members.size(); ++i)
     if (assigned[i] != members[i].current) change.write_target(members[i].id, *assigned[i]);
-  change.write_target_epoch(group.epoch, turn.now_ms);
+  change.write_target_epoch(group.epoch, context.now_ms);
   log_info("share group {}: assigned partitions to {} members for epoch {}", change.id(), members.size(), group.epoch);
 }
 
-InFlightAppend* commit_share(Turn& turn, ShareGroupChange change) {
+InFlightAppend* append_share_change(EventContext& context, ShareGroupChange change) {
   if (!change.is_empty()) {
     std::vector<CoordinatorRecord> records = change.take_records();
-    return &append_group(turn, change.id(), std::move(records), change.group());
+    return &append_group(context, change.id(), std::move(records), change.group());
   }
-  Group* group = find_group(turn.shard, change.id());
+  Group* group = find_group(context.shard, change.id());
   if (auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind)) *share = change.group();
   return nullptr;
 }
 
-void reply_after(Turn& turn, const Call& call, InFlightAppend* in_flight, ShareGroupHeartbeatResponse response) {
-  if (in_flight == nullptr) return reply_after_commit(turn, call, std::move(response));
+void reply_after_append(EventContext& context, const Call& call, InFlightAppend* in_flight,
+                        ShareGroupHeartbeatResponse response) {
+  if (in_flight == nullptr) return reply_after_commit(context, call, std::move(response));
   in_flight->replies.push_back({{call.token, std::move(response)}, call.version});
 }
 
-InFlightAppend* remove_share_member(Turn& turn, const std::string& group_id, const ShareGroup& group,
+InFlightAppend* remove_share_member(EventContext& context, const std::string& group_id, const ShareGroup& group,
                                     const std::string& member_id) {
-  turn.shard.topics.update(turn.shard.image());
-  turn.shard.deadlines.cancel_member(group_id, member_id);
+  context.shard.topics.update(context.shard.image());
+  context.shard.deadlines.cancel_member(group_id, member_id);
   ShareGroupChange change(group_id, group);
   change.delete_member(member_id);
-  update_share_epoch(turn, change, true);
-  return commit_share(turn, std::move(change));
+  update_share_epoch(context, change, true);
+  return append_share_change(context, std::move(change));
 }
 
-result<void, GroupError> serve_heartbeat(Turn& turn, const Call& call, const ShareGroupHeartbeatRequest& request) {
+result<void, GroupError> handle_heartbeat(EventContext& context, const Call& call,
+                                          const ShareGroupHeartbeatRequest& request) {
   MOLDAU_CHECK(validate(request));
-  turn.shard.topics.update(turn.shard.image());
-  MOLDAU_TRY(const ShareGroup group, open_share_group(turn, request));
+  context.shard.topics.update(context.shard.image());
+  MOLDAU_TRY(const ShareGroup group, find_or_create_share_group(context, request));
   const ShareMemberPtr existing = group.find(request.member_id);
   if (existing == nullptr && request.member_epoch != 0)
     return reject_member(ErrorCode::unknown_member_id,
@@ -167,7 +172,8 @@ result<void, GroupError> serve_heartbeat(Turn& turn, const Call& call, const Sha
   if (request.member_epoch == leave_epoch) {
     log_info("share group {}: member {} left", request.group_id, request.member_id);
     response.member_epoch = leave_epoch;
-    reply_after(turn, call, remove_share_member(turn, request.group_id, group, request.member_id), std::move(response));
+    reply_after_append(context, call, remove_share_member(context, request.group_id, group, request.member_id),
+                       std::move(response));
     return {};
   }
   // Also accept the previous epoch, because the response that carried the current epoch may have been lost.
@@ -179,10 +185,10 @@ result<void, GroupError> serve_heartbeat(Turn& turn, const Call& call, const Sha
                     "coordinator ({}). The member must rejoin.",
                     request.member_epoch > existing->epoch ? "greater" : "smaller", request.member_epoch,
                     existing->epoch));
-  if (existing == nullptr && std::cmp_greater_equal(group.members.size(), turn.shard.config.share.max_size))
+  if (existing == nullptr && std::cmp_greater_equal(group.members.size(), context.shard.config.share.max_size))
     return reject_member(ErrorCode::group_max_size_reached,
                          fmt::format("The share group has reached its maximum capacity of {} members.",
-                                     turn.shard.config.share.max_size));
+                                     context.shard.config.share.max_size));
 
   ShareMember member = existing == nullptr ? ShareMember{.id = request.member_id} : *existing;
   const std::vector<std::string> previous_topics = member.topics;
@@ -191,26 +197,26 @@ result<void, GroupError> serve_heartbeat(Turn& turn, const Call& call, const Sha
   member.client_id = call.client_id;
   member.client_host = call.client_host;
   ShareGroupChange change(request.group_id, group);
-  const bool is_same = existing != nullptr && member.rack_id == existing->rack_id &&
-                       member.topics == existing->topics && member.client_id == existing->client_id &&
-                       member.client_host == existing->client_host;
-  if (!is_same) change.write_member(member);
-  update_share_epoch(turn, change, existing == nullptr || member.topics != previous_topics);
+  const bool is_metadata_unchanged = existing != nullptr && member.rack_id == existing->rack_id &&
+                                     member.topics == existing->topics && member.client_id == existing->client_id &&
+                                     member.client_host == existing->client_host;
+  if (!is_metadata_unchanged) change.write_member(member);
+  update_share_epoch(context, change, existing == nullptr || member.topics != previous_topics);
 
-  const Partitions partitions = subscribed_partitions(change.group(), turn.shard.topics);
-  Partitions missing = filter_initialized(change.group(), partitions, false);
-  const bool is_waiting = !missing.empty();
-  if (is_waiting && turn.memory_alarm < AlarmLevel::no_new_members &&
-      turn.now_ms >= change.group().initializing_until_ms) {
-    change.set_transient_state(change.group().checked_topics_version, turn.now_ms + initialize_timeout_ms);
-    turn.output.initialize.push_back(make_initialize_request(change, std::move(missing)));
+  const Partitions partitions = subscribed_partitions(change.group(), context.shard.topics);
+  Partitions uninitialized = filter_initialized(change.group(), partitions, false);
+  const bool awaits_initialization = !uninitialized.empty();
+  if (awaits_initialization && context.memory_alarm < AlarmLevel::no_new_members &&
+      context.now_ms >= change.group().initializing_until_ms) {
+    change.set_transient_state(change.group().checked_topics_version, context.now_ms + initialize_timeout_ms);
+    context.output.share_states_to_initialize.push_back(make_initialize_request(change, std::move(uninitialized)));
   }
-  update_share_target(turn, change, partitions);
+  update_share_target(context, change, partitions);
   PartitionsPtr target = change.group().target_of(member.id);
   const int32_t target_epoch = change.group().target_epoch;
   if (target_epoch < change.group().epoch) {  // a stale target may include deleted or unsubscribed topics
     Partitions remaining = *target;
-    const std::set<Uuid> subscribed = turn.shard.topics.ids_of(member.topics);
+    const std::set<Uuid> subscribed = context.shard.topics.ids_of(member.topics);
     std::erase_if(remaining, [&](const auto& topic) { return !subscribed.contains(topic.first); });
     target = std::make_shared<const Partitions>(std::move(remaining));
   }
@@ -222,12 +228,12 @@ result<void, GroupError> serve_heartbeat(Turn& turn, const Call& call, const Sha
     change.write_assignment(member);
   }
   if (existing == nullptr) log_info("share group {}: member {} joined", request.group_id, member.id);
-  restart_session(turn, request.group_id, member.id);
+  restart_session(context, request.group_id, member.id);
 
   response.member_epoch = member.epoch;
   response.heartbeat_interval_ms =
-      setting(turn, request.group_id, "heartbeat.interval.ms", turn.shard.config.share.heartbeat_interval_ms);
-  if (is_waiting || change.group().epoch > target_epoch)
+      setting(context, request.group_id, "heartbeat.interval.ms", context.shard.config.share.heartbeat_interval_ms);
+  if (awaits_initialization || change.group().epoch > target_epoch)
     response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, fast_heartbeat_interval_ms);
   const bool has_missed_response = existing != nullptr && request.member_epoch != existing->epoch;
   if (assignment_changed || request.subscribed_topic_names || has_missed_response) {
@@ -238,44 +244,44 @@ result<void, GroupError> serve_heartbeat(Turn& turn, const Call& call, const Sha
       topic.partitions = assigned;
     }
   }
-  reply_after(turn, call, commit_share(turn, std::move(change)), std::move(response));
+  reply_after_append(context, call, append_share_change(context, std::move(change)), std::move(response));
   return {};
 }
 
 }  // namespace
 
-void share_heartbeat(Turn& turn, const Call& call, const ShareGroupHeartbeatRequest& request) {
-  const auto status = serve_heartbeat(turn, call, request);
+void share_heartbeat(EventContext& context, const Call& call, const ShareGroupHeartbeatRequest& request) {
+  const auto status = handle_heartbeat(context, call, request);
   if (status) return;
   ShareGroupHeartbeatResponse response;
   response.error_code = status.error().error;
   response.error_message = status.error().message;
-  reply(turn, call.token, std::move(response));
+  reply(context, call.token, std::move(response));
 }
 
-void restart_share_sessions(Turn& turn, const std::string& group_id, const ShareGroup& group) {
-  turn.shard.topics.update(turn.shard.image());
-  for (const auto& [id, member] : group.members) restart_session(turn, group_id, id);
+void restart_share_sessions(EventContext& context, const std::string& group_id, const ShareGroup& group) {
+  context.shard.topics.update(context.shard.image());
+  for (const auto& [id, member] : group.members) restart_session(context, group_id, id);
 }
 
-void share_session_expired(Turn& turn, const std::string& group_id, const std::string& member_id) {
-  const Group* group = find_group(turn.shard, group_id);
+void on_share_session_timeout(EventContext& context, const std::string& group_id, const std::string& member_id) {
+  const Group* group = find_group(context.shard, group_id);
   const auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind);
   if (share == nullptr || share->find(member_id) == nullptr) return;
   log_info("share group {}: removed member {}: it sent no heartbeat within its session timeout", group_id, member_id);
-  remove_share_member(turn, group_id, *share, member_id);
+  remove_share_member(context, group_id, *share, member_id);
 }
 
-void on_share_state_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions) {
-  const Group* group = find_group(turn.shard, group_id);
+void on_share_state_initialized(EventContext& context, const std::string& group_id, const Partitions& partitions) {
+  const Group* group = find_group(context.shard, group_id);
   const auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind);
   if (share == nullptr) return;
-  turn.shard.topics.update(turn.shard.image());
+  context.shard.topics.update(context.shard.image());
   ShareGroupChange change(group_id, *share);
   change.set_transient_state(share->checked_topics_version, 0);
   ShareGroupTopicMap topics = share->initialized;
   for (const auto& [topic_id, added] : partitions) {
-    const metadata::Topic* topic = turn.shard.topics.image().find_topic(topic_id);
+    const metadata::Topic* topic = context.shard.topics.image().find_topic(topic_id);
     if (topic == nullptr) continue;
     const ShareGroupTopic* existing = topics.find(topic_id);
     // Record a new topic only when all its partitions are initialized. Otherwise the remaining partitions would be
@@ -293,7 +299,7 @@ void on_share_state_initialized(Turn& turn, const std::string& group_id, const P
     if (share->target_epoch >= share->epoch) change.write_epoch(share->epoch + 1, share->metadata_hash);
     change.write_target_epoch(share->target_epoch, 0);  // bypass the assignment interval
   }
-  commit_share(turn, std::move(change));
+  append_share_change(context, std::move(change));
 }
 
 }  // namespace moldau::groups

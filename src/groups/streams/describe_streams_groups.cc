@@ -17,13 +17,14 @@ constexpr int8_t description_not_requested = 0;
 constexpr int8_t description_not_stored = 1;
 
 StreamsGroupDescribeResponse::TopicInfo describe_topology_topic(const Topology::TopicInfo& topic,
-                                                                const TopologyPlan* plan) {
+                                                                const ConfiguredTopology* configured) {
   StreamsGroupDescribeResponse::TopicInfo description;
   description.name = topic.name;
   description.partitions = topic.partitions;
-  if (plan != nullptr)
-    if (const auto planned = plan->internal_topics.find(topic.name); planned != plan->internal_topics.end())
-      description.partitions = planned->second;
+  if (configured != nullptr)
+    if (const auto internal_topic = configured->internal_topics.find(topic.name);
+        internal_topic != configured->internal_topics.end())
+      description.partitions = internal_topic->second;
   description.replication_factor = topic.replication_factor;
   for (const auto& config : topic.topic_configs) {
     auto& entry = description.topic_configs.emplace_back();
@@ -43,7 +44,10 @@ Topics sorted(Topics topics) {
 }
 
 StreamsGroupDescribeResponse::Topology describe_topology(const StreamsGroup& group) {
-  const TopologyPlan* plan = group.plan == nullptr || group.plan->problem ? nullptr : group.plan.get();
+  const ConfiguredTopology* configured =
+      group.configured_topology == nullptr || group.configured_topology->configuration_error
+          ? nullptr
+          : group.configured_topology.get();
   StreamsGroupDescribeResponse::Topology topology;
   topology.epoch = group.topology->epoch;
   topology.subtopologies.emplace();
@@ -53,16 +57,16 @@ StreamsGroupDescribeResponse::Topology describe_topology(const StreamsGroup& gro
     description.source_topics = sorted(subtopology.source_topics);
     description.repartition_sink_topics = sorted(subtopology.repartition_sink_topics);
     for (const auto& topic : sorted(subtopology.state_changelog_topics))
-      description.state_changelog_topics.push_back(describe_topology_topic(topic, plan));
+      description.state_changelog_topics.push_back(describe_topology_topic(topic, configured));
     for (const auto& topic : sorted(subtopology.repartition_source_topics))
-      description.repartition_source_topics.push_back(describe_topology_topic(topic, plan));
+      description.repartition_source_topics.push_back(describe_topology_topic(topic, configured));
   }
   std::ranges::sort(*topology.subtopologies, {}, [](const auto& subtopology) { return subtopology.subtopology_id; });
   return topology;
 }
 
-template <class Held>
-StreamsGroupDescribeResponse::Assignment describe_tasks(const Held& tasks) {
+template <class TaskSets>
+StreamsGroupDescribeResponse::Assignment describe_tasks(const TaskSets& tasks) {
   StreamsGroupDescribeResponse::Assignment assignment;
   put_tasks(assignment.active_tasks, tasks.active);
   put_tasks(assignment.standby_tasks, tasks.standby);
@@ -81,17 +85,17 @@ void put_offsets(std::vector<StreamsGroupDescribeResponse::TaskOffset>& entries,
 }
 
 DescribedStreamsGroup describe(const std::string& id, const StreamsGroup& group, protocol::ResponseBudget* budget) {
-  protocol::ResponseBudget::Part part(budget);
+  protocol::ResponseBudget::Part budget_part(budget);
   DescribedStreamsGroup description;
   description.group_id = id;
   description.group_state = state_name(group);
   description.group_epoch = group.epoch;
   description.assignment_epoch = group.target_epoch;
   description.assignor_name = "sticky";
-  if (group.topology != nullptr && !part.is_full()) description.topology = describe_topology(group);
-  part.add(description);
+  if (group.topology != nullptr && !budget_part.is_full()) description.topology = describe_topology(group);
+  budget_part.add(description);
   for (const auto& [member_id, member] : group.members) {
-    if (part.is_full()) break;
+    if (budget_part.is_full()) break;
     auto& entry = description.members.emplace_back();
     entry.member_id = member_id;
     entry.member_epoch = member->epoch;
@@ -112,15 +116,15 @@ DescribedStreamsGroup describe(const std::string& id, const StreamsGroup& group,
       tag.key = key;
       tag.value = value;
     }
-    if (const TaskOffsetsPtr* offsets = group.offsets.find(member_id)) {
+    if (const TaskOffsetsPtr* offsets = group.task_offsets.find(member_id)) {
       put_offsets(entry.task_offsets, (*offsets)->offsets);
       put_offsets(entry.task_end_offsets, (*offsets)->end_offsets);
     }
     entry.assignment = describe_tasks(member->assigned);
     entry.target_assignment = describe_tasks(*group.target_of(member_id));
-    part.add(entry);
+    budget_part.add(entry);
   }
-  return part.finish(std::move(description));
+  return budget_part.finish(std::move(description));
 }
 
 DescribedStreamsGroup missing_streams_group(const std::string& id, bool exists) {
@@ -134,10 +138,11 @@ DescribedStreamsGroup missing_streams_group(const std::string& id, bool exists) 
 
 }  // namespace
 
-void describe_streams_groups(Turn& turn, const Call& call, const protocol::StreamsGroupDescribeRequest& request) {
+void describe_streams_groups(EventContext& context, const Call& call,
+                             const protocol::StreamsGroupDescribeRequest& request) {
   StreamsGroupDescribeResponse response;
   for (const std::string& id : request.group_ids) {
-    const Group* group = find_group(turn.shard, id);
+    const Group* group = find_group(context.shard, id);
     const bool exists = group != nullptr && is_visible(*group);
     const auto* streams = exists ? std::get_if<StreamsGroup>(&group->kind) : nullptr;
     DescribedStreamsGroup& description = response.groups.emplace_back(
@@ -147,7 +152,7 @@ void describe_streams_groups(Turn& turn, const Call& call, const protocol::Strea
           request.include_topology_description ? description_not_stored : description_not_requested;
   }
   // The description may reflect uncommitted records, so respond only after they are committed.
-  reply_after_commit(turn, call, std::move(response));
+  reply_after_commit(context, call, std::move(response));
 }
 
 }  // namespace moldau::groups

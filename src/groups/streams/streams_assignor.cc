@@ -65,7 +65,7 @@ class StickyAssignment {
       Assignee& assignee = assignees_.emplace_back(member.get(), &process, assignees_.size());
       process.members_by_load.emplace(0, assignee.index);
       for (const auto& [task, epoch] : member->assigned.active) previous_active_[task] = &assignee;
-      record_local_state(assignee, group.offsets.find(id));
+      record_local_state(assignee, group.task_offsets.find(id));
     }
     for (const auto& [id, process] : processes_) ranks_.insert(process.rank());
     for (auto& [task, candidates] : local_states_)
@@ -196,12 +196,12 @@ class StickyAssignment {
 }  // namespace
 
 std::map<std::string, Tasks> assign_tasks(const StreamsGroup& group,
-                                          const std::map<std::string, SubtopologyPlan>& subtopologies,
+                                          const std::map<std::string, ConfiguredSubtopology>& subtopologies,
                                           int32_t standby_replicas) {
   std::vector<TaskId> active;
   std::vector<TaskId> stateful;
   for (const auto& [id, subtopology] : subtopologies)
-    for (int32_t partition = 0; partition < subtopology.tasks; ++partition) {
+    for (int32_t partition = 0; partition < subtopology.task_count; ++partition) {
       active.push_back({id, partition});
       if (subtopology.is_stateful) stateful.push_back({id, partition});
     }

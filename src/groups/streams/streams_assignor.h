@@ -14,8 +14,8 @@
 namespace moldau::groups {
 
 // Returns each member's tasks, keyed by member id.
-[[nodiscard]] std::map<std::string, Tasks> assign_tasks(const StreamsGroup& group,
-                                                        const std::map<std::string, SubtopologyPlan>& subtopologies,
-                                                        int32_t standby_replicas);
+[[nodiscard]] std::map<std::string, Tasks> assign_tasks(
+    const StreamsGroup& group, const std::map<std::string, ConfiguredSubtopology>& subtopologies,
+    int32_t standby_replicas);
 
 }  // namespace moldau::groups

@@ -5,12 +5,12 @@ namespace {
 
 using TopicPartitions = std::vector<protocol::StreamsGroupHeartbeatResponse::TopicPartition>;
 
-TopicPartitions source_partitions_of(const TaskSet& tasks, const TopologyPlan& plan,
+TopicPartitions source_partitions_of(const TaskSet& tasks, const ConfiguredTopology& topology,
                                      const metadata::MetadataImage& image) {
   std::map<std::string, std::vector<int32_t>> partitions;
   for (const TaskId& task : tasks) {
-    const auto subtopology = plan.subtopologies.find(task.subtopology);
-    if (subtopology == plan.subtopologies.end()) continue;
+    const auto subtopology = topology.subtopologies.find(task.subtopology);
+    if (subtopology == topology.subtopologies.end()) continue;
     for (const std::string& name : subtopology->second.sources) {
       const metadata::Topic* topic = image.find_topic(name);
       if (topic != nullptr && std::cmp_less(task.partition, topic->partitions.size()))
@@ -40,8 +40,8 @@ std::vector<EndpointPartitions> partitions_by_endpoint(const StreamsGroup& group
     for (const auto& [task, epoch] : member->assigned.active) active.insert(task);
     TaskSet standby = member->assigned.standby;
     standby.insert(member->assigned.warmup.begin(), member->assigned.warmup.end());
-    entry.active_partitions = source_partitions_of(active, *group.plan, image);
-    entry.standby_partitions = source_partitions_of(standby, *group.plan, image);
+    entry.active_partitions = source_partitions_of(active, *group.configured_topology, image);
+    entry.standby_partitions = source_partitions_of(standby, *group.configured_topology, image);
   }
   return endpoints;
 }

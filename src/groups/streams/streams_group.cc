@@ -49,7 +49,7 @@ void remove_member(StreamsGroup& group, const std::string& id) {
   if (member == nullptr) return;
   const std::string* owner = member->instance_id ? group.static_members.find(*member->instance_id) : nullptr;
   if (owner != nullptr && *owner == id) group.static_members.erase(*member->instance_id);
-  group.offsets.erase(id);
+  group.task_offsets.erase(id);
   group.members.erase(id);
   if (group.members.begin() == group.members.end()) group.shutdown_requested_by.clear();
 }
@@ -111,7 +111,7 @@ struct StreamsRecordApplier {
   }
   void operator()(const StreamsGroupTopologyValue& value) const {
     group.topology = std::make_shared<const Topology>(value);
-    group.plan = nullptr;
+    group.configured_topology = nullptr;
     group.checked_topics_version = 0;
   }
 };
@@ -152,20 +152,20 @@ bool is_subscribed(const StreamsGroup& group, std::string_view topic) {
 }
 
 void apply(StreamsGroup& group, const StreamsGroupRecord& record) {
-  if (record.value) return std::visit(StreamsRecordApplier{group, record.part}, *record.value);
+  if (record.value) return std::visit(StreamsRecordApplier{group, record.subkey}, *record.value);
   switch (record.type) {
     case StreamsGroupMemberMetadataValue::record_type:
-      remove_member(group, record.part);
+      remove_member(group, record.subkey);
       break;
     case StreamsGroupTargetAssignmentMetadataValue::record_type:
       group.target_epoch = -1;
       group.target_computed_ms = 0;
       break;
     case StreamsGroupTargetAssignmentMemberValue::record_type:
-      group.target.erase(record.part);
+      group.target.erase(record.subkey);
       break;
     case StreamsGroupCurrentMemberAssignmentValue::record_type:
-      if (const StreamsMemberPtr existing = group.find(record.part)) {
+      if (const StreamsMemberPtr existing = group.find(record.subkey)) {
         StreamsMember member = *existing;
         member.epoch = member.previous_epoch = -1;
         member.assigned = member.revoking = {};
@@ -174,7 +174,7 @@ void apply(StreamsGroup& group, const StreamsGroupRecord& record) {
       break;
     case StreamsGroupTopologyValue::record_type:
       group.topology = nullptr;
-      group.plan = nullptr;
+      group.configured_topology = nullptr;
       break;
     default:
       break;

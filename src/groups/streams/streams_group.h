@@ -94,12 +94,12 @@ struct StreamsGroup {
   PersistentMap<std::string, TasksPtr> target;             // target assignment by member id
 
   // The following fields are not persisted.
-  uint64_t checked_topics_version = 0;  // TopicView version when the topology was last resolved; 0: never
-  TopologyPlanPtr plan;                 // the topology resolved against topic metadata
-  int64_t first_join_ms = 0;            // when the first member joined; starts the initial rebalance delay
-  std::string shutdown_requested_by;    // the member that requested an application shutdown; empty if none
-  int32_t endpoint_epoch = 0;           // bumped when an endpoint or its tasks change
-  PersistentMap<std::string, TaskOffsetsPtr> offsets;  // reported task offsets by member id
+  uint64_t checked_topics_version = 0;        // TopicView version when the topology was last resolved; 0: never
+  ConfiguredTopologyPtr configured_topology;  // the topology resolved against topic metadata
+  int64_t first_join_ms = 0;                  // when the first member joined; starts the initial rebalance delay
+  std::string shutdown_requested_by;          // the member that requested an application shutdown; empty if none
+  int32_t endpoint_epoch = 0;                 // bumped when an endpoint or its tasks change
+  PersistentMap<std::string, TaskOffsetsPtr> task_offsets;  // reported task offsets by member id
 
   // Null if there is no such member.
   [[nodiscard]] StreamsMemberPtr find(std::string_view member_id) const;
@@ -117,16 +117,16 @@ struct StreamsGroupRecord {
                              protocol::StreamsGroupTargetAssignmentMetadataValue,
                              protocol::StreamsGroupTargetAssignmentMemberValue,
                              protocol::StreamsGroupCurrentMemberAssignmentValue, protocol::StreamsGroupTopologyValue>;
-  static constexpr std::array types_with_part = {protocol::StreamsGroupMemberMetadataValue::record_type,
-                                                 protocol::StreamsGroupTargetAssignmentMemberValue::record_type,
-                                                 protocol::StreamsGroupCurrentMemberAssignmentValue::record_type};
+  static constexpr std::array types_with_subkey = {protocol::StreamsGroupMemberMetadataValue::record_type,
+                                                   protocol::StreamsGroupTargetAssignmentMemberValue::record_type,
+                                                   protocol::StreamsGroupCurrentMemberAssignmentValue::record_type};
   int16_t type = 0;
-  std::string part;            // the member id; empty for group-level records
+  std::string subkey;          // the member id; empty for group-level records
   std::optional<Value> value;  // null: tombstone
 };
 
 // A tombstone of this record type deletes the group. Only the topology tombstone may follow it.
-inline constexpr int16_t streams_group_epoch_record = protocol::StreamsGroupMetadataValue::record_type;
+inline constexpr int16_t streams_group_metadata_record_type = protocol::StreamsGroupMetadataValue::record_type;
 
 // The only function that modifies a group's persisted state, both during loading and at runtime.
 void apply(StreamsGroup& group, const StreamsGroupRecord& record);

@@ -96,7 +96,7 @@ class StreamsScenario {
   // Simulates a crash: held appends are never written, and in-flight requests get no response.
   void restart() {
     is_holding_ = false;
-    world_.release_hold_without_writing();
+    world_.discard_held_appends();
     world_.restart();
     for (Client& client : clients_) client.pending_token = 0;
   }

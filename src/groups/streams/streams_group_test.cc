@@ -226,9 +226,9 @@ TEST(StreamsGroup, writes_tombstones_in_kafka_compatible_order) {
   StreamsClient a{world, "a"};
   a.heartbeat();
   a.leave();
-  protocol::DeleteGroupsRequest remove;
-  remove.groups_names = {"g"};
-  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code, ErrorCode::none);
+  protocol::DeleteGroupsRequest delete_request;
+  delete_request.groups_names = {"g"};
+  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(delete_request, 2).results[0].error_code, ErrorCode::none);
   std::vector<int> tombstone_types;
   for (const LoggedRecord& entry : world.log)
     if (!entry.record.value) tombstone_types.push_back(load_be<int16_t>(entry.record.key.data()));

@@ -61,9 +61,10 @@ result<void, GroupError> validate(const StreamsGroupHeartbeatRequest& request) {
   if (request.member_epoch == static_leave_epoch && !request.instance_id) return invalid("InstanceId can't be null.");
   if (request.member_epoch < static_leave_epoch)
     return invalid(fmt::format("MemberEpoch is {}, but must be greater than or equal to -2.", request.member_epoch));
-  const int kinds = int{request.active_tasks.has_value()} + int{request.standby_tasks.has_value()} +
-                    int{request.warmup_tasks.has_value()};
-  if (kinds != 0 && kinds != 3) return invalid("If one task-type is non-null, all must be non-null.");
+  const int non_null_task_lists = int{request.active_tasks.has_value()} + int{request.standby_tasks.has_value()} +
+                                  int{request.warmup_tasks.has_value()};
+  if (non_null_task_lists != 0 && non_null_task_lists != 3)
+    return invalid("If one task-type is non-null, all must be non-null.");
   if (request.member_epoch != 0 && request.topology) return invalid("Topology can only be provided when (re-)joining.");
   return {};
 }
@@ -74,9 +75,10 @@ std::optional<Tasks> reported_tasks(const StreamsGroupHeartbeatRequest& request)
 }
 
 // Starts a change to the request's group. A joining member may create the group or convert an empty classic group.
-result<StreamsGroupChange, GroupError> open_group(Turn& turn, const StreamsGroupHeartbeatRequest& request) {
+result<StreamsGroupChange, GroupError> begin_group_change(EventContext& context,
+                                                          const StreamsGroupHeartbeatRequest& request) {
   const std::string& id = request.group_id;
-  const Group* group = find_group(turn.shard, id);
+  const Group* group = find_group(context.shard, id);
   const bool is_joining = request.member_epoch == 0;
   if (group == nullptr) {
     if (is_joining) return StreamsGroupChange(id, {});
@@ -201,7 +203,7 @@ result<void, GroupError> update_topology(StreamsGroupChange& change, const Strea
     if (existing == nullptr) return invalid("The group has no topology. The member must rejoin.");
     return {};
   }
-  const Topology topology = stored_topology(*request.topology);
+  const Topology topology = to_stored_topology(*request.topology);
   if (topology.epoch < 0) return invalid("Topology epoch must be non-negative.");
   if (existing == nullptr)
     change.write_topology(topology);
@@ -212,7 +214,7 @@ result<void, GroupError> update_topology(StreamsGroupChange& change, const Strea
 
 // Whether the member missed a response with a new assignment. Kafka does not resend the assignment in this case, which
 // leaves the tasks unprocessed.
-bool has_missed_tasks(const StreamsMember& member, int32_t request_epoch, const std::optional<Tasks>& owned) {
+bool has_missed_assignment(const StreamsMember& member, int32_t request_epoch, const std::optional<Tasks>& owned) {
   if (request_epoch != member.epoch) return true;
   const AssignedTasks& assigned = member.assigned;
   return owned && !(std::ranges::all_of(assigned.active,
@@ -221,16 +223,16 @@ bool has_missed_tasks(const StreamsMember& member, int32_t request_epoch, const 
                     std::ranges::includes(owned->warmup, assigned.warmup));
 }
 
-result<void, GroupError> check_tasks(const TopologyPlan& plan, const std::optional<Tasks>& owned) {
-  if (!owned || plan.problem) return {};
+result<void, GroupError> check_tasks(const ConfiguredTopology& topology, const std::optional<Tasks>& owned) {
+  if (!owned || topology.configuration_error) return {};
   for (const TaskSet* tasks : {&owned->active, &owned->standby, &owned->warmup})
     for (const TaskId& task : *tasks) {
-      const auto subtopology = plan.subtopologies.find(task.subtopology);
-      if (subtopology == plan.subtopologies.end())
+      const auto subtopology = topology.subtopologies.find(task.subtopology);
+      if (subtopology == topology.subtopologies.end())
         return invalid(fmt::format("Subtopology {} does not exist in the topology.", task.subtopology));
-      if (task.partition < 0 || task.partition >= subtopology->second.tasks)
+      if (task.partition < 0 || task.partition >= subtopology->second.task_count)
         return invalid(fmt::format("Task {} for subtopology {} is invalid. Number of tasks for this subtopology: {}",
-                                   task.partition, task.subtopology, subtopology->second.tasks));
+                                   task.partition, task.subtopology, subtopology->second.task_count));
     }
   return {};
 }
@@ -247,7 +249,7 @@ result<std::map<TaskId, int64_t>, GroupError> offsets_in(
 
 result<void, GroupError> record_task_offsets(StreamsGroupChange& change, const StreamsGroupHeartbeatRequest& request) {
   if (!request.task_offsets && !request.task_end_offsets) return {};
-  auto& offsets_by_member = change.transient_state().offsets;
+  auto& offsets_by_member = change.transient_state().task_offsets;
   const TaskOffsetsPtr* before = offsets_by_member.find(request.member_id);
   TaskOffsets offsets = before == nullptr ? TaskOffsets{} : **before;
   if (request.task_offsets) {
@@ -283,7 +285,9 @@ void add_statuses(StreamsGroupHeartbeatResponse& response, const StreamsGroup& g
                fmt::format("The member's topology epoch {} is behind the group's topology epoch {}.",
                            member.topology_epoch, group.topology->epoch));
   if (delay_reason) add_status(response, StreamsStatus::assignment_delayed, *delay_reason);
-  if (group.plan->problem) add_status(response, group.plan->problem->status, group.plan->problem->detail);
+  if (group.configured_topology->configuration_error)
+    add_status(response, group.configured_topology->configuration_error->status,
+               group.configured_topology->configuration_error->detail);
   if (!group.shutdown_requested_by.empty())
     add_status(response, StreamsStatus::shutdown_application,
                fmt::format("Streams group member {} encountered a fatal error and requested a shutdown for the entire "
@@ -297,24 +301,24 @@ void add_statuses(StreamsGroupHeartbeatResponse& response, const StreamsGroup& g
                            tags));
 }
 
-int64_t acceptable_recovery_lag(const Turn& turn, const std::string& group_id) {
-  const int64_t default_lag = turn.shard.config.streams.acceptable_recovery_lag;
-  const std::string text = metadata::group_setting(turn.shard.topics.image(), group_id,
+int64_t acceptable_recovery_lag(const EventContext& context, const std::string& group_id) {
+  const int64_t default_lag = context.shard.config.streams.acceptable_recovery_lag;
+  const std::string text = metadata::group_setting(context.shard.topics.image(), group_id,
                                                    "streams.acceptable.recovery.lag", std::to_string(default_lag));
   return metadata::parse_integer(text, 0, INT64_MAX).value_or(default_lag);
 }
 
-void reply_when_committed(Turn& turn, const Call& call, InFlightAppend* in_flight,
+void reply_when_committed(EventContext& context, const Call& call, InFlightAppend* in_flight,
                           StreamsHeartbeatResult heartbeat_result) {
-  if (in_flight == nullptr) return reply_after_commit(turn, call, std::move(heartbeat_result));
+  if (in_flight == nullptr) return reply_after_commit(context, call, std::move(heartbeat_result));
   in_flight->replies.push_back({{call.token, std::move(heartbeat_result)}, call.version});
 }
 
-result<void, GroupError> leave(Turn& turn, const Call& call, const StreamsGroupHeartbeatRequest& request) {
-  StreamsGroup* group = find_streams(turn.shard, request.group_id);
+result<void, GroupError> leave(EventContext& context, const Call& call, const StreamsGroupHeartbeatRequest& request) {
+  StreamsGroup* group = find_streams(context.shard, request.group_id);
   if (group == nullptr)
     return reject(ErrorCode::group_id_not_found,
-                  find_group(turn.shard, request.group_id) == nullptr
+                  find_group(context.shard, request.group_id) == nullptr
                       ? fmt::format("Group {} not found.", request.group_id)
                       : fmt::format("Group {} is not a streams group.", request.group_id));
   if (request.shutdown_application && group->shutdown_requested_by.empty())
@@ -338,44 +342,45 @@ result<void, GroupError> leave(Turn& turn, const Call& call, const StreamsGroupH
     for (auto& [task, epoch] : leaving_member.assigned.active) epoch = 0;
     StreamsGroupChange change(request.group_id, *group);
     change.write_assignment(leaving_member);
-    in_flight = commit_streams(turn, std::move(change));
+    in_flight = append_streams_change(context, std::move(change));
   } else {
     log_info("streams group {}: member {} left", request.group_id, member->id);
-    in_flight = remove_streams_member(turn, request.group_id, *group, member->id);
+    in_flight = remove_streams_member(context, request.group_id, *group, member->id);
   }
-  reply_when_committed(turn, call, in_flight, std::move(heartbeat_result));
+  reply_when_committed(context, call, in_flight, std::move(heartbeat_result));
   return {};
 }
 
-result<void, GroupError> serve(Turn& turn, const Call& call, const StreamsGroupHeartbeatRequest& request) {
+result<void, GroupError> handle_heartbeat(EventContext& context, const Call& call,
+                                          const StreamsGroupHeartbeatRequest& request) {
   MOLDAU_CHECK(validate(request));
-  turn.shard.topics.update(turn.shard.image());
-  if (request.member_epoch < 0) return leave(turn, call, request);
-  MOLDAU_TRY(StreamsGroupChange change, open_group(turn, request));
-  const metadata::StreamsGroupsConfig& config = turn.shard.config.streams;
+  context.shard.topics.update(context.shard.image());
+  if (request.member_epoch < 0) return leave(context, call, request);
+  MOLDAU_TRY(StreamsGroupChange change, begin_group_change(context, request));
+  const metadata::StreamsGroupsConfig& config = context.shard.config.streams;
   const StreamsGroup& group = change.group();
   const bool is_joining = request.member_epoch == 0;
   const bool is_known = group.find(request.member_id) != nullptr || group.find_static(request.instance_id) != nullptr;
   if (is_joining && !is_known && std::cmp_greater_equal(group.members.size(), config.max_size))
     return reject(ErrorCode::group_max_size_reached,
                   fmt::format("The streams group has reached its maximum capacity of {} members.", config.max_size));
-  if (group.members.empty()) change.transient_state().first_join_ms = turn.now_ms;
+  if (group.members.empty()) change.transient_state().first_join_ms = context.now_ms;
 
   MOLDAU_TRY(const StreamsMember before, find_or_create_member(change, request));
   const StreamsMember after = updated_streams_member(before, request, call);
   const bool is_changed = after != before || group.find(after.id) == nullptr;
   if (is_changed) change.write_member(after);
   MOLDAU_CHECK(update_topology(change, request));
-  MOLDAU_TRY(const int64_t metadata_hash, update_plan(turn, change));
+  MOLDAU_TRY(const int64_t metadata_hash, update_configured_topology(context, change));
   const std::optional<Tasks> owned = reported_tasks(request);
-  MOLDAU_CHECK(check_tasks(*group.plan, owned));
-  if (turn.may_assign()) {
+  MOLDAU_CHECK(check_tasks(*group.configured_topology, owned));
+  if (context.may_assign()) {
     MOLDAU_CHECK(record_task_offsets(change, request));
   }
-  update_streams_epoch(turn, change, is_changed && affects_assignment(before, after), metadata_hash);
-  const std::optional<std::string> delay_reason = update_streams_target(turn, change);
-  MOLDAU_CHECK(reconcile_streams_member(turn, change, after.id, owned));
-  restart_streams_session(turn, request.group_id, after.id);
+  update_streams_epoch(context, change, is_changed && affects_assignment(before, after), metadata_hash);
+  const std::optional<std::string> delay_reason = update_streams_target(context, change);
+  MOLDAU_CHECK(reconcile_streams_member(context, change, after.id, owned));
+  restart_streams_session(context, request.group_id, after.id);
   if (!is_known) log_info("streams group {}: member {} joined", request.group_id, after.id);
   if (request.shutdown_application && group.shutdown_requested_by.empty())
     change.transient_state().shutdown_requested_by = after.id;
@@ -387,13 +392,14 @@ result<void, GroupError> serve(Turn& turn, const Call& call, const StreamsGroupH
   response.member_id = member->id;
   response.member_epoch = member->epoch;
   response.heartbeat_interval_ms =
-      streams_setting(turn, request.group_id, "heartbeat.interval.ms", config.heartbeat_interval_ms);
-  if (delay_reason || !group.plan->missing_topics.empty() || member->state == StreamsMemberState::unreleased_tasks)
+      streams_setting(context, request.group_id, "heartbeat.interval.ms", config.heartbeat_interval_ms);
+  if (delay_reason || !group.configured_topology->missing_topics.empty() ||
+      member->state == StreamsMemberState::unreleased_tasks)
     response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, task_waiting_interval_ms);
   response.task_offset_interval_ms =
-      streams_setting(turn, request.group_id, "task.offset.interval.ms", config.task_offset_interval_ms);
-  response.acceptable_recovery_lag = acceptable_recovery_lag(turn, request.group_id);
-  if (is_joining || assignment_changed || has_missed_tasks(before, request.member_epoch, owned)) {
+      streams_setting(context, request.group_id, "task.offset.interval.ms", config.task_offset_interval_ms);
+  response.acceptable_recovery_lag = acceptable_recovery_lag(context, request.group_id);
+  if (is_joining || assignment_changed || has_missed_assignment(before, request.member_epoch, owned)) {
     put_tasks(response.active_tasks.emplace(), member->assigned.active);
     put_tasks(response.standby_tasks.emplace(), member->assigned.standby);
     put_tasks(response.warmup_tasks.emplace(), member->assigned.warmup);
@@ -402,22 +408,22 @@ result<void, GroupError> serve(Turn& turn, const Call& call, const StreamsGroupH
     ++change.transient_state().endpoint_epoch;
   response.endpoint_information_epoch = group.endpoint_epoch;
   if (group.endpoint_epoch != request.endpoint_information_epoch)
-    response.partitions_by_user_endpoint = partitions_by_endpoint(group, turn.shard.topics.image());
+    response.partitions_by_user_endpoint = partitions_by_endpoint(group, context.shard.topics.image());
   add_statuses(response, group, *member, delay_reason, call.version);
-  heartbeat_result.missing_topics = group.plan->missing_topics;
-  reply_when_committed(turn, call, commit_streams(turn, std::move(change)), std::move(heartbeat_result));
+  heartbeat_result.missing_topics = group.configured_topology->missing_topics;
+  reply_when_committed(context, call, append_streams_change(context, std::move(change)), std::move(heartbeat_result));
   return {};
 }
 
 }  // namespace
 
-void streams_heartbeat(Turn& turn, const Call& call, const StreamsGroupHeartbeatRequest& request) {
-  const auto status = serve(turn, call, request);
+void streams_heartbeat(EventContext& context, const Call& call, const StreamsGroupHeartbeatRequest& request) {
+  const auto status = handle_heartbeat(context, call, request);
   if (status) return;
   StreamsHeartbeatResult heartbeat_result;
   heartbeat_result.response.error_code = status.error().error;
   heartbeat_result.response.error_message = status.error().message;
-  reply(turn, call.token, std::move(heartbeat_result));
+  reply(context, call.token, std::move(heartbeat_result));
 }
 
 }  // namespace moldau::groups

@@ -8,8 +8,8 @@
 namespace moldau::groups {
 namespace {
 
-template <class Held>
-bool has_any(const TaskSet& owned, const Held& tasks) {
+template <class TaskCollection>
+bool has_any(const TaskSet& owned, const TaskCollection& tasks) {
   return std::ranges::any_of(tasks, [&](const auto& entry) { return owned.contains(task_of(entry)); });
 }
 
@@ -32,12 +32,12 @@ struct UnreleasedTasks {
     for (const auto& [id, other] : group.members) {
       if (id == member.id) continue;
       const bool in_same_process = other->process_id == member.process_id;
-      for (const AssignedTasks* held : {&other->assigned, &other->revoking}) {
-        for (const auto& [task, epoch] : held->active)
+      for (const AssignedTasks* other_tasks : {&other->assigned, &other->revoking}) {
+        for (const auto& [task, epoch] : other_tasks->active)
           if (is_in_target(task)) (in_same_process ? same_process : active).insert(task);
         if (!in_same_process) continue;
-        std::ranges::copy_if(held->standby, std::inserter(same_process, same_process.end()), is_in_target);
-        std::ranges::copy_if(held->warmup, std::inserter(same_process, same_process.end()), is_in_target);
+        std::ranges::copy_if(other_tasks->standby, std::inserter(same_process, same_process.end()), is_in_target);
+        std::ranges::copy_if(other_tasks->warmup, std::inserter(same_process, same_process.end()), is_in_target);
       }
     }
   }
@@ -47,18 +47,18 @@ struct UnreleasedTasks {
 struct TaskDelta {
   TaskSet kept;
   TaskSet revoked;
-  TaskSet granted;
+  TaskSet added;
   bool has_unreleased = false;
 
-  template <class Held, class IsUnreleased>
-  TaskDelta(const Held& current, const TaskSet& target, const IsUnreleased& is_unreleased) {
+  template <class TaskCollection, class IsUnreleased>
+  TaskDelta(const TaskCollection& current, const TaskSet& target, const IsUnreleased& is_unreleased) {
     for (const auto& entry : current) (target.contains(task_of(entry)) ? kept : revoked).insert(task_of(entry));
     for (const TaskId& task : target) {
       if (kept.contains(task)) continue;
       if (is_unreleased(task))
         has_unreleased = true;
       else
-        granted.insert(task);
+        added.insert(task);
     }
   }
 };
@@ -66,7 +66,7 @@ struct TaskDelta {
 // Switching between standby and warm-up keeps the local state, so it requires no revocation.
 void change_role(const TaskSet& current, TaskDelta& from, TaskDelta& to) {
   for (const TaskId& task : current)
-    if (to.granted.erase(task) > 0) {
+    if (to.added.erase(task) > 0) {
       to.kept.insert(task);
       from.revoked.erase(task);
     }
@@ -89,7 +89,7 @@ StreamsMember next_assignment(const StreamsMember& member, const StreamsReconcil
   TaskDelta standby(current.standby, target.standby, in_same_process);
   TaskDelta warmup(current.warmup, target.warmup, in_same_process);
   for (const auto& [task, assignment_epoch] : current.active)
-    if (standby.granted.erase(task) > 0) standby.kept.insert(task);
+    if (standby.added.erase(task) > 0) standby.kept.insert(task);
   change_role(current.standby, standby, warmup);
   change_role(current.warmup, warmup, standby);
 
@@ -105,9 +105,9 @@ StreamsMember next_assignment(const StreamsMember& member, const StreamsReconcil
   for (const TaskId& task : active.revoked) revoking.active.emplace(task, current.active.at(task));
   const bool must_revoke = may_own_tasks(context.owned, revoking) && !MOLDAU_MUTANT("task-moves-before-it-is-revoked");
   for (const TaskId& task : promoted(current.standby))
-    if (must_revoke || !active.granted.contains(task)) standby.kept.insert(task);
+    if (must_revoke || !active.added.contains(task)) standby.kept.insert(task);
   for (const TaskId& task : promoted(current.warmup))
-    if (must_revoke || !active.granted.contains(task)) warmup.kept.insert(task);
+    if (must_revoke || !active.added.contains(task)) warmup.kept.insert(task);
 
   StreamsMember next = member;
   next.assigned = {{}, std::move(standby.kept), std::move(warmup.kept)};
@@ -120,9 +120,9 @@ StreamsMember next_assignment(const StreamsMember& member, const StreamsReconcil
   const bool has_unreleased = active.has_unreleased || standby.has_unreleased || warmup.has_unreleased;
   transition_member(next, context.target_epoch,
                     has_unreleased ? StreamsMemberState::unreleased_tasks : StreamsMemberState::stable);
-  for (const TaskId& task : active.granted) next.assigned.active.emplace(task, context.target_epoch);
-  next.assigned.standby.merge(standby.granted);
-  next.assigned.warmup.merge(warmup.granted);
+  for (const TaskId& task : active.added) next.assigned.active.emplace(task, context.target_epoch);
+  next.assigned.standby.merge(standby.added);
+  next.assigned.warmup.merge(warmup.added);
   next.revoking = {};
   return next;
 }

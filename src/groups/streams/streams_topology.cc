@@ -14,7 +14,7 @@ namespace {
 
 using Subtopology = Topology::Subtopology;
 using PartitionCounts = std::map<std::string, int32_t>;  // partition count by topic
-using Problem = TopologyPlan::Problem;
+using TopicConfigurationError = ConfiguredTopology::TopicConfigurationError;
 
 template <class Names>
 std::string summarize_topics(const Names& names) {
@@ -50,12 +50,13 @@ constexpr int64_t max_tasks = 50'000;
 // Limits memory usage, because every task stores a copy of its subtopology id. Kafka Streams uses short numeric ids.
 constexpr size_t max_subtopology_id_bytes = 64;
 
-class Planner {
+class TopologyConfigurer {
  public:
-  Planner(const Topology& topology, const metadata::MetadataImage& image) : topology_(topology), image_(image) {}
+  TopologyConfigurer(const Topology& topology, const metadata::MetadataImage& image)
+      : topology_(topology), image_(image) {}
 
-  result<TopologyPlan, std::string> configure() {
-    TopologyPlan plan;
+  result<ConfiguredTopology, std::string> configure() {
+    ConfiguredTopology configured;
     if (topics_of(topology_).size() > max_topics)
       return fail(fmt::format("The topology references more than {} topics.", max_topics));
     if (topology_.subtopologies.size() > max_subtopologies)
@@ -63,32 +64,32 @@ class Planner {
     for (const Subtopology& subtopology : topology_.subtopologies)
       if (subtopology.subtopology_id.size() > max_subtopology_id_bytes)
         return fail(fmt::format("A subtopology id exceeds {} bytes.", max_subtopology_id_bytes));
-    if (find_missing_sources(plan)) return plan;
+    if (find_missing_sources(configured)) return configured;
     MOLDAU_CHECK(resolve_repartition_counts());
-    const int32_t common = common_partition_count();
+    const int32_t common_count = common_partition_count();
     for (const Subtopology& subtopology : topology_.subtopologies)
       for (const auto& group : subtopology.copartition_groups) {
-        MOLDAU_TRY(plan.problem, enforce_copartitioning(subtopology, group, common));
-        if (plan.problem) return plan;
+        MOLDAU_TRY(configured.configuration_error, enforce_copartitioning(subtopology, group, common_count));
+        if (configured.configuration_error) return configured;
       }
     int64_t tasks = 0;
     for (const Subtopology& subtopology : topology_.subtopologies) {
-      SubtopologyPlan subtopology_plan{.is_stateful = !subtopology.state_changelog_topics.empty(),
-                                       .sources = sources_of(subtopology)};
-      for (const std::string& topic : subtopology_plan.sources)
-        subtopology_plan.tasks = std::max(subtopology_plan.tasks, partitions_of(topic));
-      if (subtopology_plan.tasks == 0)
+      ConfiguredSubtopology configured_subtopology{.is_stateful = !subtopology.state_changelog_topics.empty(),
+                                                   .sources = sources_of(subtopology)};
+      for (const std::string& topic : configured_subtopology.sources)
+        configured_subtopology.task_count = std::max(configured_subtopology.task_count, partitions_of(topic));
+      if (configured_subtopology.task_count == 0)
         return fail("No source topics found for subtopology " + subtopology.subtopology_id);
-      tasks += subtopology_plan.tasks;
+      tasks += configured_subtopology.task_count;
       if (tasks > max_tasks && !MOLDAU_MUTANT("streams-tasks-unbounded"))
         return fail(fmt::format("The topology has more than {} tasks.", max_tasks));
       for (const auto& topic : subtopology.state_changelog_topics)
-        partition_counts_[topic.name] = subtopology_plan.tasks;
-      if (!plan.subtopologies.emplace(subtopology.subtopology_id, std::move(subtopology_plan)).second)
+        partition_counts_[topic.name] = configured_subtopology.task_count;
+      if (!configured.subtopologies.emplace(subtopology.subtopology_id, std::move(configured_subtopology)).second)
         return fail(fmt::format("Duplicate subtopology id {}.", subtopology.subtopology_id));
     }
-    find_missing_topics(plan);
-    return plan;
+    find_missing_topics(configured);
+    return configured;
   }
 
  private:
@@ -99,14 +100,14 @@ class Planner {
     return it == partition_counts_.end() ? 0 : it->second;
   }
 
-  bool find_missing_sources(TopologyPlan& plan) const {
+  bool find_missing_sources(ConfiguredTopology& configured) const {
     std::set<std::string> missing;
     for (const Subtopology& subtopology : topology_.subtopologies)
       for (const std::string& topic : subtopology.source_topics)
         if (image_.find_topic(topic) == nullptr) missing.insert(topic);
     if (missing.empty()) return false;
-    plan.problem = Problem{StreamsStatus::missing_source_topics,
-                           fmt::format("Source topics {} are missing.", summarize_topics(missing))};
+    configured.configuration_error = TopicConfigurationError{
+        StreamsStatus::missing_source_topics, fmt::format("Source topics {} are missing.", summarize_topics(missing))};
     return true;
   }
 
@@ -115,7 +116,7 @@ class Planner {
       for (const auto& topic : subtopology.repartition_source_topics)
         if (topic.partitions != 0) {
           partition_counts_[topic.name] = topic.partitions;
-          fixed_.insert(topic.name);
+          fixed_count_topics_.insert(topic.name);
         }
     // Sink partition counts depend on source topics, which may be sinks of other subtopologies. Iterate to a fixed
     // point.
@@ -166,25 +167,24 @@ class Planner {
 
   // The partition count shared by all repartition topics with an explicit count; 0 if there are none or they differ.
   [[nodiscard]] int32_t common_partition_count() const {
-    int32_t common = 0;
+    int32_t common_count = 0;
     for (const Subtopology& subtopology : topology_.subtopologies)
       for (const auto& topic : subtopology.repartition_source_topics) {
         if (topic.partitions == 0) continue;
-        if (common != 0 && topic.partitions != common) return 0;
-        common = topic.partitions;
+        if (common_count != 0 && topic.partitions != common_count) return 0;
+        common_count = topic.partitions;
       }
-    return common;
+    return common_count;
   }
 
   // Copartitioned topics must have the same partition count, so that a join sees equal keys in the same task. In order
   // of precedence, the partition count comes from the external source topics, from a repartition topic with an explicit
   // count, or from the largest repartition topic. An explicit count outside this copartition group (`common_count`)
   // also applies, because Kafka uses that count and would later reject topics created with any other.
-  result<std::optional<Problem>, std::string> enforce_copartitioning(const Subtopology& subtopology,
-                                                                     const Topology::CopartitionGroup& group,
-                                                                     int32_t common) {
+  result<std::optional<TopicConfigurationError>, std::string> enforce_copartitioning(
+      const Subtopology& subtopology, const Topology::CopartitionGroup& group, int32_t common_count) {
     const auto mismatch = [](std::string detail) {
-      return Problem{StreamsStatus::incorrectly_partitioned_topics, std::move(detail)};
+      return TopicConfigurationError{StreamsStatus::incorrectly_partitioned_topics, std::move(detail)};
     };
     PartitionCounts external;
     PartitionCounts repartition;
@@ -200,9 +200,9 @@ class Planner {
         return fail(no_such_topic(subtopology));
       const std::string& topic = subtopology.repartition_source_topics[static_cast<size_t>(index)].name;
       repartition[topic] = partitions_of(topic);
-      if (fixed_.contains(topic)) fixed[topic] = partitions_of(topic);
+      if (fixed_count_topics_.contains(topic)) fixed[topic] = partitions_of(topic);
     }
-    int32_t partitions = common;
+    int32_t partitions = common_count;
     const PartitionCounts& reference = external.empty() ? fixed : external;
     if (!reference.empty()) {
       partitions = reference.begin()->second;
@@ -214,7 +214,7 @@ class Planner {
     }
     for (const auto& [topic, count] : repartition) {
       partition_counts_[topic] = partitions;
-      if (fixed_.contains(topic) && count != partitions)
+      if (fixed_count_topics_.contains(topic) && count != partitions)
         return mismatch(
             fmt::format("Number of partitions [{}] of repartition topic [{}] doesn't match number of partitions "
                         "[{}] of the source topic.",
@@ -228,20 +228,20 @@ class Planner {
                        subtopology.subtopology_id);
   }
 
-  void find_missing_topics(TopologyPlan& plan) const {
+  void find_missing_topics(ConfiguredTopology& configured) const {
     std::vector<std::string> missing;
     const auto check_topic = [&](const Topology::TopicInfo& info) {
       const int32_t expected_partitions = info.partitions != 0 ? info.partitions : partition_counts_.at(info.name);
-      if (!plan.internal_topics.emplace(info.name, expected_partitions).second) return;
+      if (!configured.internal_topics.emplace(info.name, expected_partitions).second) return;
       if (const metadata::Topic* topic = image_.find_topic(info.name)) {
-        if (std::cmp_equal(topic->partitions.size(), expected_partitions) || plan.problem) return;
-        plan.problem =
-            Problem{StreamsStatus::incorrectly_partitioned_topics,
-                    fmt::format("Existing topic {} has different number of partitions: expected {}, found {}",
-                                info.name, expected_partitions, topic->partitions.size())};
+        if (std::cmp_equal(topic->partitions.size(), expected_partitions) || configured.configuration_error) return;
+        configured.configuration_error = TopicConfigurationError{
+            StreamsStatus::incorrectly_partitioned_topics,
+            fmt::format("Existing topic {} has different number of partitions: expected {}, found {}", info.name,
+                        expected_partitions, topic->partitions.size())};
         return;
       }
-      auto& topic = plan.missing_topics.emplace_back();
+      auto& topic = configured.missing_topics.emplace_back();
       topic.name = info.name;
       topic.num_partitions = expected_partitions;
       topic.replication_factor = info.replication_factor == 0 ? int16_t{-1} : info.replication_factor;
@@ -256,22 +256,23 @@ class Planner {
       for (const auto& info : subtopology.repartition_source_topics) check_topic(info);
       for (const auto& info : subtopology.state_changelog_topics) check_topic(info);
     }
-    if (plan.problem) {
-      plan.subtopologies.clear();
-      plan.missing_topics.clear();
+    if (configured.configuration_error) {
+      configured.subtopologies.clear();
+      configured.missing_topics.clear();
     } else if (!missing.empty()) {
-      plan.problem = Problem{StreamsStatus::missing_internal_topics,
-                             fmt::format("Internal topics are missing: {}", summarize_topics(missing))};
+      configured.configuration_error =
+          TopicConfigurationError{StreamsStatus::missing_internal_topics,
+                                  fmt::format("Internal topics are missing: {}", summarize_topics(missing))};
     }
   }
 
   const Topology& topology_;
   const metadata::MetadataImage& image_;
-  PartitionCounts partition_counts_;  // computed partition counts of internal topics
-  std::set<std::string> fixed_;       // internal topics with an explicit partition count
+  PartitionCounts partition_counts_;          // computed partition counts of internal topics
+  std::set<std::string> fixed_count_topics_;  // internal topics with an explicit partition count
 };
 
-Topology::TopicInfo stored_topic(const protocol::StreamsGroupHeartbeatRequest::TopicInfo& source) {
+Topology::TopicInfo to_stored_topic(const protocol::StreamsGroupHeartbeatRequest::TopicInfo& source) {
   Topology::TopicInfo topic;
   topic.name = source.name;
   topic.partitions = source.partitions;
@@ -286,11 +287,12 @@ Topology::TopicInfo stored_topic(const protocol::StreamsGroupHeartbeatRequest::T
 
 }  // namespace
 
-result<TopologyPlan, std::string> plan_topology(const Topology& topology, const metadata::MetadataImage& image) {
-  return Planner(topology, image).configure();
+result<ConfiguredTopology, std::string> configure_topology(const Topology& topology,
+                                                           const metadata::MetadataImage& image) {
+  return TopologyConfigurer(topology, image).configure();
 }
 
-Topology stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology& source) {
+Topology to_stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology& source) {
   Topology topology;
   topology.epoch = source.epoch;
   for (const auto& subtopology : source.subtopologies) {
@@ -300,9 +302,9 @@ Topology stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology&
     stored.source_topic_regex = subtopology.source_topic_regex;
     stored.repartition_sink_topics = subtopology.repartition_sink_topics;
     for (const auto& topic : subtopology.state_changelog_topics)
-      stored.state_changelog_topics.push_back(stored_topic(topic));
+      stored.state_changelog_topics.push_back(to_stored_topic(topic));
     for (const auto& topic : subtopology.repartition_source_topics)
-      stored.repartition_source_topics.push_back(stored_topic(topic));
+      stored.repartition_source_topics.push_back(to_stored_topic(topic));
     for (const auto& group : subtopology.copartition_groups) {
       auto& stored_group = stored.copartition_groups.emplace_back();
       stored_group.source_topics = group.source_topics;

@@ -36,31 +36,31 @@ enum class StreamsStatus : int8_t {
   missing_client_tags = 6,
 };
 
-struct SubtopologyPlan {
-  int32_t tasks = 0;
+struct ConfiguredSubtopology {
+  int32_t task_count = 0;
   bool is_stateful = false;
   std::vector<std::string> sources;  // source and repartition source topics
 };
 
-struct TopologyPlan {
-  struct Problem {
+struct ConfiguredTopology {
+  struct TopicConfigurationError {
     StreamsStatus status = StreamsStatus::missing_source_topics;
     std::string detail;
   };
-  std::optional<Problem> problem;  // null if the topology is ready
+  std::optional<TopicConfigurationError> configuration_error;  // null if the topology is ready
   // Empty if source topics are missing or partition counts conflict.
-  std::map<std::string, SubtopologyPlan> subtopologies;
+  std::map<std::string, ConfiguredSubtopology> subtopologies;
   std::map<std::string, int32_t> internal_topics;                             // partition count by topic
   std::vector<protocol::CreateTopicsRequest::CreatableTopic> missing_topics;  // internal topics to create
 };
-using TopologyPlanPtr = std::shared_ptr<const TopologyPlan>;
+using ConfiguredTopologyPtr = std::shared_ptr<const ConfiguredTopology>;
 
 // Resolves the topology against the topic metadata in `image`. Fails with an error message if the topology is invalid
 // or exceeds a size limit.
-[[nodiscard]] result<TopologyPlan, std::string> plan_topology(const Topology& topology,
-                                                              const metadata::MetadataImage& image);
+[[nodiscard]] result<ConfiguredTopology, std::string> configure_topology(const Topology& topology,
+                                                                         const metadata::MetadataImage& image);
 
-[[nodiscard]] Topology stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology& source);
+[[nodiscard]] Topology to_stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology& source);
 // Whether the topologies are equal, ignoring subtopology order.
 [[nodiscard]] bool is_same_topology(const Topology& a, const Topology& b);
 // All source and internal topics of the topology, whether or not they exist.

@@ -14,41 +14,41 @@ using testing::IsEmpty;
 using testing::Pair;
 
 struct ConfigureTopology : testing::Test {
-  TopologyPlan plan(const StreamsRequest::Topology& topology) {
-    auto topology_plan = plan_topology(stored_topology(topology), world.image());
-    if (topology_plan) return std::move(*topology_plan);
-    TopologyPlan invalid_plan;
-    invalid_plan.problem = {StreamsStatus::stale_topology, topology_plan.error()};
-    return invalid_plan;
+  ConfiguredTopology configure(const StreamsRequest::Topology& topology) {
+    auto configured = configure_topology(to_stored_topology(topology), world.image());
+    if (configured) return std::move(*configured);
+    ConfiguredTopology invalid_topology;
+    invalid_topology.configuration_error = {StreamsStatus::stale_topology, configured.error()};
+    return invalid_topology;
   }
   TestWorld world;
 };
 
 TEST_F(ConfigureTopology, derives_partition_counts_of_repartition_and_changelog_topics) {
   world.put_topic("lines", 5);
-  const TopologyPlan topology_plan = plan(word_count());
-  EXPECT_THAT(topology_plan.internal_topics, ElementsAre(Pair("counts", 5), Pair("words", 5)));
-  EXPECT_EQ(topology_plan.problem->detail, "Internal topics are missing: words, counts");
-  EXPECT_EQ(topology_plan.subtopologies.at("1").tasks, 5);
-  EXPECT_TRUE(topology_plan.subtopologies.at("1").is_stateful);
-  EXPECT_FALSE(topology_plan.subtopologies.at("0").is_stateful);
+  const ConfiguredTopology configured = configure(word_count());
+  EXPECT_THAT(configured.internal_topics, ElementsAre(Pair("counts", 5), Pair("words", 5)));
+  EXPECT_EQ(configured.configuration_error->detail, "Internal topics are missing: words, counts");
+  EXPECT_EQ(configured.subtopologies.at("1").task_count, 5);
+  EXPECT_TRUE(configured.subtopologies.at("1").is_stateful);
+  EXPECT_FALSE(configured.subtopologies.at("0").is_stateful);
 }
 
 TEST_F(ConfigureTopology, reports_missing_source_topics) {
-  const TopologyPlan topology_plan = plan(word_count());
-  EXPECT_EQ(topology_plan.problem->status, StreamsStatus::missing_source_topics);
-  EXPECT_EQ(topology_plan.problem->detail, "Source topics lines are missing.");
-  EXPECT_THAT(topology_plan.missing_topics, IsEmpty());
+  const ConfiguredTopology configured = configure(word_count());
+  EXPECT_EQ(configured.configuration_error->status, StreamsStatus::missing_source_topics);
+  EXPECT_EQ(configured.configuration_error->detail, "Source topics lines are missing.");
+  EXPECT_THAT(configured.missing_topics, IsEmpty());
 }
 
 TEST_F(ConfigureTopology, rejects_an_internal_topic_with_the_wrong_partition_count) {
   world.put_topic("lines", 5);
   world.put_topic("counts", 4);
-  const TopologyPlan topology_plan = plan(word_count());
-  EXPECT_EQ(topology_plan.problem->status, StreamsStatus::incorrectly_partitioned_topics);
-  EXPECT_EQ(topology_plan.problem->detail,
+  const ConfiguredTopology configured = configure(word_count());
+  EXPECT_EQ(configured.configuration_error->status, StreamsStatus::incorrectly_partitioned_topics);
+  EXPECT_EQ(configured.configuration_error->detail,
             "Existing topic counts has different number of partitions: expected 5, found 4");
-  EXPECT_THAT(topology_plan.missing_topics, IsEmpty());
+  EXPECT_THAT(configured.missing_topics, IsEmpty());
 }
 
 TEST_F(ConfigureTopology, enforces_copartitioning) {
@@ -60,14 +60,14 @@ TEST_F(ConfigureTopology, enforces_copartitioning) {
   join.copartition_groups.emplace_back();
   join.copartition_groups[0].source_topics = {0};
   join.copartition_groups[0].repartition_source_topics = {0};
-  EXPECT_EQ(plan(topology).internal_topics.at("words"), 6);
+  EXPECT_EQ(configure(topology).internal_topics.at("words"), 6);
   join.repartition_source_topics[0].partitions = 3;
   EXPECT_EQ(
-      plan(topology).problem->detail,
+      configure(topology).configuration_error->detail,
       "Number of partitions [3] of repartition topic [words] doesn't match number of partitions [6] of the source "
       "topic.");
   join.copartition_groups[0].source_topics = {7};
-  EXPECT_THAT(plan(topology).problem->detail, HasSubstr("does not read"));
+  EXPECT_THAT(configure(topology).configuration_error->detail, HasSubstr("does not read"));
 }
 
 // Kafka computes the same partition counts, but rejects the second topology.
@@ -80,31 +80,31 @@ TEST_F(ConfigureTopology, single_explicit_partition_count_applies_to_other_copar
   fixed.repartition_source_topics = {internal_topic_info("a")};
   fixed.repartition_source_topics[0].partitions = 7;
   topology.subtopologies.push_back(fixed);
-  EXPECT_EQ(plan(topology).internal_topics.at("words"), 7);
+  EXPECT_EQ(configure(topology).internal_topics.at("words"), 7);
   fixed.subtopology_id = "3";
   fixed.repartition_source_topics[0].name = "b";
   fixed.repartition_source_topics[0].partitions = 5;
   topology.subtopologies.push_back(fixed);
-  EXPECT_EQ(plan(topology).internal_topics.at("words"), 2);
+  EXPECT_EQ(configure(topology).internal_topics.at("words"), 2);
 }
 
 TEST_F(ConfigureTopology, rejects_a_repartition_topic_cycle) {
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[0].source_topics.clear();
-  EXPECT_THAT(plan(topology).problem->detail, HasSubstr("There may be loops in the topology"));
+  EXPECT_THAT(configure(topology).configuration_error->detail, HasSubstr("There may be loops in the topology"));
 }
 
 TEST_F(ConfigureTopology, rejects_too_many_tasks) {
   world.put_topic("lines", 5);
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[1].repartition_source_topics[0].partitions = 1'000'000;
-  EXPECT_EQ(plan(topology).problem->detail, "The topology has more than 50000 tasks.");
+  EXPECT_EQ(configure(topology).configuration_error->detail, "The topology has more than 50000 tasks.");
 }
 
 TEST_F(ConfigureTopology, rejects_a_long_subtopology_id) {
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[0].subtopology_id.assign(65, 's');
-  EXPECT_EQ(plan(topology).problem->detail, "A subtopology id exceeds 64 bytes.");
+  EXPECT_EQ(configure(topology).configuration_error->detail, "A subtopology id exceeds 64 bytes.");
 }
 
 }  // namespace

@@ -58,7 +58,7 @@ const ConfigKey* find_key(ResourceType type, std::string_view name) {
   }
 }
 
-std::vector<std::string> entries(std::string_view list) {
+std::vector<std::string> split_entries(std::string_view list) {
   std::vector<std::string> out;
   while (!list.empty()) {
     const auto comma = list.find(',');
@@ -76,8 +76,8 @@ result<std::string, ApiError> apply_list_operation(ResourceType type, const Chan
   if (!key || key->type != ConfigType::list_)
     return fail(invalid_config(fmt::format("Can't {} to key {} because its type is not LIST.",
                                            operation_name(change.operation), change.name)));
-  auto list = entries(current ? std::string_view(*current) : key->default_value.value_or(""));
-  const auto changed = entries(change.value);
+  auto list = split_entries(current ? std::string_view(*current) : key->default_value.value_or(""));
+  const auto changed = split_entries(change.value);
   if (change.operation == Operation::append) {
     std::set<std::string> known(list.begin(), list.end());
     for (const auto& entry : changed)
@@ -125,10 +125,10 @@ class ConfigAlterer {
       std::erase_if(next, [&](const auto& stored) { return find_key(resource.type, stored.first) == nullptr; });
     MetadataRecords resource_records;
     for (const auto& entry : changes) {
-      const auto* before = find_raw_value(current, entry.name);
+      const auto* old_value = find_raw_value(current, entry.name);
       std::optional<std::string> value;
       if (entry.operation == Operation::append || entry.operation == Operation::subtract) {
-        auto list = apply_list_operation(resource.type, entry, before);
+        auto list = apply_list_operation(resource.type, entry, old_value);
         if (!list) return std::move(list.error());
         value = std::move(*list);
       } else if (entry.operation == Operation::set) {
@@ -137,10 +137,10 @@ class ConfigAlterer {
       if (value && value->size() > max_value_bytes)
         return invalid_config(
             fmt::format("The value of {} exceeds the maximum of {} bytes", entry.name, max_value_bytes));
-      if (auto error = check_eligible_replicas_rule(resource, entry); !error.is_none()) return error;
-      const bool cordons =
+      if (auto error = check_elr_min_isr_rule(resource, entry); !error.is_none()) return error;
+      const bool sets_cordoned_log_dirs =
           resource.type == ResourceType::broker && !resource.name.empty() && entry.name == "cordoned.log.dirs";
-      if (cordons && !image_.metadata_version().has_cordoned_log_dirs())
+      if (sets_cordoned_log_dirs && !image_.metadata_version().has_cordoned_log_dirs())
         return invalid_config("cordoned.log.dirs requires metadata.version 4.3-IV0 or later");
       if (value)
         next[entry.name] = *value;
@@ -148,7 +148,7 @@ class ConfigAlterer {
         next.erase(entry.name);
       // Write broker config records even if the value is unchanged, so that the broker reloads files such as keystores
       // (KAFKA-14136).
-      const bool is_unchanged = before ? value == *before : !value.has_value();
+      const bool is_unchanged = old_value ? value == *old_value : !value.has_value();
       if (!is_unchanged || resource.type == ResourceType::broker)
         resource_records.push_back(config_record(resource, entry.name, std::move(value)));
     }
@@ -225,7 +225,7 @@ class ConfigAlterer {
 
   // With ELR (KIP-966), min.insync.replicas may be set only at the cluster or topic level: the controller and the
   // leader must agree on its value, or the ELR could contain replicas that lack committed records.
-  [[nodiscard]] ApiError check_eligible_replicas_rule(const ConfigResource& resource, const Change& change) const {
+  [[nodiscard]] ApiError check_elr_min_isr_rule(const ConfigResource& resource, const Change& change) const {
     if (resource.type != ResourceType::broker || change.name != "min.insync.replicas" ||
         image_.feature_level(eligible_leader_replicas_feature) < 1)
       return {};
@@ -240,7 +240,7 @@ class ConfigAlterer {
     switch (resource.type) {
       case ResourceType::topic:
         if (resource.name.empty()) return invalid_request("Default topic resources are not allowed.");
-        if (auto error_message = protocol::invalid_topic_name(resource.name))
+        if (auto error_message = protocol::topic_name_error(resource.name))
           return {ErrorCode::invalid_topic_exception, std::move(*error_message)};
         if (auto error = check_topic_configs(next, topic_defaults_); !error.is_none()) return error;
         if (!image_.find_topic(resource.name))
@@ -280,7 +280,7 @@ template <class Configs>
 result<std::vector<Change>, ApiError> read_changes(const Configs& configs) {
   std::vector<Change> changes;
   std::set<std::string_view> names;
-  std::vector<std::string_view> nulls;
+  std::vector<std::string_view> null_keys;
   for (const auto& config : configs) {
     if (!names.insert(config.name).second) return fail(invalid_request("Error due to duplicate config keys"));
     Change change{.name = config.name};
@@ -291,14 +291,14 @@ result<std::vector<Change>, ApiError> read_changes(const Configs& configs) {
     change.operation = static_cast<Operation>(operation);
     if (change.operation != Operation::remove) {
       if (!config.value)
-        nulls.push_back(config.name);
+        null_keys.push_back(config.name);
       else
         change.value = *config.value;
     }
     changes.push_back(std::move(change));
   }
-  if (!nulls.empty())
-    return fail(invalid_request(fmt::format("Null value not supported for : {}", fmt::join(nulls, ", "))));
+  if (!null_keys.empty())
+    return fail(invalid_request(fmt::format("Null value not supported for : {}", fmt::join(null_keys, ", "))));
   return changes;
 }
 

@@ -20,9 +20,10 @@ using protocol::ErrorCode;
 
 // Checks that every key is in the table and every value is valid. `resource_kind`, such as "topic", appears in the
 // error message.
-ApiError check_keys_and_values(const ConfigMap& settings, ConfigTable table, std::string_view noun) {
+ApiError check_keys_and_values(const ConfigMap& settings, ConfigTable table, std::string_view resource_kind) {
   for (const auto& [name, text] : settings)
-    if (!find_config_key(table, name)) return invalid_config(fmt::format("Unknown {} config name: {}", noun, name));
+    if (!find_config_key(table, name))
+      return invalid_config(fmt::format("Unknown {} config name: {}", resource_kind, name));
   for (const auto& [name, text] : settings)
     if (auto value = parse_config_value(*find_config_key(table, name), text); !value)
       return invalid_config(std::move(value.error().message));

@@ -43,7 +43,7 @@ struct BrokerSynonym {
 };
 
 // The valid values of a config key, like Kafka's ConfigDef.Validator.
-struct Allowed {
+struct Validator {
   enum class Kind : uint8_t {
     any,
     range,               // minimum <= value <= maximum, or value == sentinel
@@ -71,7 +71,7 @@ struct ConfigKey {
   ConfigType type;
   std::optional<std::string_view> default_value;  // as Kafka prints it; unset if the key has no default
   bool required;
-  Allowed allowed;
+  Validator allowed;
   Importance importance;
   UpdateMode update_mode;
   Support support;

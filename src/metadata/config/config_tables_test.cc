@@ -27,7 +27,7 @@ TEST(ConfigTables, key_definition_matches_schema) {
   ASSERT_NE(key, nullptr);
   EXPECT_EQ(key->type, ConfigType::int_);
   EXPECT_EQ(key->default_value, "1073741824");
-  EXPECT_EQ(key->allowed.kind, Allowed::Kind::range);
+  EXPECT_EQ(key->allowed.kind, Validator::Kind::range);
   EXPECT_EQ(key->allowed.minimum, 1048576);
   EXPECT_EQ(key->update_mode, UpdateMode::cluster_wide);
   const auto* retention = find_config_key(ConfigTable::topic, "retention.ms");
@@ -57,7 +57,7 @@ TEST(ConfigTables, suggests_nearest_key_for_typo) {
 }
 
 // Reference Levenshtein distance, using the full matrix.
-std::size_t distance_of(std::string_view a, std::string_view b) {
+std::size_t reference_edit_distance(std::string_view a, std::string_view b) {
   std::vector<std::vector<std::size_t>> cells(a.size() + 1, std::vector<std::size_t>(b.size() + 1));
   for (std::size_t i = 0; i <= a.size(); ++i)
     for (std::size_t j = 0; j <= b.size(); ++j)
@@ -69,22 +69,23 @@ std::size_t distance_of(std::string_view a, std::string_view b) {
 
 TEST(ConfigTables, suggestion_has_minimum_edit_distance) {
   std::mt19937 random(1);
-  const auto below = [&random](std::size_t end) { return random() % end; };
+  const auto random_below = [&random](std::size_t end) { return random() % end; };
   const auto keys = config_keys(ConfigTable::broker);
   for (int round = 0; round < 40; ++round) {
-    std::string name(keys[below(keys.size())].name);
-    for (std::size_t changes = below(10); changes > 0 && name.size() > 1; --changes) {
-      const auto position = static_cast<std::ptrdiff_t>(below(name.size()));
-      if (below(2) == 0) name.erase(name.begin() + position);
-      if (below(2) == 0) name.insert(name.begin() + position, static_cast<char>('a' + below(26)));
+    std::string name(keys[random_below(keys.size())].name);
+    for (std::size_t changes = random_below(10); changes > 0 && name.size() > 1; --changes) {
+      const auto position = static_cast<std::ptrdiff_t>(random_below(name.size()));
+      if (random_below(2) == 0) name.erase(name.begin() + position);
+      if (random_below(2) == 0) name.insert(name.begin() + position, static_cast<char>('a' + random_below(26)));
     }
     std::size_t nearest = std::min<std::size_t>(name.size() / 3, 8) + 1;  // more distant keys are not suggested
     for (const auto table : {ConfigTable::moldau, ConfigTable::broker})
       for (const auto& key : config_keys(table))
-        if (!key.internal) nearest = std::min(nearest, distance_of(name, key.name));
+        if (!key.internal) nearest = std::min(nearest, reference_edit_distance(name, key.name));
     const auto suggestion = nearest_node_key(name);
-    EXPECT_EQ(suggestion.empty() ? std::min<std::size_t>(name.size() / 3, 8) + 1 : distance_of(name, suggestion),
-              nearest)
+    EXPECT_EQ(
+        suggestion.empty() ? std::min<std::size_t>(name.size() / 3, 8) + 1 : reference_edit_distance(name, suggestion),
+        nearest)
         << name << ", " << suggestion;
   }
 }

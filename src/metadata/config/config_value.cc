@@ -62,7 +62,7 @@ std::string_view type_description(ConfigType type) {
 std::string format_bound(double bound) { return fmt::format("{}", bound); }
 
 // Returns an error message, or null if the list is valid.
-std::optional<std::string> list_error(const Allowed& allowed, const std::vector<std::string>& list) {
+std::optional<std::string> list_error(const Validator& allowed, const std::vector<std::string>& list) {
   if (list.empty() && !allowed.empty_list) return "the list must not be empty";
   for (const auto& entry : list) {
     if (entry.empty()) return "the list must not have empty entries";
@@ -98,45 +98,45 @@ bool is_offset_reset(std::string_view text) {
 std::optional<std::string> value_error(const ConfigKey& key, const ConfigValue& value) {
   const auto& allowed = key.allowed;
   switch (allowed.kind) {
-    case Allowed::Kind::any:
-    case Allowed::Kind::non_null:
+    case Validator::Kind::any:
+    case Validator::Kind::non_null:
       return std::nullopt;
-    case Allowed::Kind::range: {
+    case Validator::Kind::range: {
       const auto* integer = std::get_if<int64_t>(&value);
       if (integer && allowed.sentinel == *integer) return std::nullopt;
       const double number = integer ? static_cast<double>(*integer) : std::get<double>(value);
       if (number >= allowed.minimum && number <= allowed.maximum) return std::nullopt;
       return fmt::format("it must be {}", describe_valid_values(key));
     }
-    case Allowed::Kind::one_of:
+    case Validator::Kind::one_of:
       if (std::ranges::find(allowed.choices, std::get<std::string>(value)) != allowed.choices.end())
         return std::nullopt;
       return fmt::format("it must be {}", describe_valid_values(key));
-    case Allowed::Kind::one_of_ignore_case:
+    case Validator::Kind::one_of_ignore_case:
       if (std::ranges::find(allowed.choices, upper_case(std::get<std::string>(value)),
                             [](std::string_view choice) { return upper_case(choice); }) != allowed.choices.end())
         return std::nullopt;
       return fmt::format("it must be {}", describe_valid_values(key));
-    case Allowed::Kind::list_of:
+    case Validator::Kind::list_of:
       return list_error(allowed, std::get<std::vector<std::string>>(value));
-    case Allowed::Kind::non_empty_string:
+    case Validator::Kind::non_empty_string:
       if (!std::get<std::string>(value).empty()) return std::nullopt;
       return "it must not be empty";
-    case Allowed::Kind::quorum_voters:
+    case Validator::Kind::quorum_voters:
       for (const auto& voter : std::get<std::vector<std::string>>(value))
         if (!parse_voter(voter)) return fmt::format("{} is not of the form ID@HOST:PORT", voter);
       return std::nullopt;
-    case Allowed::Kind::bootstrap_servers:
+    case Validator::Kind::bootstrap_servers:
       for (const auto& server : std::get<std::vector<std::string>>(value))
         if (!parse_host_port(server)) return fmt::format("{} is not of the form HOST:PORT", server);
       return std::nullopt;
-    case Allowed::Kind::throttled_replicas: {
+    case Validator::Kind::throttled_replicas: {
       const auto& list = std::get<std::vector<std::string>>(value);
       if (std::ranges::all_of(list, is_throttled_replica) || fmt::format("{}", fmt::join(list, "")) == "*")
         return std::nullopt;
       return fmt::format("it must be {}", describe_valid_values(key));
     }
-    case Allowed::Kind::offset_reset:
+    case Validator::Kind::offset_reset:
       if (is_offset_reset(std::get<std::string>(value))) return std::nullopt;
       return fmt::format("it must be {}", describe_valid_values(key));
   }
@@ -214,7 +214,7 @@ result<ConfigValue, ConfigError> parse_config_value(const ConfigKey& key, std::s
   };
   auto value = parse_as_type(key.type, trimmed_text);
   if (!value) return reject(fmt::format("it must be {}", describe_valid_values(key)));
-  if (key.allowed.kind == Allowed::Kind::list_of) remove_duplicates(std::get<std::vector<std::string>>(*value));
+  if (key.allowed.kind == Validator::Kind::list_of) remove_duplicates(std::get<std::vector<std::string>>(*value));
   if (const auto reason = value_error(key, *value)) return reject(*reason);
   return std::move(*value);
 }
@@ -265,7 +265,7 @@ std::string format_config_value(const ConfigValue& value) {
 std::string describe_valid_values(const ConfigKey& key) {
   const auto& allowed = key.allowed;
   switch (allowed.kind) {
-    case Allowed::Kind::range: {
+    case Validator::Kind::range: {
       std::string text(type_description(key.type));
       if (std::isinf(allowed.maximum))
         text += fmt::format(" of at least {}", format_bound(allowed.minimum));
@@ -274,15 +274,15 @@ std::string describe_valid_values(const ConfigKey& key) {
       if (allowed.sentinel) text += fmt::format(", or {}", *allowed.sentinel);
       return text;
     }
-    case Allowed::Kind::one_of:
+    case Validator::Kind::one_of:
       return fmt::format("one of: {}", fmt::join(allowed.choices, ", "));
-    case Allowed::Kind::one_of_ignore_case:
+    case Validator::Kind::one_of_ignore_case:
       return fmt::format("one of: {} (case-insensitive)", fmt::join(allowed.choices, ", "));
-    case Allowed::Kind::throttled_replicas:
+    case Validator::Kind::throttled_replicas:
       return "* or a list of PARTITION:BROKER";
-    case Allowed::Kind::offset_reset:
+    case Validator::Kind::offset_reset:
       return "latest, earliest, or by_duration: with an ISO 8601 duration such as PT1H";
-    case Allowed::Kind::list_of:
+    case Validator::Kind::list_of:
       if (!allowed.choices.empty()) return fmt::format("a list of: {}", fmt::join(allowed.choices, ", "));
       [[fallthrough]];
     default:

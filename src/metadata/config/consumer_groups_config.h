@@ -11,9 +11,9 @@ namespace moldau::metadata {
 
 struct ConsumerGroupsConfig {
   bool is_enabled = true;  // group.coordinator.rebalance.protocols contains `consumer`
-  LimitedSetting session_timeout_ms{45'000, 45'000, 60'000};
-  LimitedSetting heartbeat_interval_ms{5'000, 5'000, 15'000};
-  LimitedSetting assignment_interval_ms{1'000, 0, 15'000};
+  BoundedSetting session_timeout_ms{45'000, 45'000, 60'000};
+  BoundedSetting heartbeat_interval_ms{5'000, 5'000, 15'000};
+  BoundedSetting assignment_interval_ms{1'000, 0, 15'000};
   int32_t max_size = INT32_MAX;
   std::vector<std::string> assignors{"uniform", "range"};  // the first is the default
   bool may_upgrade = true;                                 // group.consumer.migration.policy

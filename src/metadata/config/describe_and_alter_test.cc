@@ -37,15 +37,15 @@ std::optional<std::string> from_tsv_field(const std::string& field) {
   return field;
 }
 
-MetadataRecord numbered_topic(std::string name, int64_t id) {
+MetadataRecord make_topic_record(std::string name, int64_t id) {
   protocol::TopicRecord record;
   record.name = std::move(name);
   record.topic_id = Uuid{7, id};
   return {std::move(record), 0};
 }
 
-MetadataRecord setting_record(ResourceType type, std::string resource, std::string name,
-                              std::optional<std::string> value) {
+MetadataRecord make_config_record(ResourceType type, std::string resource, std::string name,
+                                  std::optional<std::string> value) {
   protocol::ConfigRecord record;
   record.resource_type = static_cast<int8_t>(type);
   record.resource_name = std::move(resource);
@@ -107,14 +107,14 @@ Cluster fresh_cluster() {
   elr.name = eligible_leader_replicas_feature;
   elr.feature_level = 1;
   cluster.replay({{elr, 0},
-                  setting_record(ResourceType::broker, "", "min.insync.replicas", "1"),
-                  numbered_topic("plain", 1),
-                  numbered_topic("own", 2),
-                  setting_record(ResourceType::topic, "own", "cleanup.policy", "compact , delete"),
-                  setting_record(ResourceType::topic, "own", "retention.ms", " 1000 "),
-                  setting_record(ResourceType::topic, "own", "internal.segment.bytes", "4096"),
-                  setting_record(ResourceType::topic, "own", "preallocate", "TRUE"),
-                  setting_record(ResourceType::topic, "own", "min.cleanable.dirty.ratio", "0.25")});
+                  make_config_record(ResourceType::broker, "", "min.insync.replicas", "1"),
+                  make_topic_record("plain", 1),
+                  make_topic_record("own", 2),
+                  make_config_record(ResourceType::topic, "own", "cleanup.policy", "compact , delete"),
+                  make_config_record(ResourceType::topic, "own", "retention.ms", " 1000 "),
+                  make_config_record(ResourceType::topic, "own", "internal.segment.bytes", "4096"),
+                  make_config_record(ResourceType::topic, "own", "preallocate", "TRUE"),
+                  make_config_record(ResourceType::topic, "own", "min.cleanable.dirty.ratio", "0.25")});
   return cluster;
 }
 
@@ -250,7 +250,7 @@ TEST(AlterConfigs, controller_does_not_validate_brokers_against_its_static_confi
 
 TEST(AlterConfigs, stored_key_removed_in_kafka_4_does_not_block_changes) {
   auto cluster = fresh_cluster();
-  cluster.replay({setting_record(ResourceType::topic, "plain", "message.format.version", "2.8")});
+  cluster.replay({make_config_record(ResourceType::topic, "plain", "message.format.version", "2.8")});
   EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "retention.ms", "5"}}).records.size(), 1U);
   EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "message.format.version", "3.0"}}).records.size(), 0U);
 }
@@ -386,8 +386,8 @@ TEST(GroupConfigs, must_be_within_broker_limits) {
 
 TEST(ListConfigResources, lists_resources_by_type) {
   auto cluster = fresh_cluster();
-  cluster.replay({setting_record(ResourceType::group, "g", "consumer.session.timeout.ms", "50000"),
-                  setting_record(ResourceType::client_metrics, "m", "interval.ms", "1000")});
+  cluster.replay({make_config_record(ResourceType::group, "g", "consumer.session.timeout.ms", "50000"),
+                  make_config_record(ResourceType::client_metrics, "m", "interval.ms", "1000")});
   protocol::ListConfigResourcesRequest request;
   const auto names = [&](int16_t version) {
     std::vector<std::string> out;

@@ -186,7 +186,7 @@ void describe_retired(const DescribeQuery& query, const ConfigMap& overrides, Re
 }
 
 ApiError describe_topic(const DescribeQuery& query, const std::string& name, Result& result) {
-  if (auto error_message = protocol::invalid_topic_name(name))
+  if (auto error_message = protocol::topic_name_error(name))
     return {ErrorCode::invalid_topic_exception, std::move(*error_message)};
   if (!query.image.find_topic(name)) return {ErrorCode::unknown_topic_or_partition, ""};
   const ConfigMap& overrides = query.image.find_configs(ResourceType::topic, name);

@@ -26,12 +26,12 @@ auto protocol_change_error(std::string_view name) {
 
 // Whether clients would be directed to an address that the listener is no longer bound to. If the advertised address
 // already differs from the bound address, there is a proxy or NAT in between, whose target cannot be checked.
-bool leaves_advertised_address(const ListenerEndpoint& advertised, const ListenerEndpoint& before,
-                               const ListenerEndpoint& after) {
+bool unbinds_advertised_address(const ListenerEndpoint& advertised, const ListenerEndpoint& before,
+                                const ListenerEndpoint& after) {
   const bool is_wildcard = after.host.empty() || after.host == "0.0.0.0" || after.host == "::";
-  const bool leaves_host = advertised.host == before.host && after.host != before.host && !is_wildcard;
+  const bool unbinds_advertised_host = advertised.host == before.host && after.host != before.host && !is_wildcard;
   const bool is_port_advertised = advertised.port == before.port || advertised.port == 0;
-  return leaves_host || (is_port_advertised && after.port != before.port && after.port != 0);
+  return unbinds_advertised_host || (is_port_advertised && after.port != before.port && after.port != 0);
 }
 
 // Returns the listener-prefixed configs, except those that Kafka can update on an existing listener: keystores,
@@ -83,7 +83,7 @@ result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const Netwo
           "Advertised listeners must be a subset of listeners: {} can be removed only in the static config file",
           advertised.name));
     if (after->protocol != advertised.protocol) return protocol_change_error(advertised.name);
-    if (leaves_advertised_address(advertised, *find_listener(initial.listeners, advertised.name), *after))
+    if (unbinds_advertised_address(advertised, *find_listener(initial.listeners, advertised.name), *after))
       return fail(
           fmt::format("listeners: {} is advertised at its current address, which can therefore be changed only in the "
                       "static config file",

@@ -138,12 +138,12 @@ void fill_replication(const Reader& read, ReplicationConfig& replication) {
 
 // Reads a broker-level group config and its bounds. The bounds of group.TYPE.NAME are group.TYPE.min.NAME and
 // group.TYPE.max.NAME.
-void fill_limited(const Reader& read, std::string_view key, LimitedSetting& limited) {
-  const size_t name = key.find('.', std::string_view("group.").size()) + 1;
-  read(key, limited.value);
-  read(std::string(key).insert(name, "min."), limited.min);
-  read(std::string(key).insert(name, "max."), limited.max);
-  read("node.id", limited.node_id);
+void fill_limited(const Reader& read, std::string_view key, BoundedSetting& setting) {
+  const size_t name_start = key.find('.', std::string_view("group.").size()) + 1;
+  read(key, setting.value);
+  read(std::string(key).insert(name_start, "min."), setting.min);
+  read(std::string(key).insert(name_start, "max."), setting.max);
+  read("node.id", setting.node_id);
 }
 
 void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
@@ -252,8 +252,8 @@ void fill_authorizer(const ConfigMap& props, std::optional<AuthorizerConfig>& au
                      std::vector<std::string>& errors) {
   if (node_string(props, "authorizer.class.name").empty()) return;
   authorizer.emplace();
-  if (const auto* everyone = find_raw_value(props, "allow.everyone.if.no.acl.found"))
-    authorizer->allow_everyone_if_no_acl_found = lower_case(trimmed(*everyone)) == "true";
+  if (const auto* allow_everyone = find_raw_value(props, "allow.everyone.if.no.acl.found"))
+    authorizer->allow_everyone_if_no_acl_found = lower_case(trimmed(*allow_everyone)) == "true";
   const auto* users = find_raw_value(props, "super.users");
   for (std::string_view rest = users ? std::string_view(*users) : ""; !rest.empty();) {
     const size_t end = std::min(rest.find(';'), rest.size());

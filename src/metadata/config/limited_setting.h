@@ -6,7 +6,7 @@
 
 namespace moldau::metadata {
 
-struct LimitedSetting {
+struct BoundedSetting {
   int32_t value;
   int32_t min;
   int32_t max;

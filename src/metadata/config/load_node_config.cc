@@ -70,8 +70,8 @@ bool has_authorizer(const RawConfigMap& props) {
   return found != props.end() && !trimmed(found->second.text).empty();
 }
 
-void check_unknown(const std::string& name, const RawConfig& entry, bool has_authorizer, bool strict,
-                   std::vector<std::string>& warnings, ConfigErrors& errors) {
+void check_unknown_key(const std::string& name, const RawConfig& entry, bool has_authorizer, bool strict,
+                       std::vector<std::string>& warnings, ConfigErrors& errors) {
   if (const auto* removed = find_removed_key(name)) {
     if (removed->is_authorizer_key && !has_authorizer)
       warnings.push_back(
@@ -98,8 +98,8 @@ bool is_default(const ConfigKey& key, const ConfigValue& value) {
   return !key.default_value && text && text->empty();
 }
 
-void check_known(const std::string& name, const ConfigKey& key, const RawConfig& entry,
-                 std::vector<std::string>& warnings, ConfigErrors& errors) {
+void check_known_key(const std::string& name, const ConfigKey& key, const RawConfig& entry,
+                     std::vector<std::string>& warnings, ConfigErrors& errors) {
   const auto value = parse_config_value(key, entry.text);
   if (!value) {
     errors.push_back(origin_prefix(entry) + value.error().message);
@@ -119,7 +119,7 @@ void check_known(const std::string& name, const ConfigKey& key, const RawConfig&
   }
 }
 
-bool uses_anywhere(const NetworkConfig& network, bool (*uses)(SecurityProtocol)) {
+bool any_listener_uses(const NetworkConfig& network, bool (*uses)(SecurityProtocol)) {
   const auto listener_uses = [uses](const ListenerEndpoint& entry) { return uses(entry.protocol); };
   return uses(network.controller_protocol) || std::ranges::any_of(network.listeners, listener_uses) ||
          std::ranges::any_of(network.controller_listeners, listener_uses);
@@ -129,8 +129,8 @@ bool uses_anywhere(const NetworkConfig& network, bool (*uses)(SecurityProtocol))
 // template.
 void warn_about_unused_security(const RawConfigMap& props, const ConfigMap& values, const NetworkConfig& network,
                                 std::vector<std::string>& warnings) {
-  const bool has_tls = uses_anywhere(network, uses_tls);
-  const bool has_sasl = uses_anywhere(network, uses_sasl);
+  const bool has_tls = any_listener_uses(network, uses_tls);
+  const bool has_sasl = any_listener_uses(network, uses_sasl);
   for (const auto& [name, entry] : props) {
     const auto* key = find_node_key(name);
     if (key == nullptr || key->support != Support::effective) continue;
@@ -180,9 +180,9 @@ result<LoadedConfig, ConfigErrors> load_node_config(const ConfigInput& input) {
     if (const auto checked = check_java_classes(name, entry.text); !checked)
       errors.push_back(origin_prefix(entry) + checked.error());
     else if (const auto* key = find_node_key(name))
-      check_known(name, *key, entry, loaded.warnings, errors);
+      check_known_key(name, *key, entry, loaded.warnings, errors);
     else
-      check_unknown(name, entry, has_authorizer(props), input.strict, loaded.warnings, errors);
+      check_unknown_key(name, entry, has_authorizer(props), input.strict, loaded.warnings, errors);
   }
   if (!errors.empty()) return fail(std::move(errors));
 

@@ -94,7 +94,7 @@ void append_utf8(std::string& out, uint32_t code) {
 }
 
 // Converts Java's UTF-16 code units to UTF-8; an unpaired surrogate becomes '?'.
-class Utf16Joiner {
+class Utf16ToUtf8Converter {
  public:
   void add(uint32_t unit) {
     const bool high = unit >= 0xD800 && unit < 0xDC00;
@@ -130,7 +130,7 @@ class Utf16Joiner {
 
 // Unescapes a key or value; returns nullopt for a malformed \u escape.
 std::optional<std::string> unescape(std::string_view raw) {
-  Utf16Joiner text;
+  Utf16ToUtf8Converter text;
   for (std::size_t i = 0; i < raw.size(); ++i) {
     if (raw[i] != '\\' || i + 1 == raw.size()) {
       text.add(static_cast<unsigned char>(raw[i]));

@@ -8,7 +8,7 @@
 namespace moldau::metadata {
 namespace {
 
-constexpr const char* schedule_mark_key = "max.compaction.lag.ms";
+constexpr const char* schedule_marker_key = "max.compaction.lag.ms";
 constexpr size_t schedule_group_max_bytes = 1000;
 constexpr int schedule_chain_max_topics = 100;  // bounds the search for a cycle
 
@@ -53,7 +53,7 @@ ApiError check_current_replicas(const MetadataImage& image, std::string_view nam
 void add_implied_settings(ConfigMap& overrides) {
   overrides["message.timestamp.type"] = "LogAppendTime";
   overrides["cleanup.policy"] = "delete";
-  overrides[schedule_mark_key] = std::to_string(schedule_topic_mark);
+  overrides[schedule_marker_key] = std::to_string(schedule_topic_marker);
   overrides.try_emplace("retention.ms", "-1");
   overrides.try_emplace("retention.bytes", "-1");
 }
@@ -80,7 +80,7 @@ std::string_view schedule_target(const ConfigMap& overrides) {
 ConfigMap settings_kept_if_omitted(const ConfigMap& overrides) {
   ConfigMap kept;
   for (const auto& [name, text] : overrides)
-    if (name.starts_with("moldau.") || (name == schedule_mark_key && is_schedule_topic(overrides))) kept[name] = text;
+    if (name.starts_with("moldau.") || (name == schedule_marker_key && is_schedule_topic(overrides))) kept[name] = text;
   return kept;
 }
 
@@ -93,8 +93,8 @@ ApiError ScheduleRules::validate_and_complete(const std::string& topic, size_t p
   const bool was_schedule = is_schedule_topic(overrides_of(topic));
   // A topic whose target is removed remains a paused schedule topic for as long as it keeps the marker value of
   // max.compaction.lag.ms. Its pending records become subject to retention only once that marker is removed.
-  const bool keeps_mark = was_schedule && after.max_compaction_lag_ms == schedule_topic_mark;
-  if (!keeps_mark && !is_schedule_topic(overrides)) return check_ordinary_topic(overrides);
+  const bool keeps_marker = was_schedule && after.max_compaction_lag_ms == schedule_topic_marker;
+  if (!keeps_marker && !is_schedule_topic(overrides)) return check_ordinary_topic(overrides);
 
   if (protocol::is_internal_topic(topic))
     return invalid_config(fmt::format("The internal topic {} cannot be a schedule topic.", topic));
@@ -142,17 +142,18 @@ ApiError ScheduleRules::check_chain(std::string_view topic, std::string_view tar
 }
 
 ApiError ScheduleRules::check_target(std::string_view topic, size_t partitions, std::string_view target) const {
-  if (protocol::invalid_topic_name(target))
+  if (protocol::topic_name_error(target))
     return invalid_config(fmt::format("{} must be the name of one topic.", schedule_target_key));
   if (protocol::is_internal_topic(target) || target == protocol::cluster_metadata_topic)
     return invalid_config(fmt::format("The target '{}' is an internal topic. Choose another target.", target));
   if (auto error = check_chain(topic, target); !error.is_none()) return error;
-  const std::optional<size_t> available = partitions_of(target);
-  if (!available) return invalid_config(fmt::format("The target '{}' does not exist. Create it first.", target));
-  if (*available < partitions)
+  const std::optional<size_t> target_partitions = partitions_of(target);
+  if (!target_partitions)
+    return invalid_config(fmt::format("The target '{}' does not exist. Create it first.", target));
+  if (*target_partitions < partitions)
     return invalid_config(fmt::format(
         "The target '{}' has fewer partitions ({}) than the schedule topic ({}). Give both the same number.", target,
-        *available, partitions));
+        *target_partitions, partitions));
   return {};
 }
 

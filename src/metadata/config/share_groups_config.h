@@ -8,12 +8,12 @@
 namespace moldau::metadata {
 
 struct ShareGroupsConfig {
-  LimitedSetting session_timeout_ms{45'000, 45'000, 60'000};
-  LimitedSetting heartbeat_interval_ms{5'000, 5'000, 15'000};
-  LimitedSetting assignment_interval_ms{1'000, 0, 15'000};
-  LimitedSetting record_lock_duration_ms{30'000, 15'000, 60'000};
-  LimitedSetting delivery_count_limit{5, 2, 10};
-  LimitedSetting partition_max_record_locks{2'000, 100, 4'000};
+  BoundedSetting session_timeout_ms{45'000, 45'000, 60'000};
+  BoundedSetting heartbeat_interval_ms{5'000, 5'000, 15'000};
+  BoundedSetting assignment_interval_ms{1'000, 0, 15'000};
+  BoundedSetting record_lock_duration_ms{30'000, 15'000, 60'000};
+  BoundedSetting delivery_count_limit{5, 2, 10};
+  BoundedSetting partition_max_record_locks{2'000, 100, 4'000};
   int32_t max_size = 200;
   int32_t max_share_sessions = 2'000;
   int32_t state_topic_num_partitions = 50;

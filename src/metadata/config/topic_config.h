@@ -27,7 +27,7 @@ struct ScheduleConfig {
 
 // Together with LogAppendTime, this max.compaction.lag.ms value marks a schedule topic using only configs that Apache
 // Kafka preserves. See docs/internals/schedules.md.
-inline constexpr int64_t schedule_topic_mark = INT64_MAX - 1;
+inline constexpr int64_t schedule_topic_marker = INT64_MAX - 1;
 
 using protocol::TimestampType;
 
@@ -74,7 +74,7 @@ struct TopicConfig {
   // Whether this is a schedule topic. Remains true if moldau.schedule.target is removed but the marker configs are
   // kept.
   [[nodiscard]] bool is_schedule() const {
-    return !schedule.target.empty() || (max_compaction_lag_ms == schedule_topic_mark &&
+    return !schedule.target.empty() || (max_compaction_lag_ms == schedule_topic_marker &&
                                         message_timestamp_type == protocol::TimestampType::log_append_time);
   }
   // Returns internal.segment.bytes if it is set; otherwise segment.bytes.

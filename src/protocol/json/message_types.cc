@@ -29,7 +29,7 @@ Bytes encode(const MessageType& type, const MessagePtr& message, int16_t version
 
 }  // namespace
 
-result<Bytes, DecodeError> MessageType::recode(Reader& reader, int16_t version) const {
+result<Bytes, DecodeError> MessageType::reencode(Reader& reader, int16_t version) const {
   MOLDAU_TRY(const MessagePtr message, decode(*this, reader, version));
   return encode(*this, message, version);
 }

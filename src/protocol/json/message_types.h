@@ -29,7 +29,7 @@ struct MessageType {
   int16_t first_flexible_version;
 
   // Decodes and re-encodes a message.
-  [[nodiscard]] result<Bytes, DecodeError> recode(Reader& reader, int16_t version) const;
+  [[nodiscard]] result<Bytes, DecodeError> reencode(Reader& reader, int16_t version) const;
   [[nodiscard]] result<boost::json::value, DecodeError> decode_to_json(Reader& reader, int16_t version) const;
   // Encodes a message from its JSON form. On failure, the error identifies the invalid field.
   [[nodiscard]] result<Bytes, std::string> encode_from_json(const boost::json::value& json, int16_t version) const;

@@ -23,17 +23,17 @@ boost::json::value to_json(const std::vector<TaggedField>& fields) {
   return array;
 }
 
-bool is_written(const FieldType& field, const void* message, int16_t version) {
+bool should_write_field(const FieldType& field, const void* message, int16_t version) {
   if (!field.versions.contains(version)) return false;
   if (field.type->kind == ValueKind::unknown_tagged_fields)
     return !as<std::vector<TaggedField>>(static_cast<const std::byte*>(message) + field.offset).empty();
-  return field.is_worth_writing == nullptr || field.is_worth_writing(message, version);
+  return field.has_non_default_value == nullptr || field.has_non_default_value(message, version);
 }
 
 boost::json::value fields_to_json(const ValueType& type, const void* message, int16_t version) {
   boost::json::object object;
   for (const FieldType& field : type.fields) {
-    if (is_written(field, message, version))
+    if (should_write_field(field, message, version))
       object[field.name] = to_json(*field.type, static_cast<const std::byte*>(message) + field.offset, version);
   }
   return object;
@@ -175,7 +175,7 @@ void JsonInput::parse_fields(const boost::json::object& json, const ValueType& t
     if (!field.versions.contains(version)) continue;
     const boost::json::value* found = json.if_contains(field.name);
     const bool may_be_absent =
-        field.is_worth_writing != nullptr || field.type->kind == ValueKind::unknown_tagged_fields;
+        field.has_non_default_value != nullptr || field.type->kind == ValueKind::unknown_tagged_fields;
     std::string_view reason;
     if (found == nullptr) {
       if (!may_be_absent) reason = " is missing";

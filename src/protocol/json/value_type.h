@@ -46,7 +46,7 @@ struct FieldType {
   const ValueType* type;
   VersionRange versions;
   // Tagged fields only: whether the field has a non-default value in `message`.
-  bool (*is_worth_writing)(const void* message, int16_t version) = nullptr;
+  bool (*has_non_default_value)(const void* message, int16_t version) = nullptr;
 };
 
 // Reflection data for a C++ type.

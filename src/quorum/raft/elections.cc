@@ -18,7 +18,7 @@ Elections::Elections(ElectionOptions options, const std::optional<QuorumState>& 
   epoch_ = LeaderEpoch(state->leader_epoch);
   leader_ = state->leader_id;
   is_leader_from_disk_ = true;
-  if (state->voted_id >= 0) voted_ = ReplicaKey{state->voted_id, state->voted_directory_id};
+  if (state->voted_id >= 0) voted_for_ = ReplicaKey{state->voted_id, state->voted_directory_id};
   // A restarted leader must not resume its epoch: the records it sent before the crash may differ from those on its
   // disk.
   if (leader_ >= 0 && leader_ != options_.self.id) role_ = Role::follower;
@@ -29,9 +29,9 @@ QuorumState Elections::quorum_state(int16_t kraft_version) const {
   state.leader_id = leader_;
   state.leader_epoch = epoch_.value();
   // Once the epoch has a leader, no more votes are granted, so the vote need not be stored.
-  if (leader_ < 0 && voted_) state.voted_id = voted_->id;
+  if (leader_ < 0 && voted_for_) state.voted_id = voted_for_->id;
   state.data_version = kraft_version >= 1 ? int16_t{1} : int16_t{0};
-  if (state.data_version == 1 && state.voted_id >= 0) state.voted_directory_id = voted_->directory_id;
+  if (state.data_version == 1 && state.voted_id >= 0) state.voted_directory_id = voted_for_->directory_id;
   if (state.data_version == 0)
     for (const ReplicaKey& voter : voters_) state.current_voters.push_back(voter.id);
   return state;
@@ -47,20 +47,21 @@ void Elections::set_voters(std::vector<ReplicaKey> voters, int64_t now_ms) {
   if (!was_voter && is_voter()) deadline_ms_ = now_ms;
 }
 
-void Elections::set_leaving(bool is_leaving, int64_t now_ms) {
-  if (is_leaving && !is_leaving_)
+void Elections::set_removal_pending(bool is_removal_pending, int64_t now_ms) {
+  if (is_removal_pending && !is_removal_pending_)
     deadline_ms_ = std::max(deadline_ms_, now_ms + with_jitter(options_.election_timeout_ms));
-  is_leaving_ = is_leaving && !MOLDAU_MUTANT("removed-voter-never-stands");
+  is_removal_pending_ = is_removal_pending && !MOLDAU_MUTANT("removed-voter-never-stands");
 }
 
 // --- campaigning ---
 
-int64_t Elections::wake_ms() const {
-  return (is_voter() || is_leaving_) && role_ != Role::leader && !is_behind_ ? deadline_ms_ : never;
+int64_t Elections::next_tick_ms() const {
+  return (is_voter() || is_removal_pending_) && role_ != Role::leader && !is_missing_committed_records_ ? deadline_ms_
+                                                                                                        : never;
 }
 
 void Elections::tick(int64_t now_ms) {
-  if (now_ms >= wake_ms()) campaign(true, now_ms);
+  if (now_ms >= next_tick_ms()) campaign(true, now_ms);
 }
 
 void Elections::campaign(bool is_pre_vote, int64_t now_ms) {
@@ -69,10 +70,10 @@ void Elections::campaign(bool is_pre_vote, int64_t now_ms) {
   if (!is_pre_vote) {
     epoch_ = epoch_ + 1;
     leader_ = -1;
-    voted_ = options_.self;
+    voted_for_ = options_.self;
   }
   role_ = is_pre_vote ? Role::prospective : Role::candidate;
-  ballot_ = Ballot{++ballots_, epoch_, is_pre_vote};
+  vote_round_ = VoteRound{++vote_round_count_, epoch_, is_pre_vote};
   granted_.clear();
   if (is_voter()) granted_.insert(options_.self.id);
   rejected_.clear();
@@ -99,12 +100,12 @@ bool Elections::has_pending_votes() const {
 
 void Elections::tally_votes(int64_t now_ms) {
   if (has_won()) {
-    if (ballot_->is_pre_vote) return campaign(false, now_ms);
+    if (vote_round_->is_pre_vote) return campaign(false, now_ms);
     role_ = Role::leader;
     leader_ = options_.self.id;
     is_leader_from_disk_ = false;
-    awaits_all_until_ms_ = INT64_MIN;
-    ballot_.reset();
+    blank_until_ms_ = INT64_MIN;
+    vote_round_.reset();
     failed_rounds_ = 0;
     lost_leader_ = -1;
   } else if (!has_pending_votes()) {
@@ -113,8 +114,9 @@ void Elections::tally_votes(int64_t now_ms) {
   }
 }
 
-void Elections::on_vote_response(const Ballot& ballot, int32_t voter, const VoteResult& response, int64_t now_ms) {
-  if (ballot_ != ballot || granted_.contains(voter) || rejected_.contains(voter)) return;
+void Elections::on_vote_response(const VoteRound& vote_round, int32_t voter, const VoteResult& response,
+                                 int64_t now_ms) {
+  if (vote_round_ != vote_round || granted_.contains(voter) || rejected_.contains(voter)) return;
   (response.is_granted ? granted_ : rejected_).insert(voter);
   if (response.is_granted && response.is_blank) ++blank_votes_;
   tally_votes(now_ms);
@@ -128,24 +130,24 @@ void Elections::advance_epoch(LeaderEpoch epoch, int64_t now_ms) {
   epoch_ = epoch;
   leader_ = -1;
   is_leader_from_disk_ = false;
-  voted_.reset();
+  voted_for_.reset();
   role_ = Role::unattached;
-  ballot_.reset();
+  vote_round_.reset();
   deadline_ms_ = now_ms + with_jitter(options_.election_timeout_ms);
 }
 
-Elections::VoteResult Elections::vote(const VoteQuery& request, EpochEnd log_end, int64_t now_ms) {
+Elections::VoteResult Elections::vote(const VoteRequestInfo& request, EpochEnd log_end, int64_t now_ms) {
   if (request.epoch < epoch_) return {ErrorCode::fenced_leader_epoch, false};
   if (request.epoch > epoch_) advance_epoch(request.epoch, now_ms);
   // Election restriction (Raft paper, section 5.4.1): the candidate's log must be at least as up to date as ours, by
   // last epoch and then end offset. Any two majorities overlap, so the winner has every committed record.
   const bool is_up_to_date = request.log_end >= log_end || MOLDAU_MUTANT("vote-for-a-shorter-log");
   // If both logs are empty, assume a new cluster.
-  const bool are_empty = log_end.end_offset == Offset(0) && request.log_end.end_offset == Offset(0);
+  const bool both_logs_empty = log_end.end_offset == Offset(0) && request.log_end.end_offset == Offset(0);
   const bool is_blank = counts_as_blank(now_ms);
   // A blank voter (one that may have lost its log) rejects an Apache Kafka candidate, which would count the blank vote
   // toward its majority.
-  if (!is_up_to_date || (is_blank && !request.knows_blank_logs && !are_empty)) return {};
+  if (!is_up_to_date || (is_blank && !request.knows_blank_logs && !both_logs_empty)) return {};
   if (request.is_pre_vote) {
     // KIP-996: deny a pre-vote while in contact with a leader, so that a rejoining node cannot depose that leader. A
     // pre-vote is not binding, so it is not recorded.
@@ -154,11 +156,12 @@ Elections::VoteResult Elections::vote(const VoteQuery& request, EpochEnd log_end
   }
   // One vote per epoch ensures at most one leader per epoch (Raft paper, section 5.2). A retry from the same candidate
   // is granted again, since the response may have been lost.
-  if (leader_ >= 0 || (voted_ && !(*voted_ == request.candidate) && !MOLDAU_MUTANT("two-votes-in-an-epoch"))) return {};
-  voted_ = request.candidate;
+  if (leader_ >= 0 || (voted_for_ && !(*voted_for_ == request.candidate) && !MOLDAU_MUTANT("two-votes-in-an-epoch")))
+    return {};
+  voted_for_ = request.candidate;
   if (request.candidate.id != options_.self.id) {
     role_ = Role::unattached;
-    ballot_.reset();
+    vote_round_.reset();
     deadline_ms_ = now_ms + with_jitter(options_.election_timeout_ms);
   }
   return {.is_granted = true, .is_blank = is_blank};
@@ -177,7 +180,7 @@ bool Elections::observe_epoch(LeaderEpoch epoch, int32_t leader, int64_t now_ms)
   if (leader_ < 0) deadline_ms_ = now_ms + options_.fetch_timeout_ms;
   leader_ = leader;
   role_ = Role::follower;
-  ballot_.reset();
+  vote_round_.reset();
   has_fetched_from_leader_ = false;
   return true;
 }
@@ -191,7 +194,7 @@ void Elections::on_leader_response(bool is_caught_up, int64_t now_ms) {
   deadline_ms_ = now_ms + options_.fetch_timeout_ms;
   if (!is_caught_up) return;
   options_.is_blank = false;
-  awaits_all_until_ms_ = INT64_MIN;
+  blank_until_ms_ = INT64_MIN;
 }
 
 void Elections::on_leader_lost(int64_t now_ms) {

@@ -59,11 +59,11 @@ class Elections {
   // Sets whether this node was removed by a VotersRecord that is not known to be committed. If only this node's log has
   // that record, it is possible that no other node can win an election. This node must therefore still campaign,
   // without counting its own vote (Raft dissertation, section 4.2.2).
-  void set_leaving(bool is_leaving, int64_t now_ms);
+  void set_removal_pending(bool is_removal_pending, int64_t now_ms);
   // Until time `ms`, this voter's votes are blank: they count only in a unanimous election.
-  void await_all_voters_until(int64_t ms) { awaits_all_until_ms_ = ms; }
+  void treat_as_blank_until(int64_t ms) { blank_until_ms_ = ms; }
   // A voter that is missing records known to be committed does not campaign, because its voter set may be stale.
-  void set_behind(bool is_behind) { is_behind_ = is_behind; }
+  void set_missing_committed_records(bool is_missing) { is_missing_committed_records_ = is_missing; }
   [[nodiscard]] const ReplicaKey& self() const { return options_.self; }
 
   [[nodiscard]] Role role() const { return role_; }
@@ -74,22 +74,22 @@ class Elections {
   [[nodiscard]] QuorumState quorum_state(int16_t kraft_version) const;
 
   // A round of Vote requests. The request to each other voter is retried until that voter responds or the round ends.
-  struct Ballot {
+  struct VoteRound {
     uint64_t number = 0;
     LeaderEpoch epoch{0};
     bool is_pre_vote = false;
-    friend bool operator==(const Ballot&, const Ballot&) = default;
+    friend bool operator==(const VoteRound&, const VoteRound&) = default;
   };
-  [[nodiscard]] const std::optional<Ballot>& ballot() const { return ballot_; }
+  [[nodiscard]] const std::optional<VoteRound>& vote_round() const { return vote_round_; }
   // The voters that voted for this leader, including itself.
   [[nodiscard]] const std::set<int32_t>& granting_voters() const { return granted_; }
 
   // --- events ---
 
-  [[nodiscard]] int64_t wake_ms() const;
+  [[nodiscard]] int64_t next_tick_ms() const;
   void tick(int64_t now_ms);
 
-  struct VoteQuery {
+  struct VoteRequestInfo {
     ReplicaKey candidate;
     LeaderEpoch epoch{0};  // for a pre-vote, the candidate's current epoch
     EpochEnd log_end;
@@ -102,8 +102,8 @@ class Elections {
     bool is_blank = false;
   };
   // Handles a vote or pre-vote request. `log_end` holds the local log's last epoch and log end offset.
-  [[nodiscard]] VoteResult vote(const VoteQuery& request, EpochEnd log_end, int64_t now_ms);
-  void on_vote_response(const Ballot& ballot, int32_t voter, const VoteResult& response, int64_t now_ms);
+  [[nodiscard]] VoteResult vote(const VoteRequestInfo& request, EpochEnd log_end, int64_t now_ms);
+  void on_vote_response(const VoteRound& vote_round, int32_t voter, const VoteResult& response, int64_t now_ms);
 
   // Records an epoch and its leader (-1 if unknown) as reported by another node. Returns false if the epoch already has
   // a different leader, which must never happen.
@@ -121,15 +121,13 @@ class Elections {
   void resign(int64_t now_ms);
 
   // Call on the leader when a record from its epoch is committed. The leader's log is then no longer blank.
-  void commit() { options_.is_blank = false; }
+  void on_commit() { options_.is_blank = false; }
 
   // Whether the log may be missing records that this node has acknowledged.
   [[nodiscard]] bool is_blank() const { return options_.is_blank; }
 
  private:
-  [[nodiscard]] bool counts_as_blank(int64_t now_ms) const {
-    return options_.is_blank || now_ms < awaits_all_until_ms_;
-  }
+  [[nodiscard]] bool counts_as_blank(int64_t now_ms) const { return options_.is_blank || now_ms < blank_until_ms_; }
   [[nodiscard]] bool has_won() const;
   [[nodiscard]] bool has_pending_votes() const;
   // Returns a random time in [ms, 2 * ms), which makes split votes unlikely (Raft paper, section 5.2).
@@ -140,19 +138,19 @@ class Elections {
 
   ElectionOptions options_;
   std::vector<ReplicaKey> voters_;
-  bool is_leaving_ = false;
+  bool is_removal_pending_ = false;
   Role role_ = Role::unattached;
   LeaderEpoch epoch_;
   int32_t leader_ = -1;  // this epoch's leader; kept after contact is lost, as an epoch has at most one leader
-  std::optional<ReplicaKey> voted_;
+  std::optional<ReplicaKey> voted_for_;
   bool is_leader_from_disk_ = false;  // `leader_` was read from quorum-state and is not yet confirmed
-  bool is_behind_ = false;
-  int64_t awaits_all_until_ms_ = INT64_MIN;
+  bool is_missing_committed_records_ = false;
+  int64_t blank_until_ms_ = INT64_MIN;
   bool has_fetched_from_leader_ = false;
   int32_t lost_leader_ = -1;  // the previous leader, if it appears to have crashed
   int64_t deadline_ms_ = 0;   // when the fetch or election timeout expires
-  std::optional<Ballot> ballot_;
-  uint64_t ballots_ = 0;
+  std::optional<VoteRound> vote_round_;
+  uint64_t vote_round_count_ = 0;
   int failed_rounds_ = 0;  // failed vote rounds since the last known leader; sets the backoff
   std::set<int32_t> granted_;
   std::set<int32_t> rejected_;

@@ -22,8 +22,8 @@ void Followers::on_fetch(const ReplicaKey& replica, Offset offset, Offset log_en
 
 const Followers::Progress* Followers::find(const ReplicaKey& replica) const {
   const auto found = progress_.find(replica.id);
-  const bool is_same = found != progress_.end() && replica.matches({found->first, found->second.directory_id});
-  return is_same ? &found->second : nullptr;
+  const bool is_same_replica = found != progress_.end() && replica.matches({found->first, found->second.directory_id});
+  return is_same_replica ? &found->second : nullptr;
 }
 
 // The largest value that a majority has reached.
@@ -33,9 +33,10 @@ static Value majority_value(std::vector<Value> values) {
   return values.at(values.size() / 2);
 }
 
-Offset Followers::majority_end(const std::vector<ReplicaKey>& voters, const ReplicaKey& self, Offset leader_end) const {
+Offset Followers::majority_end_offset(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
+                                      Offset leader_end) const {
   std::vector<Offset> ends;
-  for (const ReplicaKey& voter : voters) ends.push_back(voter.matches(self) ? leader_end : end_of(voter));
+  for (const ReplicaKey& voter : voters) ends.push_back(voter.matches(self) ? leader_end : end_offset_of(voter));
   return majority_value(std::move(ends));
 }
 
@@ -52,12 +53,12 @@ std::optional<int64_t> Followers::last_contact_ms(const ReplicaKey& replica) con
   return progress == nullptr ? std::nullopt : std::optional(progress->last_contact_ms);
 }
 
-Offset Followers::end_of(const ReplicaKey& replica) const {
+Offset Followers::end_offset_of(const ReplicaKey& replica) const {
   const Progress* progress = find(replica);
   return progress == nullptr ? Offset(0) : progress->offset;
 }
 
-Uuid Followers::directory_of(int32_t node) const {
+Uuid Followers::directory_id_of(int32_t node) const {
   const auto found = progress_.find(node);
   return found == progress_.end() ? zero_uuid : found->second.directory_id;
 }

@@ -21,16 +21,16 @@ class Followers {
   void on_fetch(const ReplicaKey& replica, Offset offset, Offset log_end, int64_t now_ms, int64_t wall_ms);
 
   // The highest end offset that a majority of voters has reached. `leader_end` is the leader's flushed end offset.
-  [[nodiscard]] Offset majority_end(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
-                                    Offset leader_end) const;
+  [[nodiscard]] Offset majority_end_offset(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
+                                           Offset leader_end) const;
   // The latest time T such that a majority of voters has fetched at or after T; INT64_MIN if a majority has never
   // fetched. The leader counts as fetching at `now_ms`.
   [[nodiscard]] int64_t majority_contact_ms(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
                                             int64_t now_ms) const;
   [[nodiscard]] std::optional<int64_t> last_contact_ms(const ReplicaKey& replica) const;
-  [[nodiscard]] Offset end_of(const ReplicaKey& replica) const;
+  [[nodiscard]] Offset end_offset_of(const ReplicaKey& replica) const;
   // The node's metadata directory ID; zero if the node has not reported it.
-  [[nodiscard]] Uuid directory_of(int32_t node) const;
+  [[nodiscard]] Uuid directory_id_of(int32_t node) const;
 
   using State = protocol::DescribeQuorumResponse::ReplicaState;
   // The offset and timestamps are -1 for a voter that has never fetched.

@@ -37,19 +37,19 @@ TEST(Followers, observers_expire_after_five_minutes_without_fetch) {
 
 TEST(Followers, majority_end_offset_counts_only_voters) {
   const ReplicaKey self{1, {}};
-  const std::vector<ReplicaKey> three{self, {2, {}}, {3, {}}};
+  const std::vector<ReplicaKey> three_voters{self, {2, {}}, {3, {}}};
   Followers followers;
-  EXPECT_EQ(followers.majority_end({self}, self, Offset(9)), Offset(9));
-  EXPECT_EQ(followers.majority_end(three, self, Offset(9)), Offset(0));
+  EXPECT_EQ(followers.majority_end_offset({self}, self, Offset(9)), Offset(9));
+  EXPECT_EQ(followers.majority_end_offset(three_voters, self, Offset(9)), Offset(0));
   followers.on_fetch({4, {}}, Offset(9), Offset(9), 10, 0);
-  EXPECT_EQ(followers.majority_end(three, self, Offset(9)), Offset(0)) << "an observer does not count";
+  EXPECT_EQ(followers.majority_end_offset(three_voters, self, Offset(9)), Offset(0)) << "an observer does not count";
   followers.on_fetch({2, {}}, Offset(5), Offset(9), 10, 0);
-  EXPECT_EQ(followers.majority_end(three, self, Offset(9)), Offset(5));
+  EXPECT_EQ(followers.majority_end_offset(three_voters, self, Offset(9)), Offset(5));
   followers.on_fetch({3, {}}, Offset(7), Offset(9), 20, 0);
-  EXPECT_EQ(followers.majority_end(three, self, Offset(9)), Offset(7));
-  EXPECT_EQ(followers.majority_end({{2, {}}, {3, {}}}, self, Offset(9)), Offset(5))
+  EXPECT_EQ(followers.majority_end_offset(three_voters, self, Offset(9)), Offset(7));
+  EXPECT_EQ(followers.majority_end_offset({{2, {}}, {3, {}}}, self, Offset(9)), Offset(5))
       << "a leader that was removed from the voter set does not count";
-  EXPECT_EQ(followers.majority_contact_ms(three, self, 30), 20);
+  EXPECT_EQ(followers.majority_contact_ms(three_voters, self, 30), 20);
 }
 
 TEST(Followers, new_directory_id_is_a_different_replica) {
@@ -57,9 +57,9 @@ TEST(Followers, new_directory_id_is_a_different_replica) {
   const std::vector<ReplicaKey> voters{self, {2, {1, 2}}, {3, {1, 3}}};
   Followers followers;
   followers.on_fetch({2, {1, 2}}, Offset(5), Offset(9), 10, 0);
-  EXPECT_EQ(followers.majority_end(voters, self, Offset(9)), Offset(5));
+  EXPECT_EQ(followers.majority_end_offset(voters, self, Offset(9)), Offset(5));
   followers.on_fetch({2, {7, 7}}, Offset(9), Offset(9), 10, 0);
-  EXPECT_EQ(followers.majority_end(voters, self, Offset(9)), Offset(0));
+  EXPECT_EQ(followers.majority_end_offset(voters, self, Offset(9)), Offset(0));
   EXPECT_EQ(followers.describe(voters[1]).log_end_offset, -1);
   EXPECT_EQ(followers.describe_observers(voters, 0).at(0).replica_directory_id, (Uuid{7, 7}));
 }

@@ -11,7 +11,7 @@ namespace {
 void expect_matches_kafka(const std::vector<FileToWrite>& files, const std::string& directory) {
   for (const FileToWrite& file : files) {
     const std::string name = file.path.substr(file.path.rfind('/') + 1);
-    const std::string expected = vector_file(directory + name);
+    const std::string expected = read_test_vector(directory + name);
     if (name == "meta.properties") {
       EXPECT_EQ(as_text(file.content), expected);
       continue;
@@ -29,7 +29,7 @@ void expect_matches_kafka(const std::vector<FileToWrite>& files, const std::stri
 
 TEST(Format, writes_the_same_files_as_kafka_4_3) {
   const Snapshot bootstrap = snapshot_of("restarted/bootstrap.checkpoint");
-  const Snapshot first = snapshot_of(std::string("restarted/") + first_checkpoint);
+  const Snapshot initial_snapshot = snapshot_of(std::string("restarted/") + bootstrap_snapshot_name);
   FormatRequest request;
   request.has_bootstrap_file = true;
   request.cluster_id = "TW9sZGF1TW9sZGF1TW9sZA";
@@ -38,7 +38,7 @@ TEST(Format, writes_the_same_files_as_kafka_4_3) {
   request.directory_ids["/d"] = id("TW9sZGF1RGlyZWN0b3JAAA");
   request.voters = {{1, id("TW9sZGF1RGlyZWN0b3JAAA"), {{"CONTROLLER", "127.0.0.1", 31100}}}};
   request.bootstrap_records = bootstrap.records;
-  request.now_ms = first.last_contained_log_timestamp_ms;
+  request.now_ms = initial_snapshot.last_contained_log_timestamp_ms;
   request.date = "Sun Nov 22 16:32:39 UTC 2026";
   const auto files = make_format_files(request);
   ASSERT_EQ(files.size(), 3U);
@@ -51,15 +51,15 @@ TEST(Format, writes_the_same_files_as_kafka_4_3) {
 }
 
 TEST(Format, writes_the_same_files_as_kafka_4_4) {
-  const Snapshot first = snapshot_of(std::string("4.4/") + first_checkpoint);
+  const Snapshot initial_snapshot = snapshot_of(std::string("4.4/") + bootstrap_snapshot_name);
   FormatRequest request;
   request.cluster_id = "TW9sZGF1TW9sZGF1TW9sZA";
   request.directories = {"/d"};
   request.metadata_directory = "/d";
   request.directory_ids["/d"] = id("4wf8snKcRHa3jz68s7W34Q");
-  request.voters = first.voters.value();
-  request.bootstrap_records = first.records;
-  request.now_ms = first.last_contained_log_timestamp_ms;
+  request.voters = initial_snapshot.voters.value();
+  request.bootstrap_records = initial_snapshot.records;
+  request.now_ms = initial_snapshot.last_contained_log_timestamp_ms;
   request.date = "Fri Dec 18 17:14:29 UTC 2026";
   auto files = make_format_files(request);
   ASSERT_EQ(files.size(), 2U);
@@ -69,7 +69,7 @@ TEST(Format, writes_the_same_files_as_kafka_4_4) {
   request.kraft_version = 0;
   files = make_format_files(request);
   ASSERT_EQ(files.size(), 2U);
-  EXPECT_EQ(read_snapshot(files.front().content)->records, first.records);
+  EXPECT_EQ(read_snapshot(files.front().content)->records, initial_snapshot.records);
 
   request.is_controller = false;
   files = make_format_files(request);
@@ -98,13 +98,14 @@ TEST(Directories, recognizes_empty_and_formatted_directories) {
   EXPECT_EQ(state->kind, DirectoriesState::Kind::unformatted);
   EXPECT_EQ(state->to_format, (std::vector<std::string>{"/a", "/b"}));
 
-  state = classify_directories({formatted("/a", 1, directory_one), formatted("/b", 1, directory_two)}, 1, std::nullopt);
+  state =
+      classify_directories({formatted("/a", 1, directory_id_1), formatted("/b", 1, directory_id_2)}, 1, std::nullopt);
   ASSERT_TRUE(state);
   EXPECT_EQ(state->kind, DirectoriesState::Kind::formatted);
   EXPECT_EQ(state->cluster_id, "c");
-  EXPECT_EQ(state->directory_ids.at("/b"), id(directory_two));
+  EXPECT_EQ(state->directory_ids.at("/b"), id(directory_id_2));
 
-  state = classify_directories({formatted("/a", 1, directory_one), empty_directory("/b")}, 1, std::nullopt);
+  state = classify_directories({formatted("/a", 1, directory_id_1), empty_directory("/b")}, 1, std::nullopt);
   ASSERT_TRUE(state);
   EXPECT_EQ(state->kind, DirectoriesState::Kind::incomplete);
   EXPECT_EQ(state->to_format, (std::vector<std::string>{"/b"}));
@@ -115,11 +116,12 @@ TEST(Directories, rejects_foreign_directories_with_advice) {
     const auto state = classify_directories(found, 1, cluster);
     return state ? std::string() : state.error();
   };
-  EXPECT_NE(error_of({formatted("/a", 2, directory_one)}, {}).find("set node.id=2"), std::string::npos);
-  EXPECT_NE(error_of({formatted("/a", 1, directory_one)}, "other").find("cluster c"), std::string::npos);
-  EXPECT_NE(error_of({formatted("/a", 1, directory_one), formatted("/b", 1, directory_two, "d")}, {}).find("cluster d"),
-            std::string::npos);
-  EXPECT_NE(error_of({formatted("/a", 1, directory_one), formatted("/b", 1, directory_one)}, {}).find("copy"),
+  EXPECT_NE(error_of({formatted("/a", 2, directory_id_1)}, {}).find("set node.id=2"), std::string::npos);
+  EXPECT_NE(error_of({formatted("/a", 1, directory_id_1)}, "other").find("cluster c"), std::string::npos);
+  EXPECT_NE(
+      error_of({formatted("/a", 1, directory_id_1), formatted("/b", 1, directory_id_2, "d")}, {}).find("cluster d"),
+      std::string::npos);
+  EXPECT_NE(error_of({formatted("/a", 1, directory_id_1), formatted("/b", 1, directory_id_1)}, {}).find("copy"),
             std::string::npos);
   DirectoryContents with_data = empty_directory("/a");
   with_data.entries.push_back("topic-0");
@@ -134,7 +136,7 @@ TEST(Directories, formatting_new_directory_leaves_metadata_directory_unchanged) 
   request.cluster_id = "c";
   request.directories = {"/b"};
   request.metadata_directory = "/a";
-  request.directory_ids = {{"/a", id(directory_one)}, {"/b", id(directory_two)}};
+  request.directory_ids = {{"/a", id(directory_id_1)}, {"/b", id(directory_id_2)}};
   const auto files = make_format_files(request);
   ASSERT_EQ(files.size(), 1U);
   for (const FileToWrite& file : files) EXPECT_EQ(file.directory, "/b") << file.path;
@@ -148,11 +150,11 @@ TEST(Directories, does_not_format_an_empty_metadata_directory_if_others_hold_dat
     const auto checked = check_metadata_directory(found, *state, "/meta");
     return checked ? std::string() : checked.error();
   };
-  DirectoryContents other = formatted("/data", 1, directory_one);
+  DirectoryContents other = formatted("/data", 1, directory_id_1);
   EXPECT_NE(problem(other).find("/data holds partitions"), std::string::npos) << problem(other);
   other.has_metadata_log = true;
   EXPECT_NE(problem(other).find("metadata.log.dir=/data"), std::string::npos) << problem(other);
-  other = formatted("/data", 1, directory_one);
+  other = formatted("/data", 1, directory_id_1);
   other.entries = {"meta.properties",
                    "bootstrap.checkpoint"};  // formatting was interrupted before the metadata directory
   EXPECT_EQ(problem(other), "");

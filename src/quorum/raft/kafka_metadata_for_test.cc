@@ -7,14 +7,14 @@
 
 namespace moldau::raft {
 
-std::string vector_file(const std::string& name) {
+std::string read_test_vector(const std::string& name) {
   std::ifstream in(std::string(MOLDAU_SOURCE_DIR) + "/tests/data/vectors/metadata/" + name, std::ios::binary);
   EXPECT_TRUE(in) << name;
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
 Snapshot snapshot_of(const std::string& name) {
-  const std::string file = vector_file(name);
+  const std::string file = read_test_vector(name);
   auto snapshot = read_snapshot(as_bytes(file));
   EXPECT_TRUE(snapshot) << snapshot.error();
   return *snapshot;

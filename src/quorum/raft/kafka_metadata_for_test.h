@@ -8,14 +8,14 @@
 
 namespace moldau::raft {
 
-std::string vector_file(const std::string& name);
+std::string read_test_vector(const std::string& name);
 Snapshot snapshot_of(const std::string& name);
 
-inline constexpr auto first_checkpoint = "00000000000000000000-0000000000.checkpoint";
+inline constexpr auto bootstrap_snapshot_name = "00000000000000000000-0000000000.checkpoint";
 inline constexpr auto first_segment = "00000000000000000000.log";
 
 inline Uuid id(std::string_view text) { return Uuid::parse(text).value(); }
-inline constexpr auto directory_one = "AAAAAAAAAAEAAAAAAAAAAQ";
-inline constexpr auto directory_two = "AAAAAAAAAAIAAAAAAAAAAg";
+inline constexpr auto directory_id_1 = "AAAAAAAAAAEAAAAAAAAAAQ";
+inline constexpr auto directory_id_2 = "AAAAAAAAAAIAAAAAAAAAAg";
 
 }  // namespace moldau::raft

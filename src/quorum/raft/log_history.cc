@@ -18,16 +18,16 @@ result<LogHistory, std::string> LogHistory::open(SnapshotPolicy policy, const Sn
   LogHistory history(policy);
   if (snapshot == nullptr) return history;
   MOLDAU_CHECK(check_kraft_version("the directory", snapshot->kraft_version));
-  const bool is_beyond_start = id.end_offset > Offset(0);
+  const bool covers_log_records = id.end_offset > Offset(0);
   Quorum& quorum = history.changes_.front().quorum;
   quorum.kraft_version = snapshot->kraft_version;
   if (snapshot->voters) quorum.voters = *snapshot->voters;
-  quorum.is_version_in_log = is_beyond_start && snapshot->kraft_version > 0;
-  quorum.are_voters_in_log = is_beyond_start && snapshot->voters.has_value();
+  quorum.is_version_in_log = covers_log_records && snapshot->kraft_version > 0;
+  quorum.are_voters_in_log = covers_log_records && snapshot->voters.has_value();
   history.latest_snapshot_ = id;
   history.end_ = id.end_offset;
   history.last_timestamp_ms_ = snapshot->last_contained_log_timestamp_ms;
-  if (is_beyond_start) history.epoch_starts_.push_back({id.epoch, Offset(0)});
+  if (covers_log_records) history.epoch_starts_.push_back({id.epoch, Offset(0)});
   return history;
 }
 
@@ -43,19 +43,19 @@ result<void, std::string> LogHistory::append(const MetadataBatch& batch) {
   if (batch.epoch < last_epoch())
     return fail(fmt::format("the metadata log has epoch {} at offset {}, after epoch {}", batch.epoch,
                             batch.base_offset, last_epoch()));
-  Quorum changed = quorum();
+  Quorum updated_quorum = quorum();
   bool has_change = false;
   for (const ControlRecord& record : batch.control) {
     if (const auto* version = std::get_if<protocol::KRaftVersionRecord>(&record)) {
       MOLDAU_CHECK(check_kraft_version("the metadata log", version->kraft_version));
-      changed.kraft_version = version->kraft_version;
-      changed.is_version_in_log = has_change = true;
+      updated_quorum.kraft_version = version->kraft_version;
+      updated_quorum.is_version_in_log = has_change = true;
     } else if (const auto* voters = std::get_if<protocol::VotersRecord>(&record)) {
-      changed.voters = voters_of(*voters);
-      changed.are_voters_in_log = has_change = true;
+      updated_quorum.voters = voters_of(*voters);
+      updated_quorum.are_voters_in_log = has_change = true;
     }
   }
-  if (has_change) changes_.push_back({batch.base_offset, std::move(changed)});
+  if (has_change) changes_.push_back({batch.base_offset, std::move(updated_quorum)});
   if (epoch_starts_.empty() || batch.epoch > last_epoch()) epoch_starts_.push_back({batch.epoch, batch.base_offset});
   end_ = batch.next_offset();
   last_timestamp_ms_ = std::max(last_timestamp_ms_, batch.timestamp_ms);
@@ -91,7 +91,7 @@ bool LogHistory::may_be_voter(const ReplicaKey& replica, Offset committed) const
 
 bool LogHistory::is_snapshot_due(Offset committed, int64_t now_ms) const {
   if (committed <= latest_snapshot_.end_offset) return false;
-  if (bytes_since_snapshot_ >= policy_.max_bytes_between) return true;
+  if (bytes_since_snapshot_ >= policy_.max_bytes_between_snapshots) return true;
   return policy_.max_interval_ms > 0 && snapshot_time_ms_ && now_ms - *snapshot_time_ms_ >= policy_.max_interval_ms;
 }
 
@@ -103,8 +103,8 @@ SnapshotId LogHistory::snapshot_id(Offset end) const {
   return {end, epoch};
 }
 
-Bytes LogHistory::snapshot_bytes(SnapshotId id, std::vector<Bytes> records, int64_t last_timestamp_ms,
-                                 int64_t now_ms) const {
+Bytes LogHistory::encode_snapshot(SnapshotId id, std::vector<Bytes> records, int64_t last_timestamp_ms,
+                                  int64_t now_ms) const {
   const Quorum& quorum = quorum_below(id.end_offset);
   Snapshot snapshot;
   snapshot.last_contained_log_timestamp_ms = last_timestamp_ms;
@@ -114,7 +114,7 @@ Bytes LogHistory::snapshot_bytes(SnapshotId id, std::vector<Bytes> records, int6
   return write_snapshot(snapshot, id, now_ms);
 }
 
-void LogHistory::snapshot_written(SnapshotId id, int64_t now_ms) {
+void LogHistory::on_snapshot_written(SnapshotId id, int64_t now_ms) {
   MOLDAU_ASSERT(id.end_offset >= latest_snapshot_.end_offset);
   latest_snapshot_ = id;
   bytes_since_snapshot_ = 0;

@@ -20,8 +20,8 @@
 namespace moldau::raft {
 
 struct SnapshotPolicy {
-  int64_t max_bytes_between = 20971520;  // metadata.log.max.record.bytes.between.snapshots
-  int64_t max_interval_ms = 3600000;     // metadata.log.max.snapshot.interval.ms; 0: no limit
+  int64_t max_bytes_between_snapshots = 20971520;  // metadata.log.max.record.bytes.between.snapshots
+  int64_t max_interval_ms = 3600000;               // metadata.log.max.snapshot.interval.ms; 0: no limit
 };
 
 class LogHistory {
@@ -56,7 +56,7 @@ class LogHistory {
   [[nodiscard]] Offset quorum_change_offset() const { return changes_.back().offset; }
 
   // Starts the snapshot interval timer, unless it is already running.
-  void start_clock(int64_t now_ms) {
+  void start_snapshot_timer(int64_t now_ms) {
     if (!snapshot_time_ms_) snapshot_time_ms_ = now_ms;
   }
   // Whether a snapshot up to offset `committed` is due, based on the bytes appended or the time elapsed since the last
@@ -65,10 +65,10 @@ class LogHistory {
   // The ID of a snapshot of all records below `end`, which must be a batch boundary.
   [[nodiscard]] SnapshotId snapshot_id(Offset end) const;
   // Encodes a snapshot file. `records` are the image's encoded records.
-  [[nodiscard]] Bytes snapshot_bytes(SnapshotId id, std::vector<Bytes> records, int64_t last_timestamp_ms,
-                                     int64_t now_ms) const;
+  [[nodiscard]] Bytes encode_snapshot(SnapshotId id, std::vector<Bytes> records, int64_t last_timestamp_ms,
+                                      int64_t now_ms) const;
   // Call this once the snapshot is on disk under its final name.
-  void snapshot_written(SnapshotId id, int64_t now_ms);
+  void on_snapshot_written(SnapshotId id, int64_t now_ms);
 
  private:
   struct EpochStart {

@@ -47,7 +47,7 @@ TEST(LogHistory, snapshot_has_voter_set_as_of_its_offset) {
   ASSERT_TRUE(history.append(batch_at(6, 1, 1, {voters_of_nodes({1, 2})})));
   const auto voters_in = [&](int64_t end) {
     const SnapshotId id = history.snapshot_id(Offset(end));
-    return read_snapshot(history.snapshot_bytes(id, {}, 0, 0))->voters->size();
+    return read_snapshot(history.encode_snapshot(id, {}, 0, 0))->voters->size();
   };
   EXPECT_EQ(voters_in(6), 1U);
   EXPECT_EQ(voters_in(7), 2U);

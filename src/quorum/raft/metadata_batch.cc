@@ -154,7 +154,7 @@ result<MetadataBatch, std::string> read_batch(ByteView bytes) {
     if (record.varint() != 0 || record.failed() || record.remaining() != 0)
       return fail(fmt::format("has a malformed record at index {}", i));
     if (batch.is_control) {
-      if (auto read = read_control_record(key, value, batch.control); !read) return fail(read.error());
+      if (auto parsed = read_control_record(key, value, batch.control); !parsed) return fail(parsed.error());
     } else {
       batch.data.push_back(to_bytes(value));
     }
@@ -189,20 +189,20 @@ Bytes write_control_batch(Offset base_offset, LeaderEpoch epoch, int64_t timesta
 }
 
 result<ParsedBatches, std::string> read_batches(ByteView bytes) {
-  ParsedBatches read;
-  while (bytes.size() - read.valid_bytes >= header_bytes) {
-    const ByteView rest = bytes.subspan(read.valid_bytes);
+  ParsedBatches parsed;
+  while (bytes.size() - parsed.valid_bytes >= header_bytes) {
+    const ByteView rest = bytes.subspan(parsed.valid_bytes);
     const auto length = load_be<int32_t>(rest.data() + length_offset);
     if (length < static_cast<int32_t>(header_bytes - epoch_offset))
-      return fail(fmt::format("the batch at position {} has an invalid length of {}", read.valid_bytes, length));
+      return fail(fmt::format("the batch at position {} has an invalid length of {}", parsed.valid_bytes, length));
     const size_t size = static_cast<size_t>(length) + epoch_offset;
     if (size > rest.size()) break;
     auto batch = read_batch(rest.first(size));
-    if (!batch) return fail(fmt::format("the batch at position {} {}", read.valid_bytes, batch.error()));
-    read.batches.push_back(std::move(*batch));
-    read.valid_bytes += size;
+    if (!batch) return fail(fmt::format("the batch at position {} {}", parsed.valid_bytes, batch.error()));
+    parsed.batches.push_back(std::move(*batch));
+    parsed.valid_bytes += size;
   }
-  return read;
+  return parsed;
 }
 
 }  // namespace moldau::raft

@@ -11,12 +11,12 @@ namespace {
 
 TEST(MetadataBatch, kafka_batches_round_trip_byte_for_byte) {
   for (const std::string directory : {"clean", "killed", "restarted"}) {
-    const std::string file = vector_file(directory + "/" + first_segment);
-    const auto read = read_batches(as_bytes(file));
-    ASSERT_TRUE(read) << read.error();
-    EXPECT_EQ(read->valid_bytes, file.size());
+    const std::string file = read_test_vector(directory + "/" + first_segment);
+    const auto parsed = read_batches(as_bytes(file));
+    ASSERT_TRUE(parsed) << parsed.error();
+    EXPECT_EQ(parsed->valid_bytes, file.size());
     Bytes rewritten;
-    for (const MetadataBatch& batch : read->batches) {
+    for (const MetadataBatch& batch : parsed->batches) {
       const Bytes bytes = batch.is_control
                               ? write_control_batch(batch.base_offset, batch.epoch, batch.timestamp_ms, batch.control)
                               : write_data_batch(batch.base_offset, batch.epoch, batch.timestamp_ms, batch.data);
@@ -27,16 +27,16 @@ TEST(MetadataBatch, kafka_batches_round_trip_byte_for_byte) {
 }
 
 TEST(MetadataBatch, torn_tail_ends_log_and_corruption_is_an_error) {
-  const std::string file = vector_file(std::string("clean/") + first_segment);
+  const std::string file = read_test_vector(std::string("clean/") + first_segment);
   const auto torn = read_batches(as_bytes(file).first(file.size() - 5));
   ASSERT_TRUE(torn);
   EXPECT_LT(torn->valid_bytes, file.size() - 5);
   for (const size_t position : {17UZ, 61UZ, 100UZ}) {
     std::string corrupted = file;
     corrupted[position] = static_cast<char>(corrupted[position] ^ 0x10);
-    const auto read = read_batches(as_bytes(corrupted));
-    ASSERT_FALSE(read) << position;
-    EXPECT_NE(read.error().find("position 0"), std::string::npos) << read.error();
+    const auto parsed = read_batches(as_bytes(corrupted));
+    ASSERT_FALSE(parsed) << position;
+    EXPECT_NE(parsed.error().find("position 0"), std::string::npos) << parsed.error();
   }
 }
 
@@ -52,7 +52,7 @@ TEST(SnapshotFile, names_round_trip) {
 
 TEST(SnapshotFile, kafka_snapshot_round_trips_except_for_timestamps) {
   const std::string name = "00000000000000000258-0000000001.checkpoint";
-  const std::string file = vector_file("clean/" + name);
+  const std::string file = read_test_vector("clean/" + name);
   const Snapshot snapshot = snapshot_of("clean/" + name);
   EXPECT_EQ(snapshot.kraft_version, 1);
   ASSERT_TRUE(snapshot.voters);
@@ -60,14 +60,14 @@ TEST(SnapshotFile, kafka_snapshot_round_trips_except_for_timestamps) {
   EXPECT_EQ(snapshot.records.size(), 147U);
   const Bytes rewritten = write_snapshot(snapshot, *parse_snapshot_file_name(name), 5);
   EXPECT_EQ(rewritten.size(), file.size());
-  const auto read = read_snapshot(rewritten);
-  ASSERT_TRUE(read);
-  EXPECT_EQ(read->records, snapshot.records);
-  EXPECT_EQ(read->voters, snapshot.voters);
+  const auto parsed = read_snapshot(rewritten);
+  ASSERT_TRUE(parsed);
+  EXPECT_EQ(parsed->records, snapshot.records);
+  EXPECT_EQ(parsed->voters, snapshot.voters);
 }
 
 TEST(SnapshotFile, a_missing_footer_is_an_error) {
-  const std::string file = vector_file("clean/00000000000000000258-0000000001.checkpoint");
+  const std::string file = read_test_vector("clean/00000000000000000258-0000000001.checkpoint");
   EXPECT_FALSE(read_snapshot(as_bytes(file).first(file.size() - 75)));
   EXPECT_FALSE(read_snapshot(as_bytes(file).first(file.size() - 1)));
   EXPECT_FALSE(read_snapshot({}));
@@ -87,7 +87,7 @@ TEST(SnapshotFile, splits_records_into_batches_that_fit_kafkas_buffer) {
 // --- quorum-state and meta.properties -------------------------------------------------------------------------------
 
 TEST(QuorumState, kafkas_file_round_trips_byte_for_byte) {
-  const std::string file = vector_file("restarted/quorum-state");
+  const std::string file = read_test_vector("restarted/quorum-state");
   const auto state = read_quorum_state(file);
   ASSERT_TRUE(state) << state.error();
   EXPECT_EQ(state->leader_epoch, 4);
@@ -104,7 +104,7 @@ TEST(QuorumState, version_0_has_static_voters) {
 }
 
 TEST(QuorumState, invalid_files_are_errors) {
-  const std::string good = vector_file("clean/quorum-state");
+  const std::string good = read_test_vector("clean/quorum-state");
   for (size_t length = 0; length < good.size(); ++length)
     EXPECT_FALSE(read_quorum_state(good.substr(0, length))) << length;
   EXPECT_FALSE(read_quorum_state(std::string(10'000, '[')));
@@ -112,7 +112,7 @@ TEST(QuorumState, invalid_files_are_errors) {
 }
 
 TEST(MetaProperties, kafkas_file_round_trips_byte_for_byte) {
-  const std::string file = vector_file("clean/meta.properties");
+  const std::string file = read_test_vector("clean/meta.properties");
   const auto properties = read_meta_properties(file);
   ASSERT_TRUE(properties) << properties.error();
   EXPECT_EQ(properties->cluster_id, "TW9sZGF1VmVjdG9yc0FBQQ");

@@ -37,7 +37,7 @@ std::vector<Server> with_voters(std::vector<Server> servers, const std::vector<V
 }
 
 Observer::Observer(ObserverOptions options, LeaderEpoch epoch) : options_(std::move(options)), epoch_(epoch) {
-  MOLDAU_ASSERT(!options_.bootstrap.empty());
+  MOLDAU_ASSERT(!options_.bootstrap_servers.empty());
 }
 
 void Observer::observe_epoch(LeaderEpoch epoch, const std::optional<Server>& leader) {
@@ -47,14 +47,14 @@ void Observer::observe_epoch(LeaderEpoch epoch, const std::optional<Server>& lea
   if (!leader_) leader_ = leader;
 }
 
-void Observer::set_bootstrap(std::vector<Server> servers) {
+void Observer::set_bootstrap_servers(std::vector<Server> servers) {
   MOLDAU_ASSERT(!servers.empty());
-  if (servers == options_.bootstrap) return;
-  options_.bootstrap = std::move(servers);
+  if (servers == options_.bootstrap_servers) return;
+  options_.bootstrap_servers = std::move(servers);
   next_bootstrap_ = 0;
 }
 
-protocol::FetchRequest Observer::fetch(const LogEnd& log) const {
+protocol::FetchRequest Observer::make_fetch_request(const LogEnd& log) const {
   protocol::FetchRequest request;
   request.cluster_id = options_.cluster_id;
   request.replica_id = options_.node_id;
@@ -74,8 +74,8 @@ protocol::FetchRequest Observer::fetch(const LogEnd& log) const {
 }
 
 std::optional<Server> Observer::bootstrap_server(int32_t id) const {
-  const auto found = std::ranges::find(options_.bootstrap, id, &Server::id);
-  return found == options_.bootstrap.end() ? std::nullopt : std::optional(*found);
+  const auto found = std::ranges::find(options_.bootstrap_servers, id, &Server::id);
+  return found == options_.bootstrap_servers.end() ? std::nullopt : std::optional(*found);
 }
 
 // Every response reports the leader of the sender's epoch; stale epochs are ignored. Kafka releases before 3.9 omit the
@@ -86,17 +86,17 @@ std::optional<Observer::Retry> Observer::update_leader(const ReportedLeader& rep
     return Retry{
         .reason = fmt::format("the controller is in stale epoch {}; this node is in epoch {}", reported.epoch, epoch_)};
   }
-  const bool is_known = leader_ && leader_->id == reported.id && reported.epoch == epoch_.value();
+  const bool is_known_leader = leader_ && leader_->id == reported.id && reported.epoch == epoch_.value();
   const Server target = server();
   if (reported.epoch > epoch_.value()) leader_.reset();
   epoch_ = LeaderEpoch(reported.epoch);
-  if (!is_known && reported.id >= 0 && reported.id != options_.node_id) {
+  if (!is_known_leader && reported.id >= 0 && reported.id != options_.node_id) {
     leader_ = reported.endpoint ? reported.endpoint : bootstrap_server(reported.id);
     if (!leader_ && error == ErrorCode::none) leader_ = Server{reported.id, target.host, target.port};
   }
   if (error == ErrorCode::none) return std::nullopt;
   if (error == ErrorCode::fenced_leader_epoch || error == ErrorCode::not_leader_or_follower) {
-    if (!is_known && reported.id >= 0 && leader_)
+    if (!is_known_leader && reported.id >= 0 && leader_)
       return Retry{.is_immediate = true, .reason = fmt::format("the leader is node {}", reported.id)};
     on_request_failed();
     return Retry{.reason = "the controller has no known quorum leader"};
@@ -126,7 +126,7 @@ Observer::Step Observer::on_fetch_response(const protocol::FetchResponse& respon
       .records = partition.records.bytes, .leader_epoch = epoch_, .high_watermark = Offset(partition.high_watermark)};
 }
 
-protocol::FetchSnapshotRequest Observer::fetch_snapshot(SnapshotId id, int64_t position) const {
+protocol::FetchSnapshotRequest Observer::make_fetch_snapshot_request(SnapshotId id, int64_t position) const {
   protocol::FetchSnapshotRequest request;
   request.cluster_id = options_.cluster_id;
   request.replica_id = options_.node_id;
@@ -159,17 +159,17 @@ std::variant<Observer::Chunk, Observer::Retry> Observer::on_snapshot_response(
                       partition.error_code);
     return retry.value_or(Retry{});
   }
-  const bool is_next = partition.snapshot_id.end_offset == id.end_offset.value() &&
-                       partition.snapshot_id.epoch == id.epoch.value() && partition.position == position &&
-                       !partition.unaligned_records.bytes.empty();
-  if (!is_next) return Retry{.reason = "the FetchSnapshot response does not contain the requested chunk"};
+  const bool is_requested_chunk = partition.snapshot_id.end_offset == id.end_offset.value() &&
+                                  partition.snapshot_id.epoch == id.epoch.value() && partition.position == position &&
+                                  !partition.unaligned_records.bytes.empty();
+  if (!is_requested_chunk) return Retry{.reason = "the FetchSnapshot response does not contain the requested chunk"};
   return Chunk{.bytes = partition.unaligned_records.bytes, .size_bytes = partition.size};
 }
 
 void Observer::on_request_failed() {
   // Advance to the next bootstrap server even if the current server reported a leader, because that server's leader
   // information may be permanently stale.
-  next_bootstrap_ = (next_bootstrap_ + 1) % options_.bootstrap.size();
+  next_bootstrap_ = (next_bootstrap_ + 1) % options_.bootstrap_servers.size();
   leader_.reset();
 }
 

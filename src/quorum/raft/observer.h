@@ -41,8 +41,8 @@ struct ObserverOptions {
   int32_t node_id = -1;
   Uuid directory_id;
   std::optional<std::string> cluster_id;
-  std::vector<Server> bootstrap;  // never empty; IDs are set if taken from controller.quorum.voters
-  int32_t max_wait_ms = 500;      // how long a fetch waits for new records
+  std::vector<Server> bootstrap_servers;  // never empty; IDs are set if taken from controller.quorum.voters
+  int32_t max_wait_ms = 500;              // how long a fetch waits for new records
 };
 
 // The end of the observer's own log.
@@ -83,21 +83,23 @@ class Observer {
   Observer(ObserverOptions options, LeaderEpoch epoch);
 
   // Where to send the next request: the leader, or else the next bootstrap server.
-  [[nodiscard]] const Server& server() const { return leader_ ? *leader_ : options_.bootstrap[next_bootstrap_]; }
+  [[nodiscard]] const Server& server() const {
+    return leader_ ? *leader_ : options_.bootstrap_servers[next_bootstrap_];
+  }
   // Null while the leader is unknown.
   [[nodiscard]] const std::optional<Server>& leader() const { return leader_; }
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
   // Reports an epoch, and optionally its leader, that this node learned outside of fetching.
   void observe_epoch(LeaderEpoch epoch, const std::optional<Server>& leader = {});
   // Replaces the bootstrap servers; `servers` must not be empty.
-  void set_bootstrap(std::vector<Server> servers);
+  void set_bootstrap_servers(std::vector<Server> servers);
 
-  [[nodiscard]] protocol::FetchRequest fetch(const LogEnd& log) const;
+  [[nodiscard]] protocol::FetchRequest make_fetch_request(const LogEnd& log) const;
   // Returns the next step. The records in an Append step are views into `response`, which must outlive them.
   [[nodiscard]] Step on_fetch_response(const protocol::FetchResponse& response);
 
   // Snapshots are downloaded in chunks; `position` is the number of bytes received so far.
-  [[nodiscard]] protocol::FetchSnapshotRequest fetch_snapshot(SnapshotId id, int64_t position) const;
+  [[nodiscard]] protocol::FetchSnapshotRequest make_fetch_snapshot_request(SnapshotId id, int64_t position) const;
   struct Chunk {
     ByteView bytes;
     int64_t size_bytes = 0;  // total snapshot size

@@ -50,7 +50,7 @@ result<Quorum, std::string> Quorum::open(QuorumOptions options, LogHistory& hist
 
 result<void, std::string> Quorum::check_voters(const std::optional<QuorumState>& state) const {
   if (kraft_version() == 0) {
-    if (static_voters_.empty() && may_observe_) return {};
+    if (static_voters_.empty() && can_be_observer_) return {};
     if (static_voters_.empty())
       return fail(
           fmt::format("the directory was formatted for a static quorum: set controller.quorum.voters={}@HOST:PORT, or "
@@ -64,7 +64,7 @@ result<void, std::string> Quorum::check_voters(const std::optional<QuorumState>&
                       configured, ids_of(state->current_voters)));
     return {};
   }
-  if (may_observe_) return {};
+  if (can_be_observer_) return {};
   if (voters().empty())
     return fail(
         std::string("the directory was formatted without a voter: format an empty directory; kafka-storage needs "
@@ -99,7 +99,7 @@ const VoterEndpoint* Quorum::endpoint_of(int32_t node, std::string_view listener
   return found == voters().end() ? nullptr : find_endpoint(found->endpoints, listener_name);
 }
 
-void Quorum::voters_changed(int64_t now_ms) {
+void Quorum::refresh_voters(int64_t now_ms) {
   if (std::vector<ReplicaKey> keys = keys_of(voters()); keys != elections_.voters())
     elections_.set_voters(std::move(keys), now_ms);
 }
@@ -109,18 +109,18 @@ void Quorum::voters_changed(int64_t now_ms) {
 // and the divergence would go undetected.
 Bytes Quorum::take_over(int64_t now_ms, int64_t wall_ms) {
   MOLDAU_ASSERT(kraft_version() >= 1);
-  (void)elections_.observe_epoch(LeaderEpoch(epoch().value() + take_over_epochs), -1, now_ms);
+  (void)elections_.observe_epoch(LeaderEpoch(epoch().value() + takeover_epoch_increment), -1, now_ms);
   const std::vector<ControlRecord> records{voters_record({{node_id(), elections_.self().directory_id, endpoints()}})};
-  return record_batch(write_control_batch(history_.end(), epoch(), wall_ms, records));
+  return add_to_history(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
 // --- leader only ---
 
 Bytes Quorum::begin_epoch(int64_t wall_ms) {
   MOLDAU_ASSERT(elections_.role() == Elections::Role::leader);
-  history_.start_clock(wall_ms);
+  history_.start_snapshot_timer(wall_ms);
   followers_ = {};  // reset progress: followers may have truncated their logs since this node last led
-  epoch_start_ = flushed_end_ = history_.end();
+  epoch_start_offset_ = flushed_end_ = history_.end();
   high_watermark_ = Offset(-1);
 
   std::vector<ControlRecord> records;
@@ -141,33 +141,33 @@ Bytes Quorum::begin_epoch(int64_t wall_ms) {
     if (endpoints_changed) self->endpoints = endpoints_;
     if (!quorum.are_voters_in_log || endpoints_changed) records.emplace_back(voters_record(current_voters));
   }
-  return record_batch(write_control_batch(history_.end(), epoch(), wall_ms, records));
+  return add_to_history(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
 // Adds a locally built batch to the history through the same path as fetched batches.
-Bytes Quorum::record_batch(Bytes batch) {
-  const auto read = read_batches(batch);
-  MOLDAU_ASSERT_MSG(read && read->batches.size() == 1, "the quorum wrote a batch that it cannot read");
-  const auto recorded = history_.append(read->batches.front());
+Bytes Quorum::add_to_history(Bytes batch) {
+  const auto parsed = read_batches(batch);
+  MOLDAU_ASSERT_MSG(parsed && parsed->batches.size() == 1, "the quorum wrote a batch that it cannot read");
+  const auto recorded = history_.append(parsed->batches.front());
   MOLDAU_ASSERT_MSG(recorded.has_value(), "the quorum wrote a batch that is not contiguous with its log");
-  if (read->batches.front().is_control) voters_changed(0);
+  if (parsed->batches.front().is_control) refresh_voters(0);
   return batch;
 }
 
 void Quorum::discard_unflushed() {
   history_.truncate(flushed_end_);
-  voters_changed(0);
+  refresh_voters(0);
 }
 
 Bytes Quorum::append(std::span<const Bytes> values, int64_t wall_ms) {
   MOLDAU_ASSERT(elections_.role() == Elections::Role::leader && !values.empty());
-  return record_batch(write_data_batch(history_.end(), epoch(), wall_ms, values));
+  return add_to_history(write_data_batch(history_.end(), epoch(), wall_ms, values));
 }
 
 std::optional<std::string> Quorum::upgrade_error() const {
   if (kraft_version() > 0) return std::nullopt;
   for (const Voter& voter : static_voters_)
-    if (voter.id != node_id() && followers_.directory_of(voter.id).is_zero())
+    if (voter.id != node_id() && followers_.directory_id_of(voter.id).is_zero())
       return fmt::format(
           "Upgrading kraft.version needs every voter, and voter {0} has not reported its directory id. Start it (with "
           "Apache Kafka, use 3.9 or later). If it is permanently lost, replace it: start a controller with node.id={0} "
@@ -176,19 +176,19 @@ std::optional<std::string> Quorum::upgrade_error() const {
   return std::nullopt;
 }
 
-result<Bytes, std::string> Quorum::upgrade(int64_t wall_ms) {
+result<Bytes, std::string> Quorum::upgrade_kraft_version(int64_t wall_ms) {
   MOLDAU_ASSERT(elections_.role() == Elections::Role::leader && kraft_version() == 0);
   if (auto error = upgrade_error()) return fail(*std::move(error));
   std::vector<Voter> initial_voters = static_voters_;
   for (Voter& voter : initial_voters) {
     const bool is_self = voter.id == node_id();
-    voter.directory_id = is_self ? elections_.self().directory_id : followers_.directory_of(voter.id);
+    voter.directory_id = is_self ? elections_.self().directory_id : followers_.directory_id_of(voter.id);
     if (is_self) voter.endpoints = endpoints_;
   }
   protocol::KRaftVersionRecord version;
   version.kraft_version = 1;
   const std::vector<ControlRecord> records{version, voters_record(initial_voters)};
-  return record_batch(write_control_batch(history_.end(), epoch(), wall_ms, records));
+  return add_to_history(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
 std::optional<VoterChangeError> Quorum::voter_change_error() const {
@@ -229,7 +229,7 @@ std::vector<int32_t> Quorum::missing_voters(int64_t leader_since_ms, int64_t now
 Bytes Quorum::change_voters(const std::vector<Voter>& voters, int64_t wall_ms) {
   MOLDAU_ASSERT(!voter_change_error() && !voters.empty());
   const std::vector<ControlRecord> records{voters_record(voters)};
-  return record_batch(write_control_batch(history_.end(), epoch(), wall_ms, records));
+  return add_to_history(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
 void Quorum::on_flush(Offset end) {
@@ -247,12 +247,12 @@ void Quorum::maybe_advance_high_watermark() {
   const std::vector<ReplicaKey>& voter_keys = elections_.voters();
   const Offset end = MOLDAU_MUTANT("metadata-committed-alone")
                          ? flushed_end_
-                         : followers_.majority_end(voter_keys, elections_.self(), flushed_end_);
+                         : followers_.majority_end_offset(voter_keys, elections_.self(), flushed_end_);
   // A record from an earlier epoch can still be overwritten even if a majority has it. It is safe only once a majority
   // also has a record from this epoch (Raft paper, section 5.4.2 and figure 8).
-  if (end <= epoch_start_ && !MOLDAU_MUTANT("older-epoch-committed")) return;
+  if (end <= epoch_start_offset_ && !MOLDAU_MUTANT("older-epoch-committed")) return;
   high_watermark_ = std::max(high_watermark_, end);
-  elections_.commit();
+  elections_.on_commit();
 }
 
 // --- DescribeQuorum and retention ---

@@ -32,12 +32,12 @@ struct QuorumOptions {
   ElectionOptions elections;
   std::vector<VoterEndpoint> endpoints;  // this node's controller listeners; may be empty
   std::vector<Voter> static_voters;      // controller.quorum.voters; empty for a dynamic quorum
-  bool may_observe = false;              // other controllers are configured, so this node can be an observer
+  bool can_be_observer = false;          // other controllers are configured, so this node can be an observer
 };
 
 // The epoch increment used by Quorum::take_over. The jump signals to other nodes that an operator has accepted data
 // loss.
-inline constexpr int32_t take_over_epochs = 1000;
+inline constexpr int32_t takeover_epoch_increment = 1000;
 
 class Quorum {
  public:
@@ -63,7 +63,7 @@ class Quorum {
   // The endpoint of a voter or of this node, preferring the given listener; null if unknown.
   [[nodiscard]] const VoterEndpoint* endpoint_of(int32_t node, std::string_view listener_name) const;
   // Call when an append or truncation may have changed the voter set.
-  void voters_changed(int64_t now_ms);
+  void refresh_voters(int64_t now_ms);
 
   // Returns the batch that makes this node the sole voter, with its current log. Use only when an operator has declared
   // a majority of voters permanently lost.
@@ -82,7 +82,7 @@ class Quorum {
   [[nodiscard]] std::optional<std::string> upgrade_error() const;
   // Returns the batch that upgrades kraft.version from 0 to 1, after which the voter set is stored in the log
   // (KIP-853). Fails with the error from upgrade_error().
-  [[nodiscard]] result<Bytes, std::string> upgrade(int64_t wall_ms);
+  [[nodiscard]] result<Bytes, std::string> upgrade_kraft_version(int64_t wall_ms);
   // Records that the local log is flushed up to `end`.
   void on_flush(Offset end);
   // Call when the last batch could not be written (disk full). The next batch reuses its offsets.
@@ -109,20 +109,20 @@ class Quorum {
   Quorum(QuorumOptions options, LogHistory& history, const std::optional<QuorumState>& state)
       : endpoints_(std::move(options.endpoints)),
         static_voters_(std::move(options.static_voters)),
-        may_observe_(options.may_observe),
+        can_be_observer_(options.can_be_observer),
         history_(history),
         elections_(std::move(options.elections), state, history.last_epoch()) {}
   [[nodiscard]] result<void, std::string> check_voters(const std::optional<QuorumState>& state) const;
   void maybe_advance_high_watermark();
-  Bytes record_batch(Bytes batch);
+  Bytes add_to_history(Bytes batch);
 
   std::vector<VoterEndpoint> endpoints_;
   std::vector<Voter> static_voters_;
-  bool may_observe_;
+  bool can_be_observer_;
   LogHistory& history_;
   Elections elections_;
   Followers followers_;
-  Offset epoch_start_{0};
+  Offset epoch_start_offset_{0};
   Offset flushed_end_{0};
   Offset high_watermark_{-1};
 };

@@ -18,90 +18,90 @@ QuorumOptions options_for(std::string_view directory, uint16_t port) {
 }
 
 // A Quorum together with the LogHistory that it refers to.
-struct Member {
+struct TestVoter {
   std::unique_ptr<LogHistory> history;
   std::optional<Quorum> quorum;
 
   [[nodiscard]] Offset end() const { return history->end(); }
-  MetadataBatch lead(int64_t now_ms = 9) {
+  MetadataBatch become_leader(int64_t now_ms = 9) {
     quorum->elections().tick(now_ms);
     EXPECT_EQ(quorum->elections().role(), Elections::Role::leader);
-    first_bytes = quorum->begin_epoch(now_ms);
-    return read_batches(first_bytes)->batches.at(0);
+    epoch_start_batch = quorum->begin_epoch(now_ms);
+    return read_batches(epoch_start_batch)->batches.at(0);
   }
-  Bytes first_bytes;
+  Bytes epoch_start_batch;
 };
 
-result<Member, std::string> open(const QuorumOptions& options, const std::optional<QuorumState>& state,
-                                 const Snapshot* snapshot, SnapshotId snapshot_id = {}, std::string_view log = {},
-                                 SnapshotPolicy policy = {}) {
+result<TestVoter, std::string> open(const QuorumOptions& options, const std::optional<QuorumState>& state,
+                                    const Snapshot* snapshot, SnapshotId snapshot_id = {}, std::string_view log = {},
+                                    SnapshotPolicy policy = {}) {
   MOLDAU_TRY(LogHistory history, LogHistory::open(policy, snapshot, snapshot_id));
-  Member member{std::make_unique<LogHistory>(std::move(history)), std::nullopt, {}};
-  const auto read = read_batches(as_bytes(log));
-  for (const MetadataBatch& batch : read->batches) MOLDAU_CHECK(member.history->append(batch));
-  MOLDAU_TRY(Quorum quorum, Quorum::open(options, *member.history, state));
-  member.quorum.emplace(std::move(quorum));
-  return member;
+  TestVoter node{std::make_unique<LogHistory>(std::move(history)), std::nullopt, {}};
+  const auto parsed = read_batches(as_bytes(log));
+  for (const MetadataBatch& batch : parsed->batches) MOLDAU_CHECK(node.history->append(batch));
+  MOLDAU_TRY(Quorum quorum, Quorum::open(options, *node.history, state));
+  node.quorum.emplace(std::move(quorum));
+  return node;
 }
 
-Member restarted(uint16_t port = 31100) {
-  const Snapshot first = snapshot_of(std::string("restarted/") + first_checkpoint);
-  auto member =
-      open(options_for("TW9sZGF1RGlyZWN0b3JAAA", port), *read_quorum_state(vector_file("restarted/quorum-state")),
-           &first, {}, vector_file(std::string("restarted/") + first_segment));
-  EXPECT_TRUE(member);
-  return std::move(*member);
+TestVoter open_restarted_voter(uint16_t port = 31100) {
+  const Snapshot first = snapshot_of(std::string("restarted/") + bootstrap_snapshot_name);
+  auto node =
+      open(options_for("TW9sZGF1RGlyZWN0b3JAAA", port), *read_quorum_state(read_test_vector("restarted/quorum-state")),
+           &first, {}, read_test_vector(std::string("restarted/") + first_segment));
+  EXPECT_TRUE(node);
+  return std::move(*node);
 }
 
 TEST(Quorum, the_first_epoch_starts_with_the_same_records_as_in_kafka) {
-  const Snapshot first = snapshot_of(std::string("restarted/") + first_checkpoint);
-  auto member = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first);
-  ASSERT_TRUE(member) << member.error();
-  const std::string log = vector_file(std::string("restarted/") + first_segment);
+  const Snapshot first = snapshot_of(std::string("restarted/") + bootstrap_snapshot_name);
+  auto node = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first);
+  ASSERT_TRUE(node) << node.error();
+  const std::string log = read_test_vector(std::string("restarted/") + first_segment);
   const auto kafka_batches = read_batches(as_bytes(log));
-  (void)member->lead(kafka_batches->batches[0].timestamp_ms);
-  EXPECT_EQ(to_hex(member->first_bytes), to_hex(as_bytes(log).first(kafka_batches->batches[0].size_bytes)));
+  (void)node->become_leader(kafka_batches->batches[0].timestamp_ms);
+  EXPECT_EQ(to_hex(node->epoch_start_batch), to_hex(as_bytes(log).first(kafka_batches->batches[0].size_bytes)));
   EXPECT_EQ(
-      write_quorum_state(member->quorum->elections().quorum_state(1)),
+      write_quorum_state(node->quorum->elections().quorum_state(1)),
       R"({"leaderId":1,"leaderEpoch":1,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1})");
-  EXPECT_EQ(member->end(), Offset(3));
-  EXPECT_EQ(member->quorum->high_watermark(), Offset(-1));
-  member->quorum->on_flush(Offset(3));
-  EXPECT_EQ(member->quorum->high_watermark(), Offset(3));
+  EXPECT_EQ(node->end(), Offset(3));
+  EXPECT_EQ(node->quorum->high_watermark(), Offset(-1));
+  node->quorum->on_flush(Offset(3));
+  EXPECT_EQ(node->quorum->high_watermark(), Offset(3));
 }
 
 TEST(Quorum, restart_begins_next_epoch_without_rewriting_voters_record) {
-  Member member = restarted();
-  const Offset end = member.end();
-  EXPECT_EQ(member.quorum->epoch(), LeaderEpoch(4));
-  const MetadataBatch first = member.lead();
+  TestVoter node = open_restarted_voter();
+  const Offset end = node.end();
+  EXPECT_EQ(node.quorum->epoch(), LeaderEpoch(4));
+  const MetadataBatch first = node.become_leader();
   EXPECT_EQ(first.epoch, LeaderEpoch(5));
   EXPECT_EQ(first.base_offset, end);
   ASSERT_EQ(first.control.size(), 1U);
   EXPECT_TRUE(std::holds_alternative<protocol::LeaderChangeMessage>(first.control[0]));
 
   const std::vector<Bytes> values{to_bytes("a"), to_bytes("b")};
-  const auto appended = read_batches(member.quorum->append(values, 10));
+  const auto appended = read_batches(node.quorum->append(values, 10));
   EXPECT_EQ(appended->batches[0].base_offset, end + 1);
   EXPECT_EQ(appended->batches[0].data, values);
-  EXPECT_EQ(member.end(), end + 3);
+  EXPECT_EQ(node.end(), end + 3);
 }
 
 TEST(Quorum, failed_batch_offsets_are_reused) {
-  Member member = restarted();
-  (void)member.lead();
-  member.quorum->on_flush(member.end());
-  const Offset end = member.end();
-  (void)member.quorum->append(std::vector<Bytes>{to_bytes("a"), to_bytes("b")}, 10);
-  member.quorum->discard_unflushed();
-  const auto next = read_batches(member.quorum->append(std::vector<Bytes>{to_bytes("c")}, 11));
+  TestVoter node = open_restarted_voter();
+  (void)node.become_leader();
+  node.quorum->on_flush(node.end());
+  const Offset end = node.end();
+  (void)node.quorum->append(std::vector<Bytes>{to_bytes("a"), to_bytes("b")}, 10);
+  node.quorum->discard_unflushed();
+  const auto next = read_batches(node.quorum->append(std::vector<Bytes>{to_bytes("c")}, 11));
   EXPECT_EQ(next->batches[0].base_offset, end);
-  EXPECT_EQ(member.end(), end + 1);
-  EXPECT_EQ(member.quorum->high_watermark(), end);
+  EXPECT_EQ(node.end(), end + 1);
+  EXPECT_EQ(node.quorum->high_watermark(), end);
 }
 
 TEST(Quorum, changed_listener_writes_new_voters_record) {
-  const MetadataBatch first = restarted(5555).lead();
+  const MetadataBatch first = open_restarted_voter(5555).become_leader();
   ASSERT_EQ(first.control.size(), 2U);
   const auto voters = voters_of(std::get<protocol::VotersRecord>(first.control[1]));
   EXPECT_EQ(voters.front().endpoints.front().port, 5555);
@@ -110,16 +110,16 @@ TEST(Quorum, changed_listener_writes_new_voters_record) {
 TEST(Quorum, the_log_continues_after_a_snapshot) {
   const std::string name = "00000000000000000258-0000000001.checkpoint";
   const Snapshot snapshot = snapshot_of("clean/" + name);
-  auto member =
-      open(options_for("dAVqiGcSSbiKWLh_J-aRtw", 21011), *read_quorum_state(vector_file("clean/quorum-state")),
-           &snapshot, *parse_snapshot_file_name(name), vector_file(std::string("clean/") + first_segment));
-  ASSERT_TRUE(member) << member.error();
-  EXPECT_EQ(member->end(), Offset(327));
-  EXPECT_EQ(member->lead().control.size(), 1U);
+  auto node =
+      open(options_for("dAVqiGcSSbiKWLh_J-aRtw", 21011), *read_quorum_state(read_test_vector("clean/quorum-state")),
+           &snapshot, *parse_snapshot_file_name(name), read_test_vector(std::string("clean/") + first_segment));
+  ASSERT_TRUE(node) << node.error();
+  EXPECT_EQ(node->end(), Offset(327));
+  EXPECT_EQ(node->become_leader().control.size(), 1U);
 }
 
 QuorumOptions with_static_voters(std::vector<int32_t> ids) {
-  QuorumOptions options = options_for(directory_one, 1);
+  QuorumOptions options = options_for(directory_id_1, 1);
   for (const int32_t id : ids) options.static_voters.push_back({id, {}, {}});
   return options;
 }
@@ -127,10 +127,10 @@ QuorumOptions with_static_voters(std::vector<int32_t> ids) {
 TEST(Quorum, rejects_directory_with_different_voters) {
   Snapshot first;
   first.kraft_version = 1;
-  first.voters = {{{2, id(directory_one), {}}}};
-  EXPECT_FALSE(open(options_for(directory_one, 1), std::nullopt, &first));
-  first.voters = {{{1, id(directory_two), {}}}};
-  EXPECT_FALSE(open(options_for(directory_one, 1), std::nullopt, &first));
+  first.voters = {{{2, id(directory_id_1), {}}}};
+  EXPECT_FALSE(open(options_for(directory_id_1, 1), std::nullopt, &first));
+  first.voters = {{{1, id(directory_id_2), {}}}};
+  EXPECT_FALSE(open(options_for(directory_id_1, 1), std::nullopt, &first));
 
   QuorumState state;
   state.data_version = 0;
@@ -142,35 +142,35 @@ TEST(Quorum, rejects_directory_with_different_voters) {
 }
 
 TEST(Quorum, static_voters_use_version_0_of_quorum_state) {
-  EXPECT_FALSE(open(options_for(directory_one, 1), std::nullopt, nullptr)) << "no voters are configured";
-  auto member = open(with_static_voters({1}), std::nullopt, nullptr);
-  ASSERT_TRUE(member) << member.error();
-  EXPECT_EQ(member->lead().control.size(), 1U);
-  const QuorumState state = member->quorum->elections().quorum_state(0);
+  EXPECT_FALSE(open(options_for(directory_id_1, 1), std::nullopt, nullptr)) << "no voters are configured";
+  auto node = open(with_static_voters({1}), std::nullopt, nullptr);
+  ASSERT_TRUE(node) << node.error();
+  EXPECT_EQ(node->become_leader().control.size(), 1U);
+  const QuorumState state = node->quorum->elections().quorum_state(0);
   EXPECT_EQ(state.data_version, 0);
   EXPECT_EQ(state.current_voters, std::vector<int32_t>{1});
 }
 
 TEST(Quorum, commit_requires_majority_to_have_record_from_current_epoch) {
-  auto member = open(with_static_voters({1, 2, 3}), std::nullopt, nullptr);
-  ASSERT_TRUE(member) << member.error();
-  Quorum& quorum = *member->quorum;
+  auto node = open(with_static_voters({1, 2, 3}), std::nullopt, nullptr);
+  ASSERT_TRUE(node) << node.error();
+  Quorum& quorum = *node->quorum;
   const auto elect = [&](int64_t now_ms) {
     quorum.elections().tick(now_ms);
-    while (quorum.elections().ballot())
-      quorum.elections().on_vote_response(*quorum.elections().ballot(), 2, {.is_granted = true}, now_ms);
+    while (quorum.elections().vote_round())
+      quorum.elections().on_vote_response(*quorum.elections().vote_round(), 2, {.is_granted = true}, now_ms);
     return quorum.begin_epoch(now_ms);
   };
   (void)elect(0);
-  quorum.on_flush(member->end());
+  quorum.on_flush(node->end());
   (void)quorum.append(std::vector<Bytes>{to_bytes("a")}, 1);
-  quorum.on_flush(member->end());
+  quorum.on_flush(node->end());
   quorum.on_fetch({3, {}}, Offset(1), 1, 1);
   EXPECT_EQ(quorum.high_watermark(), Offset(1));
   quorum.elections().resign(2);
 
   (void)elect(10'000);
-  quorum.on_flush(member->end());
+  quorum.on_flush(node->end());
   quorum.on_fetch({3, {}}, Offset(2), 1, 1);
   EXPECT_EQ(quorum.high_watermark(), Offset(-1))
       << "a record from an older epoch is not committed by replication alone";
@@ -179,78 +179,78 @@ TEST(Quorum, commit_requires_majority_to_have_record_from_current_epoch) {
 }
 
 TEST(Quorum, voter_changes_apply_immediately_and_one_at_a_time) {
-  const Snapshot first = snapshot_of(std::string("restarted/") + first_checkpoint);
-  auto member = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first);
-  ASSERT_TRUE(member) << member.error();
-  Quorum& quorum = *member->quorum;
+  const Snapshot first = snapshot_of(std::string("restarted/") + bootstrap_snapshot_name);
+  auto node = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first);
+  ASSERT_TRUE(node) << node.error();
+  Quorum& quorum = *node->quorum;
   EXPECT_EQ(quorum.voter_change_error()->error, protocol::ErrorCode::not_leader_or_follower);
-  (void)member->lead();
+  (void)node->become_leader();
   EXPECT_EQ(quorum.voter_change_error()->error, protocol::ErrorCode::request_timed_out) << "nothing is committed";
-  quorum.on_flush(member->end());
+  quorum.on_flush(node->end());
   ASSERT_FALSE(quorum.voter_change_error());
 
-  const Voter second{2, id(directory_two), {{"CONTROLLER", "b", 1}}};
-  const Offset before = quorum.high_watermark();
+  const Voter second{2, id(directory_id_2), {{"CONTROLLER", "b", 1}}};
+  const Offset old_high_watermark = quorum.high_watermark();
   (void)quorum.change_voters(*add_voter(quorum.voters(), second), 2);
-  quorum.on_flush(member->end());
+  quorum.on_flush(node->end());
   EXPECT_EQ(quorum.elections().voters().size(), 2U);
-  EXPECT_EQ(quorum.high_watermark(), before) << "the new voter must also replicate the VotersRecord";
+  EXPECT_EQ(quorum.high_watermark(), old_high_watermark) << "the new voter must also replicate the VotersRecord";
   EXPECT_EQ(quorum.voter_change_error()->error, protocol::ErrorCode::request_timed_out);
-  quorum.on_fetch({2, id(directory_one)}, member->end(), 3, 3);
-  EXPECT_EQ(quorum.high_watermark(), before) << "a fetch with a different directory ID does not count";
-  quorum.on_fetch({2, id(directory_two)}, member->end(), 3, 3);
-  EXPECT_EQ(quorum.high_watermark(), member->end());
+  quorum.on_fetch({2, id(directory_id_1)}, node->end(), 3, 3);
+  EXPECT_EQ(quorum.high_watermark(), old_high_watermark) << "a fetch with a different directory ID does not count";
+  quorum.on_fetch({2, id(directory_id_2)}, node->end(), 3, 3);
+  EXPECT_EQ(quorum.high_watermark(), node->end());
   EXPECT_FALSE(quorum.voter_change_error());
 
   // If the batch cannot be written, the voter change is reverted.
-  (void)quorum.change_voters(*remove_voter(quorum.voters(), {2, id(directory_two)}), 4);
+  (void)quorum.change_voters(*remove_voter(quorum.voters(), {2, id(directory_id_2)}), 4);
   EXPECT_EQ(quorum.elections().voters().size(), 1U);
   quorum.discard_unflushed();
   EXPECT_EQ(quorum.elections().voters().size(), 2U);
 }
 
 TEST(Quorum, snapshots_are_due_by_size_or_age_and_have_the_epoch_of_their_last_record) {
-  const Snapshot first = snapshot_of(std::string("restarted/") + first_checkpoint);
-  auto member = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first, {}, {},
-                     {.max_bytes_between = 4000, .max_interval_ms = 1000});
-  (void)member->lead(0);
-  Quorum& quorum = *member->quorum;
-  LogHistory& history = *member->history;
+  const Snapshot first = snapshot_of(std::string("restarted/") + bootstrap_snapshot_name);
+  auto node = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first, {}, {},
+                   {.max_bytes_between_snapshots = 4000, .max_interval_ms = 1000});
+  (void)node->become_leader(0);
+  Quorum& quorum = *node->quorum;
+  LogHistory& history = *node->history;
   const auto is_snapshot_due = [&](int64_t now_ms) { return history.is_snapshot_due(quorum.high_watermark(), now_ms); };
   EXPECT_FALSE(is_snapshot_due(5000)) << "no record is committed";
-  quorum.on_flush(member->end());
+  quorum.on_flush(node->end());
   EXPECT_FALSE(is_snapshot_due(999));
   EXPECT_TRUE(is_snapshot_due(1000));
-  const std::vector<Bytes> big{Bytes(5000)};
-  (void)quorum.append(big, 1);
-  quorum.on_flush(member->end());
+  const std::vector<Bytes> large_records{Bytes(5000)};
+  (void)quorum.append(large_records, 1);
+  quorum.on_flush(node->end());
   EXPECT_TRUE(is_snapshot_due(1));
   const SnapshotId snapshot = history.snapshot_id(Offset(4));
   EXPECT_EQ(snapshot, (SnapshotId{Offset(4), LeaderEpoch(1)}));
-  const auto read = read_snapshot(history.snapshot_bytes(snapshot, big, 1, 2));
-  ASSERT_TRUE(read) << read.error();
-  EXPECT_EQ(read->records, big);
-  EXPECT_EQ(read->voters, first.voters);
-  history.snapshot_written(snapshot, 2);
+  const auto parsed = read_snapshot(history.encode_snapshot(snapshot, large_records, 1, 2));
+  ASSERT_TRUE(parsed) << parsed.error();
+  EXPECT_EQ(parsed->records, large_records);
+  EXPECT_EQ(parsed->voters, first.voters);
+  history.on_snapshot_written(snapshot, 2);
   EXPECT_FALSE(is_snapshot_due(5000)) << "no new records since the last snapshot";
 }
 
 TEST(Quorum, only_leader_serves_describe_quorum) {
-  Member member = restarted();
+  TestVoter node = open_restarted_voter();
   protocol::DescribeQuorumRequest request;
   request.topics.push_back({"__cluster_metadata", {{0, {}}}, {}});
-  EXPECT_EQ(member.quorum->describe(request, 1).topics.at(0).partitions.at(0).error_code,
+  EXPECT_EQ(node.quorum->describe(request, 1).topics.at(0).partitions.at(0).error_code,
             protocol::ErrorCode::not_leader_or_follower);
-  (void)member.lead();
-  member.quorum->on_flush(member.end());
-  const auto response = member.quorum->describe(request, 77);
+  (void)node.become_leader();
+  node.quorum->on_flush(node.end());
+  const auto response = node.quorum->describe(request, 77);
   const auto& partition = response.topics.at(0).partitions.at(0);
   EXPECT_EQ(partition.leader_epoch, 5);
-  EXPECT_EQ(partition.high_watermark, member.end().value());
+  EXPECT_EQ(partition.high_watermark, node.end().value());
   EXPECT_EQ(partition.current_voters.at(0).last_fetch_timestamp, 77);
   EXPECT_EQ(response.nodes.at(0).listeners.at(0).port, 31100);
   request.topics[0].topic_name = "t";
-  EXPECT_EQ(member.quorum->describe(request, 1).topics.at(0).partitions.at(0).error_code,
+  EXPECT_EQ(node.quorum->describe(request, 1).topics.at(0).partitions.at(0).error_code,
             protocol::ErrorCode::unknown_topic_or_partition);
 }
 

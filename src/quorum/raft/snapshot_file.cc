@@ -43,9 +43,9 @@ std::optional<SnapshotId> parse_snapshot_file_name(std::string_view name) {
 
 Bytes write_snapshot(const Snapshot& snapshot, SnapshotId id, int64_t now_ms) {
   std::vector<ControlRecord> header;
-  protocol::SnapshotHeaderRecord first;
-  first.last_contained_log_timestamp = snapshot.last_contained_log_timestamp_ms;
-  header.emplace_back(first);
+  protocol::SnapshotHeaderRecord header_record;
+  header_record.last_contained_log_timestamp = snapshot.last_contained_log_timestamp_ms;
+  header.emplace_back(header_record);
   if (snapshot.kraft_version > 0) {
     protocol::KRaftVersionRecord version;
     version.kraft_version = snapshot.kraft_version;
@@ -53,7 +53,7 @@ Bytes write_snapshot(const Snapshot& snapshot, SnapshotId id, int64_t now_ms) {
     if (snapshot.voters) header.emplace_back(voters_record(*snapshot.voters));
   }
   Bytes bytes = write_control_batch(Offset(0), id.epoch, now_ms, header);
-  Offset next(static_cast<int64_t>(header.size()));
+  Offset next_offset(static_cast<int64_t>(header.size()));
 
   const std::span<const Bytes> records = snapshot.records;
   for (size_t begin = 0; begin < records.size();) {
@@ -61,26 +61,26 @@ Bytes write_snapshot(const Snapshot& snapshot, SnapshotId id, int64_t now_ms) {
     for (size_t size = 0;
          end < records.size() && (end == begin || size + records[end].size() < max_snapshot_batch_bytes); ++end)
       size += records[end].size() + 16;
-    const Bytes batch = write_data_batch(next, id.epoch, now_ms, records.subspan(begin, end - begin));
+    const Bytes batch = write_data_batch(next_offset, id.epoch, now_ms, records.subspan(begin, end - begin));
     bytes.insert(bytes.end(), batch.begin(), batch.end());
-    next = next + static_cast<int64_t>(end - begin);
+    next_offset = next_offset + static_cast<int64_t>(end - begin);
     begin = end;
   }
 
   const ControlRecord footer = protocol::SnapshotFooterRecord{};
-  const Bytes last = write_control_batch(next, id.epoch, now_ms, std::span(&footer, 1));
-  bytes.insert(bytes.end(), last.begin(), last.end());
+  const Bytes footer_batch = write_control_batch(next_offset, id.epoch, now_ms, std::span(&footer, 1));
+  bytes.insert(bytes.end(), footer_batch.begin(), footer_batch.end());
   return bytes;
 }
 
 result<Snapshot, std::string> read_snapshot(ByteView bytes) {
-  MOLDAU_TRY(ParsedBatches read, read_batches(bytes));
-  if (read.valid_bytes != bytes.size())
-    return fail(fmt::format("the snapshot is truncated at position {} of {}", read.valid_bytes, bytes.size()));
+  MOLDAU_TRY(ParsedBatches parsed, read_batches(bytes));
+  if (parsed.valid_bytes != bytes.size())
+    return fail(fmt::format("the snapshot is truncated at position {} of {}", parsed.valid_bytes, bytes.size()));
   Snapshot snapshot;
   bool has_header = false;
   bool has_footer = false;
-  for (MetadataBatch& batch : read.batches) {
+  for (MetadataBatch& batch : parsed.batches) {
     if (has_footer) return fail(std::string("the snapshot has data after its footer"));
     for (ControlRecord& record : batch.control) {
       if (const auto* header = std::get_if<protocol::SnapshotHeaderRecord>(&record)) {

@@ -35,7 +35,7 @@ task<ErrorCode> try_to_create(TestBroker& broker, std::string topic) {
   co_return (co_await broker.send<protocol::CreateTopicsResponse>(std::move(request))).topics.at(0).error_code;
 }
 
-task<std::string> cordoned(TestBroker& broker, int16_t version = 5) {
+task<std::string> describe_cordoned_dirs(TestBroker& broker, int16_t version = 5) {
   protocol::DescribeLogDirsRequest request;
   std::string paths;
   const auto log_dirs = co_await broker.send<protocol::DescribeLogDirsResponse>(request, version);
@@ -47,14 +47,14 @@ task<std::string> cordoned(TestBroker& broker, int16_t version = 5) {
 TEST(CordonedDirectories, accept_no_new_partitions_but_keep_existing_ones) {
   Machine machine;
   const Scenario checks = [](TestBroker& broker) -> task<void> {
-    EXPECT_EQ(co_await cordoned(broker), "/b");
-    EXPECT_EQ(co_await move(broker, "t", 0, "/b"), ErrorCode::invalid_replica_assignment);
-    EXPECT_EQ(co_await move(broker, "not-there", 0, "/b"), ErrorCode::invalid_replica_assignment);
+    EXPECT_EQ(co_await describe_cordoned_dirs(broker), "/b");
+    EXPECT_EQ(co_await move_replica(broker, "t", 0, "/b"), ErrorCode::invalid_replica_assignment);
+    EXPECT_EQ(co_await move_replica(broker, "not-there", 0, "/b"), ErrorCode::invalid_replica_assignment);
     for (int32_t i = 0; i < 4; ++i) EXPECT_EQ(co_await produce(broker, "t", i, "x"), ErrorCode::none) << i;
   };
   machine.run([&](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 4);
-    EXPECT_EQ(co_await cordoned(broker), "");
+    EXPECT_EQ(co_await describe_cordoned_dirs(broker), "");
     EXPECT_EQ((co_await cordon(broker, "/b")).error, ErrorCode::none);
     co_await checks(broker);
     co_await create(broker, "later", 5);
@@ -64,8 +64,8 @@ TEST(CordonedDirectories, accept_no_new_partitions_but_keep_existing_ones) {
   machine.run([&](TestBroker& broker) -> task<void> {
     co_await checks(broker);
     EXPECT_EQ((co_await cordon(broker, std::nullopt)).error, ErrorCode::none);
-    EXPECT_EQ(co_await cordoned(broker), "");
-    EXPECT_EQ(co_await move(broker, "later", 0, "/b"), ErrorCode::none);
+    EXPECT_EQ(co_await describe_cordoned_dirs(broker), "");
+    EXPECT_EQ(co_await move_replica(broker, "later", 0, "/b"), ErrorCode::none);
     co_await wait_for_moves(broker);
     EXPECT_EQ(directory_of(broker, "later", 0), "/b");
   });
@@ -77,7 +77,7 @@ TEST(CordonedDirectories, reject_new_topics_if_all_are_cordoned) {
   overrides.push_back("cordoned.log.dirs=*");
   machine.run(
       [&](TestBroker& broker) -> task<void> {
-        EXPECT_EQ(co_await cordoned(broker), "/a/b");
+        EXPECT_EQ(co_await describe_cordoned_dirs(broker), "/a/b");
         EXPECT_EQ(co_await try_to_create(broker, "t"), ErrorCode::invalid_replication_factor);
         EXPECT_EQ((co_await cordon(broker, "")).error, ErrorCode::none);
         EXPECT_EQ(co_await try_to_create(broker, "t"), ErrorCode::none);
@@ -99,7 +99,7 @@ TEST(CordonedDirectories, must_be_listed_in_log_dirs) {
       EXPECT_NE(outcome.message.find("cordoned.log.dirs"), std::string::npos) << outcome.message;
     }
     EXPECT_EQ((co_await cordon(broker, "/a", "")).error, ErrorCode::invalid_request) << "as a cluster-wide default";
-    EXPECT_EQ(co_await cordoned(broker), "");
+    EXPECT_EQ(co_await describe_cordoned_dirs(broker), "");
   });
 }
 

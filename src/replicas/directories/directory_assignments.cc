@@ -49,7 +49,7 @@ task<void> DirectoryAssignments::send_until_done() {
 task<bool> DirectoryAssignments::send() {
   const auto lock = co_await send_mutex_.lock();
   const metadata::MetadataImagePtr image = replicas_.first_shard().image;
-  const metadata::Broker* self = replicas_.self();
+  const metadata::Broker* self = replicas_.own_registration();
   // NOLINTNEXTLINE(bugprone-standalone-empty): the check overlooks co_return
   if (self == nullptr) co_return pending_.empty();
   if (!image->metadata_version().has_directory_assignment()) {

@@ -20,15 +20,15 @@ constexpr auto name_of = [](const auto& entry) { return std::tie(entry.topic, en
 
 struct CheckpointEntries {
   Offsets recovery_points;
-  Offsets log_starts;
+  Offsets log_start_offsets;
   Offsets high_watermarks;
   std::vector<storage::SealEntry> seals;
 };
-using ByDirectory = std::unordered_map<std::string, CheckpointEntries>;
+using EntriesByDirectory = std::unordered_map<std::string, CheckpointEntries>;
 
 using SealsByDirectory = std::unordered_map<std::string, std::vector<storage::SealEntry>>;
 
-void collect(const storage::Log& log, SealsByDirectory& into) {
+void add_seal_entry(const storage::Log& log, SealsByDirectory& into) {
   into[log.log_dir()].push_back(
       {.topic = log.topic(), .partition = log.partition(), .topic_id = *log.topic_id(), .log = log.seal()});
 }
@@ -39,35 +39,36 @@ SealsByDirectory collect_shard_seals(const ReplicaShard& shard) {
   SealsByDirectory all;
   for (const auto& [key, partition] : shard.partitions) {
     if (partition->log().config().is_compacted && partition->may_serve_as_leader()) partition->log().mark_caught_up();
-    collect(partition->log(), all);
+    add_seal_entry(partition->log(), all);
   }
-  for (const auto& [key, future] : shard.futures) collect(*future, all);
+  for (const auto& [key, future] : shard.future_logs) add_seal_entry(*future, all);
   return all;
 }
 
 // Keeps the checkpoint entries of logs that could not be opened. Without its log start offset, such a log would expose
 // deleted records again once it can be opened.
-void keep_unopened(const LogDir& directory, CheckpointEntries& entries) {
-  if (std::ranges::all_of(directory.found, [](const auto& entry) { return entry.second == LogDir::LoadState::opened; }))
+void keep_unopened_log_entries(const LogDir& directory, CheckpointEntries& entries) {
+  if (std::ranges::all_of(directory.load_states,
+                          [](const auto& entry) { return entry.second == LogDir::LoadState::opened; }))
     return;
-  for (const storage::FoundPartition& found : directory.files->found()) {
+  for (const storage::DiscoveredPartition& found : directory.files->discovered_partitions()) {
     const auto& [topic, partition, kind] = found.partition;
     if (kind != storage::PartitionDirectoryKind::live ||
-        directory.found.at(found.name).load() == LogDir::LoadState::opened)
+        directory.load_states.at(found.name).load() == LogDir::LoadState::opened)
       continue;
-    const auto kept = directory.files->checkpointed(topic, partition);
-    if (kept.recovery_point) entries.recovery_points.push_back({topic, partition, *kept.recovery_point});
-    if (kept.log_start) entries.log_starts.push_back({topic, partition, *kept.log_start});
-    if (kept.high_watermark) entries.high_watermarks.push_back({topic, partition, *kept.high_watermark});
-    const storage::SealEntry* sealed = directory.files->seal().find(topic, partition);
-    entries.seals.push_back(sealed != nullptr
-                                ? *sealed
-                                : storage::SealEntry{.topic = topic,
-                                                     .partition = partition,
-                                                     .log = {.recovery_point = kept.recovery_point.value_or(Offset(0)),
-                                                             .log_start = kept.log_start.value_or(Offset(0))}});
+    const auto offsets = directory.files->checkpointed_offsets(topic, partition);
+    if (offsets.recovery_point) entries.recovery_points.push_back({topic, partition, *offsets.recovery_point});
+    if (offsets.log_start) entries.log_start_offsets.push_back({topic, partition, *offsets.log_start});
+    if (offsets.high_watermark) entries.high_watermarks.push_back({topic, partition, *offsets.high_watermark});
+    const storage::SealEntry* seal_entry = directory.files->seal().find(topic, partition);
+    entries.seals.push_back(
+        seal_entry != nullptr ? *seal_entry
+                              : storage::SealEntry{.topic = topic,
+                                                   .partition = partition,
+                                                   .log = {.recovery_point = offsets.recovery_point.value_or(Offset(0)),
+                                                           .log_start = offsets.log_start.value_or(Offset(0))}});
   }
-  for (Offsets* list : {&entries.recovery_points, &entries.log_starts, &entries.high_watermarks})
+  for (Offsets* list : {&entries.recovery_points, &entries.log_start_offsets, &entries.high_watermarks})
     std::ranges::sort(*list, {}, name_of);
   std::ranges::sort(entries.seals, {}, name_of);
 }
@@ -87,18 +88,18 @@ CheckpointEntries merge_seals(std::vector<SealsByDirectory>& per_shard, const st
     const storage::LogSeal& log = entry->log;
     entries.recovery_points.push_back({entry->topic, entry->partition, log.recovery_point});
     entries.high_watermarks.push_back({entry->topic, entry->partition, log.high_watermark});
-    if (log.log_start > Offset(0)) entries.log_starts.push_back({entry->topic, entry->partition, log.log_start});
+    if (log.log_start > Offset(0)) entries.log_start_offsets.push_back({entry->topic, entry->partition, log.log_start});
     entries.seals.push_back(std::move(*entry));
   }
   return entries;
 }
 
-task<ByDirectory> collect_all(Replicas& replicas) {
+task<EntriesByDirectory> collect_checkpoint_entries(Replicas& replicas) {
   std::vector<SealsByDirectory> per_shard = co_await replicas.shards.on_all(collect_shard_seals);
-  ByDirectory all;
+  EntriesByDirectory all;
   for (const auto& directory : replicas.directories->directories()) {
     CheckpointEntries& entries = all[directory->path()] = merge_seals(per_shard, directory->path());
-    keep_unopened(*directory, entries);
+    keep_unopened_log_entries(*directory, entries);
   }
   co_return all;
 }
@@ -121,13 +122,13 @@ task<storage::log_result<>> replace_seal(LogDir& directory, storage::DirectorySe
   co_return storage::log_result<>{};
 }
 
-task<void> write_seals(Replicas& replicas, ByDirectory& all, bool is_final) {
+task<void> write_seals(Replicas& replicas, EntriesByDirectory& all, bool is_final) {
   for (const auto& directory : replicas.directories->directories()) {
     storage::DirectorySeal seal{replicas.broker_epoch, is_final, std::move(all[directory->path()].seals)};
     for (storage::SealEntry& entry : seal.entries)
-      for (const PartitionOffset& cleaned :
+      for (const PartitionOffset& cleaner_entry :
            std::ranges::equal_range(directory->written_cleaner_offsets, name_of(std::as_const(entry)), {}, name_of))
-        entry.cleaner_offset = cleaned.offset;
+        entry.cleaner_offset = cleaner_entry.offset;
     if (const auto written = co_await replace_seal(*directory, std::move(seal)); !written)
       log_error("{}", written.error().message);
   }
@@ -139,21 +140,21 @@ std::ranges::subrange<Offsets::const_iterator> entry_of(const Offsets& offsets, 
 }
 
 bool is_checkpointed(const LogDir& directory, const LogSpec& spec) {
-  return std::ranges::any_of(std::array{&directory.written_recovery_points, &directory.written_log_starts,
+  return std::ranges::any_of(std::array{&directory.written_recovery_points, &directory.written_log_start_offsets,
                                         &directory.written_high_watermarks, &directory.written_cleaner_offsets},
                              [&](const Offsets* written) { return !entry_of(*written, spec).empty(); });
 }
 
 // Removes one partition from a checkpoint file. `written` is the file's current content.
 template <class Write>
-task<storage::log_result<>> rewrite_without(storage::LogDirectory& directory, Offsets& written, const LogSpec& spec,
-                                            Write write) {
+task<storage::log_result<>> rewrite_without_partition(storage::LogDirectory& directory, Offsets& written,
+                                                      const LogSpec& spec, Write write) {
   const auto stale = entry_of(written, spec);
   if (stale.empty()) co_return storage::log_result<>{};
-  Offsets kept(written.cbegin(), stale.begin());
-  kept.insert(kept.end(), stale.end(), written.cend());
-  MOLDAU_CO_CHECK(co_await (directory.*write)(kept));
-  written = std::move(kept);
+  Offsets remaining(written.cbegin(), stale.begin());
+  remaining.insert(remaining.end(), stale.end(), written.cend());
+  MOLDAU_CO_CHECK(co_await (directory.*write)(remaining));
+  written = std::move(remaining);
   co_return storage::log_result<>{};
 }
 
@@ -167,7 +168,7 @@ task<storage::log_result<LogDir*>> DirectorySet::place_log(Replicas& replicas, c
   if (spec.is_new && is_checkpointed(*target, spec)) co_await prune_checkpoints(replicas);
   const auto removed = co_await remove_checkpoint_entries(*target, spec);
   if (removed) co_return target;
-  --target->partitions;
+  --target->partition_count;
   co_return fail(storage::Error(removed.error()));
 }
 
@@ -176,10 +177,10 @@ task<void> DirectorySet::prune_checkpoints(Replicas& replicas) {
   co_await checkpoint_high_watermarks(replicas);
   const auto lock = co_await checkpoint_mutex_.lock();
   for (const auto& directory : directories_) {
-    Offsets cleaned;
+    Offsets cleaner_offsets;
     std::ranges::set_intersection(directory->written_cleaner_offsets, directory->written_recovery_points,
-                                  std::back_inserter(cleaned), {}, name_of, name_of);
-    co_await write_if_changed(*directory->files, std::move(cleaned), directory->written_cleaner_offsets,
+                                  std::back_inserter(cleaner_offsets), {}, name_of, name_of);
+    co_await write_if_changed(*directory->files, std::move(cleaner_offsets), directory->written_cleaner_offsets,
                               &storage::LogDirectory::write_cleaner_offsets);
   }
 }
@@ -188,17 +189,17 @@ task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(LogDir& dire
   using storage::LogDirectory;
   const auto lock = co_await checkpoint_mutex_.lock();
   const auto remove_entry = [&](Offsets& written, auto write) {
-    return rewrite_without(*directory.files, written, spec, write);
+    return rewrite_without_partition(*directory.files, written, spec, write);
   };
   // During startup, keep the partition's entry in the seal: that entry is the evidence that the original log is
   // missing.
-  if (const auto* sealed = directory.written_seal.find(spec.topic, spec.partition);
-      sealed != nullptr && sealed->topic_id == spec.topic_id && !loading_) {
+  if (const auto* seal_entry = directory.written_seal.find(spec.topic, spec.partition);
+      seal_entry != nullptr && seal_entry->topic_id == spec.topic_id && !loading_) {
     storage::DirectorySeal seal = directory.written_seal;
-    seal.entries.erase(seal.entries.begin() + (sealed - directory.written_seal.entries.data()));
+    seal.entries.erase(seal.entries.begin() + (seal_entry - directory.written_seal.entries.data()));
     MOLDAU_CO_CHECK(co_await replace_seal(directory, std::move(seal)));
   }
-  MOLDAU_CO_CHECK(co_await remove_entry(directory.written_log_starts, &LogDirectory::write_log_starts));
+  MOLDAU_CO_CHECK(co_await remove_entry(directory.written_log_start_offsets, &LogDirectory::write_log_starts));
   MOLDAU_CO_CHECK(co_await remove_entry(directory.written_recovery_points, &LogDirectory::write_recovery_points));
   MOLDAU_CO_CHECK(co_await remove_entry(directory.written_high_watermarks, &LogDirectory::write_high_watermarks));
   co_return co_await remove_entry(directory.written_cleaner_offsets, &LogDirectory::write_cleaner_offsets);
@@ -206,7 +207,7 @@ task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(LogDir& dire
 
 task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
   const auto lock = co_await checkpoint_mutex_.lock();
-  ByDirectory all = co_await collect_all(replicas);
+  EntriesByDirectory all = co_await collect_checkpoint_entries(replicas);
   co_await write_seals(replicas, all, false);
   for (const auto& directory : directories_)
     co_await write_if_changed(*directory->files, std::move(all[directory->path()].high_watermarks),
@@ -215,20 +216,20 @@ task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
 
 task<void> DirectorySet::checkpoint_recovery_points(Replicas& replicas) {
   const auto lock = co_await checkpoint_mutex_.lock();
-  ByDirectory all = co_await collect_all(replicas);
+  EntriesByDirectory all = co_await collect_checkpoint_entries(replicas);
   co_await write_seals(replicas, all, false);
   for (const auto& directory : directories_) {
     CheckpointEntries& entries = all[directory->path()];
     co_await write_if_changed(*directory->files, std::move(entries.recovery_points), directory->written_recovery_points,
                               &storage::LogDirectory::write_recovery_points);
-    co_await write_if_changed(*directory->files, std::move(entries.log_starts), directory->written_log_starts,
-                              &storage::LogDirectory::write_log_starts);
+    co_await write_if_changed(*directory->files, std::move(entries.log_start_offsets),
+                              directory->written_log_start_offsets, &storage::LogDirectory::write_log_starts);
   }
 }
 
 task<void> DirectorySet::seal(Replicas& replicas, bool is_final) {
   const auto lock = co_await checkpoint_mutex_.lock();
-  ByDirectory all = co_await collect_all(replicas);
+  EntriesByDirectory all = co_await collect_checkpoint_entries(replicas);
   co_await write_seals(replicas, all, is_final);
 }
 

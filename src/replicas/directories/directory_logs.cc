@@ -18,28 +18,28 @@ using LogPtr = std::unique_ptr<Log>;
 // The directories that contain a current (not future) log of the partition. There are two if the node stopped while
 // promoting a future log.
 task<std::vector<LogDir*>> DirectorySet::directories_containing(const std::string& name) {
-  std::vector<LogDir*> holders;
+  std::vector<LogDir*> candidates;
   const bool loading = loading_.load(std::memory_order_acquire);
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    if (loading ? directory->found.contains(name)
+    if (loading ? directory->load_states.contains(name)
                 : (co_await environment_.files().status(directory->path() + "/" + name)).has_value())
-      holders.push_back(directory.get());
+      candidates.push_back(directory.get());
   }
-  co_return holders;
+  co_return candidates;
 }
 
-storage::LogOptions DirectorySet::options_of(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
-                                             const std::string& name) const {
+storage::LogOptions DirectorySet::log_options_for(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
+                                                  const std::string& name) const {
   storage::LogOptions options;
   options.topic = spec.topic;
   options.partition = spec.partition;
   options.topic_id = spec.topic_id;
   options.leader_epoch = spec.leader_epoch;
   options.keeps_manifest = true;
-  const auto found = directory.found.find(name);
-  if (found != directory.found.end() && found->second.load() != LogDir::LoadState::opened)
-    directory.files->fill(options);
+  const auto found = directory.load_states.find(name);
+  if (found != directory.load_states.end() && found->second.load() != LogDir::LoadState::opened)
+    directory.files->fill_log_options(options);
   else
     options.had_clean_shutdown = true;  // there is nothing to recover
   options.environment = &environment_;
@@ -48,18 +48,18 @@ storage::LogOptions DirectorySet::options_of(ReplicaShard& shard, const LogSpec&
   options.directory = directory.path() + "/" + name;
   options.config = spec.config;
   options.clock = &shard.replicas.clock;
-  options.producers = shard.producers;
+  options.producers = shard.producer_state_config;
   return options;
 }
 
-task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
-                                               std::string name) {
-  const auto found = directory.found.find(name);
-  const auto mark = [&](LogDir::LoadState state) {
-    if (found != directory.found.end()) found->second.store(state);
+task<log_result<LogPtr>> DirectorySet::open_log_in(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
+                                                   std::string name) {
+  const auto found = directory.load_states.find(name);
+  const auto set_load_state = [&](LogDir::LoadState state) {
+    if (found != directory.load_states.end()) found->second.store(state);
   };
-  storage::LogOptions options = options_of(shard, spec, directory, name);
-  mark(LogDir::LoadState::claimed);
+  storage::LogOptions options = log_options_for(shard, spec, directory, name);
+  set_load_state(LogDir::LoadState::claimed);
   storage::LoadReport report;
   auto log = co_await Log::open(std::move(options), &report);
   if (!log && log.error().code != ErrorCode::inconsistent_topic_id && log.error().io_error_number == 0 &&
@@ -71,8 +71,8 @@ task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const LogSpe
   if (!log && log.error().code == ErrorCode::inconsistent_topic_id) {
     // The log is unreadable (see above), or belongs to an earlier topic with this name that was deleted while the
     // directory was offline.
-    mark(LogDir::LoadState::opened);
-    --directory.partitions;
+    set_load_state(LogDir::LoadState::opened);
+    --directory.partition_count;
     co_await rename_to_stray(directory, name, spec.topic, spec.partition);
     co_return log;
   }
@@ -81,7 +81,7 @@ task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const LogSpe
     directory.files->health()->require_recovery();
     co_return log;
   }
-  mark(LogDir::LoadState::opened);
+  set_load_state(LogDir::LoadState::opened);
   if (report.bytes_truncated > 0 || report.segments_dropped > 0)
     log_warning("{}: truncated a torn tail of {} bytes and {} segments after it; the log now ends at offset {}", name,
                 report.bytes_truncated, report.segments_dropped, (*log)->log_end_offset());
@@ -91,9 +91,9 @@ task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const LogSpe
 // Chooses between two current logs of the same partition. The discarded log is deleted, or renamed with the "-stray"
 // suffix if it has records that the chosen log lacks.
 task<LogPtr> DirectorySet::resolve_duplicate(ReplicaShard& shard, const LogSpec& spec, LogPtr log, LogPtr other) {
-  const LogDir* assigned = find(spec.directory);
-  const storage::LogChoice choice =
-      storage::choose_log(*log, *other, assigned != nullptr && assigned->path() == other->log_dir());
+  const LogDir* assigned_directory = find(spec.directory);
+  const storage::LogChoice choice = storage::choose_log(
+      *log, *other, assigned_directory != nullptr && assigned_directory->path() == other->log_dir());
   if (choice.use_second) std::swap(log, other);
   std::shared_ptr<Log> discarded = std::move(other);
   log_warning(
@@ -110,18 +110,18 @@ task<LogPtr> DirectorySet::resolve_duplicate(ReplicaShard& shard, const LogSpec&
   const std::string name = discarded->directory().substr(discarded->directory().rfind('/') + 1);
   LogDir* directory = find(discarded->log_dir());
   co_await discarded->abandon();
-  --directory->partitions;
+  --directory->partition_count;
   co_await rename_to_stray(*directory, name, spec.topic, spec.partition);
   co_return log;
 }
 
 // Returns null if no online directory has a log for this partition.
-task<log_result<LogPtr>> DirectorySet::open_existing(ReplicaShard& shard, const LogSpec& spec,
-                                                     const std::string& name) {
+task<log_result<LogPtr>> DirectorySet::open_existing_log(ReplicaShard& shard, const LogSpec& spec,
+                                                         const std::string& name) {
   LogPtr selected;
-  const auto holders = co_await directories_containing(name);
-  for (LogDir* directory : holders) {
-    auto log = co_await open_in(shard, spec, *directory, name);
+  const auto candidates = co_await directories_containing(name);
+  for (LogDir* directory : candidates) {
+    auto log = co_await open_log_in(shard, spec, *directory, name);
     if (!log && log.error().code == ErrorCode::inconsistent_topic_id) continue;
     if (!log) {
       if (selected) co_await selected->abandon();
@@ -134,15 +134,15 @@ task<log_result<LogPtr>> DirectorySet::open_existing(ReplicaShard& shard, const 
 }
 
 // Opens the future log left by an interrupted move. Returns null if there is none.
-task<LogPtr> DirectorySet::open_future(ReplicaShard& shard, const LogSpec& spec, const std::string& name) {
+task<LogPtr> DirectorySet::open_future_log(ReplicaShard& shard, const LogSpec& spec, const std::string& name) {
   if (!loading_.load(std::memory_order_acquire)) co_return nullptr;
   LogPtr selected;
   for (const auto& directory : directories_) {
-    const auto found = directory->found_futures.find(name);
-    if (found == directory->found_futures.end() || directory->is_offline()) continue;
+    const auto found = directory->future_log_names.find(name);
+    if (found == directory->future_log_names.end() || directory->is_offline()) continue;
     LogSpec future_spec = spec;
     future_spec.config = storage::future_log_config(spec.config);
-    auto log = co_await open_in(shard, future_spec, *directory, found->second);
+    auto log = co_await open_log_in(shard, future_spec, *directory, found->second);
     if (!log) {
       if (log.error().code != ErrorCode::inconsistent_topic_id)
         log_error("cannot resume an interrupted replica move: cannot open future log {}/{}: {}", directory->path(),
@@ -170,8 +170,8 @@ task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const Log
                       "directory and restart the node. If it is lost, start the brokers that host the other replicas; "
                       "if there are none, accept the data loss with moldau cluster elect --unclean",
                       spec.directory));
-    const LogDir* assigned = find(spec.directory);
-    if (assigned != nullptr ? assigned->is_offline() : any_offline())
+    const LogDir* assigned_directory = find(spec.directory);
+    if (assigned_directory != nullptr ? assigned_directory->is_offline() : any_offline())
       co_return storage_error(
           "it may be in a log directory that is offline. Repair that directory and restart the node, or delete the "
           "topic");
@@ -179,31 +179,32 @@ task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const Log
   MOLDAU_CO_TRY(LogDir* const target, co_await runtime::call_on(shard.replicas.first_shard().shard,
                                                                 [&] { return place_log(shard.replicas, spec); }));
   if (target == nullptr) co_return storage_error("all log directories are offline");
-  auto log = co_await open_in(shard, spec, *target, name);
-  if (!log) --target->partitions;
+  auto log = co_await open_log_in(shard, spec, *target, name);
+  if (!log) --target->partition_count;
   co_return log;
 }
 
-void DirectorySet::mark_if_lost(Log& created) const {
+void DirectorySet::mark_incomplete_if_lost(Log& created) const {
   for (const auto& directory : directories_) {
-    const storage::SealEntry* sealed = directory->files->seal().find(created.topic(), created.partition());
-    if (sealed == nullptr || sealed->topic_id != created.topic_id() || MOLDAU_MUTANT("missing-log-taken-for-new"))
+    const storage::SealEntry* seal_entry = directory->files->seal().find(created.topic(), created.partition());
+    if (seal_entry == nullptr || seal_entry->topic_id != created.topic_id() ||
+        MOLDAU_MUTANT("missing-log-taken-for-new"))
       continue;
-    if (sealed->log.high_watermark > Offset(0) || sealed->log.corruption.is_corrupt())
+    if (seal_entry->log.high_watermark > Offset(0) || seal_entry->log.corruption.is_corrupt())
       created.record_corruption({.is_incomplete = true}, fmt::format("the log is missing; its high watermark was {}",
-                                                                     sealed->log.high_watermark));
+                                                                     seal_entry->log.high_watermark));
   }
 }
 
 task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, LogSpec spec) {
   const std::string name = storage::partition_directory_name(spec.topic, spec.partition);
-  MOLDAU_CO_TRY(LogPtr log, co_await open_existing(shard, spec, name));
-  LogPtr future = co_await open_future(shard, spec, name);
+  MOLDAU_CO_TRY(LogPtr log, co_await open_existing_log(shard, spec, name));
+  LogPtr future = co_await open_future_log(shard, spec, name);
   if (log && future && log->log_dir() == future->log_dir()) {
     co_await delete_log(shard, std::shared_ptr<Log>(std::move(future)));
   } else if (!log && future) {
-    const LogDir* assigned = find(spec.directory);
-    if (any_offline() && (assigned == nullptr || assigned->path() != future->log_dir())) {
+    const LogDir* assigned_directory = find(spec.directory);
+    if (any_offline() && (assigned_directory == nullptr || assigned_directory->path() != future->log_dir())) {
       co_await future->abandon();  // the current log may be in the offline directory
     } else {
       log_error(
@@ -218,9 +219,9 @@ task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, LogSpec spe
   }
   if (!log) {
     MOLDAU_CO_TRY(log, co_await create_log(shard, spec, name));
-    if (!spec.is_new) mark_if_lost(*log);
+    if (!spec.is_new) mark_incomplete_if_lost(*log);
   }
-  if (future) shard.futures[{spec.topic_id, spec.partition}] = std::move(future);
+  if (future) shard.future_logs[{spec.topic_id, spec.partition}] = std::move(future);
   co_return log;
 }
 
@@ -231,10 +232,10 @@ task<log_result<LogPtr>> DirectorySet::create_future_log(ReplicaShard& shard, co
   spec.topic_id = *current.topic_id();
   MOLDAU_CO_CHECK(co_await runtime::call_on(shard.replicas.first_shard().shard,
                                             [&] { return remove_checkpoint_entries(target, spec); }));
-  ++target.partitions;
-  auto future = co_await open_in(
+  ++target.partition_count;
+  auto future = co_await open_log_in(
       shard, spec, target, target.files->deletion_name(spec.topic, spec.partition, PartitionDirectoryKind::future));
-  if (!future) --target.partitions;
+  if (!future) --target.partition_count;
   co_return future;
 }
 

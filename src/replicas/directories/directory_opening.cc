@@ -15,32 +15,33 @@ using runtime::task;
 using Outcome = result<void, std::string>;
 
 // Directory paths are stored without a trailing slash.
-static std::string trimmed(std::string path) {
+static std::string without_trailing_slash(std::string path) {
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
   return path;
 }
 
 // A disk I/O error takes only that directory offline. A directory locked by another process is a configuration error.
-task<storage::log_result<std::unique_ptr<LogDir>>> DirectorySet::open_one(const std::string& path,
-                                                                          bool may_be_offline) {
+task<storage::log_result<std::unique_ptr<LogDir>>> DirectorySet::open_directory(const std::string& path,
+                                                                                bool may_be_offline) {
   auto directory = std::make_unique<LogDir>();
   co_await track_created_path(path + "/.lock");
   auto opened = co_await storage::LogDirectory::open(environment_, path);
   if (!opened && (!may_be_offline || opened.error().io_error_number == 0 || opened.error().is_resource_exhausted))
     co_return fail(std::move(opened.error()));
   directory->files =
-      opened ? std::move(*opened) : storage::LogDirectory::offline(environment_, trimmed(path), opened.error().message);
+      opened ? std::move(*opened)
+             : storage::LogDirectory::offline(environment_, without_trailing_slash(path), opened.error().message);
   directory->written_recovery_points = directory->files->recovery_points();
-  directory->written_log_starts = directory->files->log_starts();
+  directory->written_log_start_offsets = directory->files->log_starts();
   directory->written_high_watermarks = directory->files->high_watermarks();
   directory->written_cleaner_offsets = directory->files->cleaner_offsets();
-  for (const storage::FoundPartition& found : directory->files->found()) {
-    directory->found[found.name] = LogDir::LoadState::unclaimed;
+  for (const storage::DiscoveredPartition& found : directory->files->discovered_partitions()) {
+    directory->load_states[found.name] = LogDir::LoadState::unclaimed;
     const auto& [topic, partition, kind] = found.partition;
     if (kind == storage::PartitionDirectoryKind::future)
-      directory->found_futures[storage::partition_directory_name(topic, partition)] = found.name;
+      directory->future_log_names[storage::partition_directory_name(topic, partition)] = found.name;
     if (kind == storage::PartitionDirectoryKind::future || kind == storage::PartitionDirectoryKind::live)
-      ++directory->partitions;
+      ++directory->partition_count;
   }
   co_return directory;
 }
@@ -52,7 +53,7 @@ task<Outcome> reject_duplicate_paths(runtime::FileSystem& files, const std::vect
                                      const std::string& metadata_path) {
   std::map<std::string, std::string> paths_by_identity;  // file identity -> configured path
   for (const std::string& configured_path : paths) {
-    const std::string path = trimmed(configured_path);
+    const std::string path = without_trailing_slash(configured_path);
     const auto identity = co_await files.identity(path);
     if (!identity) continue;  // opening the directory will report the error
     const auto [first, is_new] = paths_by_identity.emplace(*identity, path);
@@ -64,15 +65,15 @@ task<Outcome> reject_duplicate_paths(runtime::FileSystem& files, const std::vect
   }
   const auto identity = co_await files.identity(metadata_path);
   if (!identity) co_return Outcome{};
-  const auto same = paths_by_identity.find(*identity);
-  if (same != paths_by_identity.end() && same->second != metadata_path)
+  const auto duplicate = paths_by_identity.find(*identity);
+  if (duplicate != paths_by_identity.end() && duplicate->second != metadata_path)
     co_return fail(
         fmt::format("metadata.log.dir: {} is the directory that log.dirs lists as {}: set metadata.log.dir={}",
-                    metadata_path, same->second, same->second));
+                    metadata_path, duplicate->second, duplicate->second));
   co_return Outcome{};
 }
 
-std::string_view remedy(int error_number) {
+std::string_view advice_for_errno(int error_number) {
   switch (error_number) {
     case ENOSPC:
     case EDQUOT:
@@ -96,14 +97,14 @@ std::string_view remedy(int error_number) {
 }
 
 std::unexpected<std::string> startup_error(std::string_view key, const storage::Error& error) {
-  return fail(fmt::format("{}: {}{}", key, error.message, remedy(error.io_error_number)));
+  return fail(fmt::format("{}: {}{}", key, error.message, advice_for_errno(error.io_error_number)));
 }
 
 }  // namespace
 
 task<Outcome> DirectorySet::open_all() {
   const std::vector<std::string>& paths = config_.logs.log_dirs;
-  const std::string metadata_path = trimmed(config_.logs.metadata_log_dir);
+  const std::string metadata_path = without_trailing_slash(config_.logs.metadata_log_dir);
   MOLDAU_CO_CHECK(co_await reject_duplicate_paths(environment_.files(), paths, metadata_path));
   MOLDAU_CO_CHECK(co_await preflight_check());
   directories_.resize(paths.size());
@@ -112,9 +113,9 @@ task<Outcome> DirectorySet::open_all() {
   if (co_await environment_.files().status(metadata_path)) MOLDAU_CO_CHECK(co_await open_metadata_directory());
   for (const bool exists : {true, false}) {
     for (size_t i = 0; i < paths.size(); ++i) {
-      const std::string path = trimmed(paths[i]);
+      const std::string path = without_trailing_slash(paths[i]);
       if (directories_[i] || (co_await environment_.files().status(path)).has_value() != exists) continue;
-      auto opened = co_await open_one(path, path != metadata_path && paths.size() > 1);
+      auto opened = co_await open_directory(path, path != metadata_path && paths.size() > 1);
       if (!opened) co_return startup_error("log.dirs", opened.error());
       directories_[i] = std::move(*opened);
     }
@@ -129,13 +130,13 @@ task<Outcome> DirectorySet::open_all() {
 
 // Opens metadata.log.dir: as an entry of log.dirs if it is listed there, and as a separate directory otherwise.
 task<Outcome> DirectorySet::open_metadata_directory() {
-  const std::string path = trimmed(config_.logs.metadata_log_dir);
+  const std::string path = without_trailing_slash(config_.logs.metadata_log_dir);
   const std::vector<std::string>& paths = config_.logs.log_dirs;
-  const auto position = std::ranges::find(paths, path, trimmed);
-  auto opened = co_await open_one(path, false);
+  const auto position = std::ranges::find(paths, path, without_trailing_slash);
+  auto opened = co_await open_directory(path, false);
   if (!opened) co_return startup_error(position == paths.end() ? "metadata.log.dir" : "log.dirs", opened.error());
   metadata_directory_ = opened->get();
-  (position == paths.end() ? metadata_only_ : directories_[static_cast<size_t>(position - paths.begin())]) =
+  (position == paths.end() ? dedicated_metadata_dir_ : directories_[static_cast<size_t>(position - paths.begin())]) =
       std::move(*opened);
   co_return Outcome{};
 }
@@ -144,7 +145,7 @@ std::vector<LogDir*> DirectorySet::online_directories() const {
   std::vector<LogDir*> online;
   for (const auto& directory : directories_)
     if (!directory->is_offline()) online.push_back(directory.get());
-  if (metadata_only_) online.push_back(metadata_only_.get());
+  if (dedicated_metadata_dir_) online.push_back(dedicated_metadata_dir_.get());
   return online;
 }
 
@@ -187,7 +188,7 @@ raft::FormatRequest format_request(runtime::Environment& environment, const meta
                                                         : runtime::random_uuid(environment).to_string();
   request.node_id = config.node_id.value();
   request.directories = state.to_format;
-  request.metadata_directory = trimmed(config.logs.metadata_log_dir);
+  request.metadata_directory = without_trailing_slash(config.logs.metadata_log_dir);
   request.directory_ids = state.directory_ids;
   if (format.voters)
     request.voters = *format.voters;
@@ -196,8 +197,8 @@ raft::FormatRequest format_request(runtime::Environment& environment, const meta
   const auto self = std::ranges::find(request.voters, request.node_id, &raft::Voter::id);
   for (const std::string& path : request.directories) {
     // The other voters identify this voter by its metadata directory id (KIP-853).
-    const bool is_known = path == request.metadata_directory && self != request.voters.end();
-    request.directory_ids[path] = is_known ? self->directory_id : runtime::random_uuid(environment);
+    const bool has_voter_directory_id = path == request.metadata_directory && self != request.voters.end();
+    request.directory_ids[path] = has_voter_directory_id ? self->directory_id : runtime::random_uuid(environment);
   }
   request.is_controller = config.is_controller;
   request.kraft_version = format.kraft_version;
@@ -214,9 +215,9 @@ raft::FormatRequest format_request(runtime::Environment& environment, const meta
 
 // Before Kafka 3.7, log directories had no directory id. As later Kafka versions do, generate the missing ids at
 // startup (KIP-858).
-void add_missing_ids(runtime::Environment& environment, const metadata::NodeConfig& config,
-                     const std::vector<raft::DirectoryContents>& found, raft::DirectoriesState& state,
-                     std::vector<raft::FileToWrite>& to_write) {
+void add_missing_directory_ids(runtime::Environment& environment, const metadata::NodeConfig& config,
+                               const std::vector<raft::DirectoryContents>& found, raft::DirectoriesState& state,
+                               std::vector<raft::FileToWrite>& to_write) {
   for (const raft::DirectoryContents& entry : found) {
     if (!entry.meta_properties || state.directory_ids.contains(entry.directory)) continue;
     const Uuid id = runtime::random_uuid(environment);
@@ -232,9 +233,10 @@ void add_missing_ids(runtime::Environment& environment, const metadata::NodeConf
 // Detects fatal startup errors before any directory is created or locked.
 task<Outcome> DirectorySet::preflight_check() {
   runtime::FileSystem& files = environment_.files();
-  const std::string metadata_path = trimmed(config_.logs.metadata_log_dir);
+  const std::string metadata_path = without_trailing_slash(config_.logs.metadata_log_dir);
   std::vector<std::string> paths;
-  for (const std::string& configured_path : config_.logs.log_dirs) paths.push_back(trimmed(configured_path));
+  for (const std::string& configured_path : config_.logs.log_dirs)
+    paths.push_back(without_trailing_slash(configured_path));
   if (std::ranges::find(paths, metadata_path) == paths.end()) paths.push_back(metadata_path);
   std::vector<raft::DirectoryContents> found;
   for (const std::string& path : paths) {
@@ -264,12 +266,12 @@ task<Outcome> DirectorySet::identify_directories() {
   if (state.kind != raft::DirectoriesState::Kind::formatted) {
     const raft::FormatRequest request = format_request(environment_, config_, format_, state);
     new_directories_ = request.directories;
-    to_write_ = raft::make_format_files(request);
+    pending_format_files_ = raft::make_format_files(request);
     is_metadata_new_ = std::ranges::find(request.directories, request.metadata_directory) != request.directories.end();
     state.cluster_id = request.cluster_id;
     state.directory_ids.insert(request.directory_ids.begin(), request.directory_ids.end());
   }
-  add_missing_ids(environment_, config_, found, state, to_write_);
+  add_missing_directory_ids(environment_, config_, found, state, pending_format_files_);
   cluster_id_ = state.cluster_id;
   for (LogDir* directory : online_directories()) directory->id = state.directory_ids[directory->path()];
   co_return Outcome{};
@@ -277,7 +279,7 @@ task<Outcome> DirectorySet::identify_directories() {
 
 task<Outcome> DirectorySet::format() {
   runtime::FileSystem& files = environment_.files();
-  for (raft::FileToWrite& file : to_write_) {
+  for (raft::FileToWrite& file : pending_format_files_) {
     const std::string path = file.directory + "/" + file.path;
     co_await track_created_path(path);
     auto done = co_await runtime::make_directories(files, path.substr(0, path.rfind('/')));
@@ -289,7 +291,7 @@ task<Outcome> DirectorySet::format() {
     if (file.path == raft::meta_properties_file_name)
       log_info("formatted {} for cluster {}", file.directory, cluster_id_);
   }
-  to_write_.clear();
+  pending_format_files_.clear();
   new_directories_.clear();
   co_return Outcome{};
 }

@@ -8,7 +8,8 @@ namespace moldau::replicas {
 using runtime::task;
 using storage::PartitionDirectoryKind;
 
-static constexpr size_t max_preferences = 100'000;  // limit on the entries stored by set_preferred_directory()
+static constexpr size_t max_preferred_directories =
+    100'000;  // limit on the entries stored by set_preferred_directory()
 
 DirectorySet::~DirectorySet() = default;
 
@@ -36,13 +37,14 @@ bool DirectorySet::all_offline() const {
 void DirectorySet::on_failure(const std::function<void(LogDir&)>& callback) {
   for (const auto& directory : directories_)
     directory->files->health()->on_offline([callback, failed = directory.get()] { callback(*failed); });
-  if (metadata_only_)
-    metadata_only_->files->health()->on_offline([callback, failed = metadata_only_.get()] { callback(*failed); });
+  if (dedicated_metadata_dir_)
+    dedicated_metadata_dir_->files->health()->on_offline(
+        [callback, failed = dedicated_metadata_dir_.get()] { callback(*failed); });
 }
 
-std::string DirectorySet::any_partition_found() const {
+std::string DirectorySet::any_partition_path() const {
   for (const auto& directory : directories_)
-    for (const storage::FoundPartition& found : directory->files->found())
+    for (const storage::DiscoveredPartition& found : directory->files->discovered_partitions())
       if (found.partition.kind == PartitionDirectoryKind::live) return directory->path() + "/" + found.name;
   return {};
 }
@@ -72,22 +74,23 @@ bool DirectorySet::was_sealed() const {
 // --- placement ---
 
 void DirectorySet::set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory) {
-  if (preferred_.size() < max_preferences) preferred_[{topic, partition}] = &directory;
+  if (preferred_directories_.size() < max_preferred_directories)
+    preferred_directories_[{topic, partition}] = &directory;
 }
 
 LogDir* DirectorySet::choose_directory(const LogSpec& spec) {
-  const auto preferred = preferred_.extract({spec.topic, spec.partition});
+  const auto preferred = preferred_directories_.extract({spec.topic, spec.partition});
   LogDir* best = preferred.empty() ? find(spec.directory) : find(preferred.mapped()->path());
   if (best == nullptr || best->is_offline()) {
     best = nullptr;
     const auto comes_before = [](const LogDir& candidate, const LogDir& other) {
-      return std::pair(candidate.is_cordoned.load(), candidate.partitions.load()) <
-             std::pair(other.is_cordoned.load(), other.partitions.load());
+      return std::pair(candidate.is_cordoned.load(), candidate.partition_count.load()) <
+             std::pair(other.is_cordoned.load(), other.partition_count.load());
     };
     for (const auto& directory : directories_)
       if (!directory->is_offline() && (best == nullptr || comes_before(*directory, *best))) best = directory.get();
   }
-  if (best != nullptr) ++best->partitions;
+  if (best != nullptr) ++best->partition_count;
   return best;
 }
 
@@ -96,35 +99,35 @@ LogDir* DirectorySet::choose_directory(const LogSpec& spec) {
 task<std::optional<DirectorySet::PendingDeletion>> DirectorySet::rename_for_deletion(storage::Log& log) {
   LogDir* directory = find(log.log_dir());
   MOLDAU_ASSERT(directory != nullptr);
-  PendingDeletion deleted{
+  PendingDeletion deletion{
       .due_ms = environment_.wall_clock_ms() + log.config().file_delete_delay_ms,
       .directory = directory,
       .name = directory->files->deletion_name(log.topic(), log.partition(), PartitionDirectoryKind::deleted)};
-  --directory->partitions;
+  --directory->partition_count;
   bool is_renamed = false;
   if (!directory->is_offline()) {  // otherwise leave the files; the next startup treats them as strays
-    const auto renamed = co_await log.rename_directory(deleted.name);
+    const auto renamed = co_await log.rename_directory(deletion.name);
     if (!renamed)
       log_error("cannot rename {}-{} for deletion: {}", log.topic(), log.partition(), renamed.error().message);
     is_renamed = renamed.has_value();
   }
   co_await log.abandon();
-  co_return is_renamed ? std::optional(std::move(deleted)) : std::nullopt;
+  co_return is_renamed ? std::optional(std::move(deletion)) : std::nullopt;
 }
 
 // Syncs each log directory once rather than once per partition, because a topic may have thousands of partitions.
 task<void> DirectorySet::delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs) {
-  std::vector<PendingDeletion> all;
-  std::map<LogDir*, std::shared_ptr<storage::Log>> changed;
+  std::vector<PendingDeletion> deletions;
+  std::map<LogDir*, std::shared_ptr<storage::Log>> directories_to_sync;
   for (std::shared_ptr<storage::Log>& log : logs) {
-    std::optional<PendingDeletion> deleted = co_await rename_for_deletion(*log);
-    if (!deleted) continue;
-    changed[deleted->directory] = std::move(log);
-    all.push_back(std::move(*deleted));
+    std::optional<PendingDeletion> deletion = co_await rename_for_deletion(*log);
+    if (!deletion) continue;
+    directories_to_sync[deletion->directory] = std::move(log);
+    deletions.push_back(std::move(*deletion));
   }
-  for (const auto& [directory, log] : changed) (void)co_await log->sync_parent_directory();
-  co_await runtime::call_on(shard.replicas.first_shard().shard, [this, &all] {
-    std::ranges::move(all, std::back_inserter(deleted_));
+  for (const auto& [directory, log] : directories_to_sync) (void)co_await log->sync_parent_directory();
+  co_await runtime::call_on(shard.replicas.first_shard().shard, [this, &deletions] {
+    std::ranges::move(deletions, std::back_inserter(pending_deletions_));
     return runtime::ready();
   });
 }
@@ -135,14 +138,14 @@ task<void> DirectorySet::delete_log(ReplicaShard& shard, std::shared_ptr<storage
 
 task<void> DirectorySet::remove_deleted_partitions() {
   std::vector<PendingDeletion> due;
-  std::erase_if(deleted_, [&](PendingDeletion& deleted) {
-    if (deleted.due_ms > environment_.wall_clock_ms()) return false;
-    due.push_back(std::move(deleted));
+  std::erase_if(pending_deletions_, [&](PendingDeletion& deletion) {
+    if (deletion.due_ms > environment_.wall_clock_ms()) return false;
+    due.push_back(std::move(deletion));
     return true;
   });
-  for (const PendingDeletion& deleted : due) {
-    if (deleted.directory->is_offline()) continue;
-    const auto removed = co_await deleted.directory->files->remove(deleted.name);
+  for (const PendingDeletion& deletion : due) {
+    if (deletion.directory->is_offline()) continue;
+    const auto removed = co_await deletion.directory->files->remove(deletion.name);
     if (!removed) log_warning("{}", removed.error().message);
   }
 }
@@ -164,15 +167,16 @@ task<void> DirectorySet::finish_loading() {
   loading_.store(false, std::memory_order_release);
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    for (const storage::FoundPartition& found : directory->files->found()) {
+    for (const storage::DiscoveredPartition& found : directory->files->discovered_partitions()) {
       const auto& [topic, partition, kind] = found.partition;
       if (kind == PartitionDirectoryKind::deleted)
-        deleted_.push_back({.due_ms = environment_.wall_clock_ms(), .directory = directory.get(), .name = found.name});
+        pending_deletions_.push_back(
+            {.due_ms = environment_.wall_clock_ms(), .directory = directory.get(), .name = found.name});
       if (kind == PartitionDirectoryKind::deleted || kind == PartitionDirectoryKind::stray) continue;
-      if (directory->found.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
-      --directory->partitions;
+      if (directory->load_states.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
+      --directory->partition_count;
       co_await rename_to_stray(*directory, found.name, topic, partition);
-      directory->found.at(found.name).store(LogDir::LoadState::opened);  // lets its checkpoint entries be dropped
+      directory->load_states.at(found.name).store(LogDir::LoadState::opened);  // lets its checkpoint entries be dropped
     }
   }
   for (LogDir* directory : online_directories()) {
@@ -201,7 +205,7 @@ task<storage::log_result<>> DirectorySet::begin_run(int64_t previous_epoch, int6
     directory->files->health()->set_offline(begun.error().message);
     if (directory.get() == metadata_directory_ || all_offline()) co_return begun;
   }
-  if (metadata_only_) co_await metadata_only_->files->prepare_run_file();
+  if (dedicated_metadata_dir_) co_await dedicated_metadata_dir_->files->prepare_run_file();
   co_return storage::log_result<>{};
 }
 
@@ -210,7 +214,7 @@ task<storage::log_result<>> DirectorySet::begin_run(int64_t previous_epoch, int6
 task<void> DirectorySet::update_free_space() {
   std::vector<LogDir*> all;
   for (const auto& directory : directories_) all.push_back(directory.get());
-  if (metadata_only_) all.push_back(metadata_only_.get());
+  if (dedicated_metadata_dir_) all.push_back(dedicated_metadata_dir_.get());
   for (LogDir* directory : all) {
     // After a write error the kernel may have dropped other dirty pages, so the next startup must rewrite them.
     const storage::DirectoryHealthPtr& health = directory->files->health();
@@ -233,8 +237,8 @@ task<void> DirectorySet::renew_clean_shutdown(int64_t broker_epoch) {
 task<void> DirectorySet::mark_clean_shutdown(int64_t broker_epoch) {
   for (const auto& directory : directories_)
     if (!directory->is_offline()) log_marker_failure(co_await directory->files->mark_clean_shutdown(broker_epoch));
-  if (!metadata_only_ || metadata_only_->files->is_offline()) co_return;
-  const auto removed = co_await storage::remove_run_file(environment_.files(), metadata_only_->path());
+  if (!dedicated_metadata_dir_ || dedicated_metadata_dir_->files->is_offline()) co_return;
+  const auto removed = co_await storage::remove_run_file(environment_.files(), dedicated_metadata_dir_->path());
   if (!removed) log_warning("{}", removed.error().message());
 }
 

@@ -26,19 +26,19 @@ namespace moldau::replicas {
 // One entry of log.dirs.
 struct LogDir {
   std::unique_ptr<storage::LogDirectory> files;
-  Uuid id;                             // nil if the directory could not be opened
-  std::atomic<int64_t> partitions{0};  // includes future logs; new logs go to the directory with the fewest
+  Uuid id;                                  // nil if the directory could not be opened
+  std::atomic<int64_t> partition_count{0};  // includes future logs; new logs go to the directory with the fewest
   std::atomic<bool> is_cordoned{
       false};  // gets no new partitions if another directory is available (cordoned_directories.h)
   // The load state of each partition directory found at startup, keyed by directory name. A directory is claimed once a
   // partition in the metadata refers to it, and opened once its log has loaded.
   enum class LoadState : uint8_t { unclaimed, claimed, opened };
-  std::unordered_map<std::string, std::atomic<LoadState>> found;
-  std::unordered_map<std::string, std::string> found_futures;  // partition directory name -> future log's name
+  std::unordered_map<std::string, std::atomic<LoadState>> load_states;
+  std::unordered_map<std::string, std::string> future_log_names;  // partition directory name -> future log's name
 
   // The current on-disk contents of the checkpoint files and the seal (integrity checkpoint).
   std::vector<storage::PartitionOffset> written_recovery_points;
-  std::vector<storage::PartitionOffset> written_log_starts;
+  std::vector<storage::PartitionOffset> written_log_start_offsets;
   std::vector<storage::PartitionOffset> written_high_watermarks;
   std::vector<storage::PartitionOffset> written_cleaner_offsets;
   storage::DirectorySeal written_seal;
@@ -109,7 +109,7 @@ class DirectorySet {
   void on_failure(const std::function<void(LogDir&)>& callback);
 
   // The path of any partition found at startup, or empty if there is none.
-  [[nodiscard]] std::string any_partition_found() const;
+  [[nodiscard]] std::string any_partition_path() const;
 
   // Opens a partition's existing log, or creates a new log (directory_logs.cc). A future log left by an interrupted
   // move is added to ReplicaShard::future_logs. Fails with KAFKA_STORAGE_ERROR if the log may be in an offline or
@@ -164,32 +164,32 @@ class DirectorySet {
   [[nodiscard]] runtime::task<result<void, std::string>> open_all();
   [[nodiscard]] runtime::task<result<void, std::string>> open_metadata_directory();
   [[nodiscard]] runtime::task<result<void, std::string>> preflight_check();
-  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<LogDir>>> open_one(const std::string& path,
-                                                                                     bool may_be_offline);
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<LogDir>>> open_directory(const std::string& path,
+                                                                                           bool may_be_offline);
   [[nodiscard]] std::vector<LogDir*> online_directories() const;
   [[nodiscard]] runtime::task<result<void, std::string>> identify_directories();
   [[nodiscard]] runtime::task<void> track_created_path(std::string path);
 
   // Defined in directory_logs.cc.
   [[nodiscard]] runtime::task<std::vector<LogDir*>> directories_containing(const std::string& name);
-  [[nodiscard]] storage::LogOptions options_of(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
-                                               const std::string& name) const;
-  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_in(ReplicaShard& shard,
-                                                                                          const LogSpec& spec,
-                                                                                          LogDir& directory,
-                                                                                          std::string name);
-  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_existing(
+  [[nodiscard]] storage::LogOptions log_options_for(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
+                                                    const std::string& name) const;
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log_in(ReplicaShard& shard,
+                                                                                              const LogSpec& spec,
+                                                                                              LogDir& directory,
+                                                                                              std::string name);
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_existing_log(
       ReplicaShard& shard, const LogSpec& spec, const std::string& name);
   [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> resolve_duplicate(ReplicaShard& shard, const LogSpec& spec,
                                                                                std::unique_ptr<storage::Log> log,
                                                                                std::unique_ptr<storage::Log> other);
-  [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> open_future(ReplicaShard& shard, const LogSpec& spec,
-                                                                         const std::string& name);
+  [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> open_future_log(ReplicaShard& shard, const LogSpec& spec,
+                                                                             const std::string& name);
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> create_log(ReplicaShard& shard,
                                                                                              const LogSpec& spec,
                                                                                              const std::string& name);
   // Marks a log created at startup as incomplete if a seal shows that this replica previously had records.
-  void mark_if_lost(storage::Log& created) const;
+  void mark_incomplete_if_lost(storage::Log& created) const;
   [[nodiscard]] runtime::task<void> rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
                                                     int32_t partition);
 
@@ -215,16 +215,16 @@ class DirectorySet {
   StorageFormat format_;
   std::string cluster_id_;
   std::vector<std::unique_ptr<LogDir>> directories_;
-  std::unique_ptr<LogDir> metadata_only_;  // metadata.log.dir, if it is not in log.dirs
+  std::unique_ptr<LogDir> dedicated_metadata_dir_;  // metadata.log.dir, if it is not in log.dirs
   LogDir* metadata_directory_ = nullptr;
   bool is_metadata_new_ = false;
   std::vector<std::string> new_directories_;
-  std::vector<raft::FileToWrite> to_write_;  // written by format()
-  std::vector<std::string> created_paths_;   // files and directories created by this startup, parents first
+  std::vector<raft::FileToWrite> pending_format_files_;  // written by format()
+  std::vector<std::string> created_paths_;               // files and directories created by this startup, parents first
   std::atomic<bool> loading_{true};
   // The remaining members are accessed only on shard 0.
-  std::vector<PendingDeletion> deleted_;
-  std::map<std::pair<std::string, int32_t>, const LogDir*> preferred_;
+  std::vector<PendingDeletion> pending_deletions_;
+  std::map<std::pair<std::string, int32_t>, const LogDir*> preferred_directories_;
   runtime::Mutex checkpoint_mutex_;
 };
 

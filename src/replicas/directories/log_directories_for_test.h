@@ -119,7 +119,7 @@ inline task<ErrorCode> produce(TestBroker& broker, std::string topic, int32_t pa
 }
 
 // Produces one batch as an idempotent producer.
-inline task<void> produce_in_sequence(TestBroker& broker, int32_t sequence, int& errors) {
+inline task<void> produce_idempotent(TestBroker& broker, int32_t sequence, int& errors) {
   Bytes batch = single_record_batch(
       std::nullopt, as_bytes("value"),
       {.producer_id = ProducerId(5), .producer_epoch = ProducerEpoch(0), .base_sequence = sequence});
@@ -143,7 +143,7 @@ inline task<void> delete_topic(TestBroker& broker, std::string topic) {
   EXPECT_EQ(response.responses.at(0).error_code, ErrorCode::none);
 }
 
-inline task<ErrorCode> move(TestBroker& broker, std::string topic, int32_t partition, std::string to) {
+inline task<ErrorCode> move_replica(TestBroker& broker, std::string topic, int32_t partition, std::string to) {
   protocol::AlterReplicaLogDirsRequest request;
   auto& directory = request.dirs.emplace_back();
   directory.path = to;
@@ -171,7 +171,7 @@ inline task<void> wait_for_moves(TestBroker& broker) {
   ADD_FAILURE() << "a replica move did not finish";
 }
 
-inline task<void> set_rate(TestBroker& broker, std::string bytes_per_second) {
+inline task<void> set_move_throttle_rate(TestBroker& broker, std::string bytes_per_second) {
   protocol::IncrementalAlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = 4;

@@ -18,12 +18,12 @@ TEST(LogDirectories, new_partitions_go_to_least_loaded_directory_and_are_assigne
     co_return;
   };
   machine.run([&](TestBroker& broker) -> task<void> {
-    EXPECT_EQ(co_await move(broker, "t", 0, "/b"), ErrorCode::unknown_topic_or_partition);
+    EXPECT_EQ(co_await move_replica(broker, "t", 0, "/b"), ErrorCode::unknown_topic_or_partition);
     co_await create(broker, "t", 6);
     co_await runtime::sleep_ms(100);
-    int in_a = 0;
-    for (int32_t i = 0; i < 6; ++i) in_a += directory_of(broker, "t", i) == "/a" ? 1 : 0;
-    EXPECT_EQ(in_a, 3);
+    int partitions_in_a = 0;
+    for (int32_t i = 0; i < 6; ++i) partitions_in_a += directory_of(broker, "t", i) == "/a" ? 1 : 0;
+    EXPECT_EQ(partitions_in_a, 3);
     EXPECT_EQ(directory_of(broker, "t", 0), "/b") << "the directory requested before topic creation must be used";
     co_await checks(broker);
   });
@@ -39,11 +39,12 @@ TEST(LogDirectories, failed_directory_takes_only_its_partitions_offline_and_is_r
     co_await runtime::sleep_ms(100);
     int offline = 0;
     for (int32_t i = 0; i < 4; ++i) {
-      const bool is_lost = directory_of(broker, "t", i) == "/b";
-      offline += is_lost ? 1 : 0;
-      EXPECT_EQ(co_await produce(broker, "t", i, "x"), is_lost ? ErrorCode::kafka_storage_error : ErrorCode::none);
+      const bool is_in_failed_directory = directory_of(broker, "t", i) == "/b";
+      offline += is_in_failed_directory ? 1 : 0;
+      EXPECT_EQ(co_await produce(broker, "t", i, "x"),
+                is_in_failed_directory ? ErrorCode::kafka_storage_error : ErrorCode::none);
       const metadata::Topic* topic = broker.broker().replicas.first_shard().image->find_topic("t");
-      EXPECT_EQ(topic->find(i)->leader, is_lost ? -1 : 1) << i;
+      EXPECT_EQ(topic->find(i)->leader, is_in_failed_directory ? -1 : 1) << i;
     }
     EXPECT_EQ(offline, 2);
     protocol::DescribeLogDirsRequest request;
@@ -55,7 +56,7 @@ TEST(LogDirectories, failed_directory_takes_only_its_partitions_offline_and_is_r
     for (int32_t i = 0; i < 4; ++i) EXPECT_EQ(directory_of(broker, "later", i), "/a");
     for (int32_t i = 0; i < 4; ++i)
       if (directory_of(broker, "t", i) == "/a")
-        EXPECT_EQ(co_await move(broker, "t", i, "/b"), ErrorCode::kafka_storage_error);
+        EXPECT_EQ(co_await move_replica(broker, "t", i, "/b"), ErrorCode::kafka_storage_error);
   });
   // After a restart with the directory repaired, the node leads all partitions again.
   machine.run([&](TestBroker& broker) -> task<void> {
@@ -92,7 +93,7 @@ TEST(LogDirectories, logs_in_missing_directory_are_not_replaced_by_empty_logs) {
 TEST(LogDirectories, log_creation_is_retried_after_disk_full_and_shutdown_is_not_marked_clean) {
   Machine machine;
   constexpr int32_t partitions = 60;
-  const auto missing = [](TestBroker& broker) {
+  const auto count_unopened = [](TestBroker& broker) {
     int count = 0;
     for (int32_t i = 0; i < partitions; ++i) count += find(broker, "t", i) == nullptr ? 1 : 0;
     return count;
@@ -100,7 +101,7 @@ TEST(LogDirectories, log_creation_is_retried_after_disk_full_and_shutdown_is_not
   machine.run([&](TestBroker& broker) -> task<void> {
     machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + 6000;
     co_await create(broker, "t", partitions);
-    EXPECT_GT(missing(broker), 0);
+    EXPECT_GT(count_unopened(broker), 0);
     for (int32_t i = 0; i < partitions; ++i) {
       if (find(broker, "t", i) != nullptr) continue;
       EXPECT_EQ(co_await produce(broker, "t", i, "x"), ErrorCode::kafka_storage_error);
@@ -108,7 +109,7 @@ TEST(LogDirectories, log_creation_is_retried_after_disk_full_and_shutdown_is_not
     }
     machine.node.disk.capacity_bytes = UINT64_MAX;
     co_await runtime::sleep_ms(6000);
-    EXPECT_EQ(missing(broker), 0);
+    EXPECT_EQ(count_unopened(broker), 0);
     for (int32_t i = 0; i < partitions; ++i) EXPECT_EQ(co_await produce(broker, "t", i, "x"), ErrorCode::none) << i;
   });
   runtime::FileStatus status;

@@ -65,9 +65,9 @@ void FollowedPartitions::remove(const PartitionKey& key) {
   Follower& follower = found->second;
   leave_session(follower);
   follower.watch->cancel();
-  if (follower.back_off != runtime::no_timer) shard_.shard.cancel(follower.back_off);
+  if (follower.backoff_timer != runtime::no_timer) shard_.shard.cancel(follower.backoff_timer);
   followers_.erase(found);
-  has_removed_ = true;
+  has_removed_partitions_ = true;
   request_exchange();
 }
 
@@ -96,13 +96,13 @@ void FollowedPartitions::mark_changed(Follower& follower) {
 }
 
 void FollowedPartitions::request_exchange() {
-  if (!std::exchange(expects_exchange_, true) && request_exchange_) request_exchange_(*this);
+  if (!std::exchange(is_exchange_pending_, true) && request_exchange_) request_exchange_(*this);
 }
 
 void FollowedPartitions::back_off_until(Follower& follower, int64_t until_ms) {
-  if (follower.back_off != runtime::no_timer) shard_.shard.cancel(follower.back_off);
-  follower.back_off = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
-    follower.back_off = runtime::no_timer;
+  if (follower.backoff_timer != runtime::no_timer) shard_.shard.cancel(follower.backoff_timer);
+  follower.backoff_timer = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
+    follower.backoff_timer = runtime::no_timer;
     if (!MOLDAU_MUTANT("paused-follower-forgotten")) mark_changed(follower);
   });
 }
@@ -115,18 +115,18 @@ void FollowedPartitions::back_off(const PartitionKey& key, LeaderEpoch epoch, Er
 // --- the exchange ---
 
 task<void> FollowedPartitions::exchange(FetchExchange& exchange) {
-  expects_exchange_ = true;
+  is_exchange_pending_ = true;
   exchange_ = &exchange;
   size_t processed = 0;
   for (const auto& [key, response] : exchange.responses) {
     co_await process_partition_data(key, *response);
-    if (++processed % 64 == 0 && shard_.shard.is_turn_long()) co_await runtime::yield();
+    if (++processed % 64 == 0 && shard_.shard.should_yield()) co_await runtime::yield();
   }
   if (is_durable_ && !MOLDAU_MUTANT("follower-confirms-unflushed")) co_await make_durable(exchange);
-  while (!added_.empty()) co_await activate_added();
+  while (!added_.empty()) co_await activate_added_partitions();
   collect_changes(exchange);
   exchange_ = nullptr;
-  expects_exchange_ = false;
+  is_exchange_pending_ = false;
 }
 
 // The next fetch offset acknowledges every earlier record to the leader, so with moldau.durable.acks the records must
@@ -141,7 +141,7 @@ task<void> FollowedPartitions::make_durable(const FetchExchange& exchange) {
 }
 
 // A write from the previous leader epoch may still be in progress. Wait for it before choosing the fetch offset.
-task<void> FollowedPartitions::activate_added() {
+task<void> FollowedPartitions::activate_added_partitions() {
   for (const auto& [key, epoch] : std::exchange(added_, {})) {
     const runtime::Mutex::Guard lock = co_await log_mutex_.lock();
     const Follower* follower = find(key, epoch);
@@ -159,11 +159,11 @@ void FollowedPartitions::leave_session(Follower& follower) {
 }
 
 void FollowedPartitions::collect_changes(FetchExchange& exchange) {
-  if (exchange.is_full) {
+  if (exchange.is_full_fetch) {
     for (auto& [key, follower] : followers_) {
       leave_session(follower);
       mark_changed(follower);
-      if (!exchange.failure.empty()) record_stall(shard_, *follower.partition, exchange.failure);
+      if (!exchange.connection_error.empty()) record_stall(shard_, *follower.partition, exchange.connection_error);
     }
     forgotten_.clear();
   }
@@ -177,8 +177,8 @@ void FollowedPartitions::collect_changes(FetchExchange& exchange) {
       exchange.forgotten.push_back(key);
   exchange.followed_count = followers_.size();
   exchange.in_session_count = in_session_count_;
-  exchange.has_removed = std::exchange(has_removed_, false);
-  exchange.has_more = !changed_.empty();
+  exchange.has_removed_partitions = std::exchange(has_removed_partitions_, false);
+  exchange.has_pending_changes = !changed_.empty();
 }
 
 // A partition that is backing off leaves the fetch session; otherwise the leader would keep resending the same records.
@@ -188,9 +188,9 @@ void FollowedPartitions::collect_change(Follower& follower, FetchExchange& excha
   const bool is_throttled = shard_.throttled_followers.contains(follower.partition->key()) && !follower.is_caught_up;
   const bool must_wait = (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
                          follower.partition->log().corruption().needs_truncation();  // ShardRepairer will truncate
-  if (must_wait && follower.back_off == runtime::no_timer)
+  if (must_wait && follower.backoff_timer == runtime::no_timer)
     back_off_until(follower, Shard::current().now_ms() + throttle_backoff_ms);
-  if (follower.awaits_metadata || follower.back_off != runtime::no_timer) return leave_session(follower);
+  if (follower.awaits_metadata || follower.backoff_timer != runtime::no_timer) return leave_session(follower);
   if (is_throttled) mark_changed(follower);  // recheck in the next exchange: the quota may be exceeded by then
   const replication::FetchPosition position = follower.replica.next_fetch(view_of(follower.partition->log()));
   if (follower.session_position == position) return;
@@ -219,18 +219,18 @@ task<void> FollowedPartitions::process_partition_data(PartitionKey key, const Fe
   if (response.diverging_epoch.epoch >= 0)
     fetched.diverging_epoch =
         EpochEnd{LeaderEpoch(response.diverging_epoch.epoch), Offset(response.diverging_epoch.end_offset)};
-  if (records.size() >= sizeof(int64_t)) fetched.first_batch = Offset(load_be<int64_t>(records.data()));
+  if (records.size() >= sizeof(int64_t)) fetched.first_batch_offset = Offset(load_be<int64_t>(records.data()));
   const LeaderEpoch epoch = follower.replica.leader_epoch();
   const Step step = follower.replica.on_response(fetched, view_of(partition->log()), Shard::current().now_ms());
   if (shard_.throttled_followers.contains(partition->key()))
     shard_.replicas.follower_throttle.record(records.size(), Shard::current().now_us());
   if (std::holds_alternative<replication::Append>(step) && has_missed_compaction(follower, records)) {
     co_return partition->log().record_corruption(
-        {.from = Offset(0)},
+        {.truncation_offset = Offset(0)},
         "the leader has compacted records that this replica lacks, and may have removed tombstones or transaction "
         "markers among them (delete.retention.ms)");
   }
-  co_await do_step(key, partition, epoch, step, records);
+  co_await execute_step(key, partition, epoch, step, records);
   if (Follower* current = find(key, epoch))
     current->is_caught_up =
         response.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;
@@ -248,7 +248,7 @@ bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView reco
     follower.started_empty = true;
   }
   // A replica that started empty is exempt: it must be able to catch up even if that exceeds delete.retention.ms.
-  return !log.was_recently_caught_up() && !follower.started_empty && has_gaps(records, log.log_end_offset());
+  return !log.was_recently_caught_up() && !follower.started_empty && has_offset_gaps(records, log.log_end_offset());
 }
 
 task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch) {
@@ -259,30 +259,30 @@ task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Pa
   if (!partition->log().corruption().is_incomplete) co_return;
   // This log lost records, and is complete again once it has every committed record. A new leader's high watermark may
   // be stale, so use the leader's log end offset as the target.
-  if (!follower->complete_at) {
+  if (!follower->catch_up_target) {
     const std::optional<Offset> end = co_await leader_offset(*partition, storage::latest_timestamp);
     if (follower = find(key, epoch); follower == nullptr) co_return;
-    follower->complete_at = end;
+    follower->catch_up_target = end;
     if (!end) co_return back_off(key, epoch, ErrorCode::offset_not_available);
   }
-  if (partition->log().log_end_offset() < *follower->complete_at) co_return;
-  follower->complete_at.reset();
+  if (partition->log().log_end_offset() < *follower->catch_up_target) co_return;
+  follower->catch_up_target.reset();
   partition->log().mark_complete();
   log_info("{}-{}: caught up with node {} after log corruption", partition->topic(), partition->index(), leader_);
 }
 
-task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
-                                       Step step, ByteView records) {
-  log_result<> done;
+task<void> FollowedPartitions::execute_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
+                                            Step step, ByteView records) {
+  log_result<> outcome;
   if (const auto* append_step = std::get_if<replication::Append>(&step)) {
-    done = co_await append(*partition, epoch, *append_step, records);
+    outcome = co_await append(*partition, epoch, *append_step, records);
   } else if (const auto* truncate_step = std::get_if<replication::Truncate>(&step)) {
-    done = co_await truncate(*partition, epoch, *truncate_step);
+    outcome = co_await truncate(*partition, epoch, *truncate_step);
   } else if (const auto* full = std::get_if<replication::TruncateFully>(&step)) {
     log_warning("{}-{}: the log on the leader, node {}, starts at offset {}; truncating fully and fetching from there",
                 partition->topic(), partition->index(), leader_, full->start_offset);
     const runtime::Mutex::Guard truncation_lock = co_await partition->begin_truncation();
-    done = co_await partition->shared_log()->truncate_fully_and_start_at(full->start_offset, epoch);
+    outcome = co_await partition->shared_log()->truncate_fully_and_start_at(full->start_offset, epoch);
   } else if (std::holds_alternative<replication::ListLeaderOffsets>(step)) {
     co_await fetch_leader_offsets(key, partition, epoch);
   } else if (const auto* backoff_step = std::get_if<replication::BackOff>(&step)) {
@@ -296,19 +296,19 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
   } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
     if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }
-  if (done && std::holds_alternative<replication::Append>(step)) shard_.fetch_stalls.erase(partition->key());
+  if (outcome && std::holds_alternative<replication::Append>(step)) shard_.fetch_stalls.erase(partition->key());
   // NOT_LEADER_OR_FOLLOWER means that the log rejected a write from a stale leader epoch. This Follower has then been
   // replaced or removed, so there is nothing to retry.
-  if (done || done.error().code == ErrorCode::not_leader_or_follower) co_return;
-  record_stall(shard_, *partition, done.error().message);
+  if (outcome || outcome.error().code == ErrorCode::not_leader_or_follower) co_return;
+  record_stall(shard_, *partition, outcome.error().message);
   Follower* follower = find(key, epoch);
   const bool is_disk_full =
       !partition->log().health()->has_free_space();  // a full directory is reported once, not per partition
   if (follower != nullptr && !is_disk_full &&
-      std::exchange(follower->last_error, done.error().message) != done.error().message)
+      std::exchange(follower->last_error, outcome.error().message) != outcome.error().message)
     log_error("cannot replicate {}-{} from node {}; retrying: {}", partition->topic(), partition->index(), leader_,
-              done.error().message);
-  back_off(key, epoch, done.error().code);
+              outcome.error().message);
+  back_off(key, epoch, outcome.error().code);
 }
 
 task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch epoch, const replication::Append& step,
@@ -351,7 +351,7 @@ bool FollowedPartitions::is_known_committed(const Partition& partition, Offset o
 task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoch epoch,
                                                 const replication::Truncate& step) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
-  const int64_t lost = log->log_end_offset() - step.to;
+  const int64_t truncated_count = log->log_end_offset() - step.to;
   if (is_known_committed(partition, step.to) && !MOLDAU_MUTANT("committed-records-truncated")) {
     const bool may_lead = shard_.image->find_topic(partition.topic_id())
                               ->find(partition.index())
@@ -365,23 +365,23 @@ task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoc
                                    "election; refusing to truncate. {}. To discard them, stop this node and remove {}",
                                    step.to, log->high_watermark() - 1, advice, log->directory())));
   }
-  MOLDAU_ASSERT_MSG((step.to < log->high_watermark()) == (step.committed_lost > 0),
+  MOLDAU_ASSERT_MSG((step.to < log->high_watermark()) == (step.lost_committed_records > 0),
                     "every truncation of committed records must be reported");
-  if (step.committed_lost > 0)
+  if (step.lost_committed_records > 0)
     log_error(
         "{}-{}: offsets {} to {} are lost, including {} committed records: node {} became leader without them in an "
         "unclean leader election",
-        partition.topic(), partition.index(), step.to, log->log_end_offset() - 1, step.committed_lost, leader_);
-  else if (lost > 0)
+        partition.topic(), partition.index(), step.to, log->log_end_offset() - 1, step.lost_committed_records, leader_);
+  else if (truncated_count > 0)
     log_warning(
         "{}-{}: truncating offsets {} to {}, which the new leader, node {}, does not have. Unless the leader election "
         "was unclean, they were never acknowledged to a producer with acks=all",
         partition.topic(), partition.index(), step.to, log->log_end_offset() - 1, leader_);
-  if (lost > 0)
+  if (truncated_count > 0)
     shard_.metrics
         .shared_counter("moldau_truncated_records_total", "Records truncated because a new leader did not have them.",
                         {{"topic", partition.topic()}})
-        ->add(static_cast<uint64_t>(lost));
+        ->add(static_cast<uint64_t>(truncated_count));
   const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
   const auto truncated = co_await log->truncate_to(step.to, epoch);
   if (!truncated) co_return fail(truncated.error());
@@ -411,7 +411,7 @@ task<void> FollowedPartitions::fetch_leader_offsets(PartitionKey key, std::share
   if (!end) co_return back_off(key, epoch, ErrorCode::offset_out_of_range);
   const Step step =
       follower->replica.on_leader_offsets(*start, *end, view_of(partition->log()), Shard::current().now_ms());
-  co_await do_step(key, std::move(partition), epoch, step, {});
+  co_await execute_step(key, std::move(partition), epoch, step, {});
 }
 
 }  // namespace moldau::replicas

@@ -26,8 +26,8 @@ namespace moldau::replicas {
 struct FetchExchange {
   // Input, set by the fetcher:
   std::vector<std::pair<PartitionKey, const protocol::FetchResponse::PartitionData*>> responses;
-  bool is_full = false;  // the next request is a full fetch, which must list every partition
-  std::string failure;   // the connection error; empty while connected
+  bool is_full_fetch = false;    // the next request is a full fetch, which must list every partition
+  std::string connection_error;  // the connection error; empty while connected
   // Sends a single-partition ListOffsets request to the leader, and returns null on failure. Only valid while
   // `responses` is non-empty.
   std::function<runtime::task<std::optional<Offset>>(protocol::ListOffsetsRequest)> list_offset;
@@ -38,8 +38,8 @@ struct FetchExchange {
   std::vector<PartitionKey> forgotten;
   size_t followed_count = 0;
   size_t in_session_count = 0;
-  bool has_removed = false;  // a partition was removed since the last exchange
-  bool has_more = false;     // changes are pending, so exchange again even after an empty response
+  bool has_removed_partitions = false;  // a partition was removed since the last exchange
+  bool has_pending_changes = false;     // changes are pending, so exchange again even after an empty response
 };
 
 class FollowedPartitions {
@@ -72,13 +72,13 @@ class FollowedPartitions {
     std::shared_ptr<Partition> partition;
     replication::FollowerReplica replica;
     std::shared_ptr<Watch> watch;
-    runtime::TimerId back_off = runtime::no_timer;  // set while backing off
-    bool is_changed = false;                        // listed in `changed_`
+    runtime::TimerId backoff_timer = runtime::no_timer;  // set while backing off
+    bool is_changed = false;                             // listed in `changed_`
     bool awaits_metadata = false;
-    bool is_caught_up = false;          // had reached the leader's high watermark at the last response
-    std::optional<Offset> complete_at;  // leader's log end offset, up to which lost records must be refetched
-    bool started_empty = false;         // the log was empty, and has not caught up since
-    std::string last_error;             // last local log error; logged only once
+    bool is_caught_up = false;              // had reached the leader's high watermark at the last response
+    std::optional<Offset> catch_up_target;  // leader's log end offset, up to which lost records must be refetched
+    bool started_empty = false;             // the log was empty, and has not caught up since
+    std::string last_error;                 // last local log error; logged only once
     std::optional<replication::FetchPosition> session_position;  // null if the partition is not in the fetch session
   };
 
@@ -87,14 +87,14 @@ class FollowedPartitions {
   void request_exchange();
   void back_off_until(Follower& follower, int64_t until_ms);
   void back_off(const PartitionKey& key, LeaderEpoch epoch, protocol::ErrorCode reason);
-  runtime::task<void> activate_added();
+  runtime::task<void> activate_added_partitions();
   void leave_session(Follower& follower);
   void collect_changes(FetchExchange& exchange);
   void collect_change(Follower& follower, FetchExchange& exchange);
   runtime::task<void> make_durable(const FetchExchange& exchange);
   runtime::task<void> process_partition_data(PartitionKey key, const protocol::FetchResponse::PartitionData& response);
-  runtime::task<void> do_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
-                              replication::Step step, ByteView records);
+  runtime::task<void> execute_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
+                                   replication::Step step, ByteView records);
   [[nodiscard]] runtime::task<storage::log_result<>> append(Partition& partition, LeaderEpoch epoch,
                                                             const replication::Append& step, ByteView records);
   [[nodiscard]] runtime::task<storage::log_result<>> truncate(Partition& partition, LeaderEpoch epoch,
@@ -114,8 +114,8 @@ class FollowedPartitions {
   std::vector<PartitionKey> changed_;                        // partitions changed since the last exchange
   std::vector<PartitionKey> forgotten_;                      // removed from the session since the last exchange
   size_t in_session_count_ = 0;
-  bool has_removed_ = false;
-  bool expects_exchange_ = false;            // an exchange is requested or in progress
+  bool has_removed_partitions_ = false;
+  bool is_exchange_pending_ = false;         // an exchange is requested or in progress
   const FetchExchange* exchange_ = nullptr;  // the exchange in progress, or null
   std::shared_ptr<Counter> bytes_in_;
   runtime::Mutex log_mutex_;  // held while a partition's log is used

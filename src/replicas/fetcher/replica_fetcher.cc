@@ -47,7 +47,8 @@ ReplicaFetcher::ReplicaFetcher(ReplicaShard& shard, int32_t leader) : shard_(sha
 }
 
 void ReplicaFetcher::request_exchange(Shard& owner, FollowedPartitions& partitions) {
-  const auto [entry, is_new] = members_.try_emplace(owner.index(), Member{.owner = &owner, .partitions = &partitions});
+  const auto [entry, is_new] =
+      shard_entries_.try_emplace(owner.index(), ShardEntry{.owner = &owner, .partitions = &partitions});
   if (is_new)
     entry->second.exchange.list_offset = [this](const protocol::ListOffsetsRequest& request) {
       return runtime::call_on(shard_.shard, [this, request] { return list_offset(request); });
@@ -55,7 +56,7 @@ void ReplicaFetcher::request_exchange(Shard& owner, FollowedPartitions& partitio
   entry->second.needs_exchange = true;
   changed_.notify_all();
   if (std::exchange(may_interrupt_, false) && !MOLDAU_MUTANT("new-follower-waits-for-fetch"))
-    background_.spawn(interrupt());
+    background_.spawn(interrupt_delayed_fetch());
 }
 
 task<void> ReplicaFetcher::stop() {
@@ -71,12 +72,12 @@ task<void> ReplicaFetcher::run() {
   while (!stopping_) {
     co_await exchange();
     if (stopping_) break;
-    if (wrong_peer_.should_reconnect()) {
+    if (wrong_peer_detector_.should_reconnect()) {
       disconnect({.message = "the node at its address keeps responding that it is not the leader"});
     } else if (connection_ == nullptr || !connection_->is_open()) {
       co_await connect();
     } else if (FetchRequest request = next_request();
-               total(&FetchExchange::in_session_count) > 0 || !request.forgotten_topics_data.empty()) {
+               sum_over_shards(&FetchExchange::in_session_count) > 0 || !request.forgotten_topics_data.empty()) {
       co_await fetch(std::move(request));
     } else {
       pending_response_.reset();
@@ -87,23 +88,24 @@ task<void> ReplicaFetcher::run() {
 
 task<void> ReplicaFetcher::exchange() {
   runtime::Scope exchanges;
-  for (auto& [index, member] : members_) {
-    FetchExchange& exchange = member.exchange;
+  for (auto& [index, shard_entry] : shard_entries_) {
+    FetchExchange& exchange = shard_entry.exchange;
     exchange.positions.clear();
     exchange.forgotten.clear();
-    exchange.is_full = session_epoch_ == 0;
-    const bool needs_exchange = std::exchange(member.needs_exchange, false);
-    if (!needs_exchange && !exchange.is_full && !exchange.has_more && exchange.responses.empty()) continue;
-    exchange.failure = last_error_;
-    exchanges.spawn(
-        runtime::call_on(*member.owner, [&member] { return member.partitions->exchange(member.exchange); }));
+    exchange.is_full_fetch = session_epoch_ == 0;
+    const bool needs_exchange = std::exchange(shard_entry.needs_exchange, false);
+    if (!needs_exchange && !exchange.is_full_fetch && !exchange.has_pending_changes && exchange.responses.empty())
+      continue;
+    exchange.connection_error = last_error_;
+    exchanges.spawn(runtime::call_on(
+        *shard_entry.owner, [&shard_entry] { return shard_entry.partitions->exchange(shard_entry.exchange); }));
   }
   if (exchanges.running() > 0) co_await exchanges.join();
-  for (auto& [index, member] : members_) {
-    member.exchange.responses.clear();
+  for (auto& [index, shard_entry] : shard_entries_) {
+    shard_entry.exchange.responses.clear();
     // A partition may have been removed because its leader changed. That would explain the recent
     // NOT_LEADER_OR_FOLLOWER errors, so stop counting them as evidence that this connection leads to the wrong broker.
-    if (std::exchange(member.exchange.has_removed, false)) wrong_peer_ = {};
+    if (std::exchange(shard_entry.exchange.has_removed_partitions, false)) wrong_peer_detector_ = {};
   }
   response_.reset();
 }
@@ -127,13 +129,13 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
     co_return;
   }
   response_ = std::move(*response);
-  distribute(response_->message);
+  dispatch_response(response_->message);
 }
 
 // Sends an empty Fetch request, which makes the leader complete the delayed fetch early. Otherwise, producers to a
 // partition that is not yet in the fetch session would wait for up to replica.fetch.wait.max.ms. An Apache Kafka leader
 // simply responds to both requests in order.
-task<void> ReplicaFetcher::interrupt() {
+task<void> ReplicaFetcher::interrupt_delayed_fetch() {
   const auto connection = connection_;
   (void)co_await connection->call<FetchResponse>(empty_request(), shard_.replicas.config.replication.fetch_wait_max_ms);
 }
@@ -144,12 +146,12 @@ task<void> ReplicaFetcher::wait_for_work(int64_t timeout_ms) {
 }
 
 bool ReplicaFetcher::is_exchange_requested() const {
-  return std::ranges::any_of(members_, [](const auto& member) { return member.second.needs_exchange; });
+  return std::ranges::any_of(shard_entries_, [](const auto& shard_entry) { return shard_entry.second.needs_exchange; });
 }
 
-size_t ReplicaFetcher::total(size_t FetchExchange::* count) const {
+size_t ReplicaFetcher::sum_over_shards(size_t FetchExchange::* count) const {
   size_t sum = 0;
-  for (const auto& [index, member] : members_) sum += member.exchange.*count;
+  for (const auto& [index, shard_entry] : shard_entries_) sum += shard_entry.exchange.*count;
   return sum;
 }
 
@@ -173,7 +175,8 @@ task<void> ReplicaFetcher::connect() {
   session_epoch_ = 0;  // a new connection may be served by a different fetch session cache
   // A broker that was fenced for being unreachable leads no partitions. Keep trying to connect anyway, so that the
   // controller learns when that broker is reachable and can be unfenced.
-  if (total(&FetchExchange::followed_count) == 0 && (!awaits_response() || MOLDAU_MUTANT("fenced-leader-not-probed"))) {
+  if (sum_over_shards(&FetchExchange::followed_count) == 0 &&
+      (!awaits_response() || MOLDAU_MUTANT("fenced-leader-not-probed"))) {
     pending_response_.reset();
     co_return co_await wait_for_work(INT32_MAX);
   }
@@ -196,7 +199,7 @@ task<void> ReplicaFetcher::connect() {
     co_return co_await wait_for_work(config.replication.fetch_backoff_ms / 4);
   }
   connection_ = *opened;
-  wrong_peer_ = {};
+  wrong_peer_detector_ = {};
   last_error_.clear();
   if (stopping_) connection_->close();
 }
@@ -204,8 +207,8 @@ task<void> ReplicaFetcher::connect() {
 void ReplicaFetcher::disconnect(const client::Error& error) {
   if (connection_ != nullptr) std::exchange(connection_, nullptr)->close();
   session_epoch_ = 0;
-  wrong_peer_ = {};
-  const size_t count = total(&FetchExchange::followed_count);
+  wrong_peer_detector_ = {};
+  const size_t count = sum_over_shards(&FetchExchange::followed_count);
   if (std::exchange(last_error_, error.message) != error.message && !stopping_ && count > 0)
     log_warning("cannot replicate {} partitions from node {}; retrying: {}", count, leader_, error.message);
 }
@@ -229,8 +232,8 @@ FetchRequest ReplicaFetcher::next_request() const {
   request.session_epoch = session_epoch_;
   std::map<Uuid, size_t> topics;
   std::map<Uuid, size_t> forgotten_topics;
-  for (const auto& [index, member] : members_) {
-    for (const auto& [key, position] : member.exchange.positions) {
+  for (const auto& [index, shard_entry] : shard_entries_) {
+    for (const auto& [key, position] : shard_entry.exchange.positions) {
       auto& partition_request = entry_of(request.topics, topics, key.topic_id).partitions.emplace_back();
       partition_request.partition = key.partition;
       partition_request.current_leader_epoch = position.leader_epoch.value();
@@ -239,7 +242,7 @@ FetchRequest ReplicaFetcher::next_request() const {
       partition_request.log_start_offset = position.log_start.value();
       partition_request.partition_max_bytes = config.fetch_max_bytes;
     }
-    for (const PartitionKey& key : member.exchange.forgotten)
+    for (const PartitionKey& key : shard_entry.exchange.forgotten)
       entry_of(request.forgotten_topics_data, forgotten_topics, key.topic_id).partitions.push_back(key.partition);
   }
   // A fetch session rotates its partitions for fairness, but the leader creates no session if its session cache is
@@ -252,15 +255,15 @@ FetchRequest ReplicaFetcher::next_request() const {
   return request;
 }
 
-void ReplicaFetcher::distribute(const FetchResponse& response) {
+void ReplicaFetcher::dispatch_response(const FetchResponse& response) {
   session_id_ = response.session_id;
   session_epoch_ = session_id_ == 0 ? 0 : session_epoch_ % INT32_MAX + 1;
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {
-      wrong_peer_.record(partition.error_code, Shard::current().now_ms());
+      wrong_peer_detector_.record(partition.error_code, Shard::current().now_ms());
       const PartitionKey key{topic.topic_id, partition.partition_index};
-      const auto member = members_.find(shard_.replicas.shard_of(key.topic_id, key.partition).shard.index());
-      if (member != members_.end()) member->second.exchange.responses.emplace_back(key, &partition);
+      const auto shard_entry = shard_entries_.find(shard_.replicas.shard_of(key.topic_id, key.partition).shard.index());
+      if (shard_entry != shard_entries_.end()) shard_entry->second.exchange.responses.emplace_back(key, &partition);
     }
   }
 }

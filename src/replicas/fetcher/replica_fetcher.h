@@ -35,7 +35,7 @@ class ReplicaFetcher {
     int64_t since_ms = 0;
     int64_t broker_epoch = -1;  // the leader's broker epoch
   };
-  struct Member {
+  struct ShardEntry {
     runtime::Shard* owner = nullptr;
     FollowedPartitions* partitions = nullptr;
     bool needs_exchange = false;
@@ -45,9 +45,9 @@ class ReplicaFetcher {
   runtime::task<void> run();
   runtime::task<void> exchange();
   runtime::task<void> fetch(protocol::FetchRequest request);
-  runtime::task<void> interrupt();
+  runtime::task<void> interrupt_delayed_fetch();
   runtime::task<void> wait_for_work(int64_t timeout_ms);
-  [[nodiscard]] size_t total(size_t FetchExchange::* count) const;
+  [[nodiscard]] size_t sum_over_shards(size_t FetchExchange::* count) const;
   [[nodiscard]] bool is_exchange_requested() const;
   runtime::task<void> connect();
   [[nodiscard]] bool awaits_response() const;
@@ -55,16 +55,16 @@ class ReplicaFetcher {
   void disconnect(const client::Error& error);
   [[nodiscard]] protocol::FetchRequest empty_request() const;
   [[nodiscard]] protocol::FetchRequest next_request() const;
-  void distribute(const protocol::FetchResponse& response);
+  void dispatch_response(const protocol::FetchResponse& response);
   [[nodiscard]] runtime::task<std::optional<Offset>> list_offset(protocol::ListOffsetsRequest request);
 
   ReplicaShard& shard_;
   int32_t leader_;
-  std::map<int, Member> members_;  // keyed by shard index
+  std::map<int, ShardEntry> shard_entries_;  // keyed by shard index
   std::shared_ptr<client::BrokerConnection> connection_;
   std::optional<client::DecodedResponse<protocol::FetchResponse>> response_;  // kept until all shards have applied it
   std::optional<PendingResponse> pending_response_;
-  client::WrongPeerDetector wrong_peer_;
+  client::WrongPeerDetector wrong_peer_detector_;
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;  // for the next request; 0 means a full fetch, which starts a new session
   std::string last_error_;     // empty while connected

@@ -24,12 +24,12 @@ ReplicaShard& ReplicaFetchers::fetching_shard(const runtime::Shard& owner, int32
   return replicas_.shards.at(group + groups * (static_cast<size_t>(leader) % (shards / groups)));
 }
 
-void ReplicaFetchers::request_exchange(runtime::Shard& owner, Source source, FollowedPartitions& partitions) {
-  ReplicaShard& shard = fetching_shard(owner, source.first);
-  shard.shard.post([&shard, &state = shards_.of(shard.shard), &owner, source, &partitions] {
+void ReplicaFetchers::request_exchange(runtime::Shard& owner, FetcherKey fetcher_key, FollowedPartitions& partitions) {
+  ReplicaShard& shard = fetching_shard(owner, fetcher_key.first);
+  shard.shard.post([&shard, &state = shards_.of(shard.shard), &owner, fetcher_key, &partitions] {
     if (state.is_stopped) return;
-    auto& fetcher = state.fetchers[source];
-    if (!fetcher) fetcher = std::make_unique<ReplicaFetcher>(shard, source.first);
+    auto& fetcher = state.fetchers[fetcher_key];
+    if (!fetcher) fetcher = std::make_unique<ReplicaFetcher>(shard, fetcher_key.first);
     fetcher->request_exchange(owner, partitions);
   });
 }
@@ -52,12 +52,13 @@ task<void> ReplicaFetchers::became_follower(ReplicaShard& shard, Partition& part
   const PartitionKey key{partition.topic_id(), partition.index()};
   remove_follower(state, key);
   if (state.is_stopped || partition.leader_id() == metadata::no_leader) return runtime::ready();
-  const Source source{partition.leader_id(), partition.has_group_commit()};
-  auto& followed = state.followed[source];
+  const FetcherKey fetcher_key{partition.leader_id(), partition.has_group_commit()};
+  auto& followed = state.followed[fetcher_key];
   if (!followed)
-    followed = std::make_unique<FollowedPartitions>(
-        shard, source.first, source.second,
-        [this, &shard, source](FollowedPartitions& partitions) { request_exchange(shard.shard, source, partitions); });
+    followed = std::make_unique<FollowedPartitions>(shard, fetcher_key.first, fetcher_key.second,
+                                                    [this, &shard, fetcher_key](FollowedPartitions& partitions) {
+                                                      request_exchange(shard.shard, fetcher_key, partitions);
+                                                    });
   followed->add(partition);
   state.by_partition.emplace(key, followed.get());
   return runtime::ready();
@@ -92,7 +93,7 @@ task<void> ReplicaFetchers::stop() {
   co_await shards_.on_all([](ShardState& state) {
     state.is_stopped = true;
     state.by_partition.clear();
-    for (const auto& [source, followed] : state.followed) followed->stop();
+    for (const auto& [fetcher_key, followed] : state.followed) followed->stop();
   });
   co_await shards_.on_all([](ShardState& state) -> task<void> {
     for (const auto& [leader, fetcher] : state.fetchers) co_await fetcher->stop();

@@ -28,16 +28,16 @@ class ReplicaFetchers final : public Subscriber {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  using Source = std::pair<int32_t, bool>;  // a leader, and whether the topics have moldau.durable.acks
+  using FetcherKey = std::pair<int32_t, bool>;  // a leader, and whether the topics have moldau.durable.acks
   struct ShardState {
-    std::map<Source, std::unique_ptr<FollowedPartitions>> followed;
+    std::map<FetcherKey, std::unique_ptr<FollowedPartitions>> followed;
     std::unordered_map<PartitionKey, FollowedPartitions*, PartitionKeyHash> by_partition;
-    std::map<Source, std::unique_ptr<ReplicaFetcher>> fetchers;  // fetchers whose connections are on this shard
+    std::map<FetcherKey, std::unique_ptr<ReplicaFetcher>> fetchers;  // fetchers whose connections are on this shard
     bool is_stopped = false;
   };
   static FollowedPartitions* remove_follower(ShardState& state, const PartitionKey& key);
   [[nodiscard]] ReplicaShard& fetching_shard(const runtime::Shard& owner, int32_t leader) const;
-  void request_exchange(runtime::Shard& owner, Source source, FollowedPartitions& partitions);
+  void request_exchange(runtime::Shard& owner, FetcherKey fetcher_key, FollowedPartitions& partitions);
 
   Replicas& replicas_;
   runtime::PerShard<ShardState> shards_;

@@ -73,24 +73,25 @@ task<bool> Cleaner::clean_dirtiest() {
         co_await per_shard_.on_all([now_ms](ShardCleaner& cleaner) { return cleaner.scan(now_ms); });
     last_scan_ms_ = now_ms;
     max_dirty_ratio_ = 0;
-    max_delay_ms_ = 0;
+    max_compaction_delay_ms_ = 0;
     for (const ShardCleaner::ScanResult& scan : scans) {
       max_dirty_ratio_ = std::max(max_dirty_ratio_, scan.max_dirty_ratio);
-      max_delay_ms_ = std::max(max_delay_ms_, scan.max_delay_ms);
+      max_compaction_delay_ms_ = std::max(max_compaction_delay_ms_, scan.max_delay_ms);
       if (scan.dirtiest && (!dirtiest || scan.dirtiest->dirty_ratio > dirtiest->dirty_ratio)) dirtiest = scan.dirtiest;
     }
     if (!dirtiest || stopping_) co_return false;
     ReplicaShard& owner = replicas_.shard_of(dirtiest->key.topic_id, dirtiest->key.partition);
     const bool is_reserved =
-        co_await runtime::call_on(owner.shard, [&] { return runtime::ready(of(owner).reserve(dirtiest->key)); });
+        co_await runtime::call_on(owner.shard, [&] { return runtime::ready(for_shard(owner).reserve(dirtiest->key)); });
     if (!is_reserved) co_return !stopping_;
   }
   storage::CleaningOptions options;
-  options.map = settings_.map_limits();
+  options.offset_map = settings_.offset_map_limits();
   options.io_buffer_bytes = settings_.block_bytes();
   options.chunk_bytes = settings_.throttle_interval_bytes();
   ReplicaShard& owner = replicas_.shard_of(dirtiest->key.topic_id, dirtiest->key.partition);
-  const bool is_cleaned = co_await runtime::call_on(owner.shard, [&] { return of(owner).clean(*dirtiest, options); });
+  const bool is_cleaned =
+      co_await runtime::call_on(owner.shard, [&] { return for_shard(owner).clean(*dirtiest, options); });
   if (is_cleaned) co_await write_checkpoints();
   co_return is_cleaned;
 }
@@ -121,12 +122,13 @@ task<void> Cleaner::write_checkpoints() {
 
 // --- metrics ---
 
-task<std::vector<MetricFamily>> Cleaner::describe() {
+task<std::vector<MetricFamily>> Cleaner::collect_metrics() {
   const std::vector<std::vector<ShardCleaner::LogStats>> per_shard =
       co_await per_shard_.on_all([](const ShardCleaner& cleaner) { return cleaner.stats(); });
-  std::vector<MetricFamily> all;
-  const auto gauge = [&all](std::string name, std::string help) -> MetricFamily& {
-    return all.emplace_back(MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge});
+  std::vector<MetricFamily> families;
+  const auto gauge = [&families](std::string name, std::string help) -> MetricFamily& {
+    return families.emplace_back(
+        MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge});
   };
   const auto add_single_gauge = [&](std::string name, std::string help, double value) {
     gauge(std::move(name), std::move(help)).samples.push_back({.value = value});
@@ -141,7 +143,7 @@ task<std::vector<MetricFamily>> Cleaner::describe() {
                    max_dirty_ratio_);
   add_single_gauge("moldau_cleaner_max_compaction_delay_seconds",
                    "How far the most overdue log exceeds its max.compaction.lag.ms.",
-                   static_cast<double>(max_delay_ms_) / 1000);
+                   static_cast<double>(max_compaction_delay_ms_) / 1000);
   MetricFamily ratios{.name = "moldau_log_dirty_ratio",
                       .help = "Fraction of a compacted log that is awaiting compaction.",
                       .kind = MetricKind::gauge,
@@ -154,24 +156,24 @@ task<std::vector<MetricFamily>> Cleaner::describe() {
                                 .help = "1 if a log is uncleanable and is skipped until the node restarts.",
                                 .kind = MetricKind::gauge,
                                 .samples = {}};
-  double uncleanable = 0;
+  double uncleanable_count = 0;
   for (const auto& logs : per_shard) {
     for (const ShardCleaner::LogStats& log : logs) {
       ratios.samples.push_back({.labels = labels(log), .value = log.dirty_ratio});
       bytes.samples.push_back({.labels = labels(log), .value = static_cast<double>(log.cleanable_bytes)});
       if (log.uncleanable_reason.empty()) continue;
-      ++uncleanable;
-      MetricLabels with_reason = labels(log);
-      with_reason.emplace_back("reason", log.uncleanable_reason);
-      uncleanable_logs.samples.push_back({.labels = std::move(with_reason), .value = 1});
+      ++uncleanable_count;
+      MetricLabels labels_with_reason = labels(log);
+      labels_with_reason.emplace_back("reason", log.uncleanable_reason);
+      uncleanable_logs.samples.push_back({.labels = std::move(labels_with_reason), .value = 1});
     }
   }
-  all.push_back(std::move(ratios));
-  all.push_back(std::move(bytes));
-  all.push_back(std::move(uncleanable_logs));
+  families.push_back(std::move(ratios));
+  families.push_back(std::move(bytes));
+  families.push_back(std::move(uncleanable_logs));
   add_single_gauge("moldau_cleaner_uncleanable_partitions",
-                   "Number of uncleanable partitions, which are skipped until the node restarts.", uncleanable);
-  co_return all;
+                   "Number of uncleanable partitions, which are skipped until the node restarts.", uncleanable_count);
+  co_return families;
 }
 
 }  // namespace moldau::replicas

@@ -27,11 +27,11 @@ class Cleaner final : public Subscriber {
   // start() and stop() must be called on shard 0.
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
-  runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override { return of(shard).release(key); }
+  runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override { return for_shard(shard).release(key); }
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
+  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
 
-  [[nodiscard]] ShardCleaner& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
+  [[nodiscard]] ShardCleaner& for_shard(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
   // Writes the cleaner offset checkpoint of every log directory. Must be called on shard 0.
   [[nodiscard]] runtime::task<void> write_checkpoints();
 
@@ -53,7 +53,7 @@ class Cleaner final : public Subscriber {
   runtime::Scope workers_;
   int64_t last_scan_ms_ = 0;
   double max_dirty_ratio_ = 0;
-  int64_t max_delay_ms_ = 0;
+  int64_t max_compaction_delay_ms_ = 0;
 };
 
 }  // namespace moldau::replicas

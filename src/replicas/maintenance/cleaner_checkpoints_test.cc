@@ -47,24 +47,24 @@ task<bool> is_visible(storage::Log& log, Offset offset) {
   co_return read && read->first_batch_offset == offset;
 }
 
-task<void> check_victim(TestBroker& broker) {
+task<void> expect_key_stays_deleted(TestBroker& broker) {
   storage::Log& log = find(broker, "t", 0)->log();
-  const bool has_victim = co_await is_visible(log, Offset(0));
+  const bool has_deleted_record = co_await is_visible(log, Offset(0));
   const bool has_tombstone = co_await is_visible(log, Offset(1));
-  EXPECT_TRUE(!has_victim || has_tombstone)
+  EXPECT_TRUE(!has_deleted_record || has_tombstone)
       << "the record outlived its tombstone; the log starts at " << log.log_start_offset().value();
 }
 
 // Simulates a power loss once `checkpoints` checkpoint files have been replaced since the tombstone was written.
 // Returns false if the scenario finished first.
-bool crash_after(uint64_t seed, int checkpoints) {
+bool crash_after_checkpoints(uint64_t seed, int checkpoints) {
   Machine machine(seed, 1);
   bool has_started = false;
   bool is_done = false;
   bool should_crash = false;
-  int seen = 0;
+  int checkpoints_written = 0;
   machine.world.set_trace_sink([&](const std::string& line) {
-    if (has_started && line.contains("rename") && line.contains("-checkpoint") && ++seen == checkpoints)
+    if (has_started && line.contains("rename") && line.contains("-checkpoint") && ++checkpoints_written == checkpoints)
       should_crash = true;
   });
   machine.run_and_crash(
@@ -77,9 +77,9 @@ bool crash_after(uint64_t seed, int checkpoints) {
   machine.world.set_trace_sink(nullptr);
   machine.run(
       [](TestBroker& broker) -> task<void> {
-        co_await check_victim(broker);
+        co_await expect_key_stays_deleted(broker);
         co_await clean_twice(broker);
-        co_await check_victim(broker);
+        co_await expect_key_stays_deleted(broker);
       },
       frequent_cleaning);
   return !is_done;
@@ -90,7 +90,7 @@ TEST(CleanerCheckpoints, record_never_outlives_its_tombstone_after_power_loss) {
     int checkpoints = 1;
     for (bool has_more = true; has_more && !testing::Test::HasFailure(); ++checkpoints) {
       SCOPED_TRACE(fmt::format("seed {}, after {} checkpoints", seed, checkpoints));
-      has_more = crash_after(seed, checkpoints);
+      has_more = crash_after_checkpoints(seed, checkpoints);
     }
     EXPECT_GT(checkpoints, 4);
   }

@@ -4,7 +4,7 @@
 
 namespace moldau::replicas {
 
-storage::OffsetMapLimits CleanerSettings::map_limits() const {
+storage::OffsetMapLimits CleanerSettings::offset_map_limits() const {
   constexpr uint64_t max_worker_bytes = INT32_MAX;  // as in Kafka
   return {std::min(dedupe_buffer_bytes / static_cast<uint64_t>(workers), max_worker_bytes), load_factor};
 }

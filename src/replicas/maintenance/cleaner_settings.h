@@ -15,7 +15,7 @@ struct CleanerSettings {
   int64_t backoff_ms = 15'000;                // log.cleaner.backoff.ms
 
   // The offset map size and the I/O block size for one worker. The configured buffers are divided among all workers.
-  [[nodiscard]] storage::OffsetMapLimits map_limits() const;
+  [[nodiscard]] storage::OffsetMapLimits offset_map_limits() const;
   [[nodiscard]] uint32_t block_bytes() const;
   // Bytes that a worker reads between two checks of the I/O throttle.
   [[nodiscard]] uint64_t throttle_interval_bytes() const;

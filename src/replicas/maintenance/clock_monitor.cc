@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::string_view clock_file = ".moldau_clock";
 constexpr int64_t write_interval_ms = 3'600'000;
-constexpr int max_checks_behind = 24;  // a clock that was set back is accepted after this many hourly checks
+constexpr int max_backward_jump_checks = 24;  // a clock that was set back is accepted after this many hourly checks
 constexpr int64_t max_trusted_downtime_ms = 86'400'000;  // longest downtime accepted across a reboot
 
 std::string_view value_of(std::string_view text, std::string_view key) {
@@ -49,7 +49,7 @@ task<void> ClockMonitor::start() {
   written_at_ms_ = environment_.uptime_ms() - write_interval_ms;  // so that the first check writes the file
   // Create a missing file now, or the next process would trust a clock that jumped before the first check.
   const bool accepted = accept_if_synchronized();
-  if (accepted || (!text && text.error().error_number == ENOENT)) co_await write();
+  if (accepted || (!text && text.error().error_number == ENOENT)) co_await persist();
   log_state_change();
 }
 
@@ -77,9 +77,9 @@ bool ClockMonitor::accept_if_synchronized() {
 
 void ClockMonitor::log_state_change() {
   const int64_t ahead_ms = clock_.ahead_ms();
-  if ((ahead_ms > 0) == is_ahead_) return;
-  is_ahead_ = ahead_ms > 0;
-  if (!is_ahead_) return log_info("clock accepted; time-based retention resumes");
+  if ((ahead_ms > 0) == is_clock_ahead_) return;
+  is_clock_ahead_ = ahead_ms > 0;
+  if (!is_clock_ahead_) return log_info("clock accepted; time-based retention resumes");
   log_warning(
       "the clock is {} s ahead of the measured elapsed time. Time-based retention ignores this jump until the system "
       "reports the clock as synchronized. If the clock is wrong, correct it; if it is right, confirm it: moldau "
@@ -88,19 +88,20 @@ void ClockMonitor::log_state_change() {
 }
 
 task<void> ClockMonitor::check() {
-  const bool was_ahead = is_ahead_;
+  const bool was_ahead = is_clock_ahead_;
   const bool accepted = accept_if_synchronized();
   log_state_change();
-  if (!accepted && was_ahead == is_ahead_ && environment_.uptime_ms() - written_at_ms_ < write_interval_ms) co_return;
+  if (!accepted && was_ahead == is_clock_ahead_ && environment_.uptime_ms() - written_at_ms_ < write_interval_ms)
+    co_return;
   // Wait before accepting a clock that was set back, because it may jump forward again, e.g. on a machine that syncs
   // with NTP only some time after boot.
-  const bool is_behind = clock_.steady_ms() - environment_.wall_clock_ms() > std::max<int64_t>(clock_.bound_ms(), 0);
-  checks_behind_ = is_behind ? checks_behind_ + 1 : 0;
-  if (!is_behind || checks_behind_ >= max_checks_behind) clock_.resync();
-  co_await write();
+  const bool is_behind = clock_.steady_ms() - environment_.wall_clock_ms() > std::max<int64_t>(clock_.max_jump_ms(), 0);
+  backward_jump_checks_ = is_behind ? backward_jump_checks_ + 1 : 0;
+  if (!is_behind || backward_jump_checks_ >= max_backward_jump_checks) clock_.resync();
+  co_await persist();
 }
 
-task<void> ClockMonitor::write() {
+task<void> ClockMonitor::persist() {
   written_at_ms_ = environment_.uptime_ms();
   const auto written = co_await runtime::write_file_atomically(
       environment_.files(), path_,

@@ -21,7 +21,7 @@ class ClockMonitor {
   [[nodiscard]] runtime::task<void> start();
   // Checks for a clock jump, and persists the clock hourly or when its state changes. Call this every few seconds.
   [[nodiscard]] runtime::task<void> check();
-  [[nodiscard]] runtime::task<void> write();
+  [[nodiscard]] runtime::task<void> persist();
 
  private:
   void restore(std::string_view contents);
@@ -32,8 +32,8 @@ class ClockMonitor {
   runtime::Environment& environment_;
   runtime::TrustedClock& clock_;
   std::string path_;
-  bool is_ahead_ = false;
-  int checks_behind_ = 0;
+  bool is_clock_ahead_ = false;
+  int backward_jump_checks_ = 0;
   int64_t written_at_ms_ = 0;  // uptime when the file was last written
 };
 

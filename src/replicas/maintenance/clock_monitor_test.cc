@@ -29,9 +29,9 @@ struct ClockedMachine {
     world.boot(node, [&ahead_ms](Environment& environment) -> task<void> {
       EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
       TrustedClock clock(environment);
-      ClockMonitor watch(environment, clock, "/data");
-      co_await watch.start();
-      co_await watch.check();
+      ClockMonitor monitor(environment, clock, "/data");
+      co_await monitor.start();
+      co_await monitor.check();
       ahead_ms = clock.ahead_ms();
     });
     EXPECT_TRUE(world.run_until([this] { return !node.is_running(); }, 1'000'000'000));
@@ -42,12 +42,12 @@ struct ClockedMachine {
     world.run_for(1000);
     world.crash(node);
   }
-  void jump(int64_t by_ms) { node.clock_offset_ms += by_ms; }
+  void shift_clock(int64_t by_ms) { node.clock_offset_ms += by_ms; }
 };
 
 TEST(ClockMonitor, trusts_the_clock_on_first_startup) {
   ClockedMachine machine;
-  machine.jump(1000 * day_ms);
+  machine.shift_clock(1000 * day_ms);
   EXPECT_EQ(machine.run(), 0);
 }
 
@@ -56,31 +56,31 @@ TEST(ClockMonitor, detects_jump_when_first_run_exits_before_its_first_check) {
   machine.world.boot(machine.node, [](Environment& environment) -> task<void> {
     EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
     TrustedClock clock(environment);
-    ClockMonitor watch(environment, clock, "/data");
-    co_await watch.start();
+    ClockMonitor monitor(environment, clock, "/data");
+    co_await monitor.start();
   });
   ASSERT_TRUE(machine.world.run_until([&] { return !machine.node.is_running(); }, 1'000'000));
-  machine.jump(2 * hour_ms);
+  machine.shift_clock(2 * hour_ms);
   EXPECT_NEAR(static_cast<double>(machine.run()), 2 * hour_ms, 1000);
 }
 
 TEST(ClockMonitor, detects_jump_between_restarts_without_reboot) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
-  machine.jump(2 * hour_ms);
+  machine.shift_clock(2 * hour_ms);
   EXPECT_NEAR(static_cast<double>(machine.run()), 2 * hour_ms, 1000);
   EXPECT_NEAR(static_cast<double>(machine.run()), 2 * hour_ms, 1000) << "a restart does not confirm the jump";
-  machine.jump(-2 * hour_ms);
+  machine.shift_clock(-2 * hour_ms);
   EXPECT_EQ(machine.run(), 0);
 }
 
 TEST(ClockMonitor, accepts_limited_downtime_after_reboot) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
-  machine.jump(12 * hour_ms);
+  machine.shift_clock(12 * hour_ms);
   machine.reboot();
   EXPECT_EQ(machine.run(), 0);
-  machine.jump(10 * day_ms);
+  machine.shift_clock(10 * day_ms);
   machine.reboot();
   EXPECT_NEAR(static_cast<double>(machine.run()), 10 * day_ms, 10'000);
 }
@@ -89,7 +89,7 @@ TEST(ClockMonitor, accepts_limited_downtime_after_reboot) {
 TEST(ClockMonitor, accepts_a_jump_once_the_system_reports_the_clock_as_synchronized) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
-  machine.jump(9 * hour_ms);
+  machine.shift_clock(9 * hour_ms);
   EXPECT_NEAR(static_cast<double>(machine.run()), 9 * hour_ms, 1000);
   machine.node.is_clock_synchronized = true;
   EXPECT_EQ(machine.run(), 0);
@@ -104,13 +104,13 @@ TEST(ClockMonitor, accepts_a_jump_while_the_node_runs) {
   machine.world.boot(machine.node, [&](Environment& environment) -> task<void> {
     EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
     TrustedClock clock(environment);
-    ClockMonitor watch(environment, clock, "/data");
-    co_await watch.start();
-    machine.jump(9 * hour_ms);
-    co_await watch.check();
+    ClockMonitor monitor(environment, clock, "/data");
+    co_await monitor.start();
+    machine.shift_clock(9 * hour_ms);
+    co_await monitor.check();
     before_ms = clock.ahead_ms();
     machine.node.is_clock_synchronized = true;
-    co_await watch.check();
+    co_await monitor.check();
     machine.node.is_clock_synchronized = false;
     after_ms = clock.ahead_ms();
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
@@ -123,15 +123,15 @@ TEST(ClockMonitor, accepts_a_jump_while_the_node_runs) {
 TEST(ClockMonitor, uses_one_clock_reading_when_clock_is_corrected_during_startup) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
-  machine.jump(30 * hour_ms);
+  machine.shift_clock(30 * hour_ms);
   machine.reboot();
   int64_t ahead_ms = -1;
   machine.world.boot(machine.node, [&](Environment& environment) -> task<void> {
     TrustedClock clock(environment);
-    machine.jump(-30 * hour_ms);
-    ClockMonitor watch(environment, clock, "/data");
-    co_await watch.start();
-    machine.jump(30 * hour_ms);
+    machine.shift_clock(-30 * hour_ms);
+    ClockMonitor monitor(environment, clock, "/data");
+    co_await monitor.start();
+    machine.shift_clock(30 * hour_ms);
     ahead_ms = clock.ahead_ms();
   });
   ASSERT_TRUE(machine.world.run_until([&] { return !machine.node.is_running(); }, 1'000'000'000));
@@ -141,10 +141,10 @@ TEST(ClockMonitor, uses_one_clock_reading_when_clock_is_corrected_during_startup
 TEST(ClockMonitor, correcting_a_clock_that_booted_in_the_past_is_not_a_jump) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
-  machine.jump(-10'000 * day_ms);
+  machine.shift_clock(-10'000 * day_ms);
   machine.reboot();
   EXPECT_EQ(machine.run(), 0);
-  machine.jump(10'000 * day_ms);
+  machine.shift_clock(10'000 * day_ms);
   EXPECT_EQ(machine.run(), 0);
 }
 

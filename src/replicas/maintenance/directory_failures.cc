@@ -12,7 +12,7 @@ using runtime::task;
 
 static constexpr int64_t report_retry_ms = 500;
 
-void DirectoryFailures::attach() {
+void DirectoryFailures::subscribe() {
   // The callback runs on the shard whose write has failed.
   replicas_.directories->on_failure([this](LogDir& directory) {
     replicas_.first_shard().shard.post([this, alive = std::weak_ptr(alive_), &directory] {
@@ -21,10 +21,10 @@ void DirectoryFailures::attach() {
   });
 }
 
-task<void> DirectoryFailures::watch() {
-  watching_ = true;
+task<void> DirectoryFailures::start() {
+  is_started_ = true;
   for (const auto& directory : replicas_.directories->directories())
-    if (directory->is_offline() && !directory->id.is_reserved_directory()) co_await handle(*directory);
+    if (directory->is_offline() && !directory->id.is_reserved_directory()) co_await handle_failure(*directory);
 }
 
 task<void> DirectoryFailures::stop() {
@@ -34,11 +34,11 @@ task<void> DirectoryFailures::stop() {
 }
 
 void DirectoryFailures::on_failure(LogDir& directory) {
-  if (watching_ && !stopping_) background_.spawn(handle(directory));
+  if (is_started_ && !stopping_) background_.spawn(handle_failure(directory));
 }
 
 task<void> DirectoryFailures::notify_partitions(ReplicaShard& shard, const LogDir& directory) {
-  co_await mover_.of(shard).directory_failed(directory);
+  co_await mover_.for_shard(shard).directory_failed(directory);
   std::vector<std::shared_ptr<Partition>> affected;
   for (const auto& [key, partition] : shard.partitions)
     if (partition->log().log_dir() == directory.path()) affected.push_back(partition);
@@ -48,7 +48,7 @@ task<void> DirectoryFailures::notify_partitions(ReplicaShard& shard, const LogDi
                 directory.path(), affected.size());
 }
 
-task<void> DirectoryFailures::handle(LogDir& directory) {
+task<void> DirectoryFailures::handle_failure(LogDir& directory) {
   DirectorySet& directories = *replicas_.directories;
   if (&directory == &directories.metadata_directory()) {
     shut_down_node_("the metadata log directory has failed: " + directory.path());

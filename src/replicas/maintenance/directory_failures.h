@@ -31,14 +31,14 @@ class DirectoryFailures {
         shut_down_node_(std::move(shut_down_node)) {}
 
   // Subscribes to failures. Call it before any log is opened.
-  void attach();
+  void subscribe();
   // Handles directories that have already failed, and from now on each new failure. Call it once the logs are open.
-  [[nodiscard]] runtime::task<void> watch();
+  [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
 
  private:
   void on_failure(LogDir& directory);
-  runtime::task<void> handle(LogDir& directory);
+  runtime::task<void> handle_failure(LogDir& directory);
   runtime::task<void> notify_partitions(ReplicaShard& shard, const LogDir& directory);
   runtime::task<bool> notify_controller();
 
@@ -48,7 +48,7 @@ class DirectoryFailures {
   Lifecycle& lifecycle_;
   std::function<void(const std::string&)> shut_down_node_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  bool watching_ = false;
+  bool is_started_ = false;
   bool stopping_ = false;
   runtime::Signal stop_requested_;
   runtime::Scope background_;

@@ -47,7 +47,7 @@ task<void> flush_log(storage::Log& log) {
   if (!flushed) log_error("cannot flush {}-{}: {}", log.topic(), log.partition(), flushed.error().message);
 }
 
-task<void> remove_deleted(storage::Log& log, int64_t now_ms) {
+task<void> remove_deleted_segment_files(storage::Log& log, int64_t now_ms) {
   const auto removed = co_await log.remove_deleted_files(now_ms);
   if (!removed)
     log_warning("cannot remove deleted files of {}-{}: {}", log.topic(), log.partition(), removed.error().message);
@@ -56,11 +56,11 @@ task<void> remove_deleted(storage::Log& log, int64_t now_ms) {
 }  // namespace
 
 Maintenance::Maintenance(Replicas& replicas, ClockMonitor& clock)
-    : replicas_(replicas), clock_(clock), work_(replicas.environment.shards(), [](const runtime::Shard&) {
+    : replicas_(replicas), clock_monitor_(clock), work_(replicas.environment.shards(), [](const runtime::Shard&) {
         return std::make_unique<runtime::PeriodicWork>();
       }) {}
 
-void Maintenance::start_on(ReplicaShard& shard) {
+void Maintenance::start_partition_jobs(ReplicaShard& shard) {
   const metadata::LogDirsConfig& logs = replicas_.config.logs;
   runtime::PeriodicWork& work = work_.of(shard.shard);
   const auto now_ms = [this] { return replicas_.wall_clock_ms(); };
@@ -72,9 +72,9 @@ void Maintenance::start_on(ReplicaShard& shard) {
   });
   work.every(deleted_files_interval_ms, [&shard, now_ms] {
     return for_each_log(shard, &storage::Log::has_deleted_files,
-                        [now_ms = now_ms()](storage::Log& log) { return remove_deleted(log, now_ms); });
+                        [now_ms = now_ms()](storage::Log& log) { return remove_deleted_segment_files(log, now_ms); });
   });
-  work.every(maintenance_retry_interval_ms, [&shard] { return retry_unopened(shard); });
+  work.every(maintenance_retry_interval_ms, [&shard] { return retry_unopened_logs(shard); });
   work.every(logs.producer_id_expiration_check_interval_ms, [&shard] {
     return for_each_log(shard, any_log, [](storage::Log& log) {
       log.expire_producers();
@@ -83,7 +83,7 @@ void Maintenance::start_on(ReplicaShard& shard) {
   });
 }
 
-void Maintenance::start_for_directories() {
+void Maintenance::start_directory_jobs() {
   DirectorySet& directories = *replicas_.directories;
   runtime::PeriodicWork& work = work_.first();
   work.every(free_space_interval_ms, [&directories] { return directories.update_free_space(); });
@@ -92,12 +92,12 @@ void Maintenance::start_for_directories() {
   work.every(replicas_.config.logs.log_flush_offset_checkpoint_interval_ms,
              [this, &directories] { return directories.checkpoint_recovery_points(replicas_); });
   work.every(deleted_files_interval_ms, [&directories] { return directories.remove_deleted_partitions(); });
-  work.every(clock_interval_ms, [this] { return clock_.check(); });
+  work.every(clock_interval_ms, [this] { return clock_monitor_.check(); });
 }
 
 task<void> Maintenance::start() {
-  co_await replicas_.shards.on_all([this](ReplicaShard& shard) { start_on(shard); });
-  start_for_directories();
+  co_await replicas_.shards.on_all([this](ReplicaShard& shard) { start_partition_jobs(shard); });
+  start_directory_jobs();
 }
 
 task<void> Maintenance::stop() {

@@ -21,11 +21,11 @@ class Maintenance {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  void start_on(ReplicaShard& shard);
-  void start_for_directories();
+  void start_partition_jobs(ReplicaShard& shard);
+  void start_directory_jobs();
 
   Replicas& replicas_;
-  ClockMonitor& clock_;
+  ClockMonitor& clock_monitor_;
   runtime::PerShard<runtime::PeriodicWork> work_;
 };
 

@@ -27,19 +27,19 @@ task<void> ReplicaMover::broker_settings_changed(const metadata::MetadataImage& 
   co_await per_shard_.on_all([](ShardMover& mover) { mover.throttle_changed(); });
 }
 
-task<std::vector<MetricFamily>> ReplicaMover::describe() {
+task<std::vector<MetricFamily>> ReplicaMover::collect_metrics() {
   struct Lag {
     MetricLabels labels;
     double records = 0;
   };
   const std::vector<std::vector<Lag>> per_shard = co_await per_shard_.on_all([](const ShardMover& mover) {
-    std::vector<Lag> found;
+    std::vector<Lag> shard_lags;
     for (const ShardMover::MoveStatus& move : mover.moves())
-      found.push_back({{{"topic", move.future->topic()},
-                        {"partition", std::to_string(move.future->partition())},
-                        {"directory", move.future->log_dir()}},
-                       static_cast<double>(move.lag)});
-    return found;
+      shard_lags.push_back({{{"topic", move.future->topic()},
+                             {"partition", std::to_string(move.future->partition())},
+                             {"directory", move.future->log_dir()}},
+                            static_cast<double>(move.lag)});
+    return shard_lags;
   });
   const auto gauge = [](std::string name, std::string help) {
     return MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}};
@@ -49,21 +49,21 @@ task<std::vector<MetricFamily>> ReplicaMover::describe() {
   for (const auto& shard : per_shard)
     for (const Lag& lag : shard) lags.samples.push_back({.labels = lag.labels, .value = lag.records});
   MetricFamily offline = gauge("moldau_log_directory_offline", "1 for a log directory that has failed.");
-  MetricFamily count = gauge("moldau_offline_log_directories", "Log directories that have failed.");
+  MetricFamily offline_total = gauge("moldau_offline_log_directories", "Log directories that have failed.");
   MetricFamily cordoned =
       gauge("moldau_log_directory_cordoned", "1 for a cordoned log directory, which accepts no new partitions.");
-  double failed = 0;
+  double offline_count = 0;
   for (const auto& directory : replicas_.directories->directories()) {
-    failed += directory->is_offline() ? 1 : 0;
+    offline_count += directory->is_offline() ? 1 : 0;
     offline.samples.push_back(
         {.labels = {{"directory", directory->path()}}, .value = directory->is_offline() ? 1.0 : 0.0});
     cordoned.samples.push_back(
         {.labels = {{"directory", directory->path()}}, .value = directory->is_cordoned ? 1.0 : 0.0});
   }
-  count.samples.push_back({.value = failed});
-  std::vector<MetricFamily> all;
-  for (MetricFamily* family : {&lags, &offline, &count, &cordoned}) all.push_back(std::move(*family));
-  co_return all;
+  offline_total.samples.push_back({.value = offline_count});
+  std::vector<MetricFamily> families;
+  for (MetricFamily* family : {&lags, &offline, &offline_total, &cordoned}) families.push_back(std::move(*family));
+  co_return families;
 }
 
 }  // namespace moldau::replicas

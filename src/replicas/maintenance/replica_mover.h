@@ -25,13 +25,13 @@ class ReplicaMover final : public Subscriber {
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
   runtime::task<void> opened(ReplicaShard& shard, Partition& partition, const metadata::Partition&) override {
-    return of(shard).resume(partition);
+    return for_shard(shard).resume(partition);
   }
-  runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override { return of(shard).release(key); }
+  runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override { return for_shard(shard).release(key); }
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
+  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
 
-  [[nodiscard]] ShardMover& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
+  [[nodiscard]] ShardMover& for_shard(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
 
  private:
   Replicas& replicas_;

@@ -15,8 +15,8 @@ TEST(ReplicaMoves, a_move_keeps_every_record_while_producers_append) {
       co_await create(broker, "t", 1, {{"segment.bytes", "1048576"}});
       target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
       for (int i = 0; i < 20; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'x')), ErrorCode::none);
-      EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
-      EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none) << "repeating the request must succeed";
+      EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
+      EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none) << "repeating the request must succeed";
       for (int i = 0; i < 30; ++i)
         EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'y')), ErrorCode::none) << "seed " << seed;
       co_await wait_for_moves(broker);
@@ -43,11 +43,11 @@ TEST(ReplicaMoves, move_does_not_reorder_producer_batches) {
       const std::string target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
       int errors = 0;
       int32_t sequence = 0;
-      EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
+      EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
       runtime::Scope requests;
       const int64_t deadline_us = runtime::Shard::current().now_us() + 10'000'000;
       while (runtime::Shard::current().now_us() < deadline_us && directory_of(broker, "t", 0) != target) {
-        while (requests.running() < 5) requests.spawn(produce_in_sequence(broker, sequence++, errors));
+        while (requests.running() < 5) requests.spawn(produce_idempotent(broker, sequence++, errors));
         co_await runtime::yield();
       }
       co_await requests.join();
@@ -66,35 +66,35 @@ TEST(ReplicaMoves, move_is_visible_can_be_canceled_and_resumes_after_restart) {
     from = directory_of(broker, "t", 0);
     target = from == "/a" ? "/b" : "/a";
     for (int i = 0; i < 100; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'x')), ErrorCode::none);
-    co_await set_rate(broker, "1000");
-    EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
+    co_await set_move_throttle_rate(broker, "1000");
+    EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
     co_await runtime::sleep_ms(2000);
     protocol::DescribeLogDirsRequest request;
     request.topics.reset();
     const auto response = co_await broker.send<protocol::DescribeLogDirsResponse>(request);
-    int futures = 0;
+    int future_replica_count = 0;
     for (const auto& directory : response.results)
       for (const auto& topic : directory.topics)
         for (const auto& partition : topic.partitions) {
           if (!partition.is_future_key) continue;
-          ++futures;
+          ++future_replica_count;
           EXPECT_EQ(directory.log_dir, target);
           EXPECT_GT(partition.offset_lag, 0);
           EXPECT_LT(partition.offset_lag, 100);
           EXPECT_GT(partition.partition_size, 0);
         }
-    EXPECT_EQ(futures, 1);
-    EXPECT_EQ(co_await move(broker, "t", 0, from), ErrorCode::none)
+    EXPECT_EQ(future_replica_count, 1);
+    EXPECT_EQ(co_await move_replica(broker, "t", 0, from), ErrorCode::none)
         << "requesting the current directory cancels the move";
     co_await wait_for_moves(broker);
     EXPECT_EQ(directory_of(broker, "t", 0), from);
-    EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
+    EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
     co_await runtime::sleep_ms(2000);
     EXPECT_EQ(directory_of(broker, "t", 0), from);
   });
   machine.run([&](TestBroker& broker) -> task<void> {
     EXPECT_EQ(directory_of(broker, "t", 0), from);
-    co_await set_rate(broker, "100000000");
+    co_await set_move_throttle_rate(broker, "100000000");
     co_await wait_for_moves(broker);
     EXPECT_EQ(directory_of(broker, "t", 0), target);
     EXPECT_EQ(find(broker, "t", 0)->log().log_end_offset(), Offset(100));
@@ -107,11 +107,11 @@ TEST(ReplicaMoves, a_move_continues_as_soon_as_its_throttle_is_raised) {
     co_await create(broker, "t", 1);
     const std::string target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
     for (int i = 0; i < 20; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'x')), ErrorCode::none);
-    co_await set_rate(broker, "1");
-    EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
+    co_await set_move_throttle_rate(broker, "1");
+    EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
     co_await runtime::sleep_ms(2000);
     EXPECT_NE(directory_of(broker, "t", 0), target);
-    co_await set_rate(broker, "100000000");
+    co_await set_move_throttle_rate(broker, "100000000");
     co_await runtime::sleep_ms(2000);
     EXPECT_EQ(directory_of(broker, "t", 0), target);
   });
@@ -123,8 +123,8 @@ TEST(ReplicaMoves, deleting_topic_deletes_its_future_log) {
     co_await create(broker, "t", 1);
     const std::string target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
     for (int i = 0; i < 100; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'x')), ErrorCode::none);
-    co_await set_rate(broker, "1000");
-    EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
+    co_await set_move_throttle_rate(broker, "1000");
+    EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
     protocol::DeleteTopicsRequest request;
     request.topics.emplace_back().name = "t";
     const auto deleted = co_await broker.send<protocol::DeleteTopicsResponse>(std::move(request));
@@ -142,9 +142,9 @@ TEST(ReplicaMoves, invalid_moves_are_rejected) {
   Machine machine;
   machine.run([&](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 1);
-    EXPECT_EQ(co_await move(broker, "t", 0, "/nowhere"), ErrorCode::log_dir_not_found);
-    EXPECT_EQ(co_await move(broker, "t", 7, "/a"), ErrorCode::unknown_topic_or_partition);
-    EXPECT_EQ(co_await move(broker, std::string(240, 'x'), 0, "/a"), ErrorCode::invalid_topic_exception);
+    EXPECT_EQ(co_await move_replica(broker, "t", 0, "/nowhere"), ErrorCode::log_dir_not_found);
+    EXPECT_EQ(co_await move_replica(broker, "t", 7, "/a"), ErrorCode::unknown_topic_or_partition);
+    EXPECT_EQ(co_await move_replica(broker, std::string(240, 'x'), 0, "/a"), ErrorCode::invalid_topic_exception);
   });
 }
 
@@ -161,7 +161,7 @@ TEST(ReplicaMoves, power_loss_during_move_loses_no_records) {
           co_await create(broker, "t", 1, {{"flush.messages", "1"}});
           const std::string target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
           for (int i = 0; i < 5; ++i, ++acknowledged) EXPECT_EQ(co_await produce(broker, "t", 0, "x"), ErrorCode::none);
-          EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
+          EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
           for (int i = 0; i < records_before_crash; ++i, ++acknowledged)
             EXPECT_EQ(co_await produce(broker, "t", 0, "y"), ErrorCode::none);
           should_crash = true;
@@ -199,8 +199,8 @@ TEST(ReplicaMoves, future_log_is_rebuilt_after_power_loss) {
         for (int32_t i = 0; i < records; ++i)
           EXPECT_EQ(co_await produce(broker, "t", 0, std::string(100'000, 'x')), ErrorCode::none);
         target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
-        co_await set_rate(broker, "1000000");
-        EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
+        co_await set_move_throttle_rate(broker, "1000000");
+        EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
         co_await runtime::sleep_ms(2000);
         should_crash = true;
         co_await runtime::sleep_ms(1'000'000);
@@ -215,7 +215,7 @@ TEST(ReplicaMoves, future_log_is_rebuilt_after_power_loss) {
   ASSERT_EQ(machine.node.disk.find(segments[0], first), 0);
   ASSERT_EQ(machine.node.disk.truncate(*first, first->cached.size() / first_segment_records * 3, 0), 0);
   machine.run([&](TestBroker& broker) -> task<void> {
-    co_await set_rate(broker, "100000000");
+    co_await set_move_throttle_rate(broker, "100000000");
     co_await wait_for_moves(broker);
     EXPECT_EQ(directory_of(broker, "t", 0), target);
     storage::Log& log = find(broker, "t", 0)->log();

@@ -33,7 +33,7 @@ ScrubStats collect_scrub_stats(const ShardScrubber& scrubber) {
   for (const auto& [key, partition] : scrubber.partitions()) {
     const storage::Log& log = partition->log();
     ScrubStats::Corruption corruption{log.topic(), log.partition()};
-    for (const storage::QuarantinedRange& range : log.quarantined()) {
+    for (const storage::QuarantinedRange& range : log.quarantined_ranges()) {
       ++corruption.ranges;
       corruption.bytes += range.size_bytes;
       corruption.offsets += range.end_offset - range.first_offset;
@@ -62,7 +62,7 @@ task<void> Scrubber::stop() {
   co_await per_shard_.on_all([](ShardScrubber& scrubber) { return scrubber.stop(); });
 }
 
-task<void> Scrubber::removed(ReplicaShard& shard, PartitionKey key) { return of(shard).release(key); }
+task<void> Scrubber::removed(ReplicaShard& shard, PartitionKey key) { return for_shard(shard).release(key); }
 
 task<void> Scrubber::broker_settings_changed(const metadata::MetadataImage& image) {
   if (!started_) co_return;
@@ -71,7 +71,7 @@ task<void> Scrubber::broker_settings_changed(const metadata::MetadataImage& imag
   co_await per_shard_.on_all([settings](ShardScrubber& scrubber) { scrubber.apply_settings(settings); });
 }
 
-task<std::vector<MetricFamily>> Scrubber::describe() {
+task<std::vector<MetricFamily>> Scrubber::collect_metrics() {
   const std::vector<ScrubStats> per_shard = co_await per_shard_.on_all(collect_scrub_stats);
   const auto gauge = [](std::string name, std::string help) {
     return MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}};

@@ -27,9 +27,9 @@ class Scrubber final : public Subscriber {
   [[nodiscard]] runtime::task<void> stop();
   runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override;
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
+  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
 
-  [[nodiscard]] ShardScrubber& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
+  [[nodiscard]] ShardScrubber& for_shard(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
 
  private:
   Replicas& replicas_;

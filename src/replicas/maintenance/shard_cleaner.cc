@@ -60,27 +60,32 @@ task<ShardCleaner::ScanResult> ShardCleaner::scan(int64_t now_ms) {
     if (const State& state = states_[key]; stopping_ || log->is_offline() || state.is_running || state.is_paused ||
                                            now_ms < state.not_before_ms || !state.stats.uncleanable_reason.empty())
       continue;
-    const auto found = co_await storage::measure_cleanable(*log, states_[key].checkpoint, now_ms);
+    const auto cleanable = co_await storage::measure_cleanable(*log, states_[key].checkpoint, now_ms);
     co_await runtime::yield();
     if (shard_.find(key.topic_id, key.partition) != partition) continue;
     State& state = states_[key];
-    if (!found) {
-      round_failed(state, *log, found.error());
+    if (!cleanable) {
+      on_round_failed(state, *log, cleanable.error());
       continue;
     }
-    if (found->is_checkpoint_invalid) {
+    if (cleanable->is_checkpoint_invalid) {
       if (!log->config().has_delete_policy)
         log_warning(
             "{}-{}: cleaner checkpoint {} is outside the log: resetting the first dirty offset to log start offset {}",
-            log->topic(), log->partition(), state.checkpoint.value_or(no_offset), found->range.first_dirty);
-      state.checkpoint = found->range.first_dirty;
+            log->topic(), log->partition(), state.checkpoint.value_or(no_offset), cleanable->range.first_dirty_offset);
+      state.checkpoint = cleanable->range.first_dirty_offset;
     }
-    state.stats = {log->topic(), log->partition(), found->dirty_ratio(), found->cleanable_bytes, found->delay_ms, {}};
-    scan.max_dirty_ratio = std::max(scan.max_dirty_ratio, found->dirty_ratio());
-    scan.max_delay_ms = std::max(scan.max_delay_ms, found->delay_ms);
-    if (!found->is_due(log->config())) continue;
-    if (!scan.dirtiest || found->dirty_ratio() > scan.dirtiest->dirty_ratio)
-      scan.dirtiest = Candidate{key, found->range, found->dirty_ratio()};
+    state.stats = {log->topic(),
+                   log->partition(),
+                   cleanable->dirty_ratio(),
+                   cleanable->cleanable_bytes,
+                   cleanable->compaction_delay_ms,
+                   {}};
+    scan.max_dirty_ratio = std::max(scan.max_dirty_ratio, cleanable->dirty_ratio());
+    scan.max_delay_ms = std::max(scan.max_delay_ms, cleanable->compaction_delay_ms);
+    if (!cleanable->needs_cleaning(log->config())) continue;
+    if (!scan.dirtiest || cleanable->dirty_ratio() > scan.dirtiest->dirty_ratio)
+      scan.dirtiest = Candidate{key, cleanable->range, cleanable->dirty_ratio()};
   }
   co_return scan;
 }
@@ -94,14 +99,14 @@ std::vector<ShardCleaner::LogStats> ShardCleaner::stats() const {
 
 // --- rounds ---
 
-bool ShardCleaner::must_stop(PartitionKey key) const {
+bool ShardCleaner::should_abort(PartitionKey key) const {
   const auto state = states_.find(key);
   return stopping_ || state == states_.end() || state->second.abort_requested;
 }
 
 task<void> ShardCleaner::wait_for_throttle(PartitionKey key, uint64_t bytes) {
   const IoThrottle::Delay delay = throttle_.delay_for(bytes, shard_.shard.now_us());
-  while (!must_stop(key) && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
+  while (!should_abort(key) && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
     (void)co_await changed_.wait_until(delay.until_us);
 }
 
@@ -110,7 +115,7 @@ bool ShardCleaner::reserve(PartitionKey key) {
       states_[key].is_paused)
     return false;
   states_[key].is_running = true;
-  ++running_;
+  ++running_rounds_;
   return true;
 }
 
@@ -118,20 +123,20 @@ task<bool> ShardCleaner::clean(Candidate candidate, storage::CleaningOptions opt
   const PartitionKey key = candidate.key;
   std::shared_ptr<storage::Log> log;
   if (const Partition* partition = shard_.find(key.topic_id, key.partition)) log = partition->shared_log();
-  options.should_stop = [this, key] { return must_stop(key); };
+  options.should_stop = [this, key] { return should_abort(key); };
   options.throttle = [this, key](uint64_t bytes) { return wait_for_throttle(key, bytes); };
   const int64_t start_us = shard_.shard.now_us();
   // If the partition was deleted after reserve(), release() waits for this round to end.
-  storage::log_result<storage::CleaningOutcome> outcome;
+  storage::log_result<storage::CleaningResult> outcome;
   if (log != nullptr) outcome = co_await storage::clean_log(*log, candidate.range, options);
   State& state = states_[key];
   const bool was_aborted = end_round(state);
   if (!outcome) {
-    if (!was_aborted) round_failed(state, *log, outcome.error());
+    if (!was_aborted) on_round_failed(state, *log, outcome.error());
     co_return false;
   }
   if (!outcome->is_finished) co_return true;
-  state.checkpoint = outcome->next_dirty;
+  state.checkpoint = outcome->next_dirty_offset;
   record_stats(*log, candidate.range, *outcome, start_us);
   co_return true;
 }
@@ -140,7 +145,7 @@ task<bool> ShardCleaner::clean(Candidate candidate, storage::CleaningOptions opt
 bool ShardCleaner::end_round(State& state) {
   const bool was_aborted = state.abort_requested || stopping_;
   state.is_running = state.abort_requested = false;
-  --running_;
+  --running_rounds_;
   changed_.notify_all();
   return was_aborted;
 }
@@ -153,7 +158,7 @@ void ShardCleaner::end_repair(PartitionKey key, bool is_intact) {
 
 // I/O errors, such as a full disk, are retried later. Other errors, such as a corrupt batch, mark the log uncleanable.
 // A failed disk takes the whole directory offline, which is handled elsewhere.
-void ShardCleaner::round_failed(State& state, const storage::Log& log, const storage::Error& error) {
+void ShardCleaner::on_round_failed(State& state, const storage::Log& log, const storage::Error& error) {
   counters_.failed_rounds->add();
   if (log.is_offline()) return;
   if (error.io_error_number != 0) {
@@ -171,8 +176,8 @@ void ShardCleaner::round_failed(State& state, const storage::Log& log, const sto
 }
 
 void ShardCleaner::record_stats(const storage::Log& log, const storage::CleaningRange& range,
-                                const storage::CleaningOutcome& outcome, int64_t start_us) {
-  const storage::CleaningCounts& counts = outcome.counts;
+                                const storage::CleaningResult& outcome, int64_t start_us) {
+  const storage::CleaningStats& counts = outcome.counts;
   counters_.rounds->add();
   counters_.bytes_read->add(counts.bytes_read + outcome.map_bytes_read);
   counters_.bytes_written->add(counts.bytes_written);
@@ -181,9 +186,9 @@ void ShardCleaner::record_stats(const storage::Log& log, const storage::Cleaning
   log_info(
       "{}-{}: compacted offsets {} to {} in {} ms: {} of {} bytes and {} of {} records remain, the offset map was "
       "{:.0f} % full",
-      log.topic(), log.partition(), range.first_dirty, outcome.next_dirty, (shard_.shard.now_us() - start_us) / 1000,
-      counts.bytes_written, counts.bytes_read, counts.records_written, counts.records_read,
-      100 * outcome.map_utilization);
+      log.topic(), log.partition(), range.first_dirty_offset, outcome.next_dirty_offset,
+      (shard_.shard.now_us() - start_us) / 1000, counts.bytes_written, counts.bytes_read, counts.records_written,
+      counts.records_read, 100 * outcome.map_utilization);
   if (counts.records_without_key > 0)
     log_warning("{}-{}: compaction removed {} records without a key", log.topic(), log.partition(),
                 counts.records_without_key);
@@ -219,7 +224,7 @@ task<void> ShardCleaner::release(PartitionKey key) {
 task<void> ShardCleaner::stop() {
   stopping_ = true;
   changed_.notify_all();
-  while (running_ > 0) (void)co_await changed_.wait();
+  while (running_rounds_ > 0) (void)co_await changed_.wait();
 }
 
 }  // namespace moldau::replicas

@@ -53,7 +53,7 @@ class ShardCleaner {
   // Releases a log that was reserved for repair. If `is_intact`, the log is no longer marked uncleanable.
   void end_repair(PartitionKey key, bool is_intact);
   // Whether the task that reserved the log must abort.
-  [[nodiscard]] bool must_stop(PartitionKey key) const;
+  [[nodiscard]] bool should_abort(PartitionKey key) const;
   // Marks the entire log as dirty again.
   void reset_checkpoint(PartitionKey key) { states_[key].checkpoint.reset(); }
   // Compacts a log that was reserved with reserve(), and releases the reservation. Returns false on failure.
@@ -92,15 +92,15 @@ class ShardCleaner {
 
   bool end_round(State& state);
   runtime::task<void> wait_for_throttle(PartitionKey key, uint64_t bytes);
-  void round_failed(State& state, const storage::Log& log, const storage::Error& error);
+  void on_round_failed(State& state, const storage::Log& log, const storage::Error& error);
   void record_stats(const storage::Log& log, const storage::CleaningRange& range,
-                    const storage::CleaningOutcome& outcome, int64_t start_us);
+                    const storage::CleaningResult& outcome, int64_t start_us);
 
   ReplicaShard& shard_;
   IoThrottle& throttle_;
   std::unordered_map<PartitionKey, State, PartitionKeyHash> states_;
   bool stopping_ = false;
-  int running_ = 0;
+  int running_rounds_ = 0;
   runtime::Signal changed_;  // signaled when a round has finished or must abort
   struct Counters {
     Counter *rounds, *failed_rounds, *bytes_read, *bytes_written, *records_read, *records_dropped;

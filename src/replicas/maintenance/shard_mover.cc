@@ -33,7 +33,7 @@ ShardMover::~ShardMover() = default;
 
 std::vector<ShardMover::MoveStatus> ShardMover::moves() const {
   std::vector<MoveStatus> all;
-  for (const auto& [key, future] : shard_.futures)
+  for (const auto& [key, future] : shard_.future_logs)
     if (const Partition* partition = shard_.find(key.topic_id, key.partition))
       all.push_back({key, future, partition->shared_log()->log_end_offset() - future->log_end_offset()});
   return all;
@@ -49,11 +49,11 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
     co_return ErrorCode::replica_not_available;
   if (target.is_offline() || partition->log().is_offline()) co_return ErrorCode::kafka_storage_error;
   if (const auto found = moves_.find(key); found != moves_.end()) {
-    const auto future = shard_.futures.find(key);
-    if (future != shard_.futures.end() && future->second->log_dir() == target.path() && !found->second.has_failed)
+    const auto future = shard_.future_logs.find(key);
+    if (future != shard_.future_logs.end() && future->second->log_dir() == target.path() && !found->second.has_failed)
       co_return ErrorCode::none;
     if (const auto canceled = co_await cancel(key)) co_await directories.delete_log(shard_, canceled);
-    dependencies_.cleaner.of(shard_).resume(key);
+    dependencies_.cleaner.for_shard(shard_).resume(key);
   }
   if (partition->log().log_dir() == target.path()) co_return ErrorCode::none;
   // As in Kafka, reject the move while any directory is offline: that directory may already contain a future log for
@@ -65,11 +65,11 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
               future.error().message);
     co_return ErrorCode::kafka_storage_error;
   }
-  co_await dependencies_.cleaner.of(shard_).pause(key);
+  co_await dependencies_.cleaner.for_shard(shard_).pause(key);
   log_info("moving {}-{} from {} to {}", partition->topic(), partition->index(), partition->log().log_dir(),
            target.path());
-  shard_.futures[key] = std::move(*future);
-  add(key, {});
+  shard_.future_logs[key] = std::move(*future);
+  add_move(key, {});
   co_return ErrorCode::none;
 }
 
@@ -77,20 +77,20 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
 // log was written. Resuming could leave a record in the future log whose tombstone is already gone.
 task<void> ShardMover::resume(Partition& partition) {
   const PartitionKey key{partition.topic_id(), partition.index()};
-  const auto found = shard_.futures.find(key);
-  if (found == shard_.futures.end()) co_return;
+  const auto found = shard_.future_logs.find(key);
+  if (found == shard_.future_logs.end()) co_return;
   const std::shared_ptr<Log> future = found->second;
-  co_await dependencies_.cleaner.of(shard_).pause(key);
+  co_await dependencies_.cleaner.for_shard(shard_).pause(key);
   // A power loss may have dropped the tail of one future log segment but kept the next segment, leaving an offset gap.
-  const std::string_view stop = shard_.replicas.directories->find(future->log_dir())->files->last_shutdown();
-  const bool may_have_holes = stop != "clean" && stop != "killed";
+  const std::string_view last_shutdown = shard_.replicas.directories->find(future->log_dir())->files->last_shutdown();
+  const bool may_have_gaps = last_shutdown != "clean" && last_shutdown != "killed";
   log_info("resuming the move of {}-{} from {} to {} at offset {}", partition.topic(), partition.index(),
            partition.log().log_dir(), future->log_dir(),
-           may_have_holes ? partition.log().log_start_offset() : future->log_end_offset());
-  add(key, {.needs_reset = partition.log().config().is_compacted || may_have_holes});
+           may_have_gaps ? partition.log().log_start_offset() : future->log_end_offset());
+  add_move(key, {.needs_reset = partition.log().config().is_compacted || may_have_gaps});
 }
 
-void ShardMover::add(PartitionKey key, Move move) {
+void ShardMover::add_move(PartitionKey key, Move move) {
   moves_[key] = move;
   queue_.push_back(key);
   changed_.notify_all();
@@ -108,11 +108,11 @@ task<std::shared_ptr<Log>> ShardMover::cancel(PartitionKey key) {
   }
   moves_.erase(key);
   std::erase(queue_, key);
-  co_return take_future(key);
+  co_return take_future_log(key);
 }
 
-std::shared_ptr<Log> ShardMover::take_future(PartitionKey key) {
-  auto entry = shard_.futures.extract(key);
+std::shared_ptr<Log> ShardMover::take_future_log(PartitionKey key) {
+  auto entry = shard_.future_logs.extract(key);
   return entry.empty() ? nullptr : std::move(entry.mapped());
 }
 
@@ -134,7 +134,7 @@ task<void> ShardMover::directory_failed(const LogDir& directory) {
                 partition->index(), future->log_dir());
     if (!future->is_offline()) (void)co_await future->close();
     co_await future->abandon();
-    dependencies_.cleaner.of(shard_).resume(move.key);
+    dependencies_.cleaner.for_shard(shard_).resume(move.key);
   }
 }
 
@@ -162,12 +162,12 @@ task<void> ShardMover::run() {
     move.is_busy = true;
     co_await step(key, move);
     move.is_busy = false;
-    if (!shard_.futures.contains(key))
+    if (!shard_.future_logs.contains(key))
       moves_.erase(key);
     else if (!move.has_failed)
       queue_.push_back(key);
     else
-      dependencies_.cleaner.of(shard_).resume(key);  // a failed move is not retried, so compaction may continue
+      dependencies_.cleaner.for_shard(shard_).resume(key);  // a failed move is not retried, so compaction may continue
     changed_.notify_all();
     co_await runtime::yield();
   }
@@ -179,9 +179,9 @@ task<void> ShardMover::wait_for_throttle(const Move& move, uint64_t bytes) {
     (void)co_await changed_.wait_until(delay.until_us);
 }
 
-void ShardMover::failed(Move& move, const Log& future, const storage::Error& error) {
+void ShardMover::fail_move(Move& move, const Log& future, const storage::Error& error) {
   move.has_failed = true;
-  counters_.failed->add();
+  counters_.fail_move->add();
   log_error("cannot move {}-{} to {}: {}. Request the move again once the cause is fixed", future.topic(),
             future.partition(), future.log_dir(), error.message);
 }
@@ -191,15 +191,15 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
   if (found == nullptr) co_return;  // the partition is being deleted
   const std::shared_ptr<Partition> partition = shard_.partitions.at(key);
   const std::shared_ptr<Log> current = partition->shared_log();
-  const std::shared_ptr<Log> future = shard_.futures.at(key);
+  const std::shared_ptr<Log> future = shard_.future_logs.at(key);
   if (current->is_offline() || future->is_offline()) {
     move.has_failed = true;  // directory_failed() removes the move
     co_return;
   }
   for (int i = 0; i < max_chunks_per_step && !stopping_ && !move.cancel_requested; ++i) {
     const Offset end_offset = current->log_end_offset();
-    const auto copied = co_await copy(*partition, *future, move);
-    if (!copied) co_return failed(move, *future, copied.error());
+    const auto copied = co_await copy_chunk(*partition, *future, move);
+    if (!copied) co_return fail_move(move, *future, copied.error());
     counters_.copied_bytes->add(*copied);
     co_await wait_for_throttle(move, *copied);
     if (stopping_ || move.cancel_requested) co_return;
@@ -211,13 +211,14 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
 
 // Copies the next chunk and returns its size in bytes. If the log was truncated, first truncates the future log to
 // match.
-task<storage::log_result<uint64_t>> ShardMover::copy(Partition& partition, Log& future, Move& move) {
+task<storage::log_result<uint64_t>> ShardMover::copy_chunk(Partition& partition, Log& future, Move& move) {
   const runtime::Mutex::Guard lock = co_await partition.lock_truncations();
   Log& current = partition.log();
   if (std::exchange(move.needs_reset, false))
     MOLDAU_CO_CHECK(co_await future.truncate_fully_and_start_at(current.log_start_offset()));
-  if (move.aligned_at != partition.truncations()) MOLDAU_CO_CHECK(co_await storage::align_future(current, future));
-  move.aligned_at = partition.truncations();
+  if (move.seen_truncation_count != partition.truncation_count())
+    MOLDAU_CO_CHECK(co_await storage::align_future(current, future));
+  move.seen_truncation_count = partition.truncation_count();
   // Copy at most 100 ms worth of quota, because a large chunk would temporarily exceed a low rate.
   const auto max_bytes =
       static_cast<uint32_t>(std::clamp<double>(throttle_.bytes_per_second() / 10, min_copy_bytes, max_copy_bytes));
@@ -226,25 +227,25 @@ task<storage::log_result<uint64_t>> ShardMover::copy(Partition& partition, Log& 
 
 task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared_ptr<Log> future, Move& move) {
   const std::shared_ptr<Log> current = partition->shared_log();
-  if (const auto flushed = co_await future->flush(); !flushed) co_return failed(move, *future, flushed.error());
+  if (const auto flushed = co_await future->flush(); !flushed) co_return fail_move(move, *future, flushed.error());
   const auto lock = co_await partition->lock_appends();
-  if (move.aligned_at != partition->truncations()) co_return;
+  if (move.seen_truncation_count != partition->truncation_count()) co_return;
   const auto promoted = co_await storage::promote_future(*current, *future, [&] {
     partition->replace_log(future, partition->has_group_commit() ? &shard_.group_commit_for(*future) : nullptr);
   });
-  if (!promoted) co_return failed(move, *future, promoted.error());
+  if (!promoted) co_return fail_move(move, *future, promoted.error());
   if (!*promoted) co_return;
   const PartitionKey key{partition->topic_id(), partition->index()};
-  co_await finish(key, current, take_future(key));
+  co_await finish(key, current, take_future_log(key));
 }
 
 // Called after promotion. Deletes the old log and reports the new directory.
 task<void> ShardMover::finish(PartitionKey key, std::shared_ptr<Log> replaced, std::shared_ptr<Log> promoted) {
   Replicas& replicas = shard_.replicas;
   const std::string from = replaced->log_dir();
-  co_await dependencies_.scrubber.of(shard_).release(key);
+  co_await dependencies_.scrubber.for_shard(shard_).release(key);
   co_await replicas.directories->delete_log(shard_, std::move(replaced));
-  dependencies_.cleaner.of(shard_).resume(key);
+  dependencies_.cleaner.for_shard(shard_).resume(key);
   counters_.finished->add();
   log_info("moved {}-{} from {} to {}", promoted->topic(), promoted->partition(), from, promoted->log_dir());
   const Uuid directory = replicas.directories->find(promoted->log_dir())->id;

@@ -68,25 +68,25 @@ class ShardMover {
  private:
   // The state of a move. Its future log is in ReplicaShard::future_logs.
   struct Move {
-    bool needs_reset = false;            // discard the future log's contents
-    std::optional<uint64_t> aligned_at;  // Partition::truncation_count() that the future log reflects
-    bool is_busy = false;                // step() is running
+    bool needs_reset = false;                       // discard the future log's contents
+    std::optional<uint64_t> seen_truncation_count;  // Partition::truncation_count() that the future log reflects
+    bool is_busy = false;                           // step() is running
     bool cancel_requested = false;
     bool has_failed = false;
   };
 
   runtime::task<void> run();
   runtime::task<void> step(PartitionKey key, Move& move);
-  runtime::task<storage::log_result<uint64_t>> copy(Partition& partition, storage::Log& future, Move& move);
+  runtime::task<storage::log_result<uint64_t>> copy_chunk(Partition& partition, storage::Log& future, Move& move);
   runtime::task<void> promote(std::shared_ptr<Partition> partition, std::shared_ptr<storage::Log> future, Move& move);
   runtime::task<void> finish(PartitionKey key, std::shared_ptr<storage::Log> replaced,
                              std::shared_ptr<storage::Log> promoted);
   runtime::task<void> report_move(PartitionKey key, Uuid directory);  // runs on shard 0
   runtime::task<void> wait_for_throttle(const Move& move, uint64_t bytes);
   runtime::task<std::shared_ptr<storage::Log>> cancel(PartitionKey key);
-  void failed(Move& move, const storage::Log& future, const storage::Error& error);
-  std::shared_ptr<storage::Log> take_future(PartitionKey key);
-  void add(PartitionKey key, Move move);
+  void fail_move(Move& move, const storage::Log& future, const storage::Error& error);
+  std::shared_ptr<storage::Log> take_future_log(PartitionKey key);
+  void add_move(PartitionKey key, Move move);
 
   ReplicaShard& shard_;
   IoThrottle& throttle_;
@@ -99,7 +99,7 @@ class ShardMover {
   runtime::Signal changed_;       // signaled on step completion, cancellation, a new move, or shutdown
   runtime::Scope loop_;
   struct Counters {
-    Counter *copied_bytes, *finished, *failed;
+    Counter *copied_bytes, *finished, *fail_move;
   } counters_;
 };
 

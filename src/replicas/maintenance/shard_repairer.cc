@@ -42,14 +42,16 @@ task<void> ShardRepairer::run() {
     // Poll while any partition has retry state. That state must be cleared once the corruption is gone, and there is no
     // signal for that event.
     (void)co_await shard_.corruption_found.wait_until(
-        attempts_.empty() ? INT64_MAX : shard_.shard.now_us() + repair_check_interval_us);
-    std::vector<PartitionKey> corrupt;
+        retry_states_.empty() ? INT64_MAX : shard_.shard.now_us() + repair_check_interval_us);
+    std::vector<PartitionKey> corrupt_partitions;
     for (const auto& [key, partition] : shard_.partitions)
-      if (partition->log().has_corruption() || partition->log().corruption().needs_truncation()) corrupt.push_back(key);
-    std::erase_if(attempts_,
-                  [&](const auto& attempt) { return std::ranges::find(corrupt, attempt.first) == corrupt.end(); });
-    for (const PartitionKey& key : corrupt)
-      if (!stopping_ && shard_.shard.now_us() >= attempts_[key].not_before_us) co_await repair(key);
+      if (partition->log().has_corruption() || partition->log().corruption().needs_truncation())
+        corrupt_partitions.push_back(key);
+    std::erase_if(retry_states_, [&](const auto& retry_state) {
+      return std::ranges::find(corrupt_partitions, retry_state.first) == corrupt_partitions.end();
+    });
+    for (const PartitionKey& key : corrupt_partitions)
+      if (!stopping_ && shard_.shard.now_us() >= retry_states_[key].not_before_us) co_await repair(key);
   }
 }
 
@@ -61,12 +63,12 @@ task<void> ShardRepairer::repair(PartitionKey key) {
   const std::shared_ptr<Partition> partition = found->second;
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   const bool should_truncate = log->corruption().needs_truncation() && may_truncate(key);
-  ShardCleaner& cleaner = cleaner_.of(shard_);
+  ShardCleaner& cleaner = cleaner_.for_shard(shard_);
   // A partition that is being moved or compacted is retried later. A partition without other replicas cannot be
   // repaired.
-  const bool is_possible =
-      should_truncate || (log->has_corruption() && !log->corruption().needs_truncation() && !sources(key).empty());
-  if (!is_possible || !cleaner.reserve(key)) co_return;
+  const bool can_repair = should_truncate || (log->has_corruption() && !log->corruption().needs_truncation() &&
+                                              !source_brokers(key).empty());
+  if (!can_repair || !cleaner.reserve(key)) co_return;
   std::string problem;
   if (!log->is_offline()) {
     // The other replica's records may be less compacted than the local ones, so reset the cleaner checkpoint. Writing
@@ -74,16 +76,17 @@ task<void> ShardRepairer::repair(PartitionKey key) {
     cleaner.reset_checkpoint(key);
     if (log->config().is_compacted || should_truncate)
       co_await runtime::call_on(shard_.replicas.first_shard().shard, [this] { return cleaner_.write_checkpoints(); });
-    problem = co_await (should_truncate ? truncate_corruption(key, partition) : repair_from_any(key, partition));
+    problem =
+        co_await (should_truncate ? truncate_corruption(key, partition) : repair_from_any_replica(key, partition));
   }
   cleaner.end_repair(key, !log->has_corruption());
-  Attempt& attempt = attempts_[key];
-  if (problem.empty()) attempt.problem.clear();
-  attempt.not_before_us =
-      shard_.shard.now_us() + (attempt.problem.empty() ? repair_check_interval_us : retry_interval_us);
+  RetryState& retry_state = retry_states_[key];
+  if (problem.empty()) retry_state.last_error.clear();
+  retry_state.not_before_us =
+      shard_.shard.now_us() + (retry_state.last_error.empty() ? repair_check_interval_us : retry_interval_us);
   if (problem.empty() || stopping_) co_return;
   counters_.failed->add();
-  if (std::exchange(attempt.problem, problem) != problem)
+  if (std::exchange(retry_state.last_error, problem) != problem)
     log_warning("{}-{}: cannot repair corrupt records yet, will retry: {}", log->topic(), log->partition(), problem);
 }
 
@@ -94,7 +97,7 @@ const metadata::Partition* ShardRepairer::registration(PartitionKey key) const {
 
 // The active brokers that host another replica, leader first. Any replica is a safe source, because it returns only
 // committed records.
-std::vector<int32_t> ShardRepairer::sources(PartitionKey key) const {
+std::vector<int32_t> ShardRepairer::source_brokers(PartitionKey key) const {
   const metadata::Partition* state = registration(key);
   if (state == nullptr) return {};
   std::vector<int32_t> brokers = state->replicas;
@@ -115,12 +118,12 @@ bool ShardRepairer::may_truncate(PartitionKey key) const {
 
 // Fetches and discards the range to be truncated, to verify that the source can serve it.
 task<log_result<>> ShardRepairer::verify_source(PartitionKey key, PeerReplica source, const storage::Log& log) {
-  const Offset from = log.config().is_compacted ? Offset(0) : log.corruption().from;
+  const Offset from = log.config().is_compacted ? Offset(0) : log.corruption().truncation_offset;
   const std::vector<storage::SegmentPtr> segments = log.segments_between(from, Offset(INT64_MAX));
   for (size_t i = 0; i < segments.size(); ++i) {
     const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end_offset() + 1;
     for (Offset next = std::max(segments[i]->base_offset(), log.log_start_offset()); next < end;) {
-      if (stopping_ || cleaner_.of(shard_).must_stop(key))
+      if (stopping_ || cleaner_.for_shard(shard_).should_abort(key))
         co_return fail(storage::Error(ErrorCode::operation_not_attempted, "the repair was interrupted"));
       const auto records = co_await fetch(key, source, next);
       if (!records && records.error().code == ErrorCode::offset_out_of_range) break;
@@ -158,13 +161,13 @@ task<std::string> ShardRepairer::truncate_corruption(PartitionKey key, std::shar
   co_return std::string();
 }
 
-task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_ptr<Partition> partition) {
+task<std::string> ShardRepairer::repair_from_any_replica(PartitionKey key, std::shared_ptr<Partition> partition) {
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   std::string problems;
   bool is_leader_corrupt = false;
   std::optional<Offset>
       unrepairable_offset;  // set if the leader's records cannot be spliced in, or belong to an open transaction
-  for (const int32_t broker : sources(key)) {
+  for (const int32_t broker : source_brokers(key)) {
     std::string problem;
     runtime::Scope scope;
     if (const auto source = co_await PeerReplica::connect(shard_, scope, broker)) {
@@ -176,7 +179,8 @@ task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_p
         co_return records;
       };
       const auto outcome = co_await storage::repair_log(
-          *log, {.read = read, .should_stop = [this, key] { return stopping_ || cleaner_.of(shard_).must_stop(key); }});
+          *log, {.read = read,
+                 .should_stop = [this, key] { return stopping_ || cleaner_.for_shard(shard_).should_abort(key); }});
       source->close();
       if (outcome)
         report_repair(*log, broker, *outcome);
@@ -188,7 +192,7 @@ task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_p
         if (fetch_error == ErrorCode::none &&
             (error == ErrorCode::corrupt_message || error == ErrorCode::record_list_too_large ||
              error == ErrorCode::offset_not_available))
-          unrepairable_offset = log->quarantined().front().first_offset;
+          unrepairable_offset = log->quarantined_ranges().front().first_offset;
       }
     } else {
       problem = source.error().message;
@@ -203,7 +207,8 @@ task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_p
   partition->set_beyond_repair(is_leader_corrupt ||
                                (partition->is_leader() && partition->leader_state()->isr_size() == 1));
   if (unrepairable_offset)
-    log->record_corruption({.from = *unrepairable_offset}, "quarantined records cannot be repaired in place");
+    log->record_corruption({.truncation_offset = *unrepairable_offset},
+                           "quarantined records cannot be repaired in place");
   co_return problems;
 }
 
@@ -213,7 +218,7 @@ void ShardRepairer::report_repair(const storage::Log& log, int32_t source, const
   for (const storage::QuarantinedRange& range : outcome.repaired)
     log_info("{}-{}: repaired offsets {} to {} with records from node {}{}", log.topic(), log.partition(),
              range.first_offset, range.end_offset - 1, source,
-             outcome.was_replaced ? ", from which all older records of this compacted log were copied" : "");
+             outcome.replaced_all_segments ? ", from which all older records of this compacted log were copied" : "");
 }
 
 task<log_result<ReplicaRecords>> ShardRepairer::fetch(PartitionKey key, PeerReplica source, Offset from) {

@@ -31,27 +31,27 @@ class ShardRepairer {
   runtime::task<void> stop();
 
  private:
-  struct Attempt {
+  struct RetryState {
     int64_t not_before_us = 0;
-    std::string problem;  // the last error logged
+    std::string last_error;  // the last error logged
   };
 
   runtime::task<void> run();
   runtime::task<void> repair(PartitionKey key);
   // These two methods return an error message, or an empty string on success. repair_from_any_replica() tries each
   // other replica in turn.
-  runtime::task<std::string> repair_from_any(PartitionKey key, std::shared_ptr<Partition> partition);
+  runtime::task<std::string> repair_from_any_replica(PartitionKey key, std::shared_ptr<Partition> partition);
   runtime::task<std::string> truncate_corruption(PartitionKey key, std::shared_ptr<Partition> partition);
   runtime::task<storage::log_result<>> verify_source(PartitionKey key, PeerReplica source, const storage::Log& log);
   [[nodiscard]] const metadata::Partition* registration(PartitionKey key) const;
   [[nodiscard]] bool may_truncate(PartitionKey key) const;
-  [[nodiscard]] std::vector<int32_t> sources(PartitionKey key) const;
+  [[nodiscard]] std::vector<int32_t> source_brokers(PartitionKey key) const;
   runtime::task<storage::log_result<storage::ReplicaRecords>> fetch(PartitionKey key, PeerReplica source, Offset from);
   void report_repair(const storage::Log& log, int32_t source, const storage::RepairOutcome& outcome);
 
   ReplicaShard& shard_;
   Cleaner& cleaner_;
-  std::unordered_map<PartitionKey, Attempt, PartitionKeyHash> attempts_;  // partitions with an unfinished repair
+  std::unordered_map<PartitionKey, RetryState, PartitionKeyHash> retry_states_;  // partitions with an unfinished repair
   bool stopping_ = false;
   runtime::Scope work_;
   struct Counters {

@@ -17,8 +17,9 @@ ShardScrubber::ShardScrubber(ReplicaShard& shard, IoThrottle& throttle)
     : shard_(shard),
       throttle_(throttle),
       last_pass_ms_(shard.replicas.wall_clock_ms()),
-      bytes_(&shard.metrics.counter("moldau_scrub_verified_bytes_total", "Bytes that the scrubber has verified.")),
-      segments_(
+      verified_bytes_(
+          &shard.metrics.counter("moldau_scrub_verified_bytes_total", "Bytes that the scrubber has verified.")),
+      verified_segments_(
           &shard.metrics.counter("moldau_scrub_verified_segments_total", "Segments that the scrubber has verified.")) {}
 
 void ShardScrubber::start() { work_.spawn(run()); }
@@ -42,7 +43,7 @@ task<void> ShardScrubber::run() {
       continue;
     }
     const int64_t start_us = shard_.shard.now_us();
-    if (!co_await pass()) continue;
+    if (!co_await run_pass()) continue;
     last_pass_ms_ = shard_.replicas.wall_clock_ms();
     while (is_enabled()) {
       const int64_t due_us = start_us + std::clamp<int64_t>(settings_.interval_ms, 1000, INT64_MAX / 4000) * 1000;
@@ -52,7 +53,7 @@ task<void> ShardScrubber::run() {
   }
 }
 
-task<bool> ShardScrubber::pass() {
+task<bool> ShardScrubber::run_pass() {
   struct Cursor {
     PartitionKey key;
     Offset after = no_offset;
@@ -65,9 +66,9 @@ task<bool> ShardScrubber::pass() {
   while (!cursors.empty()) {
     std::vector<Cursor> remaining;
     for (const Cursor& cursor : cursors) {
-      const auto reached = co_await scrub_next(cursor.key, cursor.after);
+      const auto base_offset = co_await scrub_next_segment(cursor.key, cursor.after);
       if (stopping_ || settings_.bytes_per_second <= 0) co_return false;
-      if (reached) remaining.push_back({cursor.key, *reached});
+      if (base_offset) remaining.push_back({cursor.key, *base_offset});
       co_await runtime::yield();
     }
     cursors = std::move(remaining);
@@ -75,7 +76,7 @@ task<bool> ShardScrubber::pass() {
   co_return true;
 }
 
-task<std::optional<Offset>> ShardScrubber::scrub_next(PartitionKey key, Offset after) {
+task<std::optional<Offset>> ShardScrubber::scrub_next_segment(PartitionKey key, Offset after) {
   const Partition* partition = shard_.find(key.topic_id, key.partition);
   if (partition == nullptr) co_return std::nullopt;
   const std::shared_ptr<storage::Log> log = partition->shared_log();
@@ -88,12 +89,12 @@ task<std::optional<Offset>> ShardScrubber::scrub_next(PartitionKey key, Offset a
   storage::SegmentVerificationOptions options;
   options.block_bytes = block_bytes;
   options.drops_page_cache = true;
-  options.should_stop = [this] { return must_stop(); };
+  options.should_stop = [this] { return should_abort(); };
   options.throttle = [this](uint64_t bytes) { return wait_for_throttle(bytes); };
-  current_ = key;
+  current_partition_ = key;
   const auto verified = co_await log->verify_segment(segment, options);
   const bool was_released = release_requested_;
-  current_.reset();
+  current_partition_.reset();
   release_requested_ = false;
   changed_.notify_all();
   if (was_released) co_return std::nullopt;
@@ -101,20 +102,20 @@ task<std::optional<Offset>> ShardScrubber::scrub_next(PartitionKey key, Offset a
     log_error("cannot verify the segment of {}-{} at offset {}: {}", log->topic(), log->partition(),
               segment->base_offset(), verified.error().message);
   } else if (*verified) {
-    bytes_->add(segment->size_bytes());
-    segments_->add();
+    verified_bytes_->add(segment->size_bytes());
+    verified_segments_->add();
   }
   co_return segment->base_offset();
 }
 
 task<void> ShardScrubber::wait_for_throttle(uint64_t bytes) {
   const IoThrottle::Delay delay = throttle_.delay_for(bytes, shard_.shard.now_us());
-  while (!must_stop() && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
+  while (!should_abort() && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
     (void)co_await changed_.wait_until(delay.until_us);
 }
 
 task<void> ShardScrubber::release(PartitionKey key) {
-  while (current_ && *current_ == key) {
+  while (current_partition_ && *current_partition_ == key) {
     release_requested_ = true;
     changed_.notify_all();
     (void)co_await changed_.wait();

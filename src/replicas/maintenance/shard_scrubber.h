@@ -38,10 +38,10 @@ class ShardScrubber {
  private:
   runtime::task<void> run();
   // Returns false if the pass was aborted.
-  runtime::task<bool> pass();
+  runtime::task<bool> run_pass();
   // Verifies the first segment with a base offset above `after`. Returns that base offset, or null if there is none.
-  runtime::task<std::optional<Offset>> scrub_next(PartitionKey key, Offset after);
-  [[nodiscard]] bool must_stop() const { return stopping_ || settings_.bytes_per_second <= 0 || release_requested_; }
+  runtime::task<std::optional<Offset>> scrub_next_segment(PartitionKey key, Offset after);
+  [[nodiscard]] bool should_abort() const { return stopping_ || settings_.bytes_per_second <= 0 || release_requested_; }
   runtime::task<void> wait_for_throttle(uint64_t bytes);
 
   ReplicaShard& shard_;
@@ -49,12 +49,12 @@ class ShardScrubber {
   ScrubSettings settings_;
   int64_t last_pass_ms_;
   bool stopping_ = false;
-  std::optional<PartitionKey> current_;  // the partition whose segment is being verified
-  bool release_requested_ = false;       // release() is waiting for the current segment
+  std::optional<PartitionKey> current_partition_;  // the partition whose segment is being verified
+  bool release_requested_ = false;                 // release() is waiting for the current segment
   runtime::Signal changed_;
   runtime::Scope work_;
-  Counter* bytes_;
-  Counter* segments_;
+  Counter* verified_bytes_;
+  Counter* verified_segments_;
 };
 
 }  // namespace moldau::replicas

@@ -26,7 +26,8 @@ bool must_withdraw(const metadata::Partition& partition, int32_t broker, Replica
   const bool has_successor = std::ranges::any_of(
       partition.leader == broker ? partition.isr : partition.replicas,
       [&](int32_t other) { return other != broker && partition.is_eligible(other) && !partition.is_lost(other); });
-  return has_successor && (condition.needs_truncation || (condition.has_quarantine && is_eligible_or_withdrawn));
+  return has_successor &&
+         (condition.needs_truncation || (condition.has_quarantined_records && is_eligible_or_withdrawn));
 }
 
 namespace {
@@ -38,7 +39,7 @@ constexpr size_t max_listed_problems = 10;  // per shard
 std::string describe_corruption(const Partition& partition, const storage::Log& log,
                                 const metadata::Partition& registration) {
   const std::string name = fmt::format("replica {}-{}", partition.topic(), partition.index());
-  const std::vector<storage::QuarantinedRange> ranges = log.quarantined();
+  const std::vector<storage::QuarantinedRange> ranges = log.quarantined_ranges();
   const std::string reason =
       log.corruption().is_corrupt() || ranges.empty()
           ? log.corruption_reason()
@@ -61,14 +62,14 @@ class HealthCheck {
  public:
   explicit HealthCheck(ReplicaShard& shard) : shard_(shard), self_(shard.replicas.config.node_id.value()) {
     for (const auto& [key, partition] : shard.partitions) check(key, *partition);
-    for (const auto& [key, is_disk_full] : shard.unopened) check_unopened(key);
+    for (const auto& [key, is_disk_full] : shard.unopened_logs) check_unopened(key);
   }
 
   std::vector<std::pair<PartitionKey, Uuid>> assignments;
-  std::vector<std::string> corrupt;
-  std::vector<std::string> stalled;
+  std::vector<std::string> corruption_messages;
+  std::vector<std::string> stall_messages;
   bool has_corruption = false;
-  bool has_reinstated = false;  // `assignments` brings a withdrawn replica back online
+  bool has_reinstated_replica = false;  // `assignments` brings a withdrawn replica back online
 
  private:
   [[nodiscard]] const metadata::Partition* find(PartitionKey key) const {
@@ -81,8 +82,8 @@ class HealthCheck {
     storage::Log& log = partition.log();
     if (const auto stall = shard_.fetch_stalls.find(key);
         stall != shard_.fetch_stalls.end() && shard_.shard.now_ms() - stall->second.since_ms >= stall_threshold_ms)
-      stalled.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
-                                    partition.index(), partition.leader_id(), stall->second.reason));
+      stall_messages.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
+                                           partition.index(), partition.leader_id(), stall->second.reason));
     const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();
     has_corruption = has_corruption || is_corrupt;
     if ((partition.has_directory() && !is_corrupt) || log.is_offline()) return;
@@ -91,12 +92,12 @@ class HealthCheck {
       return;  // a metadata update is still being applied
     if (registration->replicas.size() == 1) log.accept_data_loss();
     if (log.corruption().is_corrupt() || log.has_corruption())
-      corrupt.push_back(describe_corruption(partition, log, *registration));
+      corruption_messages.push_back(describe_corruption(partition, log, *registration));
     const bool should_withdraw =
         must_withdraw(*registration, self_,
                       {.is_incomplete = log.corruption().is_incomplete,
                        .needs_truncation = log.corruption().needs_truncation(),
-                       .has_quarantine = log.has_corruption() && !partition.is_beyond_repair()});
+                       .has_quarantined_records = log.has_corruption() && !partition.is_beyond_repair()});
     MOLDAU_ASSERT_MSG(should_withdraw || !registration->is_lost(self_) || !log.corruption().is_incomplete,
                       "only a complete replica may be reinstated");
     if (should_withdraw || !partition.has_directory())
@@ -107,7 +108,7 @@ class HealthCheck {
   void check_unopened(PartitionKey key) {
     const metadata::Partition* registration = find(key);
     if (registration == nullptr) return;
-    corrupt.push_back(
+    corruption_messages.push_back(
         fmt::format("replica {}-{} is offline, because its log cannot be opened: see the server log for how to fix it",
                     shard_.image->find_topic(key.topic_id)->name, key.partition));
     // If the replica is assigned to an offline directory, keep that assignment: it already prevents election, and it
@@ -129,7 +130,7 @@ class HealthCheck {
                   key.partition);
     } else if (registration.is_lost(self_)) {
       log_info("{}-{}: this replica may join the ISR again", topic, key.partition);
-      has_reinstated = true;
+      has_reinstated_replica = true;
     }
   }
 
@@ -142,15 +143,15 @@ class HealthCheck {
 struct Withdrawals::ShardState {
   explicit ShardState(ReplicaShard& owner)
       : shard(owner),
-        corrupt(owner.metrics.gauge("moldau_damaged_replicas",
-                                    "Replicas on this broker that are corrupt or cannot be opened.")),
-        stalled(owner.metrics.gauge("moldau_stalled_replicas",
-                                    "Followers on this broker that have not been able to replicate for ten seconds.")) {
-  }
+        corrupt_replicas(owner.metrics.gauge("moldau_damaged_replicas",
+                                             "Replicas on this broker that are corrupt or cannot be opened.")),
+        stalled_replicas(
+            owner.metrics.gauge("moldau_stalled_replicas",
+                                "Followers on this broker that have not been able to replicate for ten seconds.")) {}
 
   ReplicaShard& shard;
-  Gauge& corrupt;
-  Gauge& stalled;
+  Gauge& corrupt_replicas;
+  Gauge& stalled_replicas;
   std::string logged_stall;
   std::atomic<std::shared_ptr<const std::vector<std::string>>> problems;
   runtime::PeriodicWork work;
@@ -165,28 +166,28 @@ Withdrawals::Withdrawals(Replicas& replicas, DirectoryAssignments& assignments)
 Withdrawals::~Withdrawals() = default;
 
 task<void> Withdrawals::check_replicas(ShardState& state) {
-  HealthCheck found(state.shard);
-  if (found.has_corruption) state.shard.corruption_found.notify_all();
-  state.corrupt.set(static_cast<int64_t>(found.corrupt.size()));
-  state.stalled.set(static_cast<int64_t>(found.stalled.size()));
-  const std::string stall = found.stalled.empty() ? "" : found.stalled.front();
+  HealthCheck health_check(state.shard);
+  if (health_check.has_corruption) state.shard.corruption_found.notify_all();
+  state.corrupt_replicas.set(static_cast<int64_t>(health_check.corruption_messages.size()));
+  state.stalled_replicas.set(static_cast<int64_t>(health_check.stall_messages.size()));
+  const std::string stall = health_check.stall_messages.empty() ? "" : health_check.stall_messages.front();
   if (std::exchange(state.logged_stall, stall) != stall && !stall.empty()) log_error("{}", stall);
 
-  std::vector<std::string> problems = std::move(found.corrupt);
-  problems.insert(problems.end(), found.stalled.begin(), found.stalled.end());
+  std::vector<std::string> problems = std::move(health_check.corruption_messages);
+  problems.insert(problems.end(), health_check.stall_messages.begin(), health_check.stall_messages.end());
   if (const size_t count = problems.size(); count > max_listed_problems) {
     problems.resize(max_listed_problems);
     problems.push_back(fmt::format("{} more replicas are corrupt or cannot catch up", count - max_listed_problems));
   }
   state.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
 
-  if (found.assignments.empty()) co_return;
+  if (health_check.assignments.empty()) co_return;
   // Write the seal before reinstating a replica. The replica may then become the last eligible replica, and after a
   // crash a stale seal that still marks it as corrupt would keep it from becoming leader.
-  if (found.has_reinstated && !MOLDAU_MUTANT("replica-returns-before-its-seal"))
+  if (health_check.has_reinstated_replica && !MOLDAU_MUTANT("replica-returns-before-its-seal"))
     co_await runtime::call_on(replicas_.first_shard().shard, [this] { return replicas_.directories->seal(replicas_); });
-  co_await runtime::call_on(replicas_.first_shard().shard, [this, &found] {
-    for (const auto& [key, directory] : found.assignments) assignments_.enqueue(key, directory);
+  co_await runtime::call_on(replicas_.first_shard().shard, [this, &health_check] {
+    for (const auto& [key, directory] : health_check.assignments) assignments_.enqueue(key, directory);
     return runtime::ready();
   });
 }

@@ -23,9 +23,9 @@
 namespace moldau::replicas {
 
 struct ReplicaCondition {
-  bool is_incomplete = false;     // the log is missing, or has lost committed records from its tail
-  bool needs_truncation = false;  // must be truncated and replicated again
-  bool has_quarantine = false;    // has quarantined records that another replica may supply
+  bool is_incomplete = false;            // the log is missing, or has lost committed records from its tail
+  bool needs_truncation = false;         // must be truncated and replicated again
+  bool has_quarantined_records = false;  // has quarantined records that another replica may supply
 };
 
 // Whether the replica on `broker` should be withdrawn.

@@ -15,7 +15,7 @@ metadata::Partition three_replicas(int32_t leader, std::vector<int32_t> isr, std
 
 TEST(Withdrawals, corrupt_replica_is_withdrawn_if_an_intact_one_exists) {
   for (const ReplicaCondition condition :
-       {ReplicaCondition{.is_incomplete = true}, {.needs_truncation = true}, {.has_quarantine = true}}) {
+       {ReplicaCondition{.is_incomplete = true}, {.needs_truncation = true}, {.has_quarantined_records = true}}) {
     EXPECT_TRUE(must_withdraw(three_replicas(1, {1, 2}), 1, condition));
     EXPECT_TRUE(must_withdraw(three_replicas(2, {1, 2}), 1, condition));
     EXPECT_TRUE(must_withdraw(three_replicas(-1, {}, {1, 2}), 1, condition));
@@ -26,14 +26,15 @@ TEST(Withdrawals, corrupt_replica_is_withdrawn_if_an_intact_one_exists) {
 TEST(Withdrawals, last_eligible_replica_is_withdrawn_only_if_incomplete) {
   metadata::Partition partition = three_replicas(-1, {}, {1, 2});
   partition.directories[1] = metadata::lost_directory;
-  EXPECT_FALSE(must_withdraw(partition, 1, {.needs_truncation = true, .has_quarantine = true}));
+  EXPECT_FALSE(must_withdraw(partition, 1, {.needs_truncation = true, .has_quarantined_records = true}));
   EXPECT_TRUE(must_withdraw(partition, 1, {.is_incomplete = true}));
-  EXPECT_FALSE(must_withdraw(three_replicas(1, {1}, {2}), 1, {.has_quarantine = true})) << "the other replica is down";
+  EXPECT_FALSE(must_withdraw(three_replicas(1, {1}, {2}), 1, {.has_quarantined_records = true}))
+      << "the other replica is down";
   EXPECT_FALSE(must_withdraw({.replicas = {1}, .isr = {1}, .leader = 1}, 1, {.is_incomplete = true}));
 }
 
 TEST(Withdrawals, ineligible_replica_is_withdrawn_only_for_truncation) {
-  EXPECT_FALSE(must_withdraw(three_replicas(2, {2, 3}), 1, {.is_incomplete = true, .has_quarantine = true}));
+  EXPECT_FALSE(must_withdraw(three_replicas(2, {2, 3}), 1, {.is_incomplete = true, .has_quarantined_records = true}));
   EXPECT_TRUE(must_withdraw(three_replicas(2, {2, 3}), 1, {.needs_truncation = true}));
 }
 

@@ -23,7 +23,7 @@ ControllerForTest::ControllerForTest(int32_t brokers, int32_t min_insync_replica
 int64_t ControllerForTest::register_broker(int32_t broker) {
   Metadata next = latest();
   next.brokers[static_cast<size_t>(broker)] = {.epoch = ++last_broker_epoch_, .is_fenced = true};
-  remove(next, broker);
+  remove_from_isr(next, broker);
   commit(std::move(next));
   return last_broker_epoch_;
 }
@@ -31,7 +31,7 @@ int64_t ControllerForTest::register_broker(int32_t broker) {
 void ControllerForTest::fence(int32_t broker) {
   Metadata next = latest();
   next.brokers[static_cast<size_t>(broker)].is_fenced = true;
-  remove(next, broker);
+  remove_from_isr(next, broker);
   commit(std::move(next));
 }
 
@@ -54,27 +54,27 @@ bool ControllerForTest::may_lose_records(int32_t broker) const {
   return std::ranges::any_of(latest().isr, is_other) || std::ranges::any_of(latest().elr, is_other);
 }
 
-void ControllerForTest::lost_records(int32_t broker) {
+void ControllerForTest::report_lost_records(int32_t broker) {
   Metadata next = latest();
   next.brokers[static_cast<size_t>(broker)].is_fenced = true;
-  remove(next, broker);
+  remove_from_isr(next, broker);
   commit(std::move(next), broker);
 }
 
 // Without ELR, the last ISR member is never removed: no other replica is known to have all committed records.
-void ControllerForTest::remove(Metadata& next, int32_t broker) const {
+void ControllerForTest::remove_from_isr(Metadata& next, int32_t broker) const {
   if (has_elr_ || next.isr.size() > 1) std::erase(next.isr, broker);
 }
 
 // Updates the ELR, elects a new leader if needed, and bumps the epochs.
-void ControllerForTest::commit(Metadata next, std::optional<int32_t> lost) {
+void ControllerForTest::commit(Metadata next, std::optional<int32_t> data_loss_broker) {
   const Metadata& last = latest();
   if (next.isr.size() >= min_insync_replicas_) {
     next.elr.clear();
   } else if (has_elr_) {
     for (const int32_t member : last.isr)
       if (!contains(next.elr, member)) next.elr.push_back(member);
-    std::erase_if(next.elr, [&](int32_t member) { return contains(next.isr, member) || member == lost; });
+    std::erase_if(next.elr, [&](int32_t member) { return contains(next.isr, member) || member == data_loss_broker; });
   }
 
   const auto may_lead = [&](int32_t broker) {

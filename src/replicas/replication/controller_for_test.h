@@ -37,13 +37,13 @@ class ControllerForTest {
   // Whether this broker can lose records without losing committed data, i.e. another broker is in the ISR or ELR.
   [[nodiscard]] bool may_lose_records(int32_t broker) const;
   // Reports that the broker has lost records and is no longer in sync.
-  void lost_records(int32_t broker);
+  void report_lost_records(int32_t broker);
   // Handles AlterPartition. On success, latest() is the state for the response.
   protocol::ErrorCode alter_isr(int32_t from, int64_t broker_epoch, const IsrProposal& proposal);
 
  private:
-  void remove(Metadata& next, int32_t broker) const;
-  void commit(Metadata next, std::optional<int32_t> lost = {});
+  void remove_from_isr(Metadata& next, int32_t broker) const;
+  void commit(Metadata next, std::optional<int32_t> data_loss_broker = {});
 
   size_t min_insync_replicas_;
   bool has_elr_;

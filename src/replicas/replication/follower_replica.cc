@@ -34,7 +34,7 @@ Step FollowerReplica::on_response(const FetchResult& response, const LogView& lo
     default:
       return back_off(response.error, now_ms);
   }
-  failures_ = 0;
+  consecutive_failures_ = 0;
   if (response.diverging_epoch) {
     const Offset to = truncation_offset(*response.diverging_epoch, log);
     if (to == log.end && MOLDAU_MUTANT("epoch-led-without-writing-kept")) return Ignore{};
@@ -43,8 +43,8 @@ Step FollowerReplica::on_response(const FetchResult& response, const LogView& lo
   Append step{.leader_high_watermark = response.high_watermark, .leader_log_start = response.log_start};
   // The leader's log start offset may be in the middle of a batch, but the response contains the whole batch.
   const bool is_log_obsolete = log.start == log.end || log.end <= response.log_start;
-  if (is_log_obsolete && response.first_batch && *response.first_batch < log.end)
-    step.truncate_fully_at = response.first_batch;
+  if (is_log_obsolete && response.first_batch_offset && *response.first_batch_offset < log.end)
+    step.truncate_fully_at = response.first_batch_offset;
   return step;
 }
 
@@ -56,8 +56,9 @@ Step FollowerReplica::on_leader_offsets(Offset leader_start, Offset leader_end, 
 
 BackOff FollowerReplica::back_off(ErrorCode reason, int64_t now_ms) {
   // Start with a short backoff: followers often fetch a few milliseconds before a new leader learns of its election.
-  const int64_t backoff_ms = std::min(options_.max_backoff_ms, initial_backoff_ms << std::min(failures_, 10));
-  ++failures_;
+  const int64_t backoff_ms =
+      std::min(options_.max_backoff_ms, initial_backoff_ms << std::min(consecutive_failures_, 10));
+  ++consecutive_failures_;
   return {now_ms + backoff_ms, reason};
 }
 

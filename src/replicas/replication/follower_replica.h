@@ -42,8 +42,8 @@ struct FetchResult {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   Offset high_watermark;
   Offset log_start;
-  std::optional<EpochEnd> diverging_epoch;  // null if the response has epoch -1
-  std::optional<Offset> first_batch;        // base offset of the first batch; null if there are no records
+  std::optional<EpochEnd> diverging_epoch;   // null if the response has epoch -1
+  std::optional<Offset> first_batch_offset;  // base offset of the first batch; null if there are no records
 };
 
 // The steps that a follower can take in response to a fetch. The follower fetches again after each step, unless noted
@@ -68,7 +68,8 @@ struct Append {
 // in which this broker was leader but wrote no records.
 struct Truncate {
   Offset to;
-  int64_t committed_lost = 0;  // records removed below the high watermark; nonzero only after an unclean election
+  int64_t lost_committed_records =
+      0;  // records removed below the high watermark; nonzero only after an unclean election
 };
 // Truncate fully and restart at `start_offset`: the leader has already deleted the records that this follower needs
 // next.
@@ -110,7 +111,7 @@ class FollowerReplica {
  private:
   FollowerOptions options_;
   LeaderEpoch leader_epoch_;
-  int32_t failures_ = 0;  // consecutive failures since the last successful fetch
+  int32_t consecutive_failures_ = 0;  // consecutive failures since the last successful fetch
 };
 
 // The offset to which a diverged log must be truncated. `diverging` is the leader's largest epoch that is not above the

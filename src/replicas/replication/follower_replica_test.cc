@@ -27,7 +27,7 @@ class FollowerReplicaTest : public testing::Test {
     EXPECT_TRUE(std::holds_alternative<Expected>(actual)) << actual.index();
     return std::holds_alternative<Expected>(actual) ? std::get<Expected>(actual) : Expected{};
   }
-  Truncate diverging(int32_t epoch, int64_t end) {
+  Truncate truncation_for(int32_t epoch, int64_t end) {
     FetchResult response = make_response();
     response.diverging_epoch = EpochEnd{LeaderEpoch(epoch), Offset(end)};
     return step<Truncate>(response);
@@ -57,44 +57,44 @@ TEST_F(FollowerReplicaTest, high_watermark_follows_leader_but_never_decreases) {
 
 TEST_F(FollowerReplicaTest, accepts_batch_containing_leader_log_start_offset) {
   FetchResult records = make_response();
-  records.first_batch = Offset(27);
+  records.first_batch_offset = Offset(27);
   records.log_start = Offset(30);
   EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "the leader has deleted all local offsets";
   records.log_start = Offset(12);
   start_ = end_;
   EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "the local log is empty";
-  records.first_batch = Offset(30);
+  records.first_batch_offset = Offset(30);
   EXPECT_EQ(step<Append>(records).truncate_fully_at, std::nullopt);
 }
 
 TEST_F(FollowerReplicaTest, truncates_to_end_of_last_common_epoch) {
-  EXPECT_EQ(diverging(7, 28).to, Offset(28)) << "the leader's end offset is lower";
-  EXPECT_EQ(diverging(4, 28).to, Offset(26)) << "the local end offset is lower";
-  EXPECT_EQ(diverging(5, 24).to, Offset(26)) << "epoch 5 is unknown locally, so use the end of epoch 4";
-  EXPECT_EQ(diverging(1, 28).to, Offset(10)) << "no common epoch";
+  EXPECT_EQ(truncation_for(7, 28).to, Offset(28)) << "the leader's end offset is lower";
+  EXPECT_EQ(truncation_for(4, 28).to, Offset(26)) << "the local end offset is lower";
+  EXPECT_EQ(truncation_for(5, 24).to, Offset(26)) << "epoch 5 is unknown locally, so use the end of epoch 4";
+  EXPECT_EQ(truncation_for(1, 28).to, Offset(10)) << "no common epoch";
 }
 
 TEST_F(FollowerReplicaTest, counts_committed_records_lost_by_truncation) {
-  EXPECT_EQ(diverging(7, 28).committed_lost, 0);
-  EXPECT_EQ(diverging(4, 22).committed_lost, 3);
+  EXPECT_EQ(truncation_for(7, 28).lost_committed_records, 0);
+  EXPECT_EQ(truncation_for(4, 22).lost_committed_records, 3);
 }
 
 TEST_F(FollowerReplicaTest, truncation_removes_empty_leader_epoch) {
   epochs_ = epochs({{2, 10}, {4, 20}, {7, 30}});
-  EXPECT_EQ(diverging(4, 30).to, Offset(30));
+  EXPECT_EQ(truncation_for(4, 30).to, Offset(30));
   epochs_.truncate_from_end(Offset(30));
   EXPECT_EQ(follower_.next_fetch(log()).last_fetched_epoch, LeaderEpoch(4));
 }
 
 TEST_F(FollowerReplicaTest, lists_leader_offsets_on_offset_out_of_range) {
   step<ListLeaderOffsets>(make_response(ErrorCode::offset_out_of_range));
-  const Step behind = follower_.on_leader_offsets(Offset(0), Offset(24), log(), 1000);
-  ASSERT_TRUE(std::holds_alternative<Truncate>(behind));
-  EXPECT_EQ(std::get<Truncate>(behind).to, Offset(24));
-  EXPECT_EQ(std::get<Truncate>(behind).committed_lost, 1);
-  const Step ahead = follower_.on_leader_offsets(Offset(31), Offset(50), log(), 1000);
-  ASSERT_TRUE(std::holds_alternative<TruncateFully>(ahead));
-  EXPECT_EQ(std::get<TruncateFully>(ahead).start_offset, Offset(31));
+  const Step leader_behind = follower_.on_leader_offsets(Offset(0), Offset(24), log(), 1000);
+  ASSERT_TRUE(std::holds_alternative<Truncate>(leader_behind));
+  EXPECT_EQ(std::get<Truncate>(leader_behind).to, Offset(24));
+  EXPECT_EQ(std::get<Truncate>(leader_behind).lost_committed_records, 1);
+  const Step leader_ahead = follower_.on_leader_offsets(Offset(31), Offset(50), log(), 1000);
+  ASSERT_TRUE(std::holds_alternative<TruncateFully>(leader_ahead));
+  EXPECT_EQ(std::get<TruncateFully>(leader_ahead).start_offset, Offset(31));
   EXPECT_TRUE(std::holds_alternative<BackOff>(follower_.on_leader_offsets(Offset(30), Offset(30), log(), 1000)));
 }
 

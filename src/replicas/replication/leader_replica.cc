@@ -49,13 +49,13 @@ void LeaderReplica::apply_state(const PartitionState& state, int64_t now_ms) {
   for (const int32_t broker : state.replicas) {
     if (!contains(state.adding_replicas, broker)) ++replication_factor_;
     if (broker == options_.broker) continue;
-    const auto known = std::ranges::find(followers_, broker, &Follower::broker);
-    if (known != followers_.end()) {
-      followers.push_back(*known);
+    const auto existing = std::ranges::find(followers_, broker, &Follower::broker);
+    if (existing != followers_.end()) {
+      followers.push_back(*existing);
     } else {
       // Give an ISR member time to send its first fetch.
       followers.push_back(
-          {.broker = broker, .caught_up_time_ms = contains(state.isr, broker) ? now_ms : Follower::never});
+          {.broker = broker, .last_caught_up_time_ms = contains(state.isr, broker) ? now_ms : Follower::never});
     }
   }
   for (Follower& follower : followers) follower.is_lost = contains(state.lost_replicas, follower.broker);
@@ -74,7 +74,7 @@ void LeaderReplica::set_isr(std::span<const int32_t> isr) {
 }
 
 void LeaderReplica::end_proposal() {
-  in_flight_ = InFlight::none;
+  proposal_state_ = ProposalState::none;
   for (Follower& follower : followers_) follower.is_proposed = false;
 }
 
@@ -82,7 +82,7 @@ void LeaderReplica::on_append(Offset log_end, int64_t now_ms) {
   // A follower starts lagging only when a record that it lacks is appended. An idle partition may not have been fetched
   // for hours, because incremental fetch sessions omit unchanged partitions (KIP-227).
   for (Follower& follower : followers_)
-    if (follower.log_end >= log_end_) follower.caught_up_time_ms = now_ms;
+    if (follower.log_end >= log_end_) follower.last_caught_up_time_ms = now_ms;
   log_end_ = log_end;
 }
 
@@ -97,27 +97,27 @@ ErrorCode LeaderReplica::on_fetch(const FollowerFetch& fetch, int64_t now_ms, co
   // A restarted broker may be far behind. Reset its catch-up time, so that the high watermark does not wait for the
   // broker just because its previous incarnation was caught up.
   if (fetch.broker_epoch != follower->broker_epoch && !follower->is_in_isr)
-    follower->caught_up_time_ms = follower->fetch_time_ms = Follower::never;
+    follower->last_caught_up_time_ms = follower->last_fetch_time_ms = Follower::never;
 
   if (fetch.offset >= log_end_) {
-    follower->caught_up_time_ms = now_ms;
-  } else if (fetch.offset >= follower->leader_end) {
+    follower->last_caught_up_time_ms = now_ms;
+  } else if (fetch.offset >= follower->last_fetch_leader_log_end) {
     // The follower has reached what was the leader's log end offset at its previous fetch, so it counts as caught up as
     // of that fetch. Otherwise, under continuous writes, a healthy follower would never count as caught up.
-    follower->caught_up_time_ms = std::max(follower->caught_up_time_ms, follower->fetch_time_ms);
+    follower->last_caught_up_time_ms = std::max(follower->last_caught_up_time_ms, follower->last_fetch_time_ms);
   }
   follower->broker_epoch = MOLDAU_MUTANT("stale-follower-joins-isr") ? -1 : fetch.broker_epoch;
   follower->log_end = fetch.offset;
   follower->log_start = fetch.log_start;
-  follower->leader_end = log_end_;
-  follower->confirmed_time_ms = std::exchange(follower->fetch_time_ms, now_ms);
+  follower->last_fetch_leader_log_end = log_end_;
+  follower->leadership_confirmed_time_ms = std::exchange(follower->last_fetch_time_ms, now_ms);
   return ErrorCode::none;
 }
 
-bool LeaderReplica::is_regression(const FollowerFetch& fetch) const {
-  const auto known = std::ranges::find(followers_, fetch.broker, &Follower::broker);
-  return known != followers_.end() && std::tie(fetch.offset, fetch.log_start, fetch.broker_epoch) <
-                                          std::tie(known->log_end, known->log_start, known->broker_epoch);
+bool LeaderReplica::is_fetch_regression(const FollowerFetch& fetch) const {
+  const auto existing = std::ranges::find(followers_, fetch.broker, &Follower::broker);
+  return existing != followers_.end() && std::tie(fetch.offset, fetch.log_start, fetch.broker_epoch) <
+                                             std::tie(existing->log_end, existing->log_start, existing->broker_epoch);
 }
 
 bool LeaderReplica::is_isr_at_log_end() const {
@@ -127,8 +127,8 @@ bool LeaderReplica::is_isr_at_log_end() const {
 
 bool LeaderReplica::is_caught_up(const Follower& follower, int64_t now_ms) const {
   if (follower.log_end >= log_end_) return true;
-  const int64_t last_active_ms = std::max(follower.caught_up_time_ms, follower.fetch_time_ms);
-  return now_ms - follower.caught_up_time_ms <= options_.max_lag_ms && now_ms - last_active_ms <= max_fetch_gap_ms;
+  const int64_t last_active_ms = std::max(follower.last_caught_up_time_ms, follower.last_fetch_time_ms);
+  return now_ms - follower.last_caught_up_time_ms <= options_.max_lag_ms && now_ms - last_active_ms <= max_fetch_gap_ms;
 }
 
 // --- high watermark ---
@@ -143,7 +143,7 @@ bool LeaderReplica::is_under_min_isr(int32_t min_insync_replicas) const {
 // otherwise they might never catch up with the high watermark.
 bool LeaderReplica::counts_for_high_watermark(const Follower& follower, int64_t now_ms, const Brokers& brokers) const {
   if (follower.is_in_isr) {
-    const bool is_leaving = in_flight_ != InFlight::none && !follower.is_proposed;
+    const bool is_leaving = proposal_state_ != ProposalState::none && !follower.is_proposed;
     return !is_leaving || !MOLDAU_MUTANT("isr-shrink-counts-before-confirmed");
   }
   if (follower.is_proposed && !MOLDAU_MUTANT("proposed-member-ignored")) return true;
@@ -184,22 +184,23 @@ std::vector<int32_t> LeaderReplica::isr() const {
 
 // A new leader's high watermark may be stale, so a follower must also reach the leader epoch start offset. Otherwise
 // the follower could join the ISR, and later be elected, without records that the previous leader committed.
-bool LeaderReplica::may_join(const Follower& follower, Offset high_watermark, int64_t now_ms,
-                             const Brokers& brokers) const {
-  const Offset needed =
+bool LeaderReplica::may_join_isr(const Follower& follower, Offset high_watermark, int64_t now_ms,
+                                 const Brokers& brokers) const {
+  const Offset required_offset =
       MOLDAU_MUTANT("joins-below-epoch-start") ? high_watermark : std::max(high_watermark, epoch_start_);
-  return follower.log_end >= needed && is_caught_up(follower, now_ms) && is_eligible(follower, brokers);
+  return follower.log_end >= required_offset && is_caught_up(follower, now_ms) && is_eligible(follower, brokers);
 }
 
 std::optional<IsrProposal> LeaderReplica::propose(Offset high_watermark, int64_t now_ms, const Brokers& brokers) {
-  if (in_flight_ == InFlight::needs_retry) {
-    in_flight_ = InFlight::sent;
+  if (proposal_state_ == ProposalState::needs_retry) {
+    proposal_state_ = ProposalState::sent;
     return proposal_;
   }
-  if (in_flight_ != InFlight::none) return std::nullopt;
+  if (proposal_state_ != ProposalState::none) return std::nullopt;
 
   const auto belongs_in_isr = [&](const Follower& follower) {
-    return follower.is_in_isr ? is_caught_up(follower, now_ms) : may_join(follower, high_watermark, now_ms, brokers);
+    return follower.is_in_isr ? is_caught_up(follower, now_ms)
+                              : may_join_isr(follower, high_watermark, now_ms, brokers);
   };
   const auto membership_changes = [&](const Follower& follower) {
     return belongs_in_isr(follower) != follower.is_in_isr;
@@ -210,16 +211,16 @@ std::optional<IsrProposal> LeaderReplica::propose(Offset high_watermark, int64_t
   for (Follower& follower : followers_) {
     follower.is_proposed = belongs_in_isr(follower);
     if (follower.is_proposed) proposal_.isr.push_back({follower.broker, follower.broker_epoch});
-    if (follower.is_proposed && !follower.is_in_isr) ++proposal_.joining;
-    if (follower.is_in_isr && !follower.is_proposed) ++proposal_.leaving;
+    if (follower.is_proposed && !follower.is_in_isr) ++proposal_.added_count;
+    if (follower.is_in_isr && !follower.is_proposed) ++proposal_.removed_count;
   }
-  in_flight_ = InFlight::sent;
+  proposal_state_ = ProposalState::sent;
   return proposal_;
 }
 
 ProposalOutcome LeaderReplica::on_proposal_result(const IsrProposal& proposal, const IsrProposalResult& response) {
   // Every partition change bumps the partition epoch, so the epoch identifies the proposal.
-  if (in_flight_ != InFlight::sent || proposal.partition_epoch != proposal_.partition_epoch)
+  if (proposal_state_ != ProposalState::sent || proposal.partition_epoch != proposal_.partition_epoch)
     return ProposalOutcome::outdated;
 
   switch (response.error) {
@@ -236,15 +237,15 @@ ProposalOutcome LeaderReplica::on_proposal_result(const IsrProposal& proposal, c
     case ErrorCode::new_leader_elected:
     case ErrorCode::unknown_topic_id:
     case ErrorCode::unknown_topic_or_partition:
-      in_flight_ = InFlight::awaits_metadata;
+      proposal_state_ = ProposalState::awaits_metadata;
       return ProposalOutcome::awaits_metadata;
     default:
-      in_flight_ = InFlight::needs_retry;
+      proposal_state_ = ProposalState::needs_retry;
       if (MOLDAU_MUTANT("proposal-dropped-after-timeout")) end_proposal();
       return ProposalOutcome::needs_retry;
   }
   if (response.leader_epoch != leader_epoch_) {
-    in_flight_ = InFlight::awaits_metadata;
+    proposal_state_ = ProposalState::awaits_metadata;
     return ProposalOutcome::awaits_metadata;
   }
   end_proposal();

@@ -61,13 +61,13 @@ struct Follower {
   int64_t broker_epoch = -1;
   Offset log_end = no_offset;
   Offset log_start = no_offset;
-  Offset leader_end = no_offset;  // the leader's log end offset at the time of that fetch
-  int64_t fetch_time_ms = never;
+  Offset last_fetch_leader_log_end = no_offset;  // the leader's log end offset at the time of that fetch
+  int64_t last_fetch_time_ms = never;
   // The last time at which the follower is known to have recognized this leader. This is the time of its second-to-last
   // fetch, because each fetch proves that the follower received the previous response. The arrival time of the last
   // fetch proves nothing, since that request may have been queued while this process was paused.
-  int64_t confirmed_time_ms = never;
-  int64_t caught_up_time_ms = never;  // when the follower was last caught up to the leader's log end offset
+  int64_t leadership_confirmed_time_ms = never;
+  int64_t last_caught_up_time_ms = never;  // when the follower was last caught up to the leader's log end offset
 };
 
 // An ISR to request from the controller, using AlterPartition with leaderRecoveryState 0.
@@ -81,8 +81,8 @@ struct IsrProposal {
   LeaderEpoch leader_epoch;
   int32_t partition_epoch = 0;
   std::vector<Member> isr;
-  int32_t joining = 0;  // members added to the committed ISR
-  int32_t leaving = 0;  // members removed from the committed ISR
+  int32_t added_count = 0;    // members added to the committed ISR
+  int32_t removed_count = 0;  // members removed from the committed ISR
   friend bool operator==(const IsrProposal&, const IsrProposal&) = default;
 };
 
@@ -160,20 +160,20 @@ class LeaderReplica {
   [[nodiscard]] bool is_isr_at_log_end() const;
   // Whether this fetch would move the follower's recorded state backward. The follower may have truncated, or the fetch
   // may be a stale request from an abandoned connection.
-  [[nodiscard]] bool is_regression(const FollowerFetch& fetch) const;
+  [[nodiscard]] bool is_fetch_regression(const FollowerFetch& fetch) const;
   // Whether the ISR is smaller than the replication factor, which excludes replicas that a reassignment is still
   // adding.
   [[nodiscard]] bool is_under_replicated() const { return isr_size_ < replication_factor_; }
 
  private:
-  enum class InFlight : uint8_t { none, sent, needs_retry, awaits_metadata };
+  enum class ProposalState : uint8_t { none, sent, needs_retry, awaits_metadata };
 
   void apply_state(const PartitionState& state, int64_t now_ms);
   void set_isr(std::span<const int32_t> isr);
   void end_proposal();
   [[nodiscard]] bool is_caught_up(const Follower& follower, int64_t now_ms) const;
-  [[nodiscard]] bool may_join(const Follower& follower, Offset high_watermark, int64_t now_ms,
-                              const Brokers& brokers) const;
+  [[nodiscard]] bool may_join_isr(const Follower& follower, Offset high_watermark, int64_t now_ms,
+                                  const Brokers& brokers) const;
   [[nodiscard]] bool counts_for_high_watermark(const Follower& follower, int64_t now_ms, const Brokers& brokers) const;
 
   LeaderOptions options_;
@@ -185,7 +185,7 @@ class LeaderReplica {
   int32_t isr_size_ = 1;
   int32_t replication_factor_ = 1;
   bool is_recovering_ = false;
-  InFlight in_flight_ = InFlight::none;
+  ProposalState proposal_state_ = ProposalState::none;
   IsrProposal proposal_;  // the in-flight proposal
 };
 

@@ -84,8 +84,8 @@ TEST_F(LeaderReplicaTest, high_watermark_does_not_advance_under_min_isr) {
   EXPECT_EQ(high_watermark(leader, 10, 2), 10);
   EXPECT_EQ(high_watermark(leader, 10, 3), -1);
   EXPECT_TRUE(leader.is_under_min_isr(3));
-  auto smaller = make_leader({1, 2}, {1, 2});
-  EXPECT_FALSE(smaller.is_under_min_isr(3)) << "there are only two replicas";
+  auto two_replica_leader = make_leader({1, 2}, {1, 2});
+  EXPECT_FALSE(two_replica_leader.is_under_min_isr(3)) << "there are only two replicas";
 }
 
 TEST_F(LeaderReplicaTest, shrinks_isr_after_max_lag) {
@@ -103,7 +103,7 @@ TEST_F(LeaderReplicaTest, shrinks_isr_after_max_lag) {
   const auto proposal = propose(leader, 10);
   ASSERT_TRUE(proposal);
   EXPECT_THAT(proposal->isr, ElementsAre(Member{1, -1}, Member{2, 70}));
-  EXPECT_EQ(proposal->leaving, 1);
+  EXPECT_EQ(proposal->removed_count, 1);
   EXPECT_EQ(proposal->partition_epoch, 20);
 
   EXPECT_EQ(high_watermark(leader, 12), 10)
@@ -152,7 +152,7 @@ TEST_F(LeaderReplicaTest, expands_isr_once_follower_reaches_high_watermark_and_e
   const auto proposal = propose(leader, 11);
   ASSERT_TRUE(proposal);
   EXPECT_THAT(proposal->isr, ElementsAre(Member{1, -1}, Member{2, 70}));
-  EXPECT_EQ(proposal->joining, 1);
+  EXPECT_EQ(proposal->added_count, 1);
   EXPECT_EQ(propose(leader, 11), std::nullopt) << "only one proposal may be in flight";
 }
 

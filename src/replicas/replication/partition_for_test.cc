@@ -31,16 +31,16 @@ void PartitionForTest::check(bool condition, const char* message, const Broker& 
 void PartitionForTest::step() {
   now_ms_ += pick(3);
   const int action = pick(20);
-  if (action < 2) return produce(any_broker());
-  if (action < 5) return send_fetch(any_broker());
-  if (action < 9) return deliver_any(fetch_requests_);
-  if (action < 12) return deliver_any(fetch_responses_);
-  if (action < 13) return apply_metadata(any_broker(), false);
+  if (action < 2) return produce(random_broker());
+  if (action < 5) return send_fetch(random_broker());
+  if (action < 9) return deliver_random(fetch_requests_);
+  if (action < 12) return deliver_random(fetch_responses_);
+  if (action < 13) return apply_metadata(random_broker(), false);
   if (action < 14) return handle_proposal();
-  if (action < 15) return deliver_any(isr_responses_);
-  if (action < 16) return flush(any_broker());
-  if (action < 17) return heartbeat(any_broker());
-  if (pick(fault_interval_) == 0) inject_fault(any_broker());
+  if (action < 15) return deliver_random(isr_responses_);
+  if (action < 16) return flush(random_broker());
+  if (action < 17) return heartbeat(random_broker());
+  if (pick(fault_interval_) == 0) inject_fault(random_broker());
 }
 
 void PartitionForTest::inject_fault(Broker& broker) {
@@ -50,9 +50,9 @@ void PartitionForTest::inject_fault(Broker& broker) {
   if (fault < 6) return controller_.elect(broker.id);
   if (fault < 7) return delete_records(broker);
   if (fault < 8) return time_out_requests(broker);
-  if (fault < 9) return (void)take_any(fetch_requests_);
-  if (fault < 10) return (void)take_any(fetch_responses_);
-  if (fault < 11) return (void)take_any(isr_responses_);
+  if (fault < 9) return (void)take_random(fetch_requests_);
+  if (fault < 10) return (void)take_random(fetch_responses_);
+  if (fault < 11) return (void)take_random(isr_responses_);
   broker.is_isolated = pick(2) == 0;
 }
 
@@ -60,8 +60,8 @@ void PartitionForTest::start(Broker& broker) {
   if (broker.is_running) return;
   broker.is_running = true;
   broker.epoch = controller_.register_broker(broker.id);
-  broker.registered_at = controller_.version();
-  broker.applied_version = broker.registered_at - 1;
+  broker.registration_version = controller_.version();
+  broker.applied_version = broker.registration_version - 1;
   log_event("broker {} starts with broker epoch {} and log end offset {}", broker.id, broker.epoch, broker.log.end());
 }
 
@@ -69,17 +69,18 @@ void PartitionForTest::stop(Broker& broker, bool is_crash) {
   if (!broker.is_running) return;
   ReplicaLog& log = broker.log;
   if (is_crash && (is_durable_ || controller_.may_lose_records(broker.id))) {
-    const Offset durable_end = is_durable_ ? log.flushed() : log.start();
-    log.truncate(log.next_batch(durable_end + pick(static_cast<int>(log.end() - durable_end) + 1)));
-    if (!is_durable_) controller_.lost_records(broker.id);
+    const Offset durable_end = is_durable_ ? log.flushed_offset() : log.start();
+    log.truncate(log.next_batch_boundary(durable_end + pick(static_cast<int>(log.end() - durable_end) + 1)));
+    if (!is_durable_) controller_.report_lost_records(broker.id);
   }
   log.truncate(log.end());  // drops a trailing empty epoch, which exists only in memory
-  log.set_high_watermark(log.next_batch(log.start() + pick(static_cast<int>(log.high_watermark() - log.start()) + 1)));
+  log.set_high_watermark(
+      log.next_batch_boundary(log.start() + pick(static_cast<int>(log.high_watermark() - log.start()) + 1)));
   broker.is_running = false;
   broker.leader_state.reset();
   broker.follower_state.reset();
   broker.leader_epoch = no_leader_epoch;
-  broker.fetch = broker.proposal = 0;
+  broker.fetch_id = broker.proposal_id = 0;
   log_event("broker {} {} at log end offset {}, high watermark {}", broker.id, is_crash ? "crashes" : "stops",
             log.end(), log.high_watermark());
 }
@@ -87,7 +88,7 @@ void PartitionForTest::stop(Broker& broker, bool is_crash) {
 void PartitionForTest::heartbeat(Broker& broker) {
   const bool is_fenced = controller_.latest().brokers[static_cast<size_t>(broker.id)].is_fenced;
   const bool is_reachable = broker.is_running && !broker.is_isolated;
-  if (is_fenced && is_reachable && broker.applied_version >= broker.registered_at) {
+  if (is_fenced && is_reachable && broker.applied_version >= broker.registration_version) {
     controller_.unfence(broker.id);
   } else if (!is_fenced && !is_reachable && pick(3) == 0) {
     controller_.fence(broker.id);
@@ -103,12 +104,12 @@ void PartitionForTest::apply_metadata(Broker& broker, bool catch_up) {
   broker.metadata = controller_.at(broker.applied_version);
   if (broker.metadata.leader_epoch == broker.leader_epoch) {
     if (broker.leader_state) broker.leader_state->update(partition_state(broker.metadata), now_ms_);
-    return advance(broker);
+    return advance_leader_state(broker);
   }
   broker.leader_epoch = broker.metadata.leader_epoch;
   broker.leader_state.reset();
   broker.follower_state.reset();
-  broker.fetch = 0;
+  broker.fetch_id = 0;
   broker.fetch_after_ms = 0;
   broker.is_awaiting_metadata = false;
   if (broker.metadata.leader == broker.id) return become_leader(broker);
@@ -136,29 +137,30 @@ void PartitionForTest::handle_proposal() {
   log_event("broker {} proposes an ISR of {} members in partition epoch {}: {}", request.from,
             request.proposal.isr.size(), request.proposal.partition_epoch, error_name(error));
   isr_responses_.push_back({request.id, request.from, error, controller_.version()});
-  check_candidates(Offset(0));
+  check_electable_replicas(Offset(0));
 }
 
 void PartitionForTest::receive(const IsrResponse& response) {
   Broker& to = broker(response.to);
-  if (to.proposal == response.id && !to.is_isolated) end_proposal(to, response.error, controller_.at(response.version));
+  if (to.proposal_id == response.id && !to.is_isolated)
+    end_proposal(to, response.error, controller_.at(response.version));
 }
 
 void PartitionForTest::end_proposal(Broker& broker, ErrorCode error, const Metadata& state) {
-  broker.proposal = 0;
+  broker.proposal_id = 0;
   if (!broker.leader_state) return;
   broker.leader_state->on_proposal_result(
-      broker.proposed,
+      broker.pending_proposal,
       {.error = error, .leader_epoch = state.leader_epoch, .partition_epoch = state.partition_epoch, .isr = state.isr});
-  advance(broker);
+  advance_leader_state(broker);
 }
 
 void PartitionForTest::time_out_requests(Broker& broker) {
-  if (broker.fetch != 0) {
-    broker.fetch = 0;
+  if (broker.fetch_id != 0) {
+    broker.fetch_id = 0;
     broker.fetch_after_ms = broker.follower_state->back_off(ErrorCode::request_timed_out, now_ms_).until_ms;
   }
-  if (broker.proposal != 0) end_proposal(broker, ErrorCode::request_timed_out, broker.metadata);
+  if (broker.proposal_id != 0) end_proposal(broker, ErrorCode::request_timed_out, broker.metadata);
 }
 
 void PartitionForTest::converge() {
@@ -174,10 +176,10 @@ void PartitionForTest::converge() {
       flush(broker);
       send_fetch(broker);
     }
-    while (!fetch_requests_.empty()) deliver_any(fetch_requests_);
-    while (!fetch_responses_.empty()) deliver_any(fetch_responses_);
+    while (!fetch_requests_.empty()) deliver_random(fetch_requests_);
+    while (!fetch_responses_.empty()) deliver_random(fetch_responses_);
     while (!isr_requests_.empty()) handle_proposal();
-    while (!isr_responses_.empty()) deliver_any(isr_responses_);
+    while (!isr_responses_.empty()) deliver_random(isr_responses_);
     for (Broker& broker : brokers_) time_out_requests(broker);
     if (round > 5 && has_converged()) return;
   }

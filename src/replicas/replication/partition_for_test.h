@@ -28,17 +28,17 @@ struct Broker : Brokers {
   bool is_isolated = false;
   bool is_running = false;
   int64_t epoch = -1;
-  size_t registered_at = 0;  // the metadata version that contains this broker's registration
+  size_t registration_version = 0;  // the metadata version that contains this broker's registration
   size_t applied_version = 0;
   Metadata metadata;
   LeaderEpoch leader_epoch = no_leader_epoch;
   std::optional<LeaderReplica> leader_state;
   std::optional<FollowerReplica> follower_state;
-  uint64_t fetch = 0;  // ID of the in-flight fetch; 0 if none
+  uint64_t fetch_id = 0;  // ID of the in-flight fetch; 0 if none
   int64_t fetch_after_ms = 0;
   bool is_awaiting_metadata = false;
-  uint64_t proposal = 0;  // ID of the in-flight proposal; 0 if none
-  IsrProposal proposed;
+  uint64_t proposal_id = 0;  // ID of the in-flight proposal; 0 if none
+  IsrProposal pending_proposal;
 };
 
 struct FetchRequest {
@@ -72,7 +72,7 @@ struct Coverage {
   int64_t committed = 0;
   int64_t truncations = 0;
   int64_t full_truncations = 0;
-  int64_t leaders = 0;
+  int64_t leader_changes = 0;
   int64_t isr_changes = 0;
 };
 
@@ -86,10 +86,10 @@ class PartitionForTest {
 
  private:
   int pick(int bound) { return static_cast<int>(random_() % static_cast<uint64_t>(bound)); }
-  Broker& any_broker() { return brokers_[static_cast<size_t>(pick(static_cast<int>(brokers_.size())))]; }
+  Broker& random_broker() { return brokers_[static_cast<size_t>(pick(static_cast<int>(brokers_.size())))]; }
   Broker& broker(int32_t id) { return brokers_[static_cast<size_t>(id)]; }
   template <class Message>
-  std::optional<Message> take_any(std::vector<Message>& messages) {
+  std::optional<Message> take_random(std::vector<Message>& messages) {
     if (messages.empty()) return std::nullopt;
     std::swap(messages[static_cast<size_t>(pick(static_cast<int>(messages.size())))], messages.back());
     Message message = std::move(messages.back());
@@ -97,8 +97,8 @@ class PartitionForTest {
     return message;
   }
   template <class Message>
-  void deliver_any(std::vector<Message>& messages) {
-    if (const auto message = take_any(messages)) receive(*message);
+  void deliver_random(std::vector<Message>& messages) {
+    if (const auto message = take_random(messages)) receive(*message);
   }
   template <class... Arguments>
   void log_event(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
@@ -127,11 +127,11 @@ class PartitionForTest {
   void flush(Broker& broker);
   void delete_records(Broker& broker);
   // Advances the high watermark and proposes an ISR change, as a leader does after every event.
-  void advance(Broker& broker);
+  void advance_leader_state(Broker& broker);
   void commit(Broker& broker, Offset to);
   void check_committed(const Broker& broker, Offset offset);
   // Checks that every electable broker has all committed records.
-  void check_candidates(Offset from);
+  void check_electable_replicas(Offset from);
   static size_t index_of(Offset offset) { return static_cast<size_t>(offset.value()); }
   [[nodiscard]] Offset committed_end() const { return Offset(static_cast<int64_t>(committed_.size())); }
 
@@ -177,8 +177,8 @@ class PartitionForTest {
   uint64_t last_id_ = 0;
   int32_t last_value_ = 0;
 
-  std::vector<Record> committed_;  // records below any leader's high watermark, indexed by offset
-  Offset deleted_{0};              // the highest log start offset set by any leader
+  std::vector<Record> committed_;   // records below any leader's high watermark, indexed by offset
+  Offset max_log_start_offset_{0};  // the highest log start offset set by any leader
   std::string failure_;
   std::string trace_;
 };

@@ -19,7 +19,7 @@ TEST(Replication, keeps_committed_records_and_converges) {
   EXPECT_GT(coverage.committed, 2 * seeds);
   EXPECT_GT(coverage.truncations, seeds / 8);
   EXPECT_GT(coverage.full_truncations, seeds / 40);
-  EXPECT_GT(coverage.leaders, 2 * seeds);
+  EXPECT_GT(coverage.leader_changes, 2 * seeds);
   EXPECT_GT(coverage.isr_changes, 2 * seeds);
 }
 

@@ -18,7 +18,7 @@ namespace {
 
 // Larger transfers run on an I/O thread: copying this much memory takes about a millisecond.
 constexpr size_t inline_limit_bytes = 4u << 20;
-constexpr int vectors_per_write = 64;
+constexpr int max_iovecs_per_write = 64;
 
 size_t total_size(std::span<const ByteView> parts) {
   size_t size = 0;
@@ -27,14 +27,14 @@ size_t total_size(std::span<const ByteView> parts) {
 }
 
 // Fills `vectors` from `parts`, skipping the first `skip` bytes. Returns the number of iovecs used.
-int gather(std::span<const ByteView> parts, size_t skip, iovec (&vectors)[vectors_per_write]) {
+int gather(std::span<const ByteView> parts, size_t skip, iovec (&vectors)[max_iovecs_per_write]) {
   int count = 0;
   for (const ByteView& part : parts) {
     if (skip >= part.size()) {
       skip -= part.size();
       continue;
     }
-    if (count == vectors_per_write) break;
+    if (count == max_iovecs_per_write) break;
     vectors[count++] = {const_cast<std::byte*>(part.data()) + skip, part.size() - skip};
     skip = 0;
   }
@@ -46,16 +46,16 @@ bool is_nowait_unsupported(int error) { return error == EOPNOTSUPP || error == E
 }  // namespace
 
 ssize_t pread_fully(int descriptor, uint64_t position, MutableByteView buffer) {
-  size_t done = 0;
-  while (done < buffer.size()) {
-    const ssize_t n =
-        pread(descriptor, buffer.data() + done, buffer.size() - done, static_cast<off_t>(position + done));
+  size_t bytes_done = 0;
+  while (bytes_done < buffer.size()) {
+    const ssize_t n = pread(descriptor, buffer.data() + bytes_done, buffer.size() - bytes_done,
+                            static_cast<off_t>(position + bytes_done));
     if (n == 0) break;
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) return -errno;
-    done += static_cast<size_t>(n);
+    bytes_done += static_cast<size_t>(n);
   }
-  return static_cast<ssize_t>(done);
+  return static_cast<ssize_t>(bytes_done);
 }
 
 DiskFile::DiskFile(std::string path, Descriptor descriptor, IoPool& pool, MountTraits& mount)
@@ -152,51 +152,52 @@ task<io_result<size_t>> DiskFile::read_uncached(uint64_t position, MutableByteVi
 }
 
 task<io_result<size_t>> DiskFile::read_at(uint64_t position, MutableByteView buffer) {
-  if (buffer.size() > inline_limit_bytes) return read_rest(position, buffer, 0);
-  size_t done = 0;
-  while (done < buffer.size()) {
-    const ssize_t n = read_cached(position + done, buffer.subspan(done));
+  if (buffer.size() > inline_limit_bytes) return read_on_io_thread(position, buffer, 0);
+  size_t bytes_done = 0;
+  while (bytes_done < buffer.size()) {
+    const ssize_t n = read_cached(position + bytes_done, buffer.subspan(bytes_done));
     if (n == 0) break;
-    if (n == -EAGAIN) return read_rest(position, buffer, done);
+    if (n == -EAGAIN) return read_on_io_thread(position, buffer, bytes_done);
     if (n < 0) return ready(io_result<size_t>(error(static_cast<int>(-n), "read")));
-    done += static_cast<size_t>(n);
+    bytes_done += static_cast<size_t>(n);
   }
-  return ready(io_result<size_t>(done));
+  return ready(io_result<size_t>(bytes_done));
 }
 
 io_result<size_t> DiskFile::read_blocking(uint64_t position, MutableByteView buffer) {
   // Read in chunks: many kernels do not preempt a system call, so a shard that wakes up on this core would otherwise
   // wait for the entire read.
   constexpr size_t chunk_bytes = 128 << 10;
-  size_t done = 0;
-  while (done < buffer.size()) {
+  size_t bytes_done = 0;
+  while (bytes_done < buffer.size()) {
     std::this_thread::yield();
-    const MutableByteView chunk = buffer.subspan(done, std::min(chunk_bytes, buffer.size() - done));
-    const ssize_t n = pread_fully(descriptor_.get(), position + done, chunk);
+    const MutableByteView chunk = buffer.subspan(bytes_done, std::min(chunk_bytes, buffer.size() - bytes_done));
+    const ssize_t n = pread_fully(descriptor_.get(), position + bytes_done, chunk);
     if (n < 0) return error(static_cast<int>(-n), "read");
-    done += static_cast<size_t>(n);
+    bytes_done += static_cast<size_t>(n);
     if (static_cast<size_t>(n) < chunk.size()) break;
   }
-  return done;
+  return bytes_done;
 }
 
-task<io_result<size_t>> DiskFile::read_rest(uint64_t position, MutableByteView buffer, size_t done) {
-  const ssize_t n = co_await on_io_thread(
-      pool_, Lane::quick, [&] { return pread_fully(descriptor_.get(), position + done, buffer.subspan(done)); });
+task<io_result<size_t>> DiskFile::read_on_io_thread(uint64_t position, MutableByteView buffer, size_t bytes_done) {
+  const ssize_t n = co_await on_io_thread(pool_, Lane::quick, [&] {
+    return pread_fully(descriptor_.get(), position + bytes_done, buffer.subspan(bytes_done));
+  });
   if (n < 0) co_return error(static_cast<int>(-n), "read");
-  co_return done + static_cast<size_t>(n);
+  co_return bytes_done + static_cast<size_t>(n);
 }
 
-int DiskFile::write_some(uint64_t position, std::span<const ByteView> parts, size_t& done, bool nowait) const {
-  iovec vectors[vectors_per_write];
+int DiskFile::write_some(uint64_t position, std::span<const ByteView> parts, size_t& bytes_done, bool nowait) const {
+  iovec vectors[max_iovecs_per_write];
   while (true) {
-    const int count = gather(parts, done, vectors);
+    const int count = gather(parts, bytes_done, vectors);
     if (count == 0) return 0;
     const ssize_t n =
-        pwritev2(descriptor_.get(), vectors, count, static_cast<off_t>(position + done), nowait ? RWF_NOWAIT : 0);
+        pwritev2(descriptor_.get(), vectors, count, static_cast<off_t>(position + bytes_done), nowait ? RWF_NOWAIT : 0);
     if (n >= 0) {
       if (n == 0) return EIO;
-      done += static_cast<size_t>(n);
+      bytes_done += static_cast<size_t>(n);
     } else if (errno != EINTR) {
       return errno;
     }
@@ -206,30 +207,31 @@ int DiskFile::write_some(uint64_t position, std::span<const ByteView> parts, siz
 // On file systems without RWF_NOWAIT support (ext4), buffered writes still run inline: they only copy into the page
 // cache, and a thread handoff costs several times as much.
 task<io_result<>> DiskFile::write_at(uint64_t position, std::span<const ByteView> parts) {
-  size_t done = 0;
-  if (total_size(parts) > inline_limit_bytes) return write_rest(position, parts, 0);
+  size_t bytes_done = 0;
+  if (total_size(parts) > inline_limit_bytes) return write_on_io_thread(position, parts, 0);
   if (mount_.write_nowait.load(std::memory_order_relaxed)) {
-    const int nowait_error = write_some(position, parts, done, true);
+    const int nowait_error = write_some(position, parts, bytes_done, true);
     if (nowait_error == 0) return ready(io_result<>{});
-    if (nowait_error == EAGAIN) return write_rest(position, parts, done);
+    if (nowait_error == EAGAIN) return write_on_io_thread(position, parts, bytes_done);
     if (!is_nowait_unsupported(nowait_error)) return ready(io_result<>(error(nowait_error, "write")));
     mount_.write_nowait = false;
   }
-  if (const int error_number = write_some(position, parts, done, false))
+  if (const int error_number = write_some(position, parts, bytes_done, false))
     return ready(io_result<>(error(error_number, "write")));
   return ready(io_result<>{});
 }
 
-task<io_result<>> DiskFile::write_rest(uint64_t position, std::span<const ByteView> parts, size_t done) {
+task<io_result<>> DiskFile::write_on_io_thread(uint64_t position, std::span<const ByteView> parts, size_t bytes_done) {
   const int error_number =
-      co_await on_io_thread(pool_, Lane::quick, [&] { return write_some(position, parts, done, false); });
+      co_await on_io_thread(pool_, Lane::quick, [&] { return write_some(position, parts, bytes_done, false); });
   if (error_number != 0) co_return error(error_number, "write");
   co_return io_result<>{};
 }
 
 io_result<> DiskFile::write_blocking(uint64_t position, ByteView bytes) {
-  size_t done = 0;
-  if (const int error_number = write_some(position, {&bytes, 1}, done, false)) return error(error_number, "write");
+  size_t bytes_done = 0;
+  if (const int error_number = write_some(position, {&bytes, 1}, bytes_done, false))
+    return error(error_number, "write");
   return {};
 }
 

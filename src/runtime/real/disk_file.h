@@ -49,10 +49,11 @@ class DiskFile final : public File {
 
  private:
   task<io_result<size_t>> read_uncached(uint64_t position, MutableByteView buffer);
-  task<io_result<size_t>> read_rest(uint64_t position, MutableByteView buffer, size_t done);
-  task<io_result<>> write_rest(uint64_t position, std::span<const ByteView> parts, size_t done);
-  // Writes `parts`, skipping the first `done` bytes, and advances `done`. Returns 0 or an errno.
-  [[nodiscard]] int write_some(uint64_t position, std::span<const ByteView> parts, size_t& done, bool nowait) const;
+  task<io_result<size_t>> read_on_io_thread(uint64_t position, MutableByteView buffer, size_t bytes_done);
+  task<io_result<>> write_on_io_thread(uint64_t position, std::span<const ByteView> parts, size_t bytes_done);
+  // Writes `parts`, skipping the first `bytes_done` bytes, and advances `bytes_done`. Returns 0 or an errno.
+  [[nodiscard]] int write_some(uint64_t position, std::span<const ByteView> parts, size_t& bytes_done,
+                               bool nowait) const;
   [[nodiscard]] std::unexpected<IoError> error(int error_number, const char* operation) const;
 
   std::string path_;

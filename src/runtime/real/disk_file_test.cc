@@ -109,7 +109,7 @@ task<FilePtr> make_cold_file(Environment& environment, std::string path, size_t 
 }
 
 // Whether the file was verifiably evicted from the page cache. False on tmpfs, or if cachestat is unavailable.
-bool can_be_cold(const DiskFile& file) { return file.cached_pages(0, 1) == 0; }
+bool is_evicted_from_cache(const DiskFile& file) { return file.cached_pages(0, 1) == 0; }
 
 TEST(DiskFile, prefetch_caches_range_up_to_eof) {
   TemporaryDirectory directory;
@@ -117,7 +117,7 @@ TEST(DiskFile, prefetch_caches_range_up_to_eof) {
     constexpr size_t size = 1 << 20;
     const FilePtr file = co_await make_cold_file(environment, directory / "a", size);
     auto& disk_file = dynamic_cast<DiskFile&>(*file);
-    if (!can_be_cold(disk_file)) co_return;
+    if (!is_evicted_from_cache(disk_file)) co_return;
     co_await disk_file.prefetch(100'000, 256 << 10);
     EXPECT_TRUE(disk_file.is_cached(100'000, 256 << 10));
     EXPECT_FALSE(disk_file.is_cached(0, size));
@@ -133,7 +133,7 @@ TEST(DiskFile, page_with_read_in_flight_is_not_cached) {
     constexpr uint64_t size = 128 * range;
     const FilePtr file = co_await make_cold_file(environment, directory / "a", size);
     const auto& disk_file = dynamic_cast<const DiskFile&>(*file);
-    if (!can_be_cold(disk_file)) co_return;
+    if (!is_evicted_from_cache(disk_file)) co_return;
     Bytes read_back(range);
     for (uint64_t position = 0; position < size; position += range) {
       EXPECT_EQ(posix_fadvise(file->native_handle(), static_cast<off_t>(position), range, POSIX_FADV_WILLNEED), 0);

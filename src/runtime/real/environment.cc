@@ -90,7 +90,7 @@ class LinuxEnvironment final : public RealEnvironment {
     MOLDAU_ASSERT(options_.shards >= 1);
     std::signal(SIGPIPE, SIG_IGN);
     if (options_.memory_limit_bytes < size_t{4} << 30) return_large_blocks_to_the_kernel();
-    if (options_.on_signal) block_stop_signals();
+    if (options_.on_signal) block_shutdown_signals();
     for (int i = 0; i < options_.shards; ++i) {
       event_shards_.push_back(std::make_unique<EventShard>(i));
       shards_.push_back(event_shards_.back().get());
@@ -110,11 +110,11 @@ class LinuxEnvironment final : public RealEnvironment {
   // Setting the clock manually marks it unsynchronized (STA_UNSYNC) until a time service clears the flag. The kernel's
   // status does not apply to a process that sees a different time than the kernel does (libfaketime).
   [[nodiscard]] bool is_clock_synchronized() const override {
-    timex report{};
-    const int state = adjtimex(&report);
-    if (state < 0 || state == TIME_ERROR || (report.status & STA_UNSYNC) != 0) return false;
+    timex clock_status{};
+    const int state = adjtimex(&clock_status);
+    if (state < 0 || state == TIME_ERROR || (clock_status.status & STA_UNSYNC) != 0) return false;
     constexpr int64_t max_skew_ms = 2000;
-    return std::abs(report.time.tv_sec * 1000 - wall_clock_ms()) < max_skew_ms;
+    return std::abs(clock_status.time.tv_sec * 1000 - wall_clock_ms()) < max_skew_ms;
   }
   [[nodiscard]] int64_t uptime_ms() const override {
     timespec now{};
@@ -150,22 +150,22 @@ class LinuxEnvironment final : public RealEnvironment {
     std::vector<std::thread> threads;
     for (int i = 1; i < options_.shards; ++i) {
       threads.emplace_back([this, i, &allowed, &shard_threads] {
-        if (options_.pin) pin_to(allowed, i);
+        if (options_.pin_threads) pin_to(allowed, i);
         shard_threads.run(static_cast<size_t>(i));
       });
     }
     // The quorum thread is not pinned: it has little work, and should not wait for a busy core while another core is
     // idle.
     threads.emplace_back([this] {
-      for (EventLoop loop(*quorum_shard_); !loop.is_stopped();) loop.run_turn();
+      for (EventLoop loop(*quorum_shard_); !loop.is_stopped();) loop.run_iteration();
     });
     const cpu_set_t original_affinity = allowed;
-    if (options_.pin) pin_to(allowed, 0);
+    if (options_.pin_threads) pin_to(allowed, 0);
     shard_threads.run(0);
     for (std::thread& thread : threads) thread.join();
     pool_.stop();
     web_.stop();
-    if (options_.pin) pthread_setaffinity_np(pthread_self(), sizeof original_affinity, &original_affinity);
+    if (options_.pin_threads) pthread_setaffinity_np(pthread_self(), sizeof original_affinity, &original_affinity);
   }
 
  private:

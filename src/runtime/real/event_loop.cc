@@ -11,11 +11,11 @@ namespace moldau::runtime::real {
 
 namespace {
 
-constexpr int64_t long_turn_us = 10'000;
+constexpr int64_t long_iteration_us = 10'000;
 constexpr int64_t warning_interval_us = 1'000'000;
-constexpr int max_rounds_per_turn = 32;
+constexpr int max_rounds_per_iteration = 32;
 constexpr int max_events_per_poll = 128;
-constexpr long epoll_pwait2_call = 441;  // syscall number on x86-64 and arm64; no wrapper before glibc 2.35
+constexpr long epoll_pwait2_syscall = 441;  // syscall number on x86-64 and arm64; no wrapper before glibc 2.35
 
 // Waits for events until deadline_us; INT64_MAX waits indefinitely, a deadline up to now_us does not wait.
 int wait_for_events(int epoll, epoll_event* events, int64_t deadline_us, int64_t now_us) {
@@ -26,7 +26,7 @@ int wait_for_events(int epoll, epoll_event* events, int64_t deadline_us, int64_t
   if (has_pwait2.load(std::memory_order_relaxed)) {
     const timespec timeout{.tv_sec = wait_us / 1'000'000, .tv_nsec = wait_us % 1'000'000 * 1000};
     const auto count =
-        static_cast<int>(syscall(epoll_pwait2_call, epoll, events, max_events_per_poll, &timeout, nullptr, 0));
+        static_cast<int>(syscall(epoll_pwait2_syscall, epoll, events, max_events_per_poll, &timeout, nullptr, 0));
     if (count >= 0 || (errno != ENOSYS && errno != EPERM)) return count;
     has_pwait2 = false;  // kernel before 5.11, or a sandbox without this call
   }
@@ -74,7 +74,7 @@ int64_t EventLoop::busy_us(int64_t now_us) const {
   return busy_us < 0 ? busy_us + now_us : busy_us;
 }
 
-void EventLoop::run_turn(int64_t deadline_us) {
+void EventLoop::run_iteration(int64_t deadline_us) {
   wait(deadline_us);
   const int64_t started_us = monotonic_us();
   const int64_t busy_before_us = busy_us_.load(std::memory_order_relaxed);
@@ -83,12 +83,12 @@ void EventLoop::run_turn(int64_t deadline_us) {
     shard->now_us_ = started_us;
     shard->run_timers();
   }
-  for (int round = 0; round < max_rounds_per_turn; ++round)
-    if (!run_round() || primary_.is_turn_over(EventShard::send_turn_us)) break;
+  for (int round = 0; round < max_rounds_per_iteration; ++round)
+    if (!run_round() || primary_.is_time_slice_expired(EventShard::send_time_slice_us)) break;
   now_us_ = monotonic_us();
   busy_us_.store(busy_before_us + now_us_ - started_us, std::memory_order_relaxed);
-  if (now_us_ - started_us >= long_turn_us) [[unlikely]]
-    report_long_turn(now_us_ - started_us);
+  if (now_us_ - started_us >= long_iteration_us) [[unlikely]]
+    report_long_iteration(now_us_ - started_us);
 }
 
 // Runs each shard's ready jobs once, and returns false if there were none. Jobs posted during a round run in the next
@@ -99,7 +99,7 @@ bool EventLoop::run_round() {
   bool did_work = false;
   for (EventShard* shard : shards_) {
     if (shard->ready_.empty()) continue;
-    shard->run_batch();
+    shard->run_ready_jobs();
     did_work = true;
   }
   return did_work;
@@ -120,12 +120,12 @@ void EventLoop::wait(int64_t deadline_us) {
   record_events(events, count);
 }
 
-void EventLoop::report_long_turn(int64_t duration_us) {
-  ++long_turns_;
+void EventLoop::report_long_iteration(int64_t duration_us) {
+  ++long_iterations_;
   if (now_us_ < next_warning_us_) return;
   next_warning_us_ = now_us_ + warning_interval_us;
   log_warning("an event loop iteration on shard {} took {} ms; {} iterations so far took over {} ms", primary_.index(),
-              duration_us / 1000, long_turns_, long_turn_us / 1000);
+              duration_us / 1000, long_iterations_, long_iteration_us / 1000);
 }
 
 }  // namespace moldau::runtime::real

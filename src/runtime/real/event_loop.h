@@ -25,7 +25,7 @@ class EventLoop {
   void detach(EventShard& shard);
 
   // Waits until there is work, but not beyond `deadline_us`, and runs one iteration.
-  void run_turn(int64_t deadline_us = INT64_MAX);
+  void run_iteration(int64_t deadline_us = INT64_MAX);
   // Whether the primary shard has been stopped and has no work left.
   [[nodiscard]] bool is_stopped() const;
   // The monotonic time at which the last iteration ended.
@@ -42,7 +42,7 @@ class EventLoop {
 
   void wait(int64_t deadline_us);
   [[nodiscard]] bool run_round();
-  void report_long_turn(int64_t duration_us);
+  void report_long_iteration(int64_t duration_us);
 
   EventShard& primary_;
   std::vector<EventShard*> shards_;  // `primary_` and the attached shards
@@ -52,7 +52,7 @@ class EventLoop {
   // time; the result is negative, so busy_us() can tell the two cases apart with one atomic load.
   std::atomic<int64_t> busy_us_{0};
   int64_t next_warning_us_ = 0;
-  uint64_t long_turns_ = 0;
+  uint64_t long_iterations_ = 0;
 };
 
 }  // namespace moldau::runtime::real

@@ -15,12 +15,12 @@ int64_t monotonic_us() {
 EventShard::EventShard(int index)
     : Shard(index),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
-      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      wakeup_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       now_us_(monotonic_us()) {
-  MOLDAU_ASSERT_MSG(epoll_.valid() && wake_.valid(), "cannot create an epoll or eventfd descriptor");
+  MOLDAU_ASSERT_MSG(epoll_.valid() && wakeup_fd_.valid(), "cannot create an epoll or eventfd descriptor");
   // Each write to the eventfd triggers a new edge, so its counter never needs to be read.
   epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
-  MOLDAU_ASSERT(epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) == 0);
+  MOLDAU_ASSERT(epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wakeup_fd_.get(), &event) == 0);
 }
 
 int64_t EventShard::read_clock_us() const { return monotonic_us(); }
@@ -39,7 +39,7 @@ void EventShard::post(Job job) {
   // `asleep_`. At least one side sees the other's write, so no wakeup is lost.
   if (asleep_.load(std::memory_order_seq_cst) && asleep_.exchange(false)) {
     const uint64_t one = 1;
-    [[maybe_unused]] const ssize_t written = ::write(wake_.get(), &one, sizeof one);
+    [[maybe_unused]] const ssize_t written = ::write(wakeup_fd_.get(), &one, sizeof one);
   }
 }
 
@@ -78,7 +78,7 @@ void EventShard::run_timers() {
   set_current(nullptr);
 }
 
-void EventShard::run_batch() {
+void EventShard::run_ready_jobs() {
   set_current(this);
   running_.swap(ready_);
   for (Ready& item : running_) {

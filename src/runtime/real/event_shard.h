@@ -50,11 +50,13 @@ class EventShard final : public Shard {
   void unwatch(int descriptor);
 
   // Whether the current event loop iteration has used up its time slice.
-  [[nodiscard]] bool is_turn_over(int64_t slice_us = turn_us) const { return read_clock_us() - now_us_ >= slice_us; }
-  static constexpr int64_t turn_us = 1000;
+  [[nodiscard]] bool is_time_slice_expired(int64_t slice_us = time_slice_us) const {
+    return read_clock_us() - now_us_ >= slice_us;
+  }
+  static constexpr int64_t time_slice_us = 1000;
   // A shorter time slice that bounds both long sends, which would otherwise continue as long as the peer keeps reading,
   // and the interval between epoll calls. A new event waits at most slightly longer than this.
-  static constexpr int64_t send_turn_us = 100;
+  static constexpr int64_t send_time_slice_us = 100;
 
   // A scratch buffer shared by all tasks on the shard. Never use it across a suspension point.
   static constexpr size_t scratch_size_bytes = 256 * 1024;
@@ -70,10 +72,10 @@ class EventShard final : public Shard {
 
   void drain_posted();
   void run_timers();
-  void run_batch();
+  void run_ready_jobs();
 
   Descriptor epoll_;
-  Descriptor wake_;
+  Descriptor wakeup_fd_;
   int64_t now_us_;
   bool stopping_ = false;
   TimerHeap timers_;

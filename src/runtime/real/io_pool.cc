@@ -39,16 +39,16 @@ void IoPool::submit(Work& work, Lane lane) {
     MOLDAU_ASSERT_MSG(!stopping_, "work submitted to the I/O threads after the main task ended");
     lanes_[static_cast<size_t>(lane)].push(work);
     if (std::ssize(threads_) < target_thread_count()) threads_.emplace_back([this] { worker_loop(); });
-    if (idle_ == 0) return;
+    if (idle_threads_ == 0) return;
   }
-  ready_.notify_one();  // after unlocking, so that the woken thread does not block on the mutex
+  work_available_.notify_one();  // after unlocking, so that the woken thread does not block on the mutex
 }
 
 void IoPool::stop() {
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
-    ready_.notify_all();
+    work_available_.notify_all();
   }
   for (std::thread& thread : threads_) thread.join();
   threads_.clear();
@@ -67,13 +67,13 @@ void IoPool::worker_loop() {
       lock.lock();
       --lane->running;
       // This thread may switch to a higher-priority lane, so wake another thread to fill the freed slot.
-      if (lane->queued > 0 && idle_ > 0) ready_.notify_one();
+      if (lane->queued > 0 && idle_threads_ > 0) work_available_.notify_one();
     } else if (stopping_) {
       return;  // the busy threads will drain their lanes
     } else {
-      ++idle_;
-      ready_.wait(lock);
-      --idle_;
+      ++idle_threads_;
+      work_available_.wait(lock);
+      --idle_threads_;
     }
   }
 }

@@ -51,9 +51,9 @@ class IoPool {
 
   const int max_threads_;
   std::mutex mutex_;
-  std::condition_variable ready_;
+  std::condition_variable work_available_;
   std::array<Queue, 3> lanes_;  // indexed by Lane, in priority order
-  int idle_ = 0;
+  int idle_threads_ = 0;
   bool stopping_ = false;
   std::vector<std::thread> threads_;
 };

@@ -56,10 +56,10 @@ AlarmLevel MemoryAlarm::level() {
   AlarmLevel level = level_of(resident);
   if (level != AlarmLevel::none) {
     // Spend at most 5% of one thread's time measuring the heap, unless the resident size is growing quickly.
-    const bool has_grown = resident - std::min(resident, measured_at_resident_bytes_) > thresholds_bytes_[0] / 32;
+    const bool has_grown = resident - std::min(resident, last_resident_bytes_) > thresholds_bytes_[0] / 32;
     if (start_us < next_measurement_us_ && !has_grown) return level_;
     level = std::min(level, level_of(used_bytes(resident, thresholds_bytes_[0] / 4)));
-    measured_at_resident_bytes_ = resident_bytes();
+    last_resident_bytes_ = resident_bytes();
     next_measurement_us_ = start_us + std::min<int64_t>((monotonic_us() - start_us) * 20, 5'000'000);
   }
   if (level_.exchange(level) == level) return level;
@@ -67,7 +67,7 @@ AlarmLevel MemoryAlarm::level() {
     log_warning("memory alarm cleared");
   else
     log_error("memory alarm at level {}: the heap exceeds {} MiB; rejecting {}", std::to_underlying(level),
-              thresholds_bytes_[std::to_underlying(level) - 1] >> 20, rejected_at(level));
+              thresholds_bytes_[std::to_underlying(level) - 1] >> 20, describe_rejected_operations(level));
   return level;
 }
 

@@ -29,7 +29,7 @@ class MemoryAlarm {
   std::atomic<AlarmLevel> level_{AlarmLevel::none};
   std::mutex mutex_;  // guards the following
   int64_t next_measurement_us_ = 0;
-  size_t measured_at_resident_bytes_ = 0;
+  size_t last_resident_bytes_ = 0;
 };
 
 }  // namespace moldau::runtime::real

@@ -55,9 +55,10 @@ ResourceLimits read_cgroup_limits(const std::string& root) {
       // A container may see only its own part of the hierarchy.
       std::filesystem::path group = root + mount_point;
       apply_cgroup(group, limits);
-      for (const auto& step : std::filesystem::path(own_cgroup(root, controller)).lexically_relative(mounted_group)) {
-        if (step == "..") break;
-        apply_cgroup(group /= step, limits);
+      for (const auto& component :
+           std::filesystem::path(own_cgroup(root, controller)).lexically_relative(mounted_group)) {
+        if (component == "..") break;
+        apply_cgroup(group /= component, limits);
       }
     }
   }

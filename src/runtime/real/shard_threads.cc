@@ -57,7 +57,7 @@ void ShardThreads::run(size_t index) {
     while (version != version_) version = apply_assignment(index);
     if (loop.is_stopped()) return;
     const int64_t merge_us = index == 0 ? next_merge_us_.load() : INT64_MAX;
-    loop.run_turn(merge_us);
+    loop.run_iteration(merge_us);
     const int64_t now_us = loop.now_us();
     if (now_us - recent.since_us >= overload_interval_us && recent.sample(loop, now_us) > overload_threshold)
       evict_attached_shards(index);

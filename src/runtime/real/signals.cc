@@ -15,7 +15,7 @@ bool is_ignored(int signal) {
   return current.sa_handler == SIG_IGN;
 }
 
-sigset_t stop_signals() {
+sigset_t shutdown_signals() {
   sigset_t set;
   sigemptyset(&set);
   for (const int signal : {SIGTERM, SIGINT, SIGHUP})
@@ -25,14 +25,14 @@ sigset_t stop_signals() {
 
 }  // namespace
 
-void block_stop_signals() {
-  const sigset_t set = stop_signals();
+void block_shutdown_signals() {
+  const sigset_t set = shutdown_signals();
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
 }
 
 SignalWatch::SignalWatch(EventShard& shard, std::function<void(int signal)> on_signal)
     : shard_(shard), on_signal_(std::move(on_signal)) {
-  const sigset_t set = stop_signals();
+  const sigset_t set = shutdown_signals();
   descriptor_ = Descriptor(signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC));
   MOLDAU_ASSERT_MSG(descriptor_.valid() && shard.watch(descriptor_.get(), EPOLLIN, *this),
                     "cannot create or register a signalfd");

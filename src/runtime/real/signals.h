@@ -10,7 +10,7 @@
 namespace moldau::runtime::real {
 
 // Blocks the shutdown signals in the calling thread and in all threads that it starts later.
-void block_stop_signals();
+void block_shutdown_signals();
 
 class SignalWatch final : private Pollable {
  public:

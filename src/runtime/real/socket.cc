@@ -20,10 +20,10 @@ namespace {
 constexpr uint64_t min_sendfile_bytes = 32 * 1024;
 // Limit for one sendfile call, so that a fast reader does not occupy the shard for a whole megabyte.
 constexpr uint64_t max_sendfile_bytes = 256 * 1024;
-constexpr size_t vectors_per_send = 64;
+constexpr size_t max_iovecs_per_send = 64;
 
-bool is_range(const OutputPart& part) { return part.file != nullptr; }
-uint64_t size_of(const OutputPart& part) { return is_range(part) ? part.file_size_bytes : part.bytes.size(); }
+bool is_file_range(const OutputPart& part) { return part.file != nullptr; }
+uint64_t size_of(const OutputPart& part) { return is_file_range(part) ? part.file_size_bytes : part.bytes.size(); }
 DiskFile& disk_file(const OutputPart& part) { return static_cast<DiskFile&>(*part.file); }
 
 }  // namespace
@@ -37,9 +37,9 @@ void Socket::Cursor::skip_empty() {
 
 void Socket::Cursor::advance(uint64_t sent_bytes) {
   while (sent_bytes > 0) {
-    const uint64_t step = std::min(sent_bytes, size_of(parts[part]) - offset);
-    offset += step;
-    sent_bytes -= step;
+    const uint64_t part_bytes = std::min(sent_bytes, size_of(parts[part]) - offset);
+    offset += part_bytes;
+    sent_bytes -= part_bytes;
     skip_empty();
   }
 }
@@ -107,7 +107,7 @@ ssize_t Socket::receive(MutableByteView buffer) {
 task<io_result<size_t>> Socket::read(MutableByteView buffer) {
   MOLDAU_ASSERT_MSG(!buffer.empty(), "a read into an empty buffer could not report the end of the stream");
   if (closed_) return ready(io_result<size_t>(error(ECANCELED, "read from")));
-  if (readable_ && !shard_.is_turn_over()) {
+  if (readable_ && !shard_.is_time_slice_expired()) {
     const ssize_t n = receive(buffer);
     if (n >= 0) return ready(io_result<size_t>(static_cast<size_t>(n)));
     if (n != -EAGAIN) return ready(io_result<size_t>(error(static_cast<int>(-n), "read from")));
@@ -132,21 +132,22 @@ task<io_result<>> Socket::write(std::span<const OutputPart> parts) {
   Cursor cursor{.parts = parts};
   cursor.skip_empty();
   while (!cursor.done()) {
-    const Step step = send_some(cursor);
-    if (step == Step::failed) return ready(io_result<>(error(error_, "write to")));
+    const SendResult send_result = send_some(cursor);
+    if (send_result == SendResult::failed) return ready(io_result<>(error(error_, "write to")));
     if (cursor.done()) break;
-    if (step != Step::sent || shard_.is_turn_over(EventShard::send_turn_us)) return write_slow(cursor, step);
+    if (send_result != SendResult::sent || shard_.is_time_slice_expired(EventShard::send_time_slice_us))
+      return write_slow(cursor, send_result);
   }
   return ready(io_result<>{});
 }
 
-task<io_result<>> Socket::write_slow(Cursor cursor, Step step) {
+task<io_result<>> Socket::write_slow(Cursor cursor, SendResult send_result) {
   while (!cursor.done()) {
-    if (step == Step::sent) {
-      if (shard_.is_turn_over(EventShard::send_turn_us)) co_await yield();
-    } else if (step == Step::full) {
+    if (send_result == SendResult::sent) {
+      if (shard_.is_time_slice_expired(EventShard::send_time_slice_us)) co_await yield();
+    } else if (send_result == SendResult::buffer_full) {
       if (!writable_) co_await wait(writer_);
-    } else if (step == Step::cold) {
+    } else if (send_result == SendResult::not_cached) {
       // The range is not in the page cache. Prefetch it on an I/O thread, so that only this connection waits for the
       // disk, not the whole shard.
       const OutputPart& part = cursor.parts[cursor.part];
@@ -155,29 +156,29 @@ task<io_result<>> Socket::write_slow(Cursor cursor, Step step) {
       cursor.may_block = true;
     }
     if (closed_) co_return error(ECANCELED, "write to");
-    step = send_some(cursor);
-    if (step == Step::failed) co_return error(error_, "write to");
+    send_result = send_some(cursor);
+    if (send_result == SendResult::failed) co_return error(error_, "write to");
   }
   co_return io_result<>{};
 }
 
-Socket::Step Socket::send_failed(int error_number) {
+Socket::SendResult Socket::send_failed(int error_number) {
   if (error_number == EAGAIN) {
     writable_ = false;
-    return Step::full;
+    return SendResult::buffer_full;
   }
   error_ = error_number;
-  return Step::failed;
+  return SendResult::failed;
 }
 
-Socket::Step Socket::send_some(Cursor& cursor) {
+Socket::SendResult Socket::send_some(Cursor& cursor) {
   const OutputPart& part = cursor.parts[cursor.part];
-  return is_range(part) && part.file_size_bytes >= min_sendfile_bytes ? send_range(cursor) : send_gathered(cursor);
+  return is_file_range(part) && part.file_size_bytes >= min_sendfile_bytes ? send_range(cursor) : send_gathered(cursor);
 }
 
 // Sends in-memory parts and small file ranges, from the cursor up to the next large file range, in one system call.
-Socket::Step Socket::send_gathered(Cursor& cursor) {
-  [[clang::uninitialized]] iovec vectors[vectors_per_send];
+Socket::SendResult Socket::send_gathered(Cursor& cursor) {
+  [[clang::uninitialized]] iovec vectors[max_iovecs_per_send];
   size_t count = 0;
   uint64_t offset = cursor.offset;
   MutableByteView scratch;
@@ -186,11 +187,11 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
     const OutputPart& part = cursor.parts[i];
     const uint64_t size = size_of(part) - offset;
     if (size == 0) continue;
-    if (count == vectors_per_send || (is_range(part) && part.file_size_bytes >= min_sendfile_bytes)) {
+    if (count == max_iovecs_per_send || (is_file_range(part) && part.file_size_bytes >= min_sendfile_bytes)) {
       flags |= MSG_MORE;
       break;
     }
-    if (!is_range(part)) {
+    if (!is_file_range(part)) {
       vectors[count++] = {const_cast<std::byte*>(part.bytes.data()) + offset, size};
       continue;
     }
@@ -213,7 +214,7 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
       flags |= MSG_MORE;
       break;
     }
-    if (!cursor.may_block) return Step::cold;
+    if (!cursor.may_block) return SendResult::not_cached;
     return send_failed(n < 0 ? static_cast<int>(-n) : EPROTO);
   }
   msghdr message{};
@@ -227,14 +228,15 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
   if (sent < 0) return send_failed(errno);
   cursor.advance(static_cast<uint64_t>(sent));
   cursor.may_block = false;
-  return Step::sent;
+  return SendResult::sent;
 }
 
-Socket::Step Socket::send_range(Cursor& cursor) {
+Socket::SendResult Socket::send_range(Cursor& cursor) {
   const OutputPart& part = cursor.parts[cursor.part];
   const uint64_t size = std::min(part.file_size_bytes - cursor.offset, max_sendfile_bytes);
   off_t position = static_cast<off_t>(part.file_position + cursor.offset);
-  if (!cursor.may_block && !disk_file(part).is_cached(static_cast<uint64_t>(position), size)) return Step::cold;
+  if (!cursor.may_block && !disk_file(part).is_cached(static_cast<uint64_t>(position), size))
+    return SendResult::not_cached;
   ssize_t sent = 0;
   do sent = sendfile(descriptor_.get(), part.file->native_handle(), &position, size);
   while (sent < 0 && errno == EINTR);
@@ -242,7 +244,7 @@ Socket::Step Socket::send_range(Cursor& cursor) {
   if (sent == 0) return send_failed(EPROTO);  // the file ends inside the range
   cursor.advance(static_cast<uint64_t>(sent));
   cursor.may_block = false;
-  return Step::sent;
+  return SendResult::sent;
 }
 
 }  // namespace moldau::runtime::real

@@ -33,18 +33,18 @@ class Socket final : public Connection, private Pollable {
     void skip_empty();
     void advance(uint64_t sent_bytes);
   };
-  enum class Step : uint8_t { sent, full, cold, failed };
+  enum class SendResult : uint8_t { sent, buffer_full, not_cached, failed };
 
   Socket(EventShard& shard, Descriptor descriptor, Address peer);
   void on_events(uint32_t events) override;
   // Calls recv. Returns the number of bytes or a negative errno.
   ssize_t receive(MutableByteView buffer);
   task<io_result<size_t>> read_slow(MutableByteView buffer);
-  task<io_result<>> write_slow(Cursor cursor, Step step);
-  Step send_some(Cursor& cursor);
-  Step send_gathered(Cursor& cursor);
-  Step send_range(Cursor& cursor);
-  Step send_failed(int error_number);
+  task<io_result<>> write_slow(Cursor cursor, SendResult send_result);
+  SendResult send_some(Cursor& cursor);
+  SendResult send_gathered(Cursor& cursor);
+  SendResult send_range(Cursor& cursor);
+  SendResult send_failed(int error_number);
   [[nodiscard]] std::unexpected<IoError> error(int error_number, const char* operation) const;
 
   auto wait(std::coroutine_handle<>& waiter) {

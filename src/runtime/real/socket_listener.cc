@@ -16,19 +16,19 @@ namespace {
 // How long to stop accepting when the process has run out of file descriptors.
 constexpr int64_t accept_backoff_us = 100'000;
 // The maximum number of connections accepted per event loop iteration, so that a burst does not monopolize the shard.
-constexpr int max_accepts_per_turn = 64;
+constexpr int max_accepts_per_iteration = 64;
 
 // Shared with all shards, because the listener may be closed while accepted connections are still being dispatched to
 // those shards.
 struct SharedListenerState {
-  Network::Serve serve;
+  Network::ConnectionHandler serve;
   std::atomic<bool> closed{false};
 };
 
 class SocketListener final : public Listener, private Pollable {
  public:
   SocketListener(EventShard& shard, const std::vector<std::unique_ptr<EventShard>>& shards, Descriptor descriptor,
-                 Network::Serve serve, Admission* admission)
+                 Network::ConnectionHandler serve, Admission* admission)
       : shard_(shard),
         shards_(shards),
         admission_(admission),
@@ -67,7 +67,7 @@ class SocketListener final : public Listener, private Pollable {
   }
 
   void accept_some() {
-    for (int i = 0; i < max_accepts_per_turn; ++i) {
+    for (int i = 0; i < max_accepts_per_iteration; ++i) {
       if (const int64_t wait_us = admission_ == nullptr ? 0 : admission_->wait_us(); wait_us > 0) {
         if (wait_us != Admission::until_notified) schedule_accept(wait_us);
         return;
@@ -124,7 +124,7 @@ class SocketListener final : public Listener, private Pollable {
 
 // Binds and listens. Returns the descriptor or a negative errno. Accepted connections inherit the buffer sizes; setting
 // the receive buffer later would not affect the window that the handshake negotiates.
-int open_listening(const SocketAddress& address, bool dual_stack, const ListenOptions& options) {
+int open_listen_socket(const SocketAddress& address, bool dual_stack, const ListenOptions& options) {
   Descriptor descriptor(socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!descriptor.valid()) return -errno;
   const int yes = 1;
@@ -144,23 +144,23 @@ int open_listening(const SocketAddress& address, bool dual_stack, const ListenOp
 
 // Listens on all interfaces: one socket for IPv6 and IPv4, or IPv4 alone if the machine has no IPv6.
 int open_on_all_interfaces(uint16_t port, const ListenOptions& options) {
-  const int fd = open_listening(*parse_literal({"::", port}), true, options);
-  return fd >= 0 || fd == -EADDRINUSE ? fd : open_listening(*parse_literal({"0.0.0.0", port}), false, options);
+  const int fd = open_listen_socket(*parse_literal({"::", port}), true, options);
+  return fd >= 0 || fd == -EADDRINUSE ? fd : open_listen_socket(*parse_literal({"0.0.0.0", port}), false, options);
 }
 
 }  // namespace
 
-io_result<std::unique_ptr<Listener>> SocketNetwork::listen(const Address& address, Serve serve,
+io_result<std::unique_ptr<Listener>> SocketNetwork::listen(const Address& address, ConnectionHandler serve,
                                                            const ListenOptions& options) {
   auto& shard = static_cast<EventShard&>(Shard::current());
   int fd = -EADDRNOTAVAIL;
   if (address.host.empty()) {
     fd = open_on_all_interfaces(address.port, options);
   } else if (const auto literal = parse_literal(address)) {
-    fd = open_listening(*literal, false, options);
+    fd = open_listen_socket(*literal, false, options);
   } else {
     MOLDAU_TRY(const std::vector<SocketAddress> addresses, resolve_address(address));
-    for (size_t i = 0; i < addresses.size() && fd < 0; ++i) fd = open_listening(addresses[i], false, options);
+    for (size_t i = 0; i < addresses.size() && fd < 0; ++i) fd = open_listen_socket(addresses[i], false, options);
   }
   if (fd < 0) return fail(IoError{-fd, "listen on", address.to_string()});
   auto listener = std::make_unique<SocketListener>(shard, shards_, Descriptor(fd), std::move(serve), options.admission);

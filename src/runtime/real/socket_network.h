@@ -16,7 +16,7 @@ class SocketNetwork final : public Network {
   SocketNetwork(const std::vector<std::unique_ptr<EventShard>>& shards, IoPool& pool) : shards_(shards), pool_(pool) {}
 
   // Accepts connections on the calling shard.
-  io_result<std::unique_ptr<Listener>> listen(const Address& address, Serve serve,
+  io_result<std::unique_ptr<Listener>> listen(const Address& address, ConnectionHandler serve,
                                               const ListenOptions& options) override;
   task<io_result<std::unique_ptr<Connection>>> connect(Address address, int64_t timeout_ms) override;
   task<io_result<std::vector<std::string>>> resolve_host(std::string host) override;

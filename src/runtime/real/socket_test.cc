@@ -40,15 +40,15 @@ struct TestListener {
   }
 };
 
-struct Pair {
+struct ConnectionPair {
   ConnectionPtr client;
   ConnectionPtr server;
 };
-task<Pair> connect_pair(Environment& environment) {
+task<ConnectionPair> connect_pair(Environment& environment) {
   TestListener accepted(environment);
   auto client = co_await environment.network().connect(accepted.listener->address(), 5000);
   EXPECT_TRUE(client);
-  co_return Pair{std::move(*client), co_await accepted.next()};
+  co_return ConnectionPair{std::move(*client), co_await accepted.next()};
 }
 
 task<std::string> read_exactly(Connection& connection, size_t size) {
@@ -76,7 +76,7 @@ std::string pattern(size_t size) {
 
 TEST(Socket, transfers_bytes_both_ways_and_reports_eof) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    Pair pair = co_await connect_pair(environment);
+    ConnectionPair pair = co_await connect_pair(environment);
     EXPECT_EQ(pair.client->peer(), pair.server->local());
     EXPECT_EQ(pair.client->local(), pair.server->peer());
     io_result<> outcome;
@@ -92,7 +92,7 @@ TEST(Socket, transfers_bytes_both_ways_and_reports_eof) {
 
 TEST(Socket, a_write_larger_than_the_buffers_waits_for_the_reader) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    Pair pair = co_await connect_pair(environment);
+    ConnectionPair pair = co_await connect_pair(environment);
     const std::string large = pattern(20u << 20);
     io_result<> outcome = fail(IoError{});
     Scope scope;
@@ -111,7 +111,7 @@ TEST(Socket, sends_bytes_and_file_ranges_small_and_large_in_order) {
     const std::string contents = pattern(3u << 20);
     const ByteView file_parts[] = {as_bytes(contents)};
     EXPECT_TRUE(co_await file->write_at(0, file_parts));
-    Pair pair = co_await connect_pair(environment);
+    ConnectionPair pair = co_await connect_pair(environment);
     const std::vector<OutputPart> parts = {{.bytes = as_bytes("head")},
                                            {.file = file, .file_position = 10, .file_size_bytes = 1000},
                                            {.bytes = {}},
@@ -149,7 +149,7 @@ TEST(Socket, a_file_shorter_than_its_range_is_an_error) {
     const ByteView file_parts[] = {as_bytes(contents)};
     EXPECT_TRUE(co_await file->write_at(0, file_parts));
     for (const uint64_t range_bytes : {60'000, 10'000}) {
-      Pair pair = co_await connect_pair(environment);
+      ConnectionPair pair = co_await connect_pair(environment);
       const OutputPart parts[] = {{.file = file, .file_position = 45'000, .file_size_bytes = range_bytes}};
       EXPECT_EQ((co_await pair.server->write(parts)).error().error_number, EPROTO);
     }
@@ -158,7 +158,7 @@ TEST(Socket, a_file_shorter_than_its_range_is_an_error) {
 
 TEST(Socket, closing_cancels_pending_operations) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    Pair pair = co_await connect_pair(environment);
+    ConnectionPair pair = co_await connect_pair(environment);
     int error_number = 0;
     auto wait_for_byte = [](Connection& connection, int& error) -> task<void> {
       std::byte single_byte[1];
@@ -177,7 +177,7 @@ TEST(Socket, closing_cancels_pending_operations) {
 
 TEST(Socket, writing_to_a_closed_peer_fails_without_sigpipe) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    Pair pair = co_await connect_pair(environment);
+    ConnectionPair pair = co_await connect_pair(environment);
     pair.client.reset();
     io_result<> outcome;
     for (int i = 0; i < 100 && outcome; ++i) {
@@ -338,7 +338,7 @@ task<void> write_and_close(Connection& connection, std::string text) {
 
 TEST(Socket, a_reader_that_always_has_data_lets_other_tasks_run) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    Pair pair = co_await connect_pair(environment);
+    ConnectionPair pair = co_await connect_pair(environment);
     const std::string text = pattern(200'000);
     Scope scope;
     scope.spawn(write_and_close(*pair.client, text));
@@ -418,9 +418,9 @@ TEST(SocketNetwork, new_connections_wait_while_no_descriptor_is_free) {
     std::vector<Descriptor> fillers;
     do fillers.emplace_back(open("/dev/null", O_RDONLY));
     while (fillers.back().get() + 1 < highest_descriptor());
-    rlimit tight = before;
-    tight.rlim_cur = static_cast<rlim_t>(fillers.back().get()) + 2;
-    setrlimit(RLIMIT_NOFILE, &tight);
+    rlimit low_limit = before;
+    low_limit.rlim_cur = static_cast<rlim_t>(fillers.back().get()) + 2;
+    setrlimit(RLIMIT_NOFILE, &low_limit);
     auto client = co_await environment.network().connect(accepted.listener->address(), 5000);
     if (!client) {
       setrlimit(RLIMIT_NOFILE, &before);

@@ -13,7 +13,7 @@ constexpr int64_t epoch_ms = 1'767'225'600'000;  // 2026-01-01: the initial wall
 
 SimulatedShard& current_shard() { return static_cast<SimulatedShard&>(Shard::current()); }
 
-void SimulatedShard::run_turn() {
+void SimulatedShard::run_iteration() {
   set_current(this);
   frames_.enter();
   now_us_ = world_.now_us();
@@ -44,16 +44,16 @@ SimulatedEnvironment::SimulatedEnvironment(World& world, Node& node, uint64_t in
 
 SimulatedEnvironment::~SimulatedEnvironment() = default;
 
-int64_t SimulatedEnvironment::uptime_ms() const { return (world_.now_us() - node_.powered_since_us()) / 1000; }
+int64_t SimulatedEnvironment::uptime_ms() const { return (world_.now_us() - node_.powered_on_at_us()) / 1000; }
 
-std::string SimulatedEnvironment::boot_id() const { return fmt::format("{}-{}", node_.host, node_.powered_since_us()); }
+std::string SimulatedEnvironment::boot_id() const { return fmt::format("{}-{}", node_.host, node_.powered_on_at_us()); }
 
 int64_t SimulatedEnvironment::wall_clock_ms() const {
   return epoch_ms + world_.now_us() / 1000 + node_.clock_offset_ms;
 }
 
 task<void> SimulatedEnvironment::run_off_shard(Job work) {
-  world_.off_shard ? world_.off_shard(work) : work();
+  world_.off_shard_hook ? world_.off_shard_hook(work) : work();
   if (world_.off_shard_ms > 0) co_await sleep_ms(world_.off_shard_ms);
 }
 

@@ -21,7 +21,9 @@ class SimulatedShard final : public Shard {
   void post(Job job) override { ready_.push_back({nullptr, std::move(job)}); }
   void resume_soon(std::coroutine_handle<> coroutine) override { ready_.push_back({coroutine, {}}); }
   [[nodiscard]] int64_t now_us() const override { return now_us_; }
-  [[nodiscard]] int64_t read_clock_us() const override { return now_us_ + (world_.turn_us ? world_.turn_us() : 0); }
+  [[nodiscard]] int64_t read_clock_us() const override {
+    return now_us_ + (world_.iteration_elapsed_us ? world_.iteration_elapsed_us() : 0);
+  }
   TimerId call_at(int64_t deadline_us, Job job) override { return timers_.add(deadline_us, std::move(job)); }
   void cancel(TimerId timer) override { timers_.cancel(timer); }
 
@@ -29,7 +31,7 @@ class SimulatedShard final : public Shard {
   // The earliest timer deadline, or INT64_MAX if there is no timer.
   [[nodiscard]] int64_t next_deadline_us() const { return timers_.next_deadline_us(); }
   // Runs due timers and ready work.
-  void run_turn();
+  void run_iteration();
 
  private:
   struct Ready {

@@ -56,7 +56,7 @@ class SimulatedLock final : public FileLock {
 task<io_result<FilePtr>> SimulatedFiles::open(std::string path, OpenMode mode) {
   InodePtr inode;
   Node& node = environment_.node();
-  if (environment_.world().random().chance(node.disk_faults.no_descriptor)) {
+  if (environment_.world().random().chance(node.disk_faults.emfile_error)) {
     environment_.world().trace("open", path, static_cast<uint64_t>(mode), EMFILE);
     return maybe_delay(environment_, failed<FilePtr>(EMFILE, "open", path));
   }
@@ -89,7 +89,7 @@ task<io_result<>> SimulatedFiles::create_directories(std::string path) {
 task<io_result<>> SimulatedFiles::sync_directory(std::string path) {
   // The sync takes effect only after the delay, so that a crash can interrupt it.
   co_await suspend_for_us(choose_delay(environment_) + 1);
-  if (environment_.world().random().chance(environment_.node().disk_faults.no_descriptor))
+  if (environment_.world().random().chance(environment_.node().disk_faults.emfile_error))
     co_return failed(EMFILE, "open", path);
   const int error = environment_.node().disk.sync_directory(path);
   environment_.world().trace("sync directory", path, static_cast<uint64_t>(error));

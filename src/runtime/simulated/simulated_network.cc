@@ -48,7 +48,7 @@ class SimulatedListener final : public Listener {
   std::shared_ptr<ListenerState> state_;
 };
 
-auto wait_in(std::coroutine_handle<>& slot) {
+auto suspend_into(std::coroutine_handle<>& slot) {
   struct Awaiter {
     std::coroutine_handle<>& slot;
     [[nodiscard]] bool await_ready() const { return false; }
@@ -87,7 +87,7 @@ Address SimulatedNetwork::resolve(Address address) const {
   return address;
 }
 
-io_result<std::unique_ptr<Listener>> SimulatedNetwork::listen(const Address& address, Serve serve,
+io_result<std::unique_ptr<Listener>> SimulatedNetwork::listen(const Address& address, ConnectionHandler serve,
                                                               const ListenOptions& options) {
   auto state = std::make_shared<ListenerState>();
   state->address = resolve(address);
@@ -145,7 +145,7 @@ std::unexpected<IoError> SimulatedConnection::error(int error_number, const char
   return fail(IoError{error_number, operation, local_side().peer.to_string()});
 }
 
-int SimulatedConnection::state() const { return local_side().closed ? ECANCELED : local_side().error; }
+int SimulatedConnection::pending_error() const { return local_side().closed ? ECANCELED : local_side().error; }
 
 uint64_t SimulatedConnection::free_window_bytes() const {
   const uint64_t used = remote_side().in_flight_bytes + remote_side().unread_bytes();
@@ -173,7 +173,7 @@ task<io_result<size_t>> SimulatedConnection::read(MutableByteView buffer) {
     }
     if (side.error != 0) co_return error(side.error, "read from");
     if (side.eof) co_return size_t{0};
-    co_await wait_in(side.reader);
+    co_await suspend_into(side.reader);
   }
 }
 
@@ -194,11 +194,11 @@ task<io_result<>> SimulatedConnection::write(std::span<const OutputPart> parts) 
   for (const OutputPart& part : parts) {
     const uint64_t size = part.file != nullptr ? part.file_size_bytes : part.bytes.size();
     for (uint64_t offset = 0; offset < size;) {
-      if (const int error_number = state()) co_return error(error_number, "write to");
+      if (const int error_number = pending_error()) co_return error(error_number, "write to");
       if (local_side().eof && world.random().chance(0.5)) co_return error(EPIPE, "write to");
       const uint64_t available = free_window_bytes();
       if (available == 0) {
-        co_await wait_in(local_side().writer);
+        co_await suspend_into(local_side().writer);
         continue;
       }
       Bytes segment(std::min({available, size - offset, 1 + world.random().below(max_segment_bytes)}));
@@ -209,10 +209,10 @@ task<io_result<>> SimulatedConnection::write(std::span<const OutputPart> parts) 
       world.wire().send(link_, side_, std::move(segment));
     }
   }
-  if (const int error_number = state()) co_return error(error_number, "write to");
+  if (const int error_number = pending_error()) co_return error(error_number, "write to");
   if (world.random().chance(0.2)) {
     co_await suspend_for_us(world.wire().choose_latency());
-    if (const int error_number = state()) co_return error(error_number, "write to");
+    if (const int error_number = pending_error()) co_return error(error_number, "write to");
   }
   co_return io_result<>{};
 }

@@ -12,7 +12,7 @@ class SimulatedNetwork final : public Network {
  public:
   explicit SimulatedNetwork(SimulatedEnvironment& environment) : environment_(environment) {}
 
-  io_result<std::unique_ptr<Listener>> listen(const Address& address, Serve serve,
+  io_result<std::unique_ptr<Listener>> listen(const Address& address, ConnectionHandler serve,
                                               const ListenOptions& options) override;
   task<io_result<std::unique_ptr<Connection>>> connect(Address address, int64_t timeout_ms) override;
 
@@ -40,7 +40,7 @@ class SimulatedConnection final : public Connection {
   [[nodiscard]] Side& remote_side() const { return link_->sides[static_cast<size_t>(1 - side_)]; }
   // The free space in the send window.
   [[nodiscard]] uint64_t free_window_bytes() const;
-  [[nodiscard]] int state() const;  // 0, or the errno with which every further operation fails
+  [[nodiscard]] int pending_error() const;  // 0, or the errno with which every further operation fails
   // Copies bytes of `part`, starting at `offset`, until `buffer` is full. Returns 0 if the file is too short.
   [[nodiscard]] static size_t copy_part(const OutputPart& part, uint64_t offset, MutableByteView buffer);
   [[nodiscard]] std::unexpected<IoError> error(int error_number, const char* operation) const;

@@ -41,7 +41,7 @@ void Wire::heal() {
 void Wire::resume_deliveries() {
   for (const auto& [id, link] : links_)
     for (const int side : {0, 1})
-      if (!link->sides[static_cast<size_t>(side)].in_flight.empty()) schedule_pump(link, side, choose_latency());
+      if (!link->sides[static_cast<size_t>(side)].in_flight.empty()) schedule_delivery(link, side, choose_latency());
 }
 
 int Wire::listen(std::shared_ptr<ListenerState> listener) {
@@ -82,8 +82,8 @@ LinkPtr Wire::connect(uint64_t client_incarnation, SimulatedShard& client_shard,
   return link;
 }
 
-void Wire::schedule_pump(const LinkPtr& link, int to_side, int64_t delay_us) {
-  world_.schedule(delay_us, 0, [this, link, to_side] { pump(link, to_side); });
+void Wire::schedule_delivery(const LinkPtr& link, int to_side, int64_t delay_us) {
+  world_.schedule(delay_us, 0, [this, link, to_side] { deliver_due_segments(link, to_side); });
 }
 
 void Wire::send(const LinkPtr& link, int from_side, Bytes bytes) {
@@ -96,10 +96,10 @@ void Wire::send(const LinkPtr& link, int from_side, Bytes bytes) {
   if (!receiver.in_flight.empty()) due_us = std::max(due_us, receiver.in_flight.back().due_us);
   receiver.in_flight_bytes += bytes.size();
   receiver.in_flight.push_back({due_us, std::move(bytes)});
-  schedule_pump(link, to, due_us - world_.now_us());
+  schedule_delivery(link, to, due_us - world_.now_us());
 }
 
-void Wire::pump(const LinkPtr& link, int to_side) {
+void Wire::deliver_due_segments(const LinkPtr& link, int to_side) {
   Side& receiver = link->sides[static_cast<size_t>(to_side)];
   Side& sender = link->sides[static_cast<size_t>(1 - to_side)];
   while (!receiver.in_flight.empty() && receiver.in_flight.front().due_us <= world_.now_us()) {

@@ -71,7 +71,7 @@ using LinkPtr = std::shared_ptr<Link>;
 struct ListenerState {
   Address address;
   uint64_t incarnation = 0;
-  Network::Serve serve;
+  Network::ConnectionHandler serve;
   Shard* listener_shard = nullptr;  // the shard that called listen()
   Admission* admission = nullptr;
   struct PendingConnection {
@@ -144,8 +144,8 @@ class Wire {
   [[nodiscard]] const NetworkFaults& faults_of(const std::string& from, const std::string& to) const;
   [[nodiscard]] int64_t choose_latency(const NetworkFaults& link_faults);
   void resume_deliveries();
-  void pump(const LinkPtr& link, int to_side);
-  void schedule_pump(const LinkPtr& link, int to_side, int64_t delay_us);
+  void deliver_due_segments(const LinkPtr& link, int to_side);
+  void schedule_delivery(const LinkPtr& link, int to_side, int64_t delay_us);
   void schedule_reset(const LinkPtr& link, int side, int64_t delay_us);
   void wake(Side& side, std::coroutine_handle<>& waiter);
 

@@ -12,7 +12,7 @@ namespace moldau::runtime::simulated {
 namespace {
 
 // Killed processes. Their objects may be in any state, so they are never destroyed.
-std::vector<std::unique_ptr<SimulatedEnvironment>>& graveyard() {
+std::vector<std::unique_ptr<SimulatedEnvironment>>& killed_environments() {
   static auto* const environments = new std::vector<std::unique_ptr<SimulatedEnvironment>>;
   return *environments;
 }
@@ -26,7 +26,7 @@ World::~World() {
     if (environment->has_ended())
       environment.reset();
     else
-      graveyard().push_back(std::move(environment));
+      killed_environments().push_back(std::move(environment));
   }
 }
 
@@ -65,7 +65,7 @@ void World::terminate_process(Node& node) {
   MOLDAU_ASSERT_MSG(Shard::current_or_null() == nullptr, "a node can be terminated only from outside all shards");
   const uint64_t incarnation = environment->incarnation();
   wire_.on_process_exit(incarnation);
-  graveyard().push_back(std::move(running_[incarnation]));
+  killed_environments().push_back(std::move(running_[incarnation]));
   running_.erase(incarnation);
 }
 
@@ -73,7 +73,7 @@ void World::crash(Node& node) {
   trace("crash", node.host);
   terminate_process(node);
   node.disk.crash(random_);
-  node.powered_since_us_ = now_us_;
+  node.powered_on_at_us_ = now_us_;
 }
 
 void World::kill(Node& node) {
@@ -138,7 +138,7 @@ bool World::run_one_shard() {
   const auto [environment, shard] = runnable[random_.below(runnable.size())];
   trace("turn", environment->node().host, static_cast<uint64_t>(shard->index()));
   current_node_ = &environment->node();
-  shard->run_turn();
+  shard->run_iteration();
   current_node_ = nullptr;
   // Each iteration takes some simulated time. Otherwise time would never advance while code yields in a loop.
   now_us_ += random_.between(1, 8);

@@ -35,7 +35,7 @@ struct DiskFaults {
   double slow = 0.002;
   int64_t max_slow_us = 200'000;
   int64_t sync_us = 0;         // additional latency of each file sync
-  double no_descriptor = 0;    // opening a file or syncing a directory fails with EMFILE
+  double emfile_error = 0;     // opening a file or syncing a directory fails with EMFILE
   double read_error = 0;       // a read fails with EIO
   double write_error = 0;      // a write fails with EIO after writing some of its bytes
   double early_writeback = 0;  // the kernel writes the file back right after a write, without a sync
@@ -62,7 +62,7 @@ class Node {
   [[nodiscard]] SimulatedEnvironment* environment() const { return environment_; }
   [[nodiscard]] int boots() const { return boots_; }
   // When the machine was powered on, in simulated time. Reset by a power loss.
-  [[nodiscard]] int64_t powered_since_us() const { return powered_since_us_; }
+  [[nodiscard]] int64_t powered_on_at_us() const { return powered_on_at_us_; }
 
  private:
   friend World;
@@ -70,7 +70,7 @@ class Node {
   Node(std::string name, int shards) : host(std::move(name)), shards_(shards) {}
   int shards_;
   int boots_ = 0;
-  int64_t powered_since_us_ = 0;
+  int64_t powered_on_at_us_ = 0;
   SimulatedEnvironment* environment_ = nullptr;
 };
 
@@ -118,9 +118,9 @@ class World {
   void set_trace_sink(std::function<void(std::string)> sink) { trace_sink_ = std::move(sink); }
 
   // Hooks for tests that measure a node's CPU work. Using them can make a run nondeterministic.
-  std::function<int64_t()> turn_us;          // elapsed time of the current event loop iteration; 0 if unset
-  std::function<void(Job& work)> off_shard;  // wraps each run_off_shard job; null: runs it directly
-  int64_t off_shard_ms = 0;                  // simulated duration of each run_off_shard job
+  std::function<int64_t()> iteration_elapsed_us;  // elapsed time of the current event loop iteration; 0 if unset
+  std::function<void(Job& work)> off_shard_hook;  // wraps each run_off_shard job; null: runs it directly
+  int64_t off_shard_ms = 0;                       // simulated duration of each run_off_shard job
 
   // For simulator components: adds an event to the trace.
   void trace(std::string_view event, std::string_view subject, uint64_t a = 0, uint64_t b = 0);

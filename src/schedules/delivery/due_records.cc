@@ -78,8 +78,8 @@ result<RecordTimes, std::string> effective_times(const Record& record, const Del
 }
 
 // Writes the record in its delivered form. `headers` is scratch space.
-void write_copy(protocol::Writer& out, const Record& record, const RecordBatchHeader& batch, int64_t expiry_ms,
-                protocol::HeadersBuilder& headers) {
+void write_delivered_record(protocol::Writer& out, const Record& record, const RecordBatchHeader& batch,
+                            int64_t expiry_ms, protocol::HeadersBuilder& headers) {
   constexpr std::string_view replaced[] = {deliver_after_header, deliver_at_header,     expire_after_header,
                                            expire_at_header,     delayed_offset_header, delayed_timestamp_header};
   const auto add_number = [&headers](std::string_view key, int64_t number) {
@@ -98,14 +98,14 @@ void write_copy(protocol::Writer& out, const Record& record, const RecordBatchHe
 
 // Checks that the delivered record would fit in a target batch. Applies only to uncompressed deliveries, because a
 // record's compressed size is not known until it is delivered.
-result<void, BatchRejection> check_copy_size(const Record& record, const RecordBatchHeader& batch, int64_t expiry_ms,
-                                             const DeliveryOptions& options) {
+result<void, BatchRejection> check_delivered_size(const Record& record, const RecordBatchHeader& batch,
+                                                  int64_t expiry_ms, const DeliveryOptions& options) {
   constexpr size_t max_added_bytes = 256;
   if (record.size_bytes + max_added_bytes <= options.max_batch_bytes) return {};
   if ((options.codec ? options.codec : batch.codec()) != Codec::none) return {};
   protocol::Writer copy = protocol::Writer::counting();
   protocol::HeadersBuilder headers;
-  write_copy(copy, record, batch, expiry_ms, headers);
+  write_delivered_record(copy, record, batch, expiry_ms, headers);
   const size_t size_bytes = copy.size() + protocol::record_batch_header_bytes;
   if (size_bytes <= options.max_batch_bytes) return {};
   return fail(BatchRejection{ErrorCode::message_too_large,
@@ -138,24 +138,24 @@ result<void, BatchRejection> check_deliverable(ByteView batch, const DeliveryOpt
     else if (options.needs_keys && !(*record)->key)
       errors.push_back({index, std::string(missing_key)});
     else
-      MOLDAU_CHECK(check_copy_size(**record, header, times->expiry_ms, options));
+      MOLDAU_CHECK(check_delivered_size(**record, header, times->expiry_ms, options));
   }
   if (errors.empty()) return {};
   return fail(
       BatchRejection{ErrorCode::invalid_record, "the batch has records that cannot be delivered", std::move(errors)});
 }
 
-void Undeliverable::add(OffsetRange range, std::string_view reason) {
+void UndeliverableRecords::add(OffsetRange range, std::string_view reason) {
   if (offsets.empty()) first_reason = fmt::format("offset {}: {}", range.first, reason);
   offsets.add(range);
 }
 
-void Undeliverable::add(const Undeliverable& other) {
+void UndeliverableRecords::add(const UndeliverableRecords& other) {
   if (offsets.empty()) first_reason = other.first_reason;
   offsets.add(other.offsets);
 }
 
-ScheduledRecords read_schedule(std::span<const BatchSlice> slices, const DeliveryOptions& options) {
+ScheduledRecords read_scheduled_records(std::span<const BatchSlice> slices, const DeliveryOptions& options) {
   ScheduledRecords found;
   SliceReader reader(options.batch_memory_bytes);
   for (const BatchSlice& slice : slices)
@@ -170,7 +170,7 @@ ScheduledRecords read_schedule(std::span<const BatchSlice> slices, const Deliver
       if (*record == nullptr) break;
       rest.first = offset + 1;
       const auto times = effective_times(**record, options);
-      WaitingRun* const last = found.waiting.empty() ? nullptr : &found.waiting.back();
+      PendingRange* const last = found.pending.empty() ? nullptr : &found.pending.back();
       if (!times)
         found.undeliverable.add({offset, offset + 1}, times.error());
       else if (options.needs_keys && !(*record)->key)
@@ -179,7 +179,7 @@ ScheduledRecords read_schedule(std::span<const BatchSlice> slices, const Deliver
                last->priority == times->priority)
         ++last->offsets.end;
       else
-        found.waiting.push_back({{offset, offset + 1}, times->due_ms, times->priority});
+        found.pending.push_back({{offset, offset + 1}, times->due_ms, times->priority});
     }
   return found;
 }
@@ -202,35 +202,37 @@ void DueRecords::add(std::span<const BatchSlice> slices) {
       is_over_budget_ = position > 0 && position + record->size_bytes > max_bytes;
       if (is_over_budget_) return;
       if (record->size_bytes > max_bytes) contents_.reserve(record->size_bytes + 256);
-      write_copy(contents_, *record, reader.header(), times->expiry_ms, headers);
+      write_delivered_record(contents_, *record, reader.header(), times->expiry_ms, headers);
       const Codec codec = options_.codec.value_or(reader.header().codec().value_or(Codec::none));
-      compresses_ = compresses_ || codec != Codec::none;
-      copies_.push_back({times->due_ms, offset, static_cast<uint32_t>(position),
-                         static_cast<uint32_t>(contents_.size() - position), times->priority, codec});
+      uses_compression_ = uses_compression_ || codec != Codec::none;
+      buffered_records_.push_back({times->due_ms, offset, static_cast<uint32_t>(position),
+                                   static_cast<uint32_t>(contents_.size() - position), times->priority, codec});
     }
 }
 
 std::vector<DueBatch> DueRecords::build() {
   constexpr size_t max_offset_delta_bytes = 4;
-  const auto delivery_order = [](const Copy& copy) { return std::tuple(-copy.priority, copy.due_ms, copy.offset); };
-  if (!std::ranges::is_sorted(copies_, {}, delivery_order) && !MOLDAU_MUTANT("delivered-in-offset-order"))
-    std::ranges::sort(copies_, {}, delivery_order);
+  const auto delivery_order = [](const BufferedRecord& buffered) {
+    return std::tuple(-buffered.priority, buffered.due_ms, buffered.offset);
+  };
+  if (!std::ranges::is_sorted(buffered_records_, {}, delivery_order) && !MOLDAU_MUTANT("delivered-in-offset-order"))
+    std::ranges::sort(buffered_records_, {}, delivery_order);
   const size_t max_batch_bytes = is_retry_ ? SIZE_MAX : std::min<size_t>(options_.max_batch_bytes, 512 << 10);
   std::vector<DueBatch> batches;
-  for (auto copy = copies_.begin(); copy != copies_.end();) {
+  for (auto buffered = buffered_records_.begin(); buffered != buffered_records_.end();) {
     DueBatch& batch = batches.emplace_back();
-    protocol::BatchBuilder builder({.codec = copy->codec});
+    protocol::BatchBuilder builder({.codec = buffered->codec});
     do {
-      ByteView encoded = contents_.view().subspan(copy->position, copy->size_bytes);
+      ByteView encoded = contents_.view().subspan(buffered->position, buffered->size_bytes);
       Record record{.offset = builder.next_offset(), .timestamp_ms = now_ms_};
       const auto read = protocol::read_record(encoded, record);
       MOLDAU_ASSERT(read.has_value());
-      builder.copy(record);
-      batch.offsets.add({copy->offset, copy->offset + 1});
-    } while (++copy != copies_.end() &&
-             builder.uncompressed_size_bytes() + copy->size_bytes + max_offset_delta_bytes <= max_batch_bytes);
+      builder.append_record(record);
+      batch.offsets.add({buffered->offset, buffered->offset + 1});
+    } while (++buffered != buffered_records_.end() &&
+             builder.uncompressed_size_bytes() + buffered->size_bytes + max_offset_delta_bytes <= max_batch_bytes);
     batch.bytes = builder.finish();
-    if (compresses_) batch.bytes.shrink_to_fit();
+    if (uses_compression_) batch.bytes.shrink_to_fit();
   }
   return batches;
 }
@@ -239,7 +241,8 @@ OffsetSet source_offsets(ByteView batch, size_t max_record_bytes) {
   OffsetSet offsets;
   protocol::RecordIterator records(batch, max_record_bytes + DueRecords::max_bytes);
   for (auto record = records.next(); record && *record != nullptr; record = records.next())
-    if (const auto offset = find_number((*record)->headers, delayed_offset_header); offset && *offset < INT64_MAX)
+    if (const auto offset = find_numeric_header((*record)->headers, delayed_offset_header);
+        offset && *offset < INT64_MAX)
       offsets.add({*offset, *offset + 1});
   return offsets;
 }

@@ -35,28 +35,29 @@ struct BatchSlice {
 };
 
 // Records that are retained but cannot currently be delivered.
-struct Undeliverable {
+struct UndeliverableRecords {
   OffsetSet offsets;
   std::string first_reason;  // why the first record is undeliverable; shown to operators
 
   void add(OffsetRange range, std::string_view reason);
-  void add(const Undeliverable& other);
+  void add(const UndeliverableRecords& other);
 };
 
 // Each offset of the slices falls into exactly one of these categories.
 struct ScheduledRecords {
-  std::vector<WaitingRun> waiting;
+  std::vector<PendingRange> pending;
   OffsetSet absent;  // offsets removed by an earlier compaction
-  Undeliverable undeliverable;
+  UndeliverableRecords undeliverable;
 };
-[[nodiscard]] ScheduledRecords read_schedule(std::span<const BatchSlice> slices, const DeliveryOptions& options);
+[[nodiscard]] ScheduledRecords read_scheduled_records(std::span<const BatchSlice> slices,
+                                                      const DeliveryOptions& options);
 
 struct DueBatch {
   Bytes bytes;        // producer id, epoch and sequence are not set yet
   OffsetSet offsets;  // source offsets in the schedule partition
 };
 
-// Collects due records and batches them in the order of WaitingRecords::take_due().
+// Collects due records and batches them in the order of PendingRecords::take_due().
 class DueRecords {
  public:
   static constexpr size_t max_bytes = 4 << 20;  // may be exceeded by a single record
@@ -69,15 +70,15 @@ class DueRecords {
   // Adds the records in `slices`, skipping unreadable records. Stops once is_over_budget() is true.
   void add(std::span<const BatchSlice> slices);
   [[nodiscard]] bool is_over_budget() const { return is_over_budget_; }
-  [[nodiscard]] size_t count() const { return copies_.size(); }
+  [[nodiscard]] size_t count() const { return buffered_records_.size(); }
   [[nodiscard]] size_t size_bytes() const { return contents_.size(); }
   [[nodiscard]] const OffsetSet& expired() const { return expired_; }
   // Whether build() should run off the shard.
-  [[nodiscard]] bool is_expensive() const { return size_bytes() > (compresses_ ? 32 << 10 : 1 << 20); }
+  [[nodiscard]] bool is_expensive() const { return size_bytes() > (uses_compression_ ? 32 << 10 : 1 << 20); }
   [[nodiscard]] std::vector<DueBatch> build();
 
  private:
-  struct Copy {
+  struct BufferedRecord {
     int64_t due_ms;
     int64_t offset;
     uint32_t position;  // in contents_
@@ -89,10 +90,10 @@ class DueRecords {
   DeliveryOptions options_;
   int64_t now_ms_;
   bool is_retry_;
-  std::vector<Copy> copies_;
+  std::vector<BufferedRecord> buffered_records_;
   protocol::Writer contents_;  // the records as they will be delivered
   OffsetSet expired_;
-  bool compresses_ = false;
+  bool uses_compression_ = false;
   bool is_over_budget_ = false;
 };
 

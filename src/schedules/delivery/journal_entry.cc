@@ -8,10 +8,10 @@ namespace moldau::delivery {
 
 static constexpr int16_t journal_version = 0;
 
-ProducerPosition TargetProgress::furthest_position() const {
-  if (intent.empty()) return position;
+ProducerPosition TargetProgress::position_after_intent() const {
+  if (intent_offsets.empty()) return position;
   return {intent_leader_epoch,
-          protocol::advance_sequence(intent_position().sequence, static_cast<int32_t>(intent.count()))};
+          protocol::advance_sequence(intent_position().sequence, static_cast<int32_t>(intent_offsets.count()))};
 }
 
 Bytes encode(const JournalKey& key) {
@@ -37,14 +37,14 @@ Bytes encode(const JournalValue& value) {
   out.varlong(value.metadata_offset);
   out.varlong(value.epoch_start);
   out.varlong(value.first_part);
-  out.unsigned_varlong(value.earlier_count);
-  out.bytes(value.done.encoded(), true);
+  out.unsigned_varlong(value.preceding_offset_count);
+  out.bytes(value.done_offsets.encoded(), true);
   out.uuid(value.target.topic_id);
   out.varint(value.target.position.leader_epoch);
   out.varint(value.target.position.sequence);
-  out.varlong(value.target.delivered_end);
-  out.varlong(value.target.known_end);
-  out.bytes(value.target.intent.encoded(), true);
+  out.varlong(value.target.delivered_end_offset);
+  out.varlong(value.target.scan_start_offset);
+  out.bytes(value.target.intent_offsets.encoded(), true);
   out.varint(value.target.intent_leader_epoch);
   return out.take();
 }
@@ -60,17 +60,17 @@ std::optional<JournalValue> decode_journal_value(ByteView bytes) {
   JournalValue value{.metadata_offset = in.varlong(),
                      .epoch_start = in.varlong(),
                      .first_part = in.varlong(),
-                     .earlier_count = in.unsigned_varlong(),
-                     .done = read_set(),
+                     .preceding_offset_count = in.unsigned_varlong(),
+                     .done_offsets = read_set(),
                      .target = {.topic_id = in.uuid(),
                                 .position = {in.varint(), in.varint()},
-                                .delivered_end = in.varlong(),
-                                .known_end = in.varlong(),
-                                .intent = read_set(),
+                                .delivered_end_offset = in.varlong(),
+                                .scan_start_offset = in.varlong(),
+                                .intent_offsets = read_set(),
                                 .intent_leader_epoch = in.varint()}};
   const TargetProgress& target = value.target;
   if (in.failed() || value.epoch_start < 0 || value.first_part < 0 || target.position.sequence < 0 ||
-      target.delivered_end < 0 || target.known_end < 0 || target.intent.count() > INT32_MAX)
+      target.delivered_end_offset < 0 || target.scan_start_offset < 0 || target.intent_offsets.count() > INT32_MAX)
     return std::nullopt;
   return value;
 }

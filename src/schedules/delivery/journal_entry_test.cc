@@ -23,10 +23,11 @@ TEST(ScheduleProducer, supports_leader_epochs_beyond_15_bits) {
 }
 
 TEST(ScheduleProducer, positions_stay_in_order_when_sequences_wrap) {
-  const TargetProgress progress{.position = {3, INT32_MAX - 1}, .intent = OffsetSet({0, 5}), .intent_leader_epoch = 3};
-  EXPECT_EQ(progress.furthest_position(), (ProducerPosition{3, 3}));
-  EXPECT_TRUE(progress.position.is_before(progress.furthest_position()));
-  EXPECT_FALSE(progress.furthest_position().is_before(progress.position));
+  const TargetProgress progress{
+      .position = {3, INT32_MAX - 1}, .intent_offsets = OffsetSet({0, 5}), .intent_leader_epoch = 3};
+  EXPECT_EQ(progress.position_after_intent(), (ProducerPosition{3, 3}));
+  EXPECT_TRUE(progress.position.is_before(progress.position_after_intent()));
+  EXPECT_FALSE(progress.position_after_intent().is_before(progress.position));
 }
 
 }  // namespace

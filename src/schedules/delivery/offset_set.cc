@@ -15,11 +15,11 @@ class RangeEncoder {
  public:
   void add(OffsetRange range) {
     if (range.empty()) return;
-    if (range.first > open_.end) {
+    if (range.first > current_range_.end) {
       close();
-      open_ = range;
+      current_range_ = range;
     }
-    open_.end = std::max(open_.end, range.end);
+    current_range_.end = std::max(current_range_.end, range.end);
   }
   Bytes finish() {
     close();
@@ -30,15 +30,15 @@ class RangeEncoder {
 
  private:
   void close() {
-    if (open_.empty()) return;
-    out_.unsigned_varlong(static_cast<uint64_t>(open_.first - written_end_));
-    out_.unsigned_varlong(static_cast<uint64_t>(open_.end - open_.first));
-    written_end_ = open_.end;
+    if (current_range_.empty()) return;
+    out_.unsigned_varlong(static_cast<uint64_t>(current_range_.first - written_end_));
+    out_.unsigned_varlong(static_cast<uint64_t>(current_range_.end - current_range_.first));
+    written_end_ = current_range_.end;
   }
 
   protocol::Writer out_;
   int64_t written_end_ = 0;
-  OffsetRange open_;
+  OffsetRange current_range_;
 };
 
 }  // namespace
@@ -73,12 +73,12 @@ std::optional<OffsetSet> OffsetSet::decode(ByteView encoded) {
 void OffsetSet::add(OffsetRange range) {
   if (range.empty()) return;
   MOLDAU_ASSERT(range.first >= 0);
-  if (!added_.empty() && added_.back().end == range.first) {
-    added_.back().end = range.end;
+  if (!unmerged_.empty() && unmerged_.back().end == range.first) {
+    unmerged_.back().end = range.end;
     return;
   }
-  added_.push_back(range);
-  if (added_.size() > 1'000 + encoded_.size() / 16) (void)encoded();
+  unmerged_.push_back(range);
+  if (unmerged_.size() > 1'000 + encoded_.size() / 16) (void)encoded();
 }
 
 void OffsetSet::add(const OffsetSet& other) {
@@ -86,11 +86,11 @@ void OffsetSet::add(const OffsetSet& other) {
 }
 
 ByteView OffsetSet::encoded() const {
-  if (added_.empty()) return encoded_;
-  std::ranges::sort(added_, {}, &OffsetRange::first);
+  if (unmerged_.empty()) return encoded_;
+  std::ranges::sort(unmerged_, {}, &OffsetRange::first);
   RangeEncoder merged;
   Cursor old(encoded_);
-  for (const OffsetRange& range : std::exchange(added_, {})) {
+  for (const OffsetRange& range : std::exchange(unmerged_, {})) {
     for (; old && old->first < range.first; old.next()) merged.add(*old);
     merged.add(range);
   }

@@ -50,14 +50,14 @@ class OffsetSet {
   [[nodiscard]] OffsetSet without(const OffsetSet& other) const;
   [[nodiscard]] OffsetSet below(int64_t end) const { return without(OffsetSet({end, INT64_MAX})); }
 
-  [[nodiscard]] bool empty() const { return encoded_.empty() && added_.empty(); }
+  [[nodiscard]] bool empty() const { return encoded_.empty() && unmerged_.empty(); }
   [[nodiscard]] int64_t count() const;
   [[nodiscard]] Cursor ranges() const { return Cursor(encoded()); }
   [[nodiscard]] ByteView encoded() const;
 
  private:
   mutable Bytes encoded_;
-  mutable std::vector<OffsetRange> added_;  // not yet merged; unsorted
+  mutable std::vector<OffsetRange> unmerged_;  // not yet merged; unsorted
 };
 
 }  // namespace moldau::delivery

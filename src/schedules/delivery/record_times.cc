@@ -47,7 +47,7 @@ result<RecordTimes, std::string> read_times(const protocol::RecordHeaders& heade
   return times;
 }
 
-std::optional<int64_t> find_number(const protocol::RecordHeaders& headers, std::string_view key) {
+std::optional<int64_t> find_numeric_header(const protocol::RecordHeaders& headers, std::string_view key) {
   std::optional<int64_t> number;
   for (const RecordHeader& header : headers)
     if (header.key == key) number = parse_header_number(header);

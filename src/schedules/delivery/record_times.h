@@ -36,6 +36,6 @@ struct RecordTimes {
                                                           int64_t topic_delay_ms);
 
 // Returns the value of the last header with this key; null if there is none or it is not a non-negative int64.
-[[nodiscard]] std::optional<int64_t> find_number(const protocol::RecordHeaders& headers, std::string_view key);
+[[nodiscard]] std::optional<int64_t> find_numeric_header(const protocol::RecordHeaders& headers, std::string_view key);
 
 }  // namespace moldau::delivery

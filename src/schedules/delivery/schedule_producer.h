@@ -34,14 +34,14 @@ class ScheduleProducer {
   ScheduleProducer(const Uuid& topic_id, int32_t partition)
       : hash_((static_cast<uint64_t>(topic_id.most_significant ^ topic_id.least_significant) +
                static_cast<uint64_t>(partition)) &
-              ((uint64_t{1} << (62 - era_bits)) - 1)) {}
+              ((uint64_t{1} << (62 - epoch_overflow_bits)) - 1)) {}
 
   // Whether this producer id belongs to a schedule partition. The controller allocates ordinary ids from 0 upward.
   [[nodiscard]] static bool is_schedule_id(ProducerId id) { return id.value() >= first_id; }
 
   [[nodiscard]] uint64_t hash() const { return hash_; }
   [[nodiscard]] ProducerId id(int32_t leader_epoch) const {
-    return ProducerId(first_id + static_cast<int64_t>(hash_ << era_bits) + leader_epoch / epochs_per_id);
+    return ProducerId(first_id + static_cast<int64_t>(hash_ << epoch_overflow_bits) + leader_epoch / epochs_per_id);
   }
   [[nodiscard]] static ProducerEpoch epoch(int32_t leader_epoch) {
     return ProducerEpoch(static_cast<int16_t>(leader_epoch % epochs_per_id));
@@ -56,7 +56,7 @@ class ScheduleProducer {
 
  private:
   static constexpr int64_t first_id = int64_t{1} << 62;
-  static constexpr int era_bits = 17;  // low bits of the id, which hold leader_epoch / epochs_per_id
+  static constexpr int epoch_overflow_bits = 17;  // low bits of the id, which hold leader_epoch / epochs_per_id
 
   uint64_t hash_;
 };

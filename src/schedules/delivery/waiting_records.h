@@ -1,4 +1,4 @@
-// WaitingRecords: an index of the undelivered records of a schedule partition, by priority lane and due time.
+// PendingRecords: an index of the undelivered records of a schedule partition, by priority lane and due time.
 //
 // Up to 256 consecutive records with the same due time and priority take 12 bytes.
 #pragma once
@@ -13,21 +13,21 @@
 
 namespace moldau::delivery {
 
-struct WaitingRun {
+struct PendingRange {
   OffsetRange offsets;
   int64_t due_ms = 0;  // at most max_due_ms
   int32_t priority = 0;
 };
 
-class WaitingRecords {
+class PendingRecords {
  public:
   // Accepts offsets from `base_offset` up to the limit checked by can_hold().
-  explicit WaitingRecords(int64_t base_offset = 0) : base_offset_(base_offset) {}
+  explicit PendingRecords(int64_t base_offset = 0) : base_offset_(base_offset) {}
   [[nodiscard]] bool can_hold(OffsetRange offsets) const { return offsets.end - base_offset_ < int64_t{1} << 44; }
 
-  void add(WaitingRun run);
+  void add(PendingRange range);
   // Removes and returns up to `max_count` due records, ordered by descending priority, then due time, then offset.
-  [[nodiscard]] std::vector<WaitingRun> take_due(int64_t now_ms, int64_t max_count);
+  [[nodiscard]] std::vector<PendingRange> take_due(int64_t now_ms, int64_t max_count);
   // Removes the records in this range. Takes time linear in the number of entries.
   void erase(OffsetRange offsets);
 
@@ -48,7 +48,7 @@ class WaitingRecords {
   using Lane = std::deque<Entry>;  // a min-heap; a vector could use up to twice the memory
 
   [[nodiscard]] Entry pack(int64_t due_ms, OffsetRange offsets) const;
-  [[nodiscard]] WaitingRun unpack(Entry entry, int32_t priority = 0) const;
+  [[nodiscard]] PendingRange unpack(Entry entry, int32_t priority = 0) const;
   [[nodiscard]] int64_t count_due_in_subtree(const Lane& lane, size_t index, int64_t now_ms) const;
 
   int64_t base_offset_;

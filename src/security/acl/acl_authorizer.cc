@@ -12,9 +12,9 @@ using Verdict = AclIndex::Verdict;
 
 AclAuthorizer::AclAuthorizer(const metadata::AuthorizerConfig& config, std::function<int64_t()> now_ms,
                              std::function<void(protocol::ApiKey)> count_denial)
-    : allows_without_acls_(config.allow_everyone_if_no_acl_found),
+    : allow_everyone_if_no_acl_found_(config.allow_everyone_if_no_acl_found),
       count_denial_(std::move(count_denial)),
-      log_(std::move(now_ms)) {
+      denial_log_(std::move(now_ms)) {
   for (const std::string& user : config.super_users) {
     const size_t colon = user.find(':');
     super_users_.push_back({user.substr(0, colon), user.substr(colon + 1)});
@@ -29,15 +29,15 @@ bool AclAuthorizer::may(const Caller& caller, const Action& action) const {
   if (is_super_user(*caller.principal)) return true;
   if (acls_ != nullptr) {
     const Verdict verdict = acls_->decide(caller, action);
-    if (verdict == Verdict::allowed || (verdict == Verdict::no_acls && allows_without_acls_)) return true;
+    if (verdict == Verdict::allowed || (verdict == Verdict::no_acls && allow_everyone_if_no_acl_found_)) return true;
   }
   if (!action.log_if_denied) return false;
-  log_.add(caller, action, [&] { return denial_reason(caller, action); });
+  denial_log_.add(caller, action, [&] { return denial_reason(caller, action); });
   if (count_denial_) count_denial_(caller.api);
   return false;
 }
 
-bool AclAuthorizer::may_for_any(const Caller& caller, Operation operation, ResourceType type) const {
+bool AclAuthorizer::authorize_by_resource_type(const Caller& caller, Operation operation, ResourceType type) const {
   // Like Kafka, first authorize a placeholder resource name. This covers super users and
   // allow.everyone.if.no.acl.found, which a search of the ACLs would miss.
   if (may(caller, {operation, type, "hardcode", false})) return true;

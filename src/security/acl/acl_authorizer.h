@@ -20,7 +20,8 @@ class AclAuthorizer final : public Authorizer {
                 std::function<void(protocol::ApiKey)> count_denial = {});
 
   [[nodiscard]] bool may(const Caller& caller, const Action& action) const override;
-  [[nodiscard]] bool may_for_any(const Caller& caller, Operation operation, ResourceType type) const override;
+  [[nodiscard]] bool authorize_by_resource_type(const Caller& caller, Operation operation,
+                                                ResourceType type) const override;
   void set_acls(std::shared_ptr<const AclIndex> acls) override { acls_ = std::move(acls); }
 
  private:
@@ -28,10 +29,10 @@ class AclAuthorizer final : public Authorizer {
   [[nodiscard]] std::string denial_reason(const Caller& caller, const Action& action) const;
 
   std::vector<Principal> super_users_;
-  bool allows_without_acls_;
+  bool allow_everyone_if_no_acl_found_;
   std::function<void(protocol::ApiKey)> count_denial_;
   std::shared_ptr<const AclIndex> acls_;
-  mutable DenialLog log_;
+  mutable DenialLog denial_log_;
 };
 
 }  // namespace moldau::security

@@ -22,8 +22,8 @@ class AclAuthorizerTest : public ::testing::Test {
   }
   ~AclAuthorizerTest() override { set_log_sink(nullptr); }
 
-  [[nodiscard]] AclAuthorizer make(bool allows_without_acls = false) {
-    return {{.super_users = {"User:admin"}, .allow_everyone_if_no_acl_found = allows_without_acls},
+  [[nodiscard]] AclAuthorizer make_authorizer(bool allow_everyone_if_no_acl_found = false) {
+    return {{.super_users = {"User:admin"}, .allow_everyone_if_no_acl_found = allow_everyone_if_no_acl_found},
             [this] { return now_ms_; }};
   }
   static std::shared_ptr<const AclIndex> index_with(metadata::Acl acl) {
@@ -37,17 +37,17 @@ class AclAuthorizerTest : public ::testing::Test {
 };
 
 constexpr Action write_orders{Operation::write, ResourceType::topic, "orders"};
-const metadata::Acl denial{.id = {1, 1},
-                           .resource_type = 2,
-                           .resource_name = "ord",
-                           .pattern_type = 4,
-                           .principal = "User:alice",
-                           .host = "10.0.0.0/8",
-                           .operation = 4,
-                           .permission_type = 2};
+const metadata::Acl deny_acl{.id = {1, 1},
+                             .resource_type = 2,
+                             .resource_name = "ord",
+                             .pattern_type = 4,
+                             .principal = "User:alice",
+                             .host = "10.0.0.0/8",
+                             .operation = 4,
+                             .permission_type = 2};
 
 TEST_F(AclAuthorizerTest, allows_only_super_users_before_acls_are_loaded) {
-  AclAuthorizer authorizer = make(true);
+  AclAuthorizer authorizer = make_authorizer(true);
   EXPECT_TRUE(authorizer.may({&admin, "10.0.0.1"}, write_orders));
   EXPECT_FALSE(authorizer.may({&alice, "10.0.0.1"}, write_orders));
   authorizer.set_acls(std::make_shared<const AclIndex>(AclIndex::Acls()));
@@ -55,8 +55,8 @@ TEST_F(AclAuthorizerTest, allows_only_super_users_before_acls_are_loaded) {
 }
 
 TEST_F(AclAuthorizerTest, logs_denials_with_their_reason) {
-  AclAuthorizer authorizer = make();
-  authorizer.set_acls(index_with(denial));
+  AclAuthorizer authorizer = make_authorizer();
+  authorizer.set_acls(index_with(deny_acl));
   EXPECT_FALSE(authorizer.may({&alice, "10.0.0.1"}, write_orders));
   EXPECT_FALSE(authorizer.may({&alice, "11.0.0.1"}, write_orders));
   EXPECT_FALSE(authorizer.may({&alice, "10.0.0.1"}, {Operation::read, ResourceType::topic, "quiet", false}));
@@ -68,7 +68,7 @@ TEST_F(AclAuthorizerTest, logs_denials_with_their_reason) {
 }
 
 TEST_F(AclAuthorizerTest, does_not_let_clients_flood_the_log) {
-  AclAuthorizer authorizer = make();
+  AclAuthorizer authorizer = make_authorizer();
   for (int i = 0; i < 1000; ++i) EXPECT_FALSE(authorizer.may({&alice, "10.0.0.1"}, write_orders));
   EXPECT_EQ(lines_.size(), 1U);
   for (int i = 0; i < 1000; ++i) {
@@ -96,16 +96,16 @@ TEST_F(AclAuthorizerTest, counts_denials_by_api) {
 }
 
 TEST_F(AclAuthorizerTest, authorizes_by_resource_type_unless_denied) {
-  AclAuthorizer authorizer = make();
-  metadata::Acl permission = denial;
-  permission.permission_type = 3;
-  authorizer.set_acls(index_with(permission));
-  EXPECT_TRUE(authorizer.may_for_any({&alice, "10.0.0.1"}, Operation::write, ResourceType::topic));
-  EXPECT_FALSE(authorizer.may_for_any({&alice, "11.0.0.1"}, Operation::write, ResourceType::topic));
-  EXPECT_FALSE(authorizer.may_for_any({&alice, "10.0.0.1"}, Operation::read, ResourceType::topic));
-  authorizer.set_acls(index_with(denial));
-  EXPECT_FALSE(authorizer.may_for_any({&alice, "10.0.0.1"}, Operation::write, ResourceType::topic));
-  EXPECT_TRUE(authorizer.may_for_any({&admin, "10.0.0.1"}, Operation::write, ResourceType::topic));
+  AclAuthorizer authorizer = make_authorizer();
+  metadata::Acl allow_acl = deny_acl;
+  allow_acl.permission_type = 3;
+  authorizer.set_acls(index_with(allow_acl));
+  EXPECT_TRUE(authorizer.authorize_by_resource_type({&alice, "10.0.0.1"}, Operation::write, ResourceType::topic));
+  EXPECT_FALSE(authorizer.authorize_by_resource_type({&alice, "11.0.0.1"}, Operation::write, ResourceType::topic));
+  EXPECT_FALSE(authorizer.authorize_by_resource_type({&alice, "10.0.0.1"}, Operation::read, ResourceType::topic));
+  authorizer.set_acls(index_with(deny_acl));
+  EXPECT_FALSE(authorizer.authorize_by_resource_type({&alice, "10.0.0.1"}, Operation::write, ResourceType::topic));
+  EXPECT_TRUE(authorizer.authorize_by_resource_type({&admin, "10.0.0.1"}, Operation::write, ResourceType::topic));
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ constexpr uint32_t unknown_principal = UINT32_MAX;
 
 // Host ids are assigned so that, within a principal's rules, the wildcard host sorts first and subnets sort last.
 constexpr uint32_t wildcard_host = 0;
-constexpr uint32_t first_subnet = 1U << 31;
+constexpr uint32_t first_subnet_id = 1U << 31;
 constexpr uint32_t no_host = UINT32_MAX;
 
 }  // namespace
@@ -64,9 +64,9 @@ AclIndex::Row AclIndex::row_of(const metadata::Acl& acl, std::map<Subnet, uint32
   const auto host_id = [&]() -> uint32_t {
     if (acl.host == metadata::acl_wildcard) return wildcard_host;
     if (const auto subnet = parse_subnet(acl.host)) {
-      const auto [known, is_new] = subnets.emplace(*subnet, first_subnet + static_cast<uint32_t>(subnets_.size()));
+      const auto [it, is_new] = subnets.emplace(*subnet, first_subnet_id + static_cast<uint32_t>(subnets_.size()));
       if (is_new) subnets_.push_back(*subnet);
-      return known->second;
+      return it->second;
     }
     const auto address = parse_ip_address(acl.host);
     if (!address) return no_host;  // clients are matched by address, never by host name
@@ -75,8 +75,10 @@ AclIndex::Row AclIndex::row_of(const metadata::Acl& acl, std::map<Subnet, uint32
   const std::string_view principal = acl.principal;
   const size_t colon = std::min(principal.find(':'), principal.size());
   const PrincipalName name{principal.substr(0, colon), principal.substr(std::min(colon + 1, principal.size()))};
-  const bool is_known = acl.operation >= 0 && acl.operation < 32;  // a newer release may define higher codes
-  const uint32_t operations = acl.operation == metadata::all_operations ? ~0U : is_known ? 1U << acl.operation : 0;
+  const bool is_known_operation = acl.operation >= 0 && acl.operation < 32;  // a newer release may define higher codes
+  const uint32_t operations = acl.operation == metadata::all_operations ? ~0U
+                              : is_known_operation                      ? 1U << acl.operation
+                                                                        : 0;
   const bool allows = acl.permission_type == static_cast<int8_t>(AclPermission::allow);
   return {.type = acl.resource_type,
           .name = acl.resource_name,
@@ -105,7 +107,7 @@ void AclIndex::add_entries(std::span<const Row> rows) {
   }
 }
 
-AclIndex::ResolvedCaller AclIndex::find(const Caller& caller) const {
+AclIndex::ResolvedCaller AclIndex::resolve_caller(const Caller& caller) const {
   const auto principal = principals_.find(PrincipalName{caller.principal->type, caller.principal->name});
   ResolvedCaller resolved{.principal = principal == principals_.end() ? unknown_principal : principal->second,
                           .host = no_host,
@@ -133,9 +135,9 @@ void AclIndex::add_permissions(Rules rules, const ResolvedCaller& resolved, Perm
       if (cursor != rules.end() && sort_key(*cursor) == std::pair(principal, resolved.host)) add(*cursor);
     }
     if (subnets_.empty()) continue;
-    cursor = std::ranges::lower_bound(rules, std::pair(principal, first_subnet), {}, sort_key);
+    cursor = std::ranges::lower_bound(rules, std::pair(principal, first_subnet_id), {}, sort_key);
     for (; cursor != rules.end() && cursor->principal == principal && cursor->host != no_host; ++cursor)
-      if (subnets_[cursor->host - first_subnet].contains(resolved.address)) add(*cursor);
+      if (subnets_[cursor->host - first_subnet_id].contains(resolved.address)) add(*cursor);
   }
 }
 
@@ -148,7 +150,7 @@ AclIndex::Permissions AclIndex::permissions_in(Rules rules, const ResolvedCaller
 AclIndex::Verdict AclIndex::decide(const Caller& caller, const Action& action) const {
   const TypeIndex& type_index = types_[static_cast<size_t>(action.resource)];
   if (type_index.entries.empty()) return Verdict::no_acls;
-  const ResolvedCaller resolved = find(caller);
+  const ResolvedCaller resolved = resolve_caller(caller);
   Permissions permissions = permissions_in(type_index.wildcard, resolved);
   bool has_acls = !type_index.wildcard.empty();
 
@@ -171,7 +173,7 @@ AclIndex::Verdict AclIndex::decide(const Caller& caller, const Action& action) c
 
 bool AclIndex::allows_any(const Caller& caller, Operation operation, ResourceType type) const {
   const TypeIndex& type_index = types_[static_cast<size_t>(type)];
-  const ResolvedCaller resolved = find(caller);
+  const ResolvedCaller resolved = resolve_caller(caller);
   const uint32_t bit = 1U << static_cast<int>(operation);
   const Permissions wildcard = permissions_in(type_index.wildcard, resolved);
   if ((wildcard.denied & bit) != 0) return false;
@@ -185,9 +187,9 @@ bool AclIndex::allows_any(const Caller& caller, Operation operation, ResourceTyp
   };
   return std::ranges::any_of(type_index.entries, [&](const Entry& entry) {
     const Permissions literal = permissions_in(entry.literal, resolved);
-    const bool may_literal = (literal.allowed & bit) != 0 && (literal.denied & bit) == 0;
-    const bool may_prefixed = (permissions_in(entry.prefixed, resolved).allowed & bit) != 0;
-    return (may_literal || may_prefixed) && !is_denied_by_prefix(entry);
+    const bool is_allowed_by_literal = (literal.allowed & bit) != 0 && (literal.denied & bit) == 0;
+    const bool is_allowed_by_prefix = (permissions_in(entry.prefixed, resolved).allowed & bit) != 0;
+    return (is_allowed_by_literal || is_allowed_by_prefix) && !is_denied_by_prefix(entry);
   });
 }
 

@@ -83,7 +83,7 @@ class AclIndex {
 
   [[nodiscard]] Row row_of(const metadata::Acl& acl, std::map<Subnet, uint32_t>& subnets);
   void add_entries(std::span<const Row> rows);
-  [[nodiscard]] ResolvedCaller find(const Caller& caller) const;
+  [[nodiscard]] ResolvedCaller resolve_caller(const Caller& caller) const;
   void add_permissions(Rules rules, const ResolvedCaller& resolved, Permissions& permissions) const;
   [[nodiscard]] Permissions permissions_in(Rules rules, const ResolvedCaller& resolved) const;
 

@@ -17,12 +17,12 @@ using metadata::AclPermission;
 using Verdict = AclIndex::Verdict;
 using enum Operation;
 
-constexpr int8_t everything = metadata::all_operations;
+constexpr int8_t operation_all = metadata::all_operations;
 
-class Rules {
+class AclSetBuilder {
  public:
-  Rules& add(AclPermission permission, std::string principal, int8_t operation, AclPattern pattern, std::string name,
-             std::string host = "*", ResourceType type = ResourceType::topic) {
+  AclSetBuilder& add(AclPermission permission, std::string principal, int8_t operation, AclPattern pattern,
+                     std::string name, std::string host = "*", ResourceType type = ResourceType::topic) {
     const Uuid id{1, static_cast<int64_t>(acls_.size()) + 1};
     acls_.insert_or_assign(id, Acl{id, static_cast<int8_t>(type), std::move(name), static_cast<int8_t>(pattern),
                                    std::move(principal), std::move(host), operation, static_cast<int8_t>(permission)});
@@ -49,8 +49,8 @@ Verdict verdict_for(const AclIndex& index, std::string user, Operation operation
 }
 
 TEST(AclIndex, deny_takes_precedence) {
-  const AclIndex index = Rules()
-                             .add(allow, "User:alice", everything, literal, "orders")
+  const AclIndex index = AclSetBuilder()
+                             .add(allow, "User:alice", operation_all, literal, "orders")
                              .add(deny, "User:*", code(write), prefixed, "ord")
                              .index();
   EXPECT_EQ(verdict_for(index, "alice", write, "orders"), Verdict::denied);
@@ -60,7 +60,7 @@ TEST(AclIndex, deny_takes_precedence) {
 }
 
 TEST(AclIndex, all_matching_prefixes_apply) {
-  const AclIndex index = Rules()
+  const AclIndex index = AclSetBuilder()
                              .add(allow, "User:alice", code(read), prefixed, "a")
                              .add(allow, "User:bob", code(read), literal, "ab")
                              .add(allow, "User:carol", code(read), prefixed, "abc")
@@ -73,7 +73,7 @@ TEST(AclIndex, all_matching_prefixes_apply) {
 }
 
 TEST(AclIndex, hosts_are_addresses_or_subnets) {
-  const AclIndex index = Rules()
+  const AclIndex index = AclSetBuilder()
                              .add(allow, "User:*", code(read), literal, "t", "10.1.0.0/16")
                              .add(deny, "User:*", code(read), literal, "t", "10.1.0.7")
                              .add(allow, "User:*", code(read), literal, "t", "::1")
@@ -88,7 +88,7 @@ TEST(AclIndex, hosts_are_addresses_or_subnets) {
 }
 
 TEST(AclIndex, unknown_operations_and_permission_types_grant_nothing) {
-  const AclIndex index = Rules()
+  const AclIndex index = AclSetBuilder()
                              .add(allow, "User:*", 40, literal, "t")
                              .add(static_cast<AclPermission>(9), "User:*", code(write), literal, "t")
                              .index();
@@ -101,29 +101,29 @@ class RandomChoice {
  public:
   explicit RandomChoice(uint64_t seed) : random_(seed) {}
   template <class T>
-  T of(std::initializer_list<T> choices) {
+  T pick(std::initializer_list<T> choices) {
     return choices.begin()[random_() % choices.size()];
   }
   std::string name() {
-    return of<std::string>({"*", "a", "ab", "abc", "abd", "b", "ba", "bab", "a-b", "!a", "!b", "abcabc"});
+    return pick<std::string>({"*", "a", "ab", "abc", "abd", "b", "ba", "bab", "a-b", "!a", "!b", "abcabc"});
   }
   Operation operation() {
-    return of({read, write, create, delete_, alter, describe, cluster_action, describe_configs, alter_configs});
+    return pick({read, write, create, delete_, alter, describe, cluster_action, describe_configs, alter_configs});
   }
-  ResourceType type() { return of({ResourceType::topic, ResourceType::topic, ResourceType::group}); }
+  ResourceType type() { return pick({ResourceType::topic, ResourceType::topic, ResourceType::group}); }
 
  private:
   std::mt19937_64 random_;
 };
 
 Verdict reference_decision(const AclIndex::Acls& acls, const Caller& caller, const Action& action) {
-  const Principal anybody{"User", "anybody"};
+  const Principal any_user{"User", "anybody"};
   Verdict verdict = Verdict::no_acls;
   for (const auto& [id, acl] : acls) {
-    Acl for_all = acl;
-    for_all.principal = "User:*";
-    for_all.host = "*";
-    if (!matches_caller_and_resource(for_all, {&anybody, ""}, action.resource, action.name)) continue;
+    Acl wildcard_acl = acl;
+    wildcard_acl.principal = "User:*";
+    wildcard_acl.host = "*";
+    if (!matches_caller_and_resource(wildcard_acl, {&any_user, ""}, action.resource, action.name)) continue;
     if (verdict == Verdict::no_acls) verdict = Verdict::not_allowed;
     if (!matches_caller_and_resource(acl, caller, action.resource, action.name) ||
         !matches_operation(acl, action.operation))
@@ -135,30 +135,30 @@ Verdict reference_decision(const AclIndex::Acls& acls, const Caller& caller, con
 }
 
 TEST(AclIndex, matches_the_reference_implementation) {
-  std::array<int, 4> seen{};
+  std::array<int, 4> verdict_counts{};
   for (uint64_t seed = 0; seed < 300; ++seed) {
-    RandomChoice draw(seed);
-    Rules rules;
+    RandomChoice rng(seed);
+    AclSetBuilder rules;
     for (size_t count = seed % 24; count > 0; --count)
-      rules.add(draw.of({allow, allow, deny}),
-                draw.of<std::string>({"User:*", "User:alice", "User:bob", "Group:alice", "User:a:b"}),
-                draw.of({everything, code(draw.operation())}), draw.of({literal, prefixed}), draw.name(),
-                draw.of<std::string>({"*", "*", "10.0.0.1", "10.0.0.0/30", "10.0.0.2/31", "::/0", "fd00::1", "host"}),
-                draw.type());
+      rules.add(rng.pick({allow, allow, deny}),
+                rng.pick<std::string>({"User:*", "User:alice", "User:bob", "Group:alice", "User:a:b"}),
+                rng.pick({operation_all, code(rng.operation())}), rng.pick({literal, prefixed}), rng.name(),
+                rng.pick<std::string>({"*", "*", "10.0.0.1", "10.0.0.0/30", "10.0.0.2/31", "::/0", "fd00::1", "host"}),
+                rng.type());
     const AclIndex index = rules.index();
     for (int i = 0; i < 100; ++i) {
-      const Principal principal{draw.of<std::string>({"User", "User", "Group"}),
-                                draw.of<std::string>({"alice", "bob", "carol", "a:b"})};
-      const Caller caller{&principal, draw.of<std::string_view>({"10.0.0.1", "10.0.0.2", "10.0.0.9", "fd00::1"})};
-      const std::string name = draw.name();
-      const Action action{draw.operation(), draw.type(), name};
+      const Principal principal{rng.pick<std::string>({"User", "User", "Group"}),
+                                rng.pick<std::string>({"alice", "bob", "carol", "a:b"})};
+      const Caller caller{&principal, rng.pick<std::string_view>({"10.0.0.1", "10.0.0.2", "10.0.0.9", "fd00::1"})};
+      const std::string name = rng.name();
+      const Action action{rng.operation(), rng.type(), name};
       const Verdict verdict = index.decide(caller, action);
-      ++seen[static_cast<size_t>(verdict)];
+      ++verdict_counts[static_cast<size_t>(verdict)];
       ASSERT_EQ(verdict, reference_decision(rules.acls(), caller, action)) << "seed " << seed << ", " << name;
       ASSERT_EQ(index.denying_acl(caller, action) != nullptr, verdict == Verdict::denied);
     }
   }
-  for (const int count : seen) EXPECT_GT(count, 500);
+  for (const int count : verdict_counts) EXPECT_GT(count, 500);
 }
 
 }  // namespace

@@ -31,9 +31,9 @@ static void log_suppressed(const LogRateLimiter::Suppressed& suppressed) {
 }
 
 void DenialLog::add(const Caller& caller, const Action& action, const std::function<std::string()>& reason) {
-  for (const LogRateLimiter::Suppressed& suppressed : limit_.take_suppressed()) log_suppressed(suppressed);
+  for (const LogRateLimiter::Suppressed& suppressed : rate_limiter_.take_suppressed()) log_suppressed(suppressed);
   const std::string line = format_denial(caller, action);
-  if (limit_.should_log(std::string(caller.host), line)) log_info("denied: {}: {}", line, reason());
+  if (rate_limiter_.should_log(std::string(caller.host), line)) log_info("denied: {}: {}", line, reason());
 }
 
 }  // namespace moldau::security

@@ -16,13 +16,13 @@ namespace moldau::security {
 class DenialLog {
  public:
   // `now_ms` is monotonic.
-  explicit DenialLog(std::function<int64_t()> now_ms) : limit_(std::move(now_ms)) {}
+  explicit DenialLog(std::function<int64_t()> now_ms) : rate_limiter_(std::move(now_ms)) {}
 
   // `reason` returns the explanation to append to the log line, and is not called if the line is suppressed.
   void add(const Caller& caller, const Action& action, const std::function<std::string()>& reason);
 
  private:
-  LogRateLimiter limit_;
+  LogRateLimiter rate_limiter_;
 };
 
 }  // namespace moldau::security

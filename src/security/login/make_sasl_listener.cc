@@ -41,13 +41,14 @@ metadata::ConfigMap sasl_settings(const metadata::ConfigMap& config, std::string
   return settings;
 }
 
-result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& config, std::string_view listener_name,
-                                                  std::string_view mechanism, std::string_view if_missing) {
+result<sasl::LoginModule, std::string> read_login_module(const metadata::ConfigMap& config,
+                                                         std::string_view listener_name, std::string_view mechanism,
+                                                         std::string_view missing_config_hint) {
   const std::string key =
       fmt::format("listener.name.{}.{}.sasl.jaas.config", lower_case(listener_name), lower_case(mechanism));
   const metadata::ConfigMap settings = sasl_settings(config, listener_name, mechanism);
   const std::string* text = metadata::find_raw_value(settings, "sasl.jaas.config");
-  if (text == nullptr) return fail(fmt::format("{}: not set, {}", key, if_missing));
+  if (text == nullptr) return fail(fmt::format("{}: not set, {}", key, missing_config_hint));
   auto login = sasl::parse_jaas_config(*text);
   if (!login) return fail(fmt::format("{}: {}", key, login.error()));
   // Require the fully qualified class name: a class with the same simple name may verify passwords differently. The
@@ -59,10 +60,11 @@ result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& con
 }
 
 // The node's keytab and principal are login module options.
-static result<ExchangeFactory, std::string> begin_gssapi(const metadata::ConfigMap& config,
-                                                         std::string_view listener_name) {
-  MOLDAU_TRY(const sasl::LoginModule module,
-             read_login(config, listener_name, sasl::gssapi_mechanism,
+static result<ExchangeFactory, std::string> gssapi_exchange_factory(const metadata::ConfigMap& config,
+                                                                    std::string_view listener_name) {
+  MOLDAU_TRY(
+      const sasl::LoginModule module,
+      read_login_module(config, listener_name, sasl::gssapi_mechanism,
                         "but GSSAPI needs the node's keytab there: com.sun.security.auth.module.Krb5LoginModule "
                         "required useKeyTab=true keyTab=\"/path/to/keytab\" principal=\"kafka/HOST@REALM\"; To use "
                         "another mechanism, set sasl.enabled.mechanisms"));
@@ -76,13 +78,14 @@ static result<ExchangeFactory, std::string> begin_gssapi(const metadata::ConfigM
 }
 
 // Users are defined as login module options: user_NAME="PASSWORD".
-static result<ExchangeFactory, std::string> begin_plain(const metadata::ConfigMap& config,
-                                                        std::string_view listener_name) {
-  MOLDAU_TRY(sasl::LoginModule module,
-             read_login(config, listener_name, sasl::plain_mechanism,
+static result<ExchangeFactory, std::string> plain_exchange_factory(const metadata::ConfigMap& config,
+                                                                   std::string_view listener_name) {
+  MOLDAU_TRY(
+      sasl::LoginModule module,
+      read_login_module(config, listener_name, sasl::plain_mechanism,
                         "so no client could authenticate with PLAIN: define the users there, as in "
                         "org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"PASSWORD\";"));
-  if (!module.is("PlainLoginModule"))
+  if (!module.has_class_name("PlainLoginModule"))
     return fail(fmt::format(
         "listener {}: sasl.jaas.config for PLAIN must use org.apache.kafka.common.security.plain.PlainLoginModule",
         listener_name));
@@ -94,9 +97,9 @@ static result<ExchangeFactory, std::string> begin_plain(const metadata::ConfigMa
   };
 }
 
-static ExchangeFactory begin_scram(sasl::ScramMechanism mechanism, std::function<std::string()> cluster_id,
-                                   std::function<int64_t()> wall_clock_ms, std::string token_secret,
-                                   std::string node_password) {
+static ExchangeFactory scram_exchange_factory(sasl::ScramMechanism mechanism, std::function<std::string()> cluster_id,
+                                              std::function<int64_t()> wall_clock_ms, std::string token_secret,
+                                              std::string node_password) {
   return [mechanism, cluster_id = std::move(cluster_id), wall_clock_ms = std::move(wall_clock_ms),
           token_secret = std::move(token_secret),
           node_password = std::move(node_password)](metadata::MetadataImagePtr image) {
@@ -105,7 +108,7 @@ static ExchangeFactory begin_scram(sasl::ScramMechanism mechanism, std::function
     // there is no such secret, an existing user's server key is used instead, although the fake salts then change
     // whenever that key does.
     const std::string& shared_secret = token_secret.empty() ? node_password : token_secret;
-    sasl::ScramDecoy decoy{.secret = cluster_id() + shared_secret};
+    sasl::ScramDecoyOptions decoy{.secret = cluster_id() + shared_secret};
     if (shared_secret.empty() && !image->scram_credentials.empty())
       decoy.secret += as_text((*image->scram_credentials.begin()).second.server_key);
     const auto first = image->scram_credentials.lower_bound(metadata::ScramKey{static_cast<int8_t>(mechanism), {}});
@@ -135,9 +138,9 @@ static ExchangeFactory begin_scram(sasl::ScramMechanism mechanism, std::function
 result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMap& config,
                                                         std::string_view listener_name,
                                                         std::function<std::string()> cluster_id,
-                                                        const SaslEnvironment& node) {
+                                                        const SaslEnvironment& environment) {
   // The key to report in errors: the listener-prefixed key if it is set, otherwise the plain key.
-  const auto setting = [&](std::string_view key) {
+  const auto effective_key = [&](std::string_view key) {
     std::string prefixed = fmt::format("listener.name.{}.{}", lower_case(listener_name), key);
     return metadata::find_raw_value(config, prefixed) == nullptr ? std::string(key) : std::move(prefixed);
   };
@@ -149,31 +152,31 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
   for (const std::string& name : metadata::node_list(listener_config, "sasl.enabled.mechanisms")) {
     SaslMechanism mechanism{.name = name, .begin = {}};
     const metadata::ConfigMap settings = sasl_settings(config, listener_name, name);
-    const auto node_login = read_login(config, listener_name, name, "");
+    const auto node_login = read_login_module(config, listener_name, name, "");
     if (!node_login && settings.contains("sasl.jaas.config")) return fail(node_login.error());
     if (const auto scram = sasl::find_scram_mechanism(name)) {
       const auto node_password = node_login ? node_login->option("password") : std::nullopt;
-      mechanism.begin = begin_scram(*scram, cluster_id, node.wall_clock_ms,
-                                    metadata::node_string(config, "delegation.token.secret.key"),
-                                    std::string(node_password.value_or("")));
+      mechanism.begin = scram_exchange_factory(*scram, cluster_id, environment.wall_clock_ms,
+                                               metadata::node_string(config, "delegation.token.secret.key"),
+                                               std::string(node_password.value_or("")));
     } else if (name == sasl::plain_mechanism) {
-      MOLDAU_TRY(mechanism.begin, begin_plain(config, listener_name));
+      MOLDAU_TRY(mechanism.begin, plain_exchange_factory(config, listener_name));
     } else if (name == sasl::gssapi_mechanism) {
-      MOLDAU_TRY(mechanism.begin, begin_gssapi(config, listener_name));
-    } else if (name == sasl::oauthbearer_mechanism && node.begin_oauthbearer) {
-      mechanism.begin = [begin = node.begin_oauthbearer](const metadata::MetadataImagePtr&) { return begin(); };
+      MOLDAU_TRY(mechanism.begin, gssapi_exchange_factory(config, listener_name));
+    } else if (name == sasl::oauthbearer_mechanism && environment.begin_oauthbearer) {
+      mechanism.begin = [begin = environment.begin_oauthbearer](const metadata::MetadataImagePtr&) { return begin(); };
     } else {
       return fail(
           fmt::format("{}: unknown mechanism {}; the supported mechanisms are PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, "
                       "OAUTHBEARER and GSSAPI",
-                      setting("sasl.enabled.mechanisms"), name));
+                      effective_key("sasl.enabled.mechanisms"), name));
     }
     mechanism.max_reauth_ms = metadata::node_integer(settings, "connections.max.reauth.ms");
     listener.mechanisms.push_back(std::move(mechanism));
   }
   if (listener.mechanisms.empty())
-    return fail(
-        fmt::format("{}: specify at least one mechanism, such as SCRAM-SHA-512", setting("sasl.enabled.mechanisms")));
+    return fail(fmt::format("{}: specify at least one mechanism, such as SCRAM-SHA-512",
+                            effective_key("sasl.enabled.mechanisms")));
   return std::make_shared<const SaslListener>(std::move(listener));
 }
 

@@ -25,7 +25,7 @@ struct SaslEnvironment {
 [[nodiscard]] result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMap& config,
                                                                       std::string_view listener_name,
                                                                       std::function<std::string()> cluster_id,
-                                                                      const SaslEnvironment& node = {});
+                                                                      const SaslEnvironment& environment = {});
 
 // Fails if `mechanism`, the value of the config `key`, is not enabled on the listener, because nodes would then be
 // unable to authenticate to each other.
@@ -38,9 +38,9 @@ struct SaslEnvironment {
 [[nodiscard]] metadata::ConfigMap sasl_settings(const metadata::ConfigMap& config, std::string_view listener_name,
                                                 std::string_view mechanism);
 // Parses the effective sasl.jaas.config. `missing_config_hint` completes the error message "KEY: not set, ...".
-[[nodiscard]] result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& config,
-                                                                std::string_view listener_name,
-                                                                std::string_view mechanism,
-                                                                std::string_view if_missing);
+[[nodiscard]] result<sasl::LoginModule, std::string> read_login_module(const metadata::ConfigMap& config,
+                                                                       std::string_view listener_name,
+                                                                       std::string_view mechanism,
+                                                                       std::string_view missing_config_hint);
 
 }  // namespace moldau::security

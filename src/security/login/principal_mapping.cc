@@ -14,7 +14,7 @@ bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
 // Consumes `rest` through the next unescaped '/' and returns the text before that slash, or nullopt if there is no such
 // slash.
-std::optional<std::string_view> take_part(std::string_view& rest) {
+std::optional<std::string_view> consume_until_slash(std::string_view& rest) {
   for (size_t i = 0; i < rest.size(); ++i) {
     if (rest[i] == '\\') {
       ++i;
@@ -47,9 +47,9 @@ std::string expand_replacement(std::string_view replacement, std::span<const re2
       continue;
     }
     for (++i; i + 1 < replacement.size() && is_digit(replacement[i + 1]); ++i) {
-      const size_t longer = number * 10 + static_cast<size_t>(replacement[i + 1] - '0');
-      if (longer >= groups.size()) break;
-      number = longer;
+      const size_t extended_number = number * 10 + static_cast<size_t>(replacement[i + 1] - '0');
+      if (extended_number >= groups.size()) break;
+      number = extended_number;
     }
     text += std::string_view(groups[number].data(), groups[number].size());
   }
@@ -66,15 +66,17 @@ result<PrincipalMapping, std::string> PrincipalMapping::parse(std::string_view r
   while (true) {
     skip_spaces(rest);
     if (rest.empty()) return mapping;
-    const std::string_view whole = rest;
-    const auto invalid = [&whole](std::string_view reason) { return fail(fmt::format("{} at: {}", reason, whole)); };
+    const std::string_view rule_text = rest;
+    const auto invalid = [&rule_text](std::string_view reason) {
+      return fail(fmt::format("{} at: {}", reason, rule_text));
+    };
     if (rest.starts_with(default_rule)) {
       rest.remove_prefix(default_rule.size());
       mapping.rules_.emplace_back();
     } else if (rest.starts_with(rule_prefix)) {
       rest.remove_prefix(rule_prefix.size());
-      const auto pattern = take_part(rest);
-      const auto replacement = pattern ? take_part(rest) : std::nullopt;
+      const auto pattern = consume_until_slash(rest);
+      const auto replacement = pattern ? consume_until_slash(rest) : std::nullopt;
       if (!replacement) return invalid("expected RULE:PATTERN/REPLACEMENT/, optionally followed by L or U,");
       Rule rule{.pattern = std::make_shared<const re2::RE2>(*pattern, re2::RE2::Quiet),
                 .replacement = std::string(*replacement)};

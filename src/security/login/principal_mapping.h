@@ -31,11 +31,11 @@ class PrincipalMapping {
   [[nodiscard]] std::optional<std::string> map(const std::string& distinguished_name) const;
 
  private:
-  enum class Case : char { as_is = 0, lower = 'L', upper = 'U' };
+  enum class Case : char { unchanged = 0, lower = 'L', upper = 'U' };
   struct Rule {
     std::shared_ptr<const re2::RE2> pattern;  // null for the DEFAULT rule
     std::string replacement;
-    Case letter_case = Case::as_is;
+    Case letter_case = Case::unchanged;
   };
   static std::string replace_all(const Rule& rule, const std::string& name);
 

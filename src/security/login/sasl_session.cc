@@ -32,8 +32,9 @@ bool SaslSession::may_send(ApiKey api, int64_t clock_us) const {
   return is_authenticated() ? !is_expired(clock_us) : api == ApiKey::api_versions;
 }
 
-ErrorCode SaslSession::begin(const std::string& mechanism, int16_t version, metadata::MetadataImagePtr users) {
-  if (SaslListenerPtr current = current_listener && !is_exchanging() ? current_listener() : nullptr)
+ErrorCode SaslSession::handle_handshake(const std::string& mechanism, int16_t version,
+                                        metadata::MetadataImagePtr image) {
+  if (SaslListenerPtr current = current_listener && !is_authenticating() ? current_listener() : nullptr)
     listener_ = std::move(current);
   const SaslMechanism* found = listener_->find(mechanism);
   if (is_authenticated()) {
@@ -43,42 +44,45 @@ ErrorCode SaslSession::begin(const std::string& mechanism, int16_t version, meta
   if (found == nullptr) return ErrorCode::unsupported_sasl_mechanism;
   mechanism_ = mechanism;
   uses_raw_tokens_ = version == 0;
-  users_ = users;
-  exchange_ = found->begin(std::move(users));
+  initial_image_ = image;
+  exchange_ = found->begin(std::move(image));
   return ErrorCode::none;
 }
 
 // Whether the client's credential was removed or replaced since the exchange started.
-static bool is_outdated(const sasl::Identity& identity, const std::string& mechanism,
-                        const metadata::MetadataImage& initial_image, const metadata::MetadataImage& now) {
-  if (!identity.token_id.empty()) return now.delegation_tokens.find(identity.token_id) == nullptr;
+static bool is_credential_stale(const sasl::Identity& identity, const std::string& mechanism,
+                                const metadata::MetadataImage& initial_image,
+                                const metadata::MetadataImage& current_image) {
+  if (!identity.token_id.empty()) return current_image.delegation_tokens.find(identity.token_id) == nullptr;
   const auto scram = sasl::find_scram_mechanism(mechanism);
   if (!scram) return false;
   const metadata::ScramKey key{static_cast<int8_t>(*scram), identity.user};
   const metadata::ScramCredential* before = initial_image.scram_credentials.find(key);
-  const metadata::ScramCredential* after = now.scram_credentials.find(key);
+  const metadata::ScramCredential* after = current_image.scram_credentials.find(key);
   return before != nullptr && (after == nullptr || after->stored_key != before->stored_key);
 }
 
-result<SaslSession::Progress, sasl::Failure> SaslSession::evaluate(ByteView token, const Now& now) {
+result<SaslSession::EvaluationResult, sasl::Failure> SaslSession::evaluate(ByteView token,
+                                                                           const EvaluationContext& context) {
   auto step = exchange_->step(token);
   if (!step) return fail(std::move(step).error());
-  Progress progress{.challenge = std::move(step->challenge)};
-  if (!step->identity) return progress;
+  EvaluationResult evaluation{.challenge = std::move(step->challenge)};
+  if (!step->identity) return evaluation;
   exchange_ = nullptr;
-  const metadata::MetadataImagePtr initial_image = std::exchange(users_, nullptr);
-  if (now.users != nullptr && is_outdated(*step->identity, mechanism_, *initial_image, *now.users))
+  const metadata::MetadataImagePtr initial_image = std::exchange(initial_image_, nullptr);
+  if (context.image != nullptr && is_credential_stale(*step->identity, mechanism_, *initial_image, *context.image))
     return fail(sasl::Failure{
         .client_message =
             "Authentication failed during authentication due to invalid credentials with SASL mechanism " + mechanism_,
         .log_message = "the credentials of " + step->identity->user + " changed during authentication"});
-  auto lifetime_ms = accept(std::move(*step->identity), now);
+  auto lifetime_ms = complete_authentication(std::move(*step->identity), context);
   if (!lifetime_ms) return fail(std::move(lifetime_ms).error());
-  progress.session_lifetime_ms = *lifetime_ms;
-  return progress;
+  evaluation.session_lifetime_ms = *lifetime_ms;
+  return evaluation;
 }
 
-result<int64_t, sasl::Failure> SaslSession::accept(sasl::Identity identity, const Now& now) {
+result<int64_t, sasl::Failure> SaslSession::complete_authentication(sasl::Identity identity,
+                                                                    const EvaluationContext& context) {
   Principal principal{.name = std::move(identity.user), .is_token_authenticated = identity.is_token_authenticated};
   if (principal_ && *principal_ != principal) {
     const std::string reason = fmt::format("Cannot change principals during re-authentication from {}:{}: {}:{}",
@@ -90,9 +94,9 @@ result<int64_t, sasl::Failure> SaslSession::accept(sasl::Identity identity, cons
   const int64_t max_reauth_ms = listener_->find(mechanism_)->max_reauth_ms;
   int64_t lifetime_ms = max_reauth_ms > 0 ? max_reauth_ms : INT64_MAX;
   if (identity.expires_at_ms)
-    lifetime_ms = std::min(lifetime_ms, std::max<int64_t>(*identity.expires_at_ms - now.wall_clock_ms, 0));
+    lifetime_ms = std::min(lifetime_ms, std::max<int64_t>(*identity.expires_at_ms - context.wall_clock_ms, 0));
   if (lifetime_ms > max_session_lifetime_ms) return 0;
-  expires_us_ = now.clock_us + lifetime_ms * 1000;
+  expires_us_ = context.clock_us + lifetime_ms * 1000;
   return lifetime_ms;
 }
 

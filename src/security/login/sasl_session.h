@@ -20,10 +20,10 @@ namespace moldau::security {
 
 class SaslSession {
  public:
-  struct Now {
+  struct EvaluationContext {
     int64_t wall_clock_ms = 0;
     int64_t clock_us = 0;                        // the shard's monotonic clock
-    metadata::MetadataImagePtr users = nullptr;  // the current image; null skips the credential recheck
+    metadata::MetadataImagePtr image = nullptr;  // the current image; null skips the credential recheck
   };
 
   explicit SaslSession(SaslListenerPtr listener) : listener_(std::move(listener)) {}
@@ -39,21 +39,21 @@ class SaslSession {
   [[nodiscard]] int64_t expires_us() const { return expires_us_.value_or(INT64_MAX); }
   // Whether the client may send this request in the current state.
   [[nodiscard]] bool may_send(protocol::ApiKey api, int64_t clock_us) const;
-  [[nodiscard]] bool is_exchanging() const { return exchange_ != nullptr; }
+  [[nodiscard]] bool is_authenticating() const { return exchange_ != nullptr; }
   // Whether the next frame is a raw SASL token with no request header, as after SaslHandshake v0.
   [[nodiscard]] bool expects_raw_token() const { return exchange_ != nullptr && uses_raw_tokens_; }
 
   // Handles SaslHandshake. After an error the connection must be closed, with one exception: an authenticated client
   // whose session never expires gets ILLEGAL_SASL_STATE and may continue.
-  [[nodiscard]] protocol::ErrorCode begin(const std::string& mechanism, int16_t version,
-                                          metadata::MetadataImagePtr users);
+  [[nodiscard]] protocol::ErrorCode handle_handshake(const std::string& mechanism, int16_t version,
+                                                     metadata::MetadataImagePtr image);
 
-  struct Progress {
+  struct EvaluationResult {
     Bytes challenge;
     int64_t session_lifetime_ms = 0;  // 0: no limit, or not authenticated yet
   };
   // Processes a token from the client. After a failure the connection must be closed.
-  [[nodiscard]] result<Progress, sasl::Failure> evaluate(ByteView token, const Now& now);
+  [[nodiscard]] result<EvaluationResult, sasl::Failure> evaluate(ByteView token, const EvaluationContext& context);
   // Whether evaluate() may block on file I/O or compute for milliseconds, and so must not run on a shard.
   [[nodiscard]] bool may_block() const { return exchange_ != nullptr && exchange_->may_block(); }
 
@@ -61,11 +61,12 @@ class SaslSession {
   [[nodiscard]] const std::string& mechanism() const { return mechanism_; }
 
  private:
-  [[nodiscard]] result<int64_t, sasl::Failure> accept(sasl::Identity identity, const Now& now);
+  [[nodiscard]] result<int64_t, sasl::Failure> complete_authentication(sasl::Identity identity,
+                                                                       const EvaluationContext& context);
 
   SaslListenerPtr listener_;
   std::unique_ptr<sasl::ServerExchange> exchange_;  // non-null while an exchange is in progress
-  metadata::MetadataImagePtr users_;                // the metadata image at the start of the exchange
+  metadata::MetadataImagePtr initial_image_;        // the metadata image at the start of the exchange
   std::string mechanism_;
   bool uses_raw_tokens_ = false;
   std::optional<Principal> principal_;

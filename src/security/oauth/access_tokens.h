@@ -40,9 +40,9 @@ struct TokenSettings {
   std::string client_id;
   std::string client_secret;
   std::string scope;
-  bool encodes_header = false;  // sasl.oauthbearer.header.urlencode
+  bool urlencode_header = false;  // sasl.oauthbearer.header.urlencode
   AssertionSettings assertion;
-  Trust trust;  // verifies an https: endpoint
+  TruststoreConfig truststore;  // verifies an https: endpoint
   int64_t connect_timeout_ms = 10'000;
   int64_t read_timeout_ms = 10'000;
   int64_t retry_backoff_ms = 100;
@@ -52,9 +52,9 @@ struct TokenSettings {
 [[nodiscard]] result<TokenSettings, std::string> read_token_settings(const Settings::Map& configs,
                                                                      const sasl::LoginModule& login);
 
-class AccessTokens {
+class AccessTokenRetriever {
  public:
-  AccessTokens(runtime::Environment& environment, TokenSettings settings)
+  AccessTokenRetriever(runtime::Environment& environment, TokenSettings settings)
       : environment_(environment), settings_(std::move(settings)) {}
 
   // Returns the cached token, or retrieves a new token if a refresh is due. Errors include the relevant config key and
@@ -66,18 +66,18 @@ class AccessTokens {
     std::string reason;
     bool is_fatal = false;  // not retriable
   };
-  [[nodiscard]] runtime::task<result<std::string, std::string>> get();
+  [[nodiscard]] runtime::task<result<std::string, std::string>> retrieve();
   [[nodiscard]] runtime::task<result<std::string, TokenError>> request_token(const runtime::WebRequest& request);
   [[nodiscard]] runtime::task<result<runtime::WebRequest, std::string>> make_request();
   [[nodiscard]] runtime::task<result<std::string, std::string>> make_assertion();
-  [[nodiscard]] runtime::task<result<std::string, std::string>> read(std::string_view key, std::string path);
+  [[nodiscard]] runtime::task<result<std::string, std::string>> read_token_file(std::string_view key, std::string path);
   void cache_token(const std::string& token);
 
   runtime::Environment& environment_;
   const TokenSettings settings_;
   runtime::Mutex refresh_mutex_;
   std::string token_;
-  int64_t fresh_until_ms_ = 0;  // wall-clock time at which the cached token must be refreshed
+  int64_t refresh_at_ms_ = 0;  // wall-clock time at which the cached token must be refreshed
 };
 
 }  // namespace moldau::oauth

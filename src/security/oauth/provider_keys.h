@@ -21,8 +21,8 @@
 namespace moldau::oauth {
 
 struct ProviderSettings {
-  std::string url;  // sasl.oauthbearer.jwks.endpoint.url
-  Trust trust;      // verifies an https: endpoint
+  std::string url;              // sasl.oauthbearer.jwks.endpoint.url
+  TruststoreConfig truststore;  // verifies an https: endpoint
   int64_t refresh_ms = 3'600'000;
   int64_t retry_backoff_ms = 100;
   int64_t retry_backoff_max_ms = 10'000;
@@ -31,10 +31,10 @@ struct ProviderSettings {
 // Like Kafka 4.4, requires an expected audience and issuer unless the configuration explicitly opts out.
 [[nodiscard]] result<ProviderSettings, std::string> read_provider_settings(const Settings::Map& configs);
 
-class ProviderKeys {
+class JwksCache {
  public:
-  ProviderKeys(runtime::Environment& environment, ProviderSettings settings);
-  ~ProviderKeys();
+  JwksCache(runtime::Environment& environment, ProviderSettings settings);
+  ~JwksCache();
 
   // Loads the keys for the first time. Fails if a JWKS file cannot be loaded. An unreachable provider is not fatal,
   // because other clients may not depend on it; OAUTHBEARER tokens are rejected until the keys have been loaded.
@@ -43,13 +43,13 @@ class ProviderKeys {
   [[nodiscard]] runtime::task<void> stop();
 
   // Returns the validation context for connections on the calling shard.
-  [[nodiscard]] const sasl::OauthbearerAuthority& authority() const;
+  [[nodiscard]] const sasl::JwtValidationContext& validation_context() const;
 
  private:
-  class OnShard;
+  class ShardKeys;
 
-  [[nodiscard]] runtime::task<result<void, std::string>> read();
-  [[nodiscard]] runtime::task<result<std::string, std::string>> read_document();
+  [[nodiscard]] runtime::task<result<void, std::string>> refresh();
+  [[nodiscard]] runtime::task<result<std::string, std::string>> fetch_jwks();
   [[nodiscard]] runtime::task<void> refresh_loop();
   [[nodiscard]] int64_t next_refresh_us() const;
   void request_refresh();
@@ -57,12 +57,12 @@ class ProviderKeys {
   runtime::Environment& environment_;
   const ProviderSettings settings_;
   runtime::Shard& owner_shard_;
-  runtime::PerShard<OnShard> on_shards_;
+  runtime::PerShard<ShardKeys> shard_keys_;
   std::shared_ptr<std::atomic<bool>> stopping_ = std::make_shared<std::atomic<bool>>(false);
   runtime::Signal changed_;
-  runtime::Scope reader_;
+  runtime::Scope refresh_scope_;
   int64_t last_refresh_us_ = 0;
-  int64_t retry_after_ms_ = 0;  // current retry backoff; 0 if the last refresh succeeded
+  int64_t retry_backoff_ms_ = 0;  // current retry backoff; 0 if the last refresh succeeded
   bool is_refresh_requested_ = false;
 };
 

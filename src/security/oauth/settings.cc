@@ -18,19 +18,19 @@ std::string_view trim_whitespace(std::string_view text) {
 
 }  // namespace
 
-std::optional<std::string> Settings::text(std::string_view key) const {
+std::optional<std::string> Settings::get_string(std::string_view key) const {
   const auto found = configs_.find(key);
   if (found == configs_.end() || trim_whitespace(found->second).empty()) return std::nullopt;
   return std::string(trim_whitespace(found->second));
 }
 
-std::string Settings::text_or(std::string_view key, std::string_view default_value) const {
-  return text(key).value_or(std::string(default_value));
+std::string Settings::get_string_or(std::string_view key, std::string_view default_value) const {
+  return get_string(key).value_or(std::string(default_value));
 }
 
-std::vector<std::string> Settings::list(std::string_view key) const {
+std::vector<std::string> Settings::get_list(std::string_view key) const {
   std::vector<std::string> entries;
-  const std::string all = text_or(key, "");
+  const std::string all = get_string_or(key, "");
   for (std::string_view rest = all; !rest.empty();) {
     const auto comma = std::min(rest.find(','), rest.size());
     if (const auto entry = trim_whitespace(rest.substr(0, comma)); !entry.empty()) entries.emplace_back(entry);
@@ -39,10 +39,10 @@ std::vector<std::string> Settings::list(std::string_view key) const {
   return entries;
 }
 
-bool Settings::is_true(std::string_view key) const { return lower_case(text_or(key, "")) == "true"; }
+bool Settings::get_bool(std::string_view key) const { return lower_case(get_string_or(key, "")) == "true"; }
 
-result<int64_t, std::string> Settings::number_or(std::string_view key, int64_t default_value) const {
-  const auto raw = text(key);
+result<int64_t, std::string> Settings::get_int_or(std::string_view key, int64_t default_value) const {
+  const auto raw = get_string(key);
   if (!raw) return default_value;
   int64_t number = 0;
   const auto [end, error] = std::from_chars(raw->data(), raw->data() + raw->size(), number);
@@ -51,8 +51,8 @@ result<int64_t, std::string> Settings::number_or(std::string_view key, int64_t d
   return number;
 }
 
-result<std::string, std::string> Settings::url(std::string_view key) const {
-  const auto raw = text(key);
+result<std::string, std::string> Settings::get_url(std::string_view key) const {
+  const auto raw = get_string(key);
   if (!raw) return fail(fmt::format("{}: this identity provider URL is required for OAUTHBEARER", key));
   const std::string scheme = lower_case(std::string_view(*raw).substr(0, raw->find(':')));
   if (scheme != "http" && scheme != "https" && scheme != "file")

@@ -21,13 +21,13 @@ class Settings {
   explicit Settings(const Map& raw) : configs_(raw) {}
 
   // Returns the trimmed value; null if it is missing or empty.
-  [[nodiscard]] std::optional<std::string> text(std::string_view key) const;
-  [[nodiscard]] std::string text_or(std::string_view key, std::string_view default_value) const;
-  [[nodiscard]] std::vector<std::string> list(std::string_view key) const;
-  [[nodiscard]] bool is_true(std::string_view key) const;
-  [[nodiscard]] result<int64_t, std::string> number_or(std::string_view key, int64_t default_value) const;
+  [[nodiscard]] std::optional<std::string> get_string(std::string_view key) const;
+  [[nodiscard]] std::string get_string_or(std::string_view key, std::string_view default_value) const;
+  [[nodiscard]] std::vector<std::string> get_list(std::string_view key) const;
+  [[nodiscard]] bool get_bool(std::string_view key) const;
+  [[nodiscard]] result<int64_t, std::string> get_int_or(std::string_view key, int64_t default_value) const;
   // Returns a required http:, https: or file: URL.
-  [[nodiscard]] result<std::string, std::string> url(std::string_view key) const;
+  [[nodiscard]] result<std::string, std::string> get_url(std::string_view key) const;
 
  private:
   const Map& configs_;

@@ -10,15 +10,16 @@
 
 namespace moldau::oauth {
 
-struct Trust {
+struct TruststoreConfig {
   std::string location;  // a PEM, PKCS#12 or JKS file
   std::string password;
   std::string certificates;  // inline PEM, instead of a file
 };
-[[nodiscard]] Trust read_trust(const sasl::LoginModule& login);
+[[nodiscard]] TruststoreConfig read_truststore_config(const sasl::LoginModule& login);
 
 // Returns the trusted certificates as PEM, or an empty string if the system's trusted CAs should be used. Errors name
 // the JAAS option and the file.
-[[nodiscard]] runtime::task<result<std::string, std::string>> load_trust(runtime::FileSystem& files, Trust trust);
+[[nodiscard]] runtime::task<result<std::string, std::string>> load_truststore(runtime::FileSystem& files,
+                                                                              TruststoreConfig truststore);
 
 }  // namespace moldau::oauth

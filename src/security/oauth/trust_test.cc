@@ -15,7 +15,7 @@ task<void> load_in(runtime::Environment& environment, const std::string& store, 
                    result<std::string, std::string>& loaded) {
   EXPECT_TRUE(co_await write_file_atomically(environment.files(), "/store", to_bytes(store)));
   const auto login = sasl::parse_jaas_config("OAuthBearerLoginModule required " + options + ";");
-  loaded = co_await load_trust(environment.files(), read_trust(*login));
+  loaded = co_await load_truststore(environment.files(), read_truststore_config(*login));
 }
 
 // Loads the certificates that `options` specify, with `store` as the contents of /store.

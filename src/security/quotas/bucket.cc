@@ -13,7 +13,7 @@ static int64_t ms_between(int64_t now_ns, int64_t until_ns) {
   return until_ns <= now_ns ? 0 : (until_ns - now_ns + 999'999) / 1'000'000;
 }
 
-int64_t Bucket::consume(double amount, const BucketOptions& options, int64_t now_us) {
+int64_t TokenBucket::consume(double amount, const BucketOptions& options, int64_t now_us) {
   const int64_t now_ns = now_us * 1000;
   const int64_t burst = burst_ns(options.burst_s);
   const double cost = amount / options.rate_per_s * ns_per_s;
@@ -27,11 +27,11 @@ int64_t Bucket::consume(double amount, const BucketOptions& options, int64_t now
   return ms_between(now_ns, until);
 }
 
-int64_t Bucket::wait_ms(int64_t now_us) const {
+int64_t TokenBucket::wait_ms(int64_t now_us) const {
   return ms_between(now_us * 1000, consumed_until_ns_.load(std::memory_order_relaxed));
 }
 
-bool Bucket::is_full(int64_t burst_s, int64_t now_us) const {
+bool TokenBucket::is_full(int64_t burst_s, int64_t now_us) const {
   return consumed_until_ns_.load(std::memory_order_relaxed) <= now_us * 1000 - burst_ns(burst_s);
 }
 

@@ -18,15 +18,15 @@ struct BucketOptions {
 };
 
 // quota.window.num and quota.window.size.seconds, or their controller.quota.window.* equivalents.
-struct Window {
+struct QuotaWindow {
   int32_t samples = 11;
-  int32_t sample_s = 1;
+  int32_t sample_duration_s = 1;
 
   // The burst period for rate quotas. In Kafka the newest sample is incomplete, so the rate is measured over `samples`
   // - 1 full samples.
-  [[nodiscard]] int64_t burst_s() const { return int64_t{samples > 1 ? samples - 1 : 1} * sample_s; }
+  [[nodiscard]] int64_t burst_s() const { return int64_t{samples > 1 ? samples - 1 : 1} * sample_duration_s; }
   // The burst period for the controller mutation quota. As in Kafka, it spans all samples.
-  [[nodiscard]] int64_t mutation_burst_s() const { return int64_t{samples} * sample_s; }
+  [[nodiscard]] int64_t mutation_burst_s() const { return int64_t{samples} * sample_duration_s; }
 };
 
 // Clamps a delay to the range of a response's throttle_time_ms.
@@ -34,7 +34,7 @@ struct Window {
   return static_cast<int32_t>(wait_ms < INT32_MAX ? wait_ms : INT32_MAX);
 }
 
-class Bucket {
+class TokenBucket {
  public:
   // Consumes `amount` tokens, going into debt if necessary. Returns the throttle time in milliseconds, rounded up, or 0
   // if usage is within the quota. The debt seen by later callers is capped at one burst period, so a quota lowered by

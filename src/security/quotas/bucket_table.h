@@ -17,15 +17,15 @@ namespace moldau::quotas {
 
 class BucketTable {
  public:
-  [[nodiscard]] std::shared_ptr<Bucket> bucket(const char* key, const QuotaScope& scope, int64_t burst_s,
-                                               int64_t now_us);
+  [[nodiscard]] std::shared_ptr<TokenBucket> get_or_create(const char* key, const QuotaScope& scope, int64_t burst_s,
+                                                           int64_t now_us);
   [[nodiscard]] size_t size() const { return buckets_.size(); }
 
  private:
-  static constexpr size_t first_sweep = 1000;
+  static constexpr size_t min_sweep_threshold = 1000;
 
-  std::map<std::pair<std::string, QuotaScope>, std::shared_ptr<Bucket>> buckets_;
-  size_t next_sweep_ = first_sweep;  // table size that triggers the next sweep
+  std::map<std::pair<std::string, QuotaScope>, std::shared_ptr<TokenBucket>> buckets_;
+  size_t sweep_threshold_ = min_sweep_threshold;  // table size that triggers the next sweep
 };
 
 }  // namespace moldau::quotas

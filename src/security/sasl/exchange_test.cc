@@ -30,11 +30,11 @@ result<Identity, std::string> run(ClientExchange& client, ServerExchange& server
 ScramServer::FindUser single_user(ScramMechanism mechanism, std::string_view user, std::string_view password,
                                   int32_t iterations = min_scram_iterations) {
   const Bytes salt = scram_salt();
-  ScramUser known{
+  ScramUser known_user{
       .identity = {.user = std::string(user), .expires_at_ms = {}},
       .keys = scram_keys(mechanism, salt_password(mechanism, password, salt, iterations), salt, iterations)};
-  return [known](const std::string& name, bool is_token) {
-    return name == known.identity.user && !is_token ? std::optional(known) : std::nullopt;
+  return [known_user](const std::string& name, bool is_token) {
+    return name == known_user.identity.user && !is_token ? std::optional(known_user) : std::nullopt;
   };
 }
 
@@ -90,8 +90,8 @@ TEST(ScramServer, token_id_requires_the_tokenauth_extension) {
   ScramClient client(ScramMechanism::sha256, "id", "hmac", true);
   EXPECT_EQ(run(client, server)->user, "owner");
   ScramServer second_server(ScramMechanism::sha256, find, {"secret"});
-  ScramClient plain(ScramMechanism::sha256, "id", "hmac");
-  EXPECT_THAT(run(plain, second_server).error(), HasSubstr("unknown user id"));
+  ScramClient non_token_client(ScramMechanism::sha256, "id", "hmac");
+  EXPECT_THAT(run(non_token_client, second_server).error(), HasSubstr("unknown user id"));
 }
 
 TEST(ScramServer, rejects_malformed_messages) {
@@ -117,10 +117,11 @@ TEST(ScramClient, rejects_invalid_server_signature_and_low_iteration_count) {
   ASSERT_TRUE(client.step(to_bytes("r=" + nonce + "x,s=AAAA,i=4096")));
   EXPECT_THAT(client.step(to_bytes("v=AAAA")).error(), HasSubstr("impostor"));
 
-  ScramClient weak(ScramMechanism::sha256, "u", "p");
-  const std::string again(as_text(weak.step({})->response));
-  EXPECT_THAT(weak.step(to_bytes("r=" + again.substr(again.find("r=") + 2) + "x,s=AAAA,i=1")).error(),
-              HasSubstr("requested 1 SCRAM iterations"));
+  ScramClient second_client(ScramMechanism::sha256, "u", "p");
+  const std::string client_first(as_text(second_client.step({})->response));
+  EXPECT_THAT(
+      second_client.step(to_bytes("r=" + client_first.substr(client_first.find("r=") + 2) + "x,s=AAAA,i=1")).error(),
+      HasSubstr("requested 1 SCRAM iterations"));
 }
 
 TEST(Plain, checks_name_and_password) {

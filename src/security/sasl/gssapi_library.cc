@@ -89,7 +89,7 @@ gss_OID host_based_service_name() {
   return &id;
 }
 
-std::string gss_reason(OM_uint32 major, OM_uint32 minor) {
+std::string gss_error_message(OM_uint32 major, OM_uint32 minor) {
   std::string reason;
   for (const auto& [code, type] : {std::pair(major, GSS_C_GSS_CODE), std::pair(minor, GSS_C_MECH_CODE)}) {
     if (code == 0) continue;
@@ -124,7 +124,7 @@ result<void, std::string> GssName::import(const std::string& text, gss_OID type)
   OM_uint32 minor = 0;
   gss_buffer_desc buffer = as_gss_buffer(as_bytes(text));
   const OM_uint32 major = gss().import_name(&minor, &buffer, type, &name_);
-  if (major != GSS_S_COMPLETE) return fail(gss_reason(major, minor));
+  if (major != GSS_S_COMPLETE) return fail(gss_error_message(major, minor));
   return {};
 }
 
@@ -132,7 +132,7 @@ result<std::string, std::string> GssName::text() const {
   OM_uint32 minor = 0;
   GssBuffer text;
   const OM_uint32 major = gss().display_name(&minor, name_, text.get(), nullptr);
-  if (major != GSS_S_COMPLETE) return fail(gss_reason(major, minor));
+  if (major != GSS_S_COMPLETE) return fail(gss_error_message(major, minor));
   return std::string(as_text(text.bytes()));
 }
 
@@ -141,7 +141,7 @@ result<Bytes, std::string> GssContext::wrap(ByteView message) {
   GssBuffer wrapped;
   gss_buffer_desc input = as_gss_buffer(message);
   const OM_uint32 major = gss().wrap(&minor, context_, 0, GSS_C_QOP_DEFAULT, &input, nullptr, wrapped.get());
-  if (major != GSS_S_COMPLETE) return fail(gss_reason(major, minor));
+  if (major != GSS_S_COMPLETE) return fail(gss_error_message(major, minor));
   return to_bytes(wrapped.bytes());
 }
 
@@ -150,7 +150,7 @@ result<Bytes, std::string> GssContext::unwrap(ByteView message) {
   GssBuffer unwrapped;
   gss_buffer_desc input = as_gss_buffer(message);
   const OM_uint32 major = gss().unwrap(&minor, context_, &input, unwrapped.get(), nullptr, nullptr);
-  if (major != GSS_S_COMPLETE) return fail(gss_reason(major, minor));
+  if (major != GSS_S_COMPLETE) return fail(gss_error_message(major, minor));
   return to_bytes(unwrapped.bytes());
 }
 

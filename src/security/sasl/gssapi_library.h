@@ -36,7 +36,7 @@ struct GssapiLibrary {
 [[nodiscard]] const GssapiLibrary& gss();
 
 // Returns the Kerberos library's error message for a major and minor status code.
-[[nodiscard]] std::string gss_reason(OM_uint32 major, OM_uint32 minor);
+[[nodiscard]] std::string gss_error_message(OM_uint32 major, OM_uint32 minor);
 
 // Standard GSSAPI OIDs. They are duplicated here because using the library's exported variables would require linking
 // against the library.

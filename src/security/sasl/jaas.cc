@@ -8,15 +8,15 @@
 namespace moldau::sasl {
 namespace {
 
-enum class JaasTokenKind { end, word, other };  // a quoted string also counts as a word
+enum class JaasTokenKind { end, word, symbol };  // a quoted string also counts as a word
 
 struct JaasToken {
   JaasTokenKind kind = JaasTokenKind::end;
   std::string word;
-  char other = 0;
+  char symbol = 0;
   std::size_t position = 0;
 
-  [[nodiscard]] bool is(char c) const { return kind == JaasTokenKind::other && other == c; }
+  [[nodiscard]] bool is(char c) const { return kind == JaasTokenKind::symbol && symbol == c; }
 };
 
 bool is_octal(char c) { return c >= '0' && c <= '7'; }
@@ -39,13 +39,13 @@ class JaasTokenizer {
     if (at_end()) return token;
     if (text_[position_] == '"' || text_[position_] == '\'') {
       token.kind = JaasTokenKind::word;
-      token.word = quoted();
+      token.word = read_quoted_string();
     } else if (may_begin_word(text_[position_])) {
       token.kind = JaasTokenKind::word;
       while (!at_end() && may_continue_word(text_[position_])) token.word.push_back(text_[position_++]);
     } else {
-      token.kind = JaasTokenKind::other;
-      token.other = text_[position_++];
+      token.kind = JaasTokenKind::symbol;
+      token.symbol = text_[position_++];
     }
     return token;
   }
@@ -70,7 +70,7 @@ class JaasTokenizer {
   }
 
   // Reads a quoted string, which ends at the matching quote or at the end of the line.
-  std::string quoted() {
+  std::string read_quoted_string() {
     std::string word;
     const char quote = text_[position_++];
     while (!at_end() && text_[position_] != quote && !at_line_end()) {
@@ -152,7 +152,7 @@ std::optional<std::string_view> LoginModule::option(std::string_view key) const 
   return found->second;
 }
 
-bool LoginModule::is(std::string_view class_name) const {
+bool LoginModule::has_class_name(std::string_view class_name) const {
   const auto dot = name.rfind('.');
   return std::string_view(name).substr(dot == std::string::npos ? 0 : dot + 1) == class_name;
 }

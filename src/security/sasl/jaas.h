@@ -24,7 +24,7 @@ struct LoginModule {
 
   [[nodiscard]] std::optional<std::string_view> option(std::string_view key) const;
   // Compares the simple class name, such as "PlainLoginModule", ignoring the package.
-  [[nodiscard]] bool is(std::string_view class_name) const;
+  [[nodiscard]] bool has_class_name(std::string_view class_name) const;
 };
 
 // Parses one or more modules. Errors never quote `text`, because any part of it may be a secret.

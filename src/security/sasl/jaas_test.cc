@@ -10,14 +10,14 @@
 namespace moldau::sasl {
 namespace {
 
-std::string jaas_of_hex(std::string_view hex) { return std::string(as_text(from_hex(hex))); }
+std::string hex_to_string(std::string_view hex) { return std::string(as_text(from_hex(hex))); }
 
 TEST(Jaas, parses_module_flag_and_options) {
   const auto module = parse_jaas_config(
       "org.apache.kafka.common.security.plain.PlainLoginModule Requisite username=\"alice\" user_bob='b o b';");
   ASSERT_TRUE(module) << module.error();
-  EXPECT_TRUE(module->is("PlainLoginModule"));
-  EXPECT_FALSE(module->is("LoginModule"));
+  EXPECT_TRUE(module->has_class_name("PlainLoginModule"));
+  EXPECT_FALSE(module->has_class_name("LoginModule"));
   EXPECT_EQ(module->control_flag, ControlFlag::requisite);
   EXPECT_EQ(module->options.size(), 2);
   EXPECT_EQ(module->option("username"), "alice");
@@ -35,17 +35,17 @@ TEST(Jaas, parsing_matches_kafka) {
     std::string text;
     std::string module;
     words >> text >> module;
-    const auto read = parse_jaas_config(jaas_of_hex(text));
-    ASSERT_EQ(read.has_value(), module != "ERR") << jaas_of_hex(text);
+    const auto parsed = parse_jaas_config(hex_to_string(text));
+    ASSERT_EQ(parsed.has_value(), module != "ERR") << hex_to_string(text);
     ++cases;
-    if (!read) continue;
-    EXPECT_EQ(read->name, jaas_of_hex(module));
+    if (!parsed) continue;
+    EXPECT_EQ(parsed->name, hex_to_string(module));
     std::map<std::string, std::string, std::less<>> options;
     for (std::string word; words >> word;) {
       const auto equals = word.find('=');
-      options[jaas_of_hex(word.substr(0, equals))] = jaas_of_hex(word.substr(equals + 1));
+      options[hex_to_string(word.substr(0, equals))] = hex_to_string(word.substr(equals + 1));
     }
-    EXPECT_EQ(read->options, options) << jaas_of_hex(text);
+    EXPECT_EQ(parsed->options, options) << hex_to_string(text);
   }
   EXPECT_EQ(cases, 400);
 }
@@ -59,10 +59,10 @@ TEST(Jaas, may_list_several_modules) {
 }
 
 TEST(Jaas, error_has_position_but_does_not_quote_input) {
-  const auto read = parse_jaas_config("Module required password=half secret;");
-  ASSERT_FALSE(read);
-  EXPECT_TRUE(read.error().starts_with("expected `=` at character 37; syntax: ")) << read.error();
-  EXPECT_EQ(read.error().find("secret"), std::string::npos);
+  const auto parsed = parse_jaas_config("Module required password=half secret;");
+  ASSERT_FALSE(parsed);
+  EXPECT_TRUE(parsed.error().starts_with("expected `=` at character 37; syntax: ")) << parsed.error();
+  EXPECT_EQ(parsed.error().find("secret"), std::string::npos);
 }
 
 }  // namespace

@@ -71,17 +71,17 @@ std::shared_ptr<void> public_key(const char* type, OSSL_PARAM_BLD* builder) {
 
 // JWS encodes an ECDSA signature as R and S concatenated (RFC 7518, section 3.4); OpenSSL expects DER.
 std::optional<std::vector<unsigned char>> ecdsa_der(ByteView signature, std::string_view curve) {
-  const std::size_t half = find_curve(curve)->coordinate_bytes;
-  if (signature.size() != 2 * half) return std::nullopt;
-  const std::unique_ptr<ECDSA_SIG, OpensslFree<ECDSA_SIG_free>> numbers(ECDSA_SIG_new());
-  auto r = big_number(signature.first(half));
-  auto s = big_number(signature.subspan(half));
-  if (!numbers || !r || !s || ECDSA_SIG_set0(numbers.get(), r.get(), s.get()) != 1) return std::nullopt;
+  const std::size_t component_bytes = find_curve(curve)->coordinate_bytes;
+  if (signature.size() != 2 * component_bytes) return std::nullopt;
+  const std::unique_ptr<ECDSA_SIG, OpensslFree<ECDSA_SIG_free>> ecdsa_signature(ECDSA_SIG_new());
+  auto r = big_number(signature.first(component_bytes));
+  auto s = big_number(signature.subspan(component_bytes));
+  if (!ecdsa_signature || !r || !s || ECDSA_SIG_set0(ecdsa_signature.get(), r.get(), s.get()) != 1) return std::nullopt;
   (void)r.release();
   (void)s.release();
-  std::vector<unsigned char> der(static_cast<std::size_t>(std::max(0, i2d_ECDSA_SIG(numbers.get(), nullptr))));
+  std::vector<unsigned char> der(static_cast<std::size_t>(std::max(0, i2d_ECDSA_SIG(ecdsa_signature.get(), nullptr))));
   auto* end = der.data();
-  if (i2d_ECDSA_SIG(numbers.get(), &end) <= 0) return std::nullopt;
+  if (i2d_ECDSA_SIG(ecdsa_signature.get(), &end) <= 0) return std::nullopt;
   return der;
 }
 
@@ -99,10 +99,10 @@ const SignatureAlgorithm* find_signature_algorithm(std::string_view name) {
 }
 
 bool JsonWebKey::supports(const SignatureAlgorithm& algorithm) const {
-  return curve_ == algorithm.curve && (only_algorithm_.empty() || only_algorithm_ == algorithm.name);
+  return curve_ == algorithm.curve && (required_algorithm_.empty() || required_algorithm_ == algorithm.name);
 }
 
-bool JsonWebKey::verifies(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const {
+bool JsonWebKey::verify(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const {
   MOLDAU_ASSERT(supports(algorithm));
   const std::unique_ptr<EVP_MD_CTX, OpensslFree<EVP_MD_CTX_free>> context(EVP_MD_CTX_new());
   EVP_PKEY_CTX* options = nullptr;  // owned by `context`
@@ -130,12 +130,12 @@ class JsonWebKeyReader {
     if (!use.empty() && use != "sig") return std::nullopt;
     JsonWebKey key;
     if (json.contains("kid")) key.id_ = text_member(json, "kid");
-    key.only_algorithm_ = text_member(json, "alg");
+    key.required_algorithm_ = text_member(json, "alg");
     const auto type = text_member(json, "kty");
     if (type == "RSA")
       key.key_ = rsa_key(json);
     else if (type == "EC")
-      key.key_ = curve_key(json, key.curve_);
+      key.key_ = ec_key(json, key.curve_);
     if (!key.key_) return std::nullopt;
     return key;
   }
@@ -155,7 +155,7 @@ class JsonWebKeyReader {
     return public_key("RSA", builder.get());
   }
 
-  static std::shared_ptr<void> curve_key(const boost::json::object& json, std::string& name) {
+  static std::shared_ptr<void> ec_key(const boost::json::object& json, std::string& name) {
     name = text_member(json, "crv");
     const auto* curve = find_curve(name);
     const auto x = from_base64url(text_member(json, "x"));
@@ -183,8 +183,8 @@ result<JsonWebKeys, std::string> parse_json_web_keys(std::string_view json) {
   if (!entries) return fail(std::string("is not a JSON Web Key Set: it has no `keys` array"));
   JsonWebKeys keys;
   for (const auto& entry : *entries)
-    if (const auto* description = entry.if_object())
-      if (auto key = JsonWebKeyReader::read(*description)) keys.push_back(std::move(*key));
+    if (const auto* jwk = entry.if_object())
+      if (auto key = JsonWebKeyReader::read(*jwk)) keys.push_back(std::move(*key));
   if (keys.empty())
     return fail(std::string("has no usable signature key (RSA of at least 2048 bits, P-256, P-384 or P-521)"));
   return keys;

@@ -31,14 +31,14 @@ class JsonWebKey {
   [[nodiscard]] const std::optional<std::string>& id() const { return id_; }
   [[nodiscard]] bool supports(const SignatureAlgorithm& algorithm) const;
   // Returns whether `signature` is valid for `message`. The key must support `algorithm`.
-  [[nodiscard]] bool verifies(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const;
+  [[nodiscard]] bool verify(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const;
 
  private:
   friend class JsonWebKeyReader;
   std::optional<std::string> id_;
-  std::string only_algorithm_;  // the key's `alg`; if empty, any algorithm for this key type
-  std::string curve_;           // empty for an RSA key
-  std::shared_ptr<void> key_;   // OpenSSL's EVP_PKEY
+  std::string required_algorithm_;  // the key's `alg`; if empty, any algorithm for this key type
+  std::string curve_;               // empty for an RSA key
+  std::shared_ptr<void> key_;       // OpenSSL's EVP_PKEY
 };
 
 using JsonWebKeys = std::vector<JsonWebKey>;

@@ -33,7 +33,7 @@ std::optional<boost::json::object> decoded_object(std::string_view part) {
 
 std::string_view text_of(const boost::json::string& text) { return {text.data(), text.size()}; }
 
-std::optional<std::string_view> text_claim(const boost::json::object& claims, std::string_view name) {
+std::optional<std::string_view> string_claim(const boost::json::object& claims, std::string_view name) {
   const auto* value = claims.if_contains(name);
   if (!value || !value->is_string()) return std::nullopt;
   return text_of(value->get_string());
@@ -77,31 +77,31 @@ bool has_valid_scope(const boost::json::object& claims, std::string_view name) {
   return std::ranges::adjacent_find(scopes) == scopes.end();
 }
 
-result<void, JwtError> check_times(const boost::json::object& claims, const JwtRules& rules, int64_t now_ms) {
-  const auto expires = time_claim_ms(claims, "exp");
-  const auto issued = time_claim_ms(claims, "iat");
-  if (!expires) return reject("missing or invalid exp claim");
-  if (!issued) return reject("missing or invalid iat claim");
-  if (now_ms - rules.clock_skew_ms >= *expires) return reject("expired at " + format_timestamp(*expires));
-  if (*expires < *issued) return reject("exp claim is earlier than iat");
+result<void, JwtError> check_time_claims(const boost::json::object& claims, const JwtRules& rules, int64_t now_ms) {
+  const auto expiration_ms = time_claim_ms(claims, "exp");
+  const auto issued_at_ms = time_claim_ms(claims, "iat");
+  if (!expiration_ms) return reject("missing or invalid exp claim");
+  if (!issued_at_ms) return reject("missing or invalid iat claim");
+  if (now_ms - rules.clock_skew_ms >= *expiration_ms) return reject("expired at " + format_timestamp(*expiration_ms));
+  if (*expiration_ms < *issued_at_ms) return reject("exp claim is earlier than iat");
   if (!claims.contains("nbf")) return {};
   const auto not_before = time_claim_ms(claims, "nbf");
   if (!not_before) return reject("invalid nbf claim");
-  if (*expires < *not_before) return reject("exp claim is earlier than nbf");
+  if (*expiration_ms < *not_before) return reject("exp claim is earlier than nbf");
   if (now_ms + rules.clock_skew_ms < *not_before) return reject("not valid before " + format_timestamp(*not_before));
   return {};
 }
 
 result<VerifiedJwt, JwtError> check_claims(const boost::json::object& claims, const JwtRules& rules, int64_t now_ms) {
-  MOLDAU_CHECK(check_times(claims, rules, now_ms));
-  if (rules.expected_issuer && text_claim(claims, "iss") != *rules.expected_issuer)
-    return reject("issuer (iss) " + quoted_claim(text_claim(claims, "iss").value_or("")) +
+  MOLDAU_CHECK(check_time_claims(claims, rules, now_ms));
+  if (rules.expected_issuer && string_claim(claims, "iss") != *rules.expected_issuer)
+    return reject("issuer (iss) " + quoted_claim(string_claim(claims, "iss").value_or("")) +
                   " does not match sasl.oauthbearer.expected.issuer");
   if (!rules.expected_audiences.empty() && !matches_any(claims, "aud", rules.expected_audiences))
     return reject("audience (aud) does not match sasl.oauthbearer.expected.audience");
   if (!has_valid_scope(claims, rules.scope_claim))
     return reject("scope claim " + quoted_claim(rules.scope_claim) + " has an empty or duplicate value");
-  auto subject = text_claim(claims, rules.subject_claim).value_or("");
+  auto subject = string_claim(claims, rules.subject_claim).value_or("");
   if (is_blank_text(subject)) return reject("missing or empty subject claim " + quoted_claim(rules.subject_claim));
   subject.remove_prefix(subject.find_first_not_of(" \t\r\n"));
   subject = subject.substr(0, subject.find_last_not_of(" \t\r\n") + 1);
@@ -121,21 +121,21 @@ result<VerifiedJwt, JwtError> verify_jwt(std::string_view token, const JsonWebKe
   if (!header || !signature) return reject("malformed JWT: cannot decode the header or signature");
   if (header->contains("crit")) return reject("unsupported critical header extensions (crit)");
 
-  const auto algorithm_name = text_claim(*header, "alg").value_or("");
+  const auto algorithm_name = string_claim(*header, "alg").value_or("");
   const auto* algorithm = find_signature_algorithm(algorithm_name);
   if (!algorithm)
     return reject("unsupported signature algorithm " + quoted_claim(algorithm_name) +
                   "; expected RS, PS or ES with 256, 384 or 512");
-  const auto key_id = text_claim(*header, "kid");
+  const auto key_id = string_claim(*header, "kid");
   bool is_key_known = false;
-  const bool is_signed = std::ranges::any_of(keys, [&](const JsonWebKey& key) {
+  const bool is_signature_valid = std::ranges::any_of(keys, [&](const JsonWebKey& key) {
     if ((key_id && key.id() != *key_id) || !key.supports(*algorithm)) return false;
     is_key_known = true;
-    return key.verifies(*algorithm, as_bytes(token.substr(0, claims_end)), *signature);
+    return key.verify(*algorithm, as_bytes(token.substr(0, claims_end)), *signature);
   });
   if (!is_key_known && key_id)
     return fail(JwtError{"the JWKS has no key with id " + quoted_claim(*key_id), std::string(*key_id)});
-  if (!is_signed) return reject("invalid signature");
+  if (!is_signature_valid) return reject("invalid signature");
 
   const auto claims = decoded_object(token.substr(header_end + 1, claims_end - header_end - 1));
   if (!claims) return reject("malformed JWT: cannot decode the claims");

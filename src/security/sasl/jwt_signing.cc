@@ -27,15 +27,16 @@ PrivateKey read_private_key(std::string_view pem, const std::string& passphrase)
 // Converts a DER signature to the JWS format: R and S concatenated.
 Bytes der_to_jws_signature(const std::vector<unsigned char>& der, int key_bits) {
   const auto* begin = der.data();
-  const std::unique_ptr<ECDSA_SIG, OpensslFree<ECDSA_SIG_free>> numbers(
+  const std::unique_ptr<ECDSA_SIG, OpensslFree<ECDSA_SIG_free>> ecdsa_signature(
       d2i_ECDSA_SIG(nullptr, &begin, static_cast<long>(der.size())));
-  MOLDAU_ASSERT(numbers);
-  const int half = (key_bits + 7) / 8;
-  Bytes joined(static_cast<std::size_t>(2 * half));
-  auto* out = reinterpret_cast<unsigned char*>(joined.data());
-  MOLDAU_ASSERT(BN_bn2binpad(ECDSA_SIG_get0_r(numbers.get()), out, half) == half);
-  MOLDAU_ASSERT(BN_bn2binpad(ECDSA_SIG_get0_s(numbers.get()), out + half, half) == half);
-  return joined;
+  MOLDAU_ASSERT(ecdsa_signature);
+  const int component_bytes = (key_bits + 7) / 8;
+  Bytes jws_signature(static_cast<std::size_t>(2 * component_bytes));
+  auto* out = reinterpret_cast<unsigned char*>(jws_signature.data());
+  MOLDAU_ASSERT(BN_bn2binpad(ECDSA_SIG_get0_r(ecdsa_signature.get()), out, component_bytes) == component_bytes);
+  MOLDAU_ASSERT(BN_bn2binpad(ECDSA_SIG_get0_s(ecdsa_signature.get()), out + component_bytes, component_bytes) ==
+                component_bytes);
+  return jws_signature;
 }
 
 }  // namespace

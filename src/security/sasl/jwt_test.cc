@@ -16,27 +16,27 @@ constexpr int64_t expires_ms = 1'700'003'600'000;
 
 JwtRules strict_rules() { return {.expected_issuer = "https://id.example", .expected_audiences = {"none", "kafka"}}; }
 
-JsonWebKeys test_keys() { return *parse_json_web_keys(token_lines(MOLDAU_SOURCE_DIR).front()); }
+JsonWebKeys test_keys() { return *parse_json_web_keys(read_token_test_data(MOLDAU_SOURCE_DIR).front()); }
 
 // Returns why a token with these claims is rejected; empty if it is accepted.
 std::string rejection_reason(std::string_view claims, const JwtRules& rules = strict_rules(),
                              int64_t now_ms = issued_ms) {
-  const auto verified = verify_jwt(token_with(claims), test_keys(), rules, now_ms);
+  const auto verified = verify_jwt(make_signed_token(claims), test_keys(), rules, now_ms);
   return verified ? "" : verified.error().reason;
 }
 
 // Returns a valid claim set, with `claim_override` (`"name":value`) added or substituted.
-std::string claims_with(std::string_view changed) {
-  std::string claims = "{" + std::string(changed);
+std::string claims_with(std::string_view claim_override) {
+  std::string claims = "{" + std::string(claim_override);
   for (const std::string_view default_claim : {R"("iss":"https://id.example")", R"("aud":"kafka")", R"("sub":"alice")",
                                                R"("iat":1700000000)", R"("exp":1700003600)"})
-    if (default_claim.substr(0, 5) != changed.substr(0, 5))
+    if (default_claim.substr(0, 5) != claim_override.substr(0, 5))
       claims += (claims == "{" ? "" : ",") + std::string(default_claim);
   return claims + "}";
 }
 
 TEST(Jwt, is_verified_with_each_algorithm) {
-  const auto lines = token_lines(MOLDAU_SOURCE_DIR);
+  const auto lines = read_token_test_data(MOLDAU_SOURCE_DIR);
   for (size_t i = 1; i < lines.size(); ++i) {
     auto token = lines[i];
     const auto verified = verify_jwt(token, test_keys(), strict_rules(), issued_ms);
@@ -63,8 +63,8 @@ TEST(Jwt, verifies_rfc_example_signatures) {
     const auto keys = parse_json_web_keys("{\"keys\":[" + key + "]}");
     ASSERT_TRUE(keys) << keys.error();
     const auto dot = token.rfind('.');
-    EXPECT_TRUE(keys->front().verifies(*find_signature_algorithm(algorithm), as_bytes(token.substr(0, dot)),
-                                       *from_base64url(token.substr(dot + 1))))
+    EXPECT_TRUE(keys->front().verify(*find_signature_algorithm(algorithm), as_bytes(token.substr(0, dot)),
+                                     *from_base64url(token.substr(dot + 1))))
         << algorithm;
     ++examples;
   }
@@ -101,18 +101,18 @@ TEST(Jwt, requires_a_signature_by_a_known_public_key) {
     const auto token = to_base64url(as_bytes(header)) + "." + to_base64url(as_bytes(claims_with(""))) + ".";
     return verify_jwt(token, *parse_json_web_keys(key_set), strict_rules(), issued_ms).error().reason;
   };
-  const auto keys = token_lines(MOLDAU_SOURCE_DIR).front();
+  const auto keys = read_token_test_data(MOLDAU_SOURCE_DIR).front();
   for (const std::string algorithm : {"none", "NONE", "HS256", ""})
     EXPECT_TRUE(reason(R"({"alg":")" + algorithm + "\"}", keys).starts_with("unsupported signature algorithm '"))
         << algorithm;
   EXPECT_EQ(reason(R"({"alg":"RS256"})", keys), "invalid signature");
   EXPECT_NE(reason(R"({"alg":"RS256","crit":["b64"]})", keys).find("(crit)"), std::string::npos);
 
-  const auto unknown = verify_jwt(token_with(claims_with(""), "new"), test_keys(), strict_rules(), issued_ms);
+  const auto unknown = verify_jwt(make_signed_token(claims_with(""), "new"), test_keys(), strict_rules(), issued_ms);
   ASSERT_FALSE(unknown);
   EXPECT_EQ(unknown.error().unknown_key_id, "new");
   // The key id is known, but the key is for a different algorithm.
-  EXPECT_FALSE(verify_jwt(token_with(claims_with(""), "P-384"), test_keys(), strict_rules(), issued_ms));
+  EXPECT_FALSE(verify_jwt(make_signed_token(claims_with(""), "P-384"), test_keys(), strict_rules(), issued_ms));
 }
 
 TEST(Jwt, is_rejected_if_malformed) {
@@ -125,10 +125,10 @@ TEST(JsonWebKeys, unusable_keys_are_skipped) {
   EXPECT_EQ(parse_json_web_keys("{").error(), "is not JSON");
   EXPECT_FALSE(parse_json_web_keys("[]"));
   EXPECT_FALSE(parse_json_web_keys(R"({"keys":[{"kty":"oct","k":"AAAA"},{"kty":"RSA","n":"AQAB","e":"AQAB"}]})"));
-  const auto keys = token_lines(MOLDAU_SOURCE_DIR).front();
+  const auto keys = read_token_test_data(MOLDAU_SOURCE_DIR).front();
   auto for_encryption = keys;
-  for (size_t at = 0; (at = for_encryption.find("\"sig\"", at)) != std::string::npos;)
-    for_encryption.replace(at, 5, "\"enc\"");
+  for (size_t position = 0; (position = for_encryption.find("\"sig\"", position)) != std::string::npos;)
+    for_encryption.replace(position, 5, "\"enc\"");
   EXPECT_FALSE(parse_json_web_keys(for_encryption));
 }
 

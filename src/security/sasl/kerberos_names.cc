@@ -66,34 +66,35 @@ std::vector<std::string> split_principal(std::string_view principal) {
 
 }  // namespace
 
-result<KerberosNames, std::string> KerberosNames::parse(const std::vector<std::string>& rules,
-                                                        std::string default_realm) {
-  KerberosNames names;
-  names.default_realm_ = std::move(default_realm);
+result<KerberosShortNamer, std::string> KerberosShortNamer::parse(const std::vector<std::string>& rules,
+                                                                  std::string default_realm) {
+  KerberosShortNamer short_namer;
+  short_namer.default_realm_ = std::move(default_realm);
   for (const std::string& text : rules) {
     MOLDAU_TRY(auto rule, parse_rule(text));
-    names.rules_.push_back(std::move(rule));
+    short_namer.rules_.push_back(std::move(rule));
   }
-  return names;
+  return short_namer;
 }
 
-result<KerberosNames::Rule, std::string> KerberosNames::parse_rule(const std::string& text) {
+result<KerberosShortNamer::Rule, std::string> KerberosShortNamer::parse_rule(const std::string& text) {
   if (text == "DEFAULT") return Rule{.is_default = true};
   static const re2::RE2 grammar(R"(RULE:\[(\d{1,3}):([^\]]*)\](\(([^)]*)\))?(s/([^/]*)/([^/]*)/(g?))?/?([LU]?))");
   Rule rule;
-  std::string parenthesis;
+  std::string match_clause;
   std::string match;
   std::string substitution;
   std::string from;
   std::string to;
   std::string global;
   std::string letter_case;
-  if (!re2::RE2::FullMatch(text, grammar, &rule.parts, &rule.format, &parenthesis, &match, &substitution, &from, &to,
-                           &global, &letter_case))
+  if (!re2::RE2::FullMatch(text, grammar, &rule.component_count, &rule.format, &match_clause, &match, &substitution,
+                           &from, &to, &global, &letter_case))
     return fail("'" + text + "' is neither DEFAULT nor RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L");
-  if (!expand_format(rule.format, std::vector<std::string>(rule.parts + 1)))
-    return fail("'" + text + "': each $ must be followed by a number from 0 to " + std::to_string(rule.parts));
-  if (!parenthesis.empty() && !(rule.match = compile(match)))
+  if (!expand_format(rule.format, std::vector<std::string>(rule.component_count + 1)))
+    return fail("'" + text + "': each $ must be followed by a number from 0 to " +
+                std::to_string(rule.component_count));
+  if (!match_clause.empty() && !(rule.match = compile(match)))
     return fail("'" + text + "': '" + match + "' is not a valid RE2 regular expression");
   if (!substitution.empty()) {
     rule.from = compile(from);
@@ -108,9 +109,9 @@ result<KerberosNames::Rule, std::string> KerberosNames::parse_rule(const std::st
   return rule;
 }
 
-std::optional<std::string> KerberosNames::apply(const Rule& rule, const std::vector<std::string>& parts) const {
+std::optional<std::string> KerberosShortNamer::apply(const Rule& rule, const std::vector<std::string>& parts) const {
   if (rule.is_default) return parts[0] == default_realm_ ? std::optional(parts[1]) : std::nullopt;
-  if (parts.size() != rule.parts + 1) return std::nullopt;
+  if (parts.size() != rule.component_count + 1) return std::nullopt;
   std::string name = *expand_format(rule.format, parts);
   if (rule.match && !re2::RE2::FullMatch(name, *rule.match)) return std::nullopt;
   if (rule.from) {
@@ -122,7 +123,7 @@ std::optional<std::string> KerberosNames::apply(const Rule& rule, const std::vec
   return name;
 }
 
-result<std::string, std::string> KerberosNames::short_name(std::string_view principal) const {
+result<std::string, std::string> KerberosShortNamer::short_name(std::string_view principal) const {
   if (principal.find('@') == std::string_view::npos) return std::string(principal);
   const auto parts = split_principal(principal);
   if (parts.empty()) return fail(std::string("it has more than two components before its realm"));

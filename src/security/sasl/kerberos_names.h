@@ -22,11 +22,11 @@ class RE2;
 
 namespace moldau::sasl {
 
-class KerberosNames {
+class KerberosShortNamer {
  public:
   // On failure, the error message starts with the invalid rule.
-  [[nodiscard]] static result<KerberosNames, std::string> parse(const std::vector<std::string>& rules,
-                                                                std::string default_realm);
+  [[nodiscard]] static result<KerberosShortNamer, std::string> parse(const std::vector<std::string>& rules,
+                                                                     std::string default_realm);
 
   // The error explains why the principal cannot be mapped.
   [[nodiscard]] result<std::string, std::string> short_name(std::string_view principal) const;
@@ -35,7 +35,7 @@ class KerberosNames {
   enum class LetterCase { keep, lower, upper };
   struct Rule {
     bool is_default = false;
-    size_t parts = 0;
+    size_t component_count = 0;
     std::string format;
     std::shared_ptr<const re2::RE2> match;  // null matches any name
     std::shared_ptr<const re2::RE2> from;   // null if the rule has no substitution

@@ -18,13 +18,13 @@ bool is_token_character(char c) {
 }
 bool is_value_character(char c) { return (c >= 0x21 && c <= 0x7E) || std::string_view(" \t\r\n").contains(c); }
 
-bool is_extension(std::string_view name, std::string_view value) {
+bool is_valid_extension(std::string_view name, std::string_view value) {
   return !name.empty() && std::ranges::all_of(name, is_letter) && name != "auth" && !value.empty() &&
          std::ranges::all_of(value, is_value_character);
 }
 
 // The initial client response: "n,a=NAME,", a separator, separator-terminated key/value pairs, and a final separator.
-struct BearerMessage {
+struct ClientInitialResponse {
   std::string_view authorization_id;
   std::string_view token;
 };
@@ -41,8 +41,8 @@ std::optional<std::string_view> bearer_token(std::string_view credentials) {
   return credentials;
 }
 
-std::optional<BearerMessage> parse_bearer_message(std::string_view text) {
-  BearerMessage message;
+std::optional<ClientInitialResponse> parse_client_initial_response(std::string_view text) {
+  ClientInitialResponse message;
   if (!text.starts_with("n,")) return std::nullopt;
   text.remove_prefix(2);
   const auto comma = text.find(',');
@@ -64,7 +64,7 @@ std::optional<BearerMessage> parse_bearer_message(std::string_view text) {
       const auto token = bearer_token(value);
       if (!token) return std::nullopt;
       message.token = *token;
-    } else if (!is_extension(name, value)) {
+    } else if (!is_valid_extension(name, value)) {
       return std::nullopt;
     }
     text.remove_prefix(end + 1);
@@ -75,18 +75,19 @@ std::optional<BearerMessage> parse_bearer_message(std::string_view text) {
 
 class OauthbearerServer final : public ServerExchange {
  public:
-  explicit OauthbearerServer(const OauthbearerAuthority& authority) : authority_(authority) {}
+  explicit OauthbearerServer(const JwtValidationContext& validation_context)
+      : validation_context_(validation_context) {}
 
   result<ServerStep, Failure> step(ByteView client_response) override {
     // After an error challenge, authentication fails regardless of the client's response.
     if (!rejection_reason_.empty()) return fail(Failure{std::string(invalid_token), std::move(rejection_reason_)});
-    const auto message = parse_bearer_message(as_text(client_response));
+    const auto message = parse_client_initial_response(as_text(client_response));
     if (!message) return fail(Failure{"Invalid OAUTHBEARER client first message", "malformed client-first message"});
 
-    const auto keys = authority_.keys.keys();
-    auto token = verify_jwt(message->token, *keys, authority_.rules, authority_.wall_clock_ms());
+    const auto keys = validation_context_.key_resolver.keys();
+    auto token = verify_jwt(message->token, *keys, validation_context_.rules, validation_context_.wall_clock_ms());
     if (!token) {
-      if (token.error().unknown_key_id) authority_.keys.on_unknown_key(*token.error().unknown_key_id);
+      if (token.error().unknown_key_id) validation_context_.key_resolver.on_unknown_key(*token.error().unknown_key_id);
       rejection_reason_ = "the token was rejected: " + token.error().reason;
       return ServerStep{to_bytes(invalid_token), std::nullopt};
     }
@@ -97,7 +98,7 @@ class OauthbearerServer final : public ServerExchange {
   }
 
  private:
-  const OauthbearerAuthority& authority_;
+  const JwtValidationContext& validation_context_;
   std::string rejection_reason_;  // for the log; set once the error challenge has been sent
 };
 
@@ -130,7 +131,7 @@ class OauthbearerClient final : public ClientExchange {
     message += separator;
     message += "auth=Bearer " + token_ + separator;
     for (const auto& [name, value] : extensions_) {
-      if (!is_extension(name, value))
+      if (!is_valid_extension(name, value))
         return fail("sasl.jaas.config: the option extension_" + name +
                     " must have an alphabetic name other than `auth`, and a printable ASCII value");
       message += name + "=" + value + separator;
@@ -147,8 +148,8 @@ class OauthbearerClient final : public ClientExchange {
 
 }  // namespace
 
-std::unique_ptr<ServerExchange> make_oauthbearer_server(const OauthbearerAuthority& authority) {
-  return std::make_unique<OauthbearerServer>(authority);
+std::unique_ptr<ServerExchange> make_oauthbearer_server(const JwtValidationContext& validation_context) {
+  return std::make_unique<OauthbearerServer>(validation_context);
 }
 
 std::unique_ptr<ClientExchange> make_oauthbearer_client(std::string token,

@@ -21,23 +21,23 @@ namespace moldau::sasl {
 inline constexpr std::string_view oauthbearer_mechanism = "OAUTHBEARER";
 
 // Supplies the identity provider's keys, as of the last JWKS refresh. May be called on any shard.
-class TokenKeys {
+class VerificationKeyResolver {
  public:
-  virtual ~TokenKeys() = default;
+  virtual ~VerificationKeyResolver() = default;
   [[nodiscard]] virtual std::shared_ptr<const JsonWebKeys> keys() const = 0;
   // Called when a token has an unknown key id: the provider may have rotated its keys.
   virtual void on_unknown_key(std::string_view key_id) = 0;
 };
 
 // Everything that the server needs to validate a token.
-struct OauthbearerAuthority {
-  TokenKeys& keys;
+struct JwtValidationContext {
+  VerificationKeyResolver& key_resolver;
   JwtRules rules;
   std::function<int64_t()> wall_clock_ms;
 };
 
 // `validation_context` must outlive the exchange.
-[[nodiscard]] std::unique_ptr<ServerExchange> make_oauthbearer_server(const OauthbearerAuthority& authority);
+[[nodiscard]] std::unique_ptr<ServerExchange> make_oauthbearer_server(const JwtValidationContext& validation_context);
 
 // `extensions` are the `extension_NAME` options in sasl.jaas.config (KIP-342).
 [[nodiscard]] std::unique_ptr<ClientExchange> make_oauthbearer_client(std::string token,

@@ -9,9 +9,9 @@
 namespace moldau::sasl {
 namespace {
 
-constexpr std::string_view good_claims = R"({"sub":"alice","iat":1700000000,"exp":1700003600})";
+constexpr std::string_view valid_claims = R"({"sub":"alice","iat":1700000000,"exp":1700003600})";
 
-class FixedKeys final : public TokenKeys {
+class FixedKeyResolver final : public VerificationKeyResolver {
  public:
   [[nodiscard]] std::shared_ptr<const JsonWebKeys> keys() const override { return keys_; }
   void on_unknown_key(std::string_view key_id) override { unknown_key_ids.emplace_back(key_id); }
@@ -19,21 +19,22 @@ class FixedKeys final : public TokenKeys {
 
  private:
   std::shared_ptr<const JsonWebKeys> keys_ =
-      std::make_shared<JsonWebKeys>(*parse_json_web_keys(token_lines(MOLDAU_SOURCE_DIR).front()));
+      std::make_shared<JsonWebKeys>(*parse_json_web_keys(read_token_test_data(MOLDAU_SOURCE_DIR).front()));
 };
 
 struct Oauthbearer : testing::Test {
-  FixedKeys keys;
-  OauthbearerAuthority authority{.keys = keys, .rules = {}, .wall_clock_ms = [] { return 1'700'000'000'000; }};
+  FixedKeyResolver keys;
+  JwtValidationContext validation_context{
+      .key_resolver = keys, .rules = {}, .wall_clock_ms = [] { return 1'700'000'000'000; }};
 
   result<ServerStep, Failure> first_step(std::string_view message) {
-    return make_oauthbearer_server(authority)->step(as_bytes(message));
+    return make_oauthbearer_server(validation_context)->step(as_bytes(message));
   }
 };
 
 TEST_F(Oauthbearer, client_authenticates_with_a_token) {
-  auto server = make_oauthbearer_server(authority);
-  auto client = make_oauthbearer_client(token_with(good_claims), {{"traceId", "12 3"}});
+  auto server = make_oauthbearer_server(validation_context);
+  auto client = make_oauthbearer_client(make_signed_token(valid_claims), {{"traceId", "12 3"}});
   const auto first = client->step({});
   ASSERT_TRUE(first) << first.error();
   EXPECT_FALSE(first->is_done);
@@ -48,19 +49,19 @@ TEST_F(Oauthbearer, client_authenticates_with_a_token) {
 }
 
 TEST_F(Oauthbearer, rejected_client_gets_error_status_and_then_fails) {
-  auto server = make_oauthbearer_server(authority);
-  auto client = make_oauthbearer_client(token_with(good_claims, "new"), {});
+  auto server = make_oauthbearer_server(validation_context);
+  auto client = make_oauthbearer_client(make_signed_token(valid_claims, "new"), {});
   const auto server_step = server->step(client->step({})->response);
   ASSERT_TRUE(server_step);
   EXPECT_FALSE(server_step->identity);
   EXPECT_EQ(as_text(server_step->challenge), R"({"status":"invalid_token"})");
   EXPECT_EQ(keys.unknown_key_ids, std::vector<std::string>{"new"});
 
-  const auto acknowledged = client->step(server_step->challenge);
-  ASSERT_TRUE(acknowledged);
-  EXPECT_FALSE(acknowledged->is_done);
-  EXPECT_EQ(as_text(acknowledged->response), "\1");
-  const auto failure = server->step(acknowledged->response);
+  const auto acknowledgment = client->step(server_step->challenge);
+  ASSERT_TRUE(acknowledgment);
+  EXPECT_FALSE(acknowledgment->is_done);
+  EXPECT_EQ(as_text(acknowledgment->response), "\1");
+  const auto failure = server->step(acknowledgment->response);
   ASSERT_FALSE(failure);
   EXPECT_EQ(failure.error().client_message, R"({"status":"invalid_token"})");
   EXPECT_EQ(failure.error().log_message, "the token was rejected: the JWKS has no key with id 'new'");
@@ -68,13 +69,13 @@ TEST_F(Oauthbearer, rejected_client_gets_error_status_and_then_fails) {
 }
 
 TEST_F(Oauthbearer, rejected_client_cannot_try_another_token) {
-  auto server = make_oauthbearer_server(authority);
+  auto server = make_oauthbearer_server(validation_context);
   ASSERT_FALSE(server->step(as_bytes("n,,\1auth=Bearer x\1\1"))->identity);
-  EXPECT_FALSE(server->step(make_oauthbearer_client(token_with(good_claims), {})->step({})->response));
+  EXPECT_FALSE(server->step(make_oauthbearer_client(make_signed_token(valid_claims), {})->step({})->response));
 }
 
 TEST_F(Oauthbearer, first_message_is_parsed_strictly) {
-  const std::string auth = "auth=Bearer " + token_with(good_claims) + "\1";
+  const std::string auth = "auth=Bearer " + make_signed_token(valid_claims) + "\1";
   EXPECT_TRUE(first_step("n,,\1" + auth + "\1"));
   EXPECT_TRUE(first_step("n,a=alice,\1x=1\1" + auth + "y=2\1\1")->identity);
   EXPECT_FALSE(first_step("n,a=bob,\1" + auth + "\1")) << "mismatched authorization id";

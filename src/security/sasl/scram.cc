@@ -76,7 +76,7 @@ std::string escape_name(std::string_view name) {
 
 struct ClientFirst {
   std::string name;
-  std::string authorization_name;  // still escaped
+  std::string authorization_id;  // still escaped
   std::string_view escaped_name;
   std::string_view nonce;
   std::string_view bare;  // without the GS2 header
@@ -90,21 +90,21 @@ std::optional<ClientFirst> read_client_first(std::string_view message) {
   const std::string_view authorization = message.substr(2, header_end - 2);
   if (!authorization.empty() && (!authorization.starts_with("a=") || !unescape_name(authorization.substr(2))))
     return std::nullopt;
-  ClientFirst first{.authorization_name = std::string(authorization.empty() ? "" : authorization.substr(2)),
-                    .bare = message.substr(header_end + 1)};
-  auto attributes = split_attributes(first.bare);
+  ClientFirst client_first{.authorization_id = std::string(authorization.empty() ? "" : authorization.substr(2)),
+                           .bare = message.substr(header_end + 1)};
+  auto attributes = split_attributes(client_first.bare);
   if (!attributes) return std::nullopt;
   if (attributes->front().name == 'm') attributes->erase(attributes->begin());
   if (attributes->size() < 2 || (*attributes)[0].name != 'n' || (*attributes)[1].name != 'r') return std::nullopt;
   const auto name = unescape_name((*attributes)[0].value);
-  first.escaped_name = (*attributes)[0].value;
-  first.nonce = (*attributes)[1].value;
-  if (!name || !is_nonce(first.nonce)) return std::nullopt;
-  first.name = *name;
-  const std::string_view extensions =
-      first.bare.substr(static_cast<size_t>(first.nonce.data() + first.nonce.size() - first.bare.data()));
-  first.is_token = fmt::format("{},", extensions).find(",tokenauth=true,") != std::string::npos;
-  return first;
+  client_first.escaped_name = (*attributes)[0].value;
+  client_first.nonce = (*attributes)[1].value;
+  if (!name || !is_nonce(client_first.nonce)) return std::nullopt;
+  client_first.name = *name;
+  const std::string_view extensions = client_first.bare.substr(
+      static_cast<size_t>(client_first.nonce.data() + client_first.nonce.size() - client_first.bare.data()));
+  client_first.is_token = fmt::format("{},", extensions).find(",tokenauth=true,") != std::string::npos;
+  return client_first;
 }
 
 struct ClientFinal {
@@ -178,7 +178,7 @@ Bytes scram_salt(ByteView seed) {
 
 // --- server ---
 
-ScramServer::ScramServer(ScramMechanism mechanism, FindUser find_user, ScramDecoy decoy)
+ScramServer::ScramServer(ScramMechanism mechanism, FindUser find_user, ScramDecoyOptions decoy)
     : mechanism_(mechanism), find_user_(std::move(find_user)), decoy_(std::move(decoy)) {}
 
 Failure ScramServer::failure(std::string reason) const {
@@ -195,42 +195,43 @@ result<ServerStep, Failure> ScramServer::step(ByteView client_response) {
 }
 
 result<ServerStep, Failure> ScramServer::handle_client_first(std::string_view message) {
-  const auto first = read_client_first(message);
-  if (!first) return fail(failure("malformed client-first message"));
-  if (!first->authorization_name.empty() && first->authorization_name != first->escaped_name)
+  const auto client_first = read_client_first(message);
+  if (!client_first) return fail(failure("malformed client-first message"));
+  if (!client_first->authorization_id.empty() && client_first->authorization_id != client_first->escaped_name)
     return fail(failure("the authorization id differs from the username"));
-  name_ = first->name;
-  user_ = find_user_(name_, first->is_token);
+  username_ = client_first->name;
+  user_ = find_user_(username_, client_first->is_token);
   if (user_ && user_->password.empty()) {
     keys_ = user_->keys;
   } else {
-    const Bytes seed = hmac(Digest::sha512, as_bytes(decoy_.secret), as_bytes(name_));
+    const Bytes seed = hmac(Digest::sha512, as_bytes(decoy_.secret), as_bytes(username_));
     keys_ = {.salt = scram_salt(seed),
              .stored_key = Bytes(digest_bytes(digest_of(mechanism_))),
              .server_key = {},
              .iterations = decoy_.iterations};
   }
-  nonce_ = fmt::format("{}{}", first->nonce, new_nonce());
-  client_first_bare_ = first->bare;
+  nonce_ = fmt::format("{}{}", client_first->nonce, new_nonce());
+  client_first_bare_ = client_first->bare;
   server_first_ = fmt::format("r={},s={},i={}", nonce_, to_base64(keys_.salt), keys_.iterations);
   return ServerStep{.challenge = to_bytes(server_first_)};
 }
 
 result<ServerStep, Failure> ScramServer::handle_client_final(std::string_view message) {
-  const auto last = read_client_final(message);
-  if (!last) return fail(failure("malformed client-final message"));
-  if (last->nonce != nonce_) return fail(failure("nonce mismatch in the client-final message"));
+  const auto client_final = read_client_final(message);
+  if (!client_final) return fail(failure("malformed client-final message"));
+  if (client_final->nonce != nonce_) return fail(failure("nonce mismatch in the client-final message"));
   if (user_ && !user_->password.empty())
     keys_ = scram_keys(mechanism_, salt_password(mechanism_, user_->password, keys_.salt, keys_.iterations), keys_.salt,
                        keys_.iterations);
   const Digest digest = digest_of(mechanism_);
-  const std::string auth_message = fmt::format("{},{},{}", client_first_bare_, server_first_, last->without_proof);
+  const std::string auth_message =
+      fmt::format("{},{},{}", client_first_bare_, server_first_, client_final->without_proof);
   const Bytes signature = hmac(digest, keys_.stored_key, as_bytes(auth_message));
   const bool is_proof_valid =
-      last->proof.size() == signature.size() &&
-      equal_in_constant_time(hash(digest, exclusive_or(last->proof, signature)), keys_.stored_key);
-  if (!user_) return fail(failure(fmt::format("unknown user {} for {}", name_, name_of(mechanism_))));
-  if (!is_proof_valid) return fail(failure(fmt::format("wrong password for user {}", name_)));
+      client_final->proof.size() == signature.size() &&
+      equal_in_constant_time(hash(digest, exclusive_or(client_final->proof, signature)), keys_.stored_key);
+  if (!user_) return fail(failure(fmt::format("unknown user {} for {}", username_, name_of(mechanism_))));
+  if (!is_proof_valid) return fail(failure(fmt::format("wrong password for user {}", username_)));
   const Bytes server_signature = hmac(digest, keys_.server_key, as_bytes(auth_message));
   return ServerStep{.challenge = to_bytes("v=" + to_base64(server_signature)), .identity = user_->identity};
 }
@@ -263,11 +264,12 @@ result<ClientStep, std::string> ScramClient::handle_server_first(std::string_vie
     return fail(std::string("the broker's first SCRAM message is malformed"));
   const std::string_view nonce = (*attributes)[0].value;
   const auto salt = from_base64((*attributes)[1].value);
-  const std::string_view count = (*attributes)[2].value;
+  const std::string_view iterations_text = (*attributes)[2].value;
   int32_t iterations = 0;
-  const auto [end, error] = std::from_chars(count.data(), count.data() + count.size(), iterations);
-  if (!salt || error != std::errc() || end != count.data() + count.size() || !nonce.starts_with(nonce_) ||
-      nonce.size() == nonce_.size())
+  const auto [end, error] =
+      std::from_chars(iterations_text.data(), iterations_text.data() + iterations_text.size(), iterations);
+  if (!salt || error != std::errc() || end != iterations_text.data() + iterations_text.size() ||
+      !nonce.starts_with(nonce_) || nonce.size() == nonce_.size())
     return fail(std::string("the broker's first SCRAM message is malformed"));
   if (iterations < min_scram_iterations || iterations > max_accepted_iterations)
     return fail(fmt::format("the broker requested {} SCRAM iterations; the allowed range is {} to {}", iterations,

@@ -43,7 +43,7 @@ struct ScramUser {
 };
 
 // Determines the fake salt and iteration count returned for nonexistent users.
-struct ScramDecoy {
+struct ScramDecoyOptions {
   std::string secret;
   int32_t iterations = min_scram_iterations;
 };
@@ -55,7 +55,7 @@ class ScramServer final : public ServerExchange {
 
   // To prevent user enumeration, an unknown user is sent a fake salt derived from `decoy`, and is rejected at the same
   // step as a user with a wrong password. Delegation tokens, which have no stored keys, also get derived salts.
-  ScramServer(ScramMechanism mechanism, FindUser find_user, ScramDecoy decoy);
+  ScramServer(ScramMechanism mechanism, FindUser find_user, ScramDecoyOptions decoy);
   [[nodiscard]] result<ServerStep, Failure> step(ByteView client_response) override;
   [[nodiscard]] bool may_block() const override { return user_ && !user_->password.empty(); }
 
@@ -66,8 +66,8 @@ class ScramServer final : public ServerExchange {
 
   ScramMechanism mechanism_;
   FindUser find_user_;
-  ScramDecoy decoy_;
-  std::string name_;
+  ScramDecoyOptions decoy_;
+  std::string username_;
   std::optional<ScramUser> user_;
   ScramKeys keys_;
   std::string client_first_bare_;

@@ -23,7 +23,7 @@ inline constexpr std::string_view signing_key =
     "-----END PRIVATE KEY-----\n";
 
 // The lines of testdata/tokens.txt: the key set, then one token for each algorithm.
-inline std::vector<std::string> token_lines(const std::string& source_dir) {
+inline std::vector<std::string> read_token_test_data(const std::string& source_dir) {
   std::FILE* file = std::fopen((source_dir + "/src/security/sasl/testdata/tokens.txt").c_str(), "r");
   MOLDAU_ASSERT(file != nullptr);
   std::vector<std::string> lines{""};
@@ -39,7 +39,7 @@ inline std::vector<std::string> token_lines(const std::string& source_dir) {
   return lines;
 }
 
-inline std::string token_with(std::string_view claims, std::string_view key_id = "P-256") {
+inline std::string make_signed_token(std::string_view claims, std::string_view key_id = "P-256") {
   const auto token = sign_jwt(R"({"alg":"ES256","kid":")" + std::string(key_id) + "\"}", claims,
                               *find_signature_algorithm("ES256"), signing_key, "");
   MOLDAU_ASSERT(token);

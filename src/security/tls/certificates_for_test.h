@@ -33,7 +33,7 @@ struct CertificateRequest {
   std::vector<std::pair<int, std::string>> extensions = {};  // {NID_ext_key_usage, "clientAuth"}
 };
 
-inline std::string take_text(BIO* bio) {
+inline std::string bio_contents(BIO* bio) {
   char* data = nullptr;
   const long size = BIO_get_mem_data(bio, &data);
   return {data, static_cast<size_t>(size)};
@@ -44,31 +44,31 @@ inline std::string TestCertificate::key_pem(const std::string& password) const {
   PEM_write_bio_PKCS8PrivateKey(bio.get(), key.get(), password.empty() ? nullptr : EVP_aes_256_cbc(),
                                 password.empty() ? nullptr : password.data(), static_cast<int>(password.size()),
                                 nullptr, nullptr);
-  return take_text(bio.get());
+  return bio_contents(bio.get());
 }
 
 inline std::string TestCertificate::certificate_pem() const {
   const BioPtr bio(BIO_new(BIO_s_mem()));
   PEM_write_bio_X509(bio.get(), certificate.get());
-  return take_text(bio.get());
+  return bio_contents(bio.get());
 }
 
 inline std::string TestCertificate::pkcs12(const std::string& password,
                                            const std::vector<TestCertificate>& issuers) const {
-  STACK_OF(X509)* others = sk_X509_new_null();
-  for (const TestCertificate& issuer : issuers) sk_X509_push(others, issuer.certificate.get());
-  PKCS12* store = PKCS12_create(password.c_str(), "alias", key.get(), certificate.get(), others, 0, 0, 1, 1, 0);
+  STACK_OF(X509)* issuer_stack = sk_X509_new_null();
+  for (const TestCertificate& issuer : issuers) sk_X509_push(issuer_stack, issuer.certificate.get());
+  PKCS12* store = PKCS12_create(password.c_str(), "alias", key.get(), certificate.get(), issuer_stack, 0, 0, 1, 1, 0);
   const BioPtr bio(BIO_new(BIO_s_mem()));
   i2d_PKCS12_bio(bio.get(), store);
   PKCS12_free(store);
-  sk_X509_free(others);
-  return take_text(bio.get());
+  sk_X509_free(issuer_stack);
+  return bio_contents(bio.get());
 }
 
-inline void add_extension(X509* certificate, X509* issuer, int kind, const std::string& value) {
+inline void add_extension(X509* certificate, X509* issuer, int nid, const std::string& value) {
   X509V3_CTX context;
   X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
-  X509_EXTENSION* extension = X509V3_EXT_conf_nid(nullptr, &context, kind, value.c_str());
+  X509_EXTENSION* extension = X509V3_EXT_conf_nid(nullptr, &context, nid, value.c_str());
   X509_add_ext(certificate, extension, -1);
   X509_EXTENSION_free(extension);
 }
@@ -83,9 +83,10 @@ inline TestCertificate make_certificate(const CertificateRequest& request, const
   X509_gmtime_adj(X509_getm_notBefore(certificate), request.valid_from_s);
   X509_gmtime_adj(X509_getm_notAfter(certificate), request.valid_to_s);
   for (const auto& [type, value] : request.name) {
-    const bool joins = type.starts_with('+');
-    X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), type.c_str() + (joins ? 1 : 0), MBSTRING_UTF8,
-                               reinterpret_cast<const unsigned char*>(value.c_str()), -1, -1, joins ? -1 : 0);
+    const bool joins_previous_rdn = type.starts_with('+');
+    X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), type.c_str() + (joins_previous_rdn ? 1 : 0),
+                               MBSTRING_UTF8, reinterpret_cast<const unsigned char*>(value.c_str()), -1, -1,
+                               joins_previous_rdn ? -1 : 0);
   }
   X509* const signer = issuer == nullptr ? certificate : issuer->certificate.get();
   X509_set_issuer_name(certificate, X509_get_subject_name(signer));
@@ -93,7 +94,7 @@ inline TestCertificate make_certificate(const CertificateRequest& request, const
   if (request.is_ca) add_extension(certificate, signer, NID_basic_constraints, "critical,CA:TRUE");
   if (!request.alternative_names.empty())
     add_extension(certificate, signer, NID_subject_alt_name, request.alternative_names);
-  for (const auto& [kind, value] : request.extensions) add_extension(certificate, signer, kind, value);
+  for (const auto& [nid, value] : request.extensions) add_extension(certificate, signer, nid, value);
   X509_sign(certificate, issuer == nullptr ? generated.key.get() : issuer->key.get(), EVP_sha256());
   return generated;
 }

@@ -14,7 +14,7 @@ static constexpr const char* preferred_suites =
 
 static bool is_tls13_suite(std::string_view name) { return name.starts_with("TLS_") && !name.contains("_WITH_"); }
 
-result<void, std::string> use_cipher_suites(SSL_CTX& context, const Settings& settings) {
+result<void, std::string> configure_cipher_suites(SSL_CTX& context, const Settings& settings) {
   const std::string_view key = "ssl.cipher.suites";
   const std::vector<std::string> names = settings.list(key);
   if (names.empty()) {
@@ -29,23 +29,24 @@ result<void, std::string> use_cipher_suites(SSL_CTX& context, const Settings& se
     if (openssl_name == "(NONE)")
       return fail(
           fmt::format("{}: unknown cipher suite {}; use IANA names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
-                      settings.name(key), name));
+                      settings.configured_key(key), name));
     std::string& list = is_tls13 ? tls13_suites : tls12_suites;
     if (!list.empty()) list += ':';
     list += openssl_name;
   }
   ERR_clear_error();
   if (!tls13_suites.empty() && SSL_CTX_set_ciphersuites(&context, tls13_suites.c_str()) != 1)
-    return fail(fmt::format("{}: OpenSSL does not support all of {}", settings.name(key), tls13_suites));
+    return fail(fmt::format("{}: OpenSSL does not support all of {}", settings.configured_key(key), tls13_suites));
   if (!tls12_suites.empty() && SSL_CTX_set_cipher_list(&context, tls12_suites.c_str()) != 1)
-    return fail(fmt::format("{}: OpenSSL supports none of {}, or they are insecure", settings.name(key), tls12_suites));
+    return fail(fmt::format("{}: OpenSSL supports none of {}, or they are insecure", settings.configured_key(key),
+                            tls12_suites));
   // Disable any TLS version for which no cipher suite is configured. Otherwise that version could be negotiated, and
   // the handshake would then fail.
   if (tls13_suites.empty()) SSL_CTX_set_max_proto_version(&context, TLS1_2_VERSION);
   if (tls12_suites.empty()) SSL_CTX_set_min_proto_version(&context, TLS1_3_VERSION);
   if (SSL_CTX_get_min_proto_version(&context) > SSL_CTX_get_max_proto_version(&context))
-    return fail(
-        fmt::format("{}: none of the cipher suites can be used with ssl.enabled.protocols", settings.name(key)));
+    return fail(fmt::format("{}: none of the cipher suites can be used with ssl.enabled.protocols",
+                            settings.configured_key(key)));
   return {};
 }
 

@@ -8,6 +8,6 @@
 namespace moldau::tls {
 
 // Must be called after the TLS protocol versions have been set on `context`. Errors include the config key.
-[[nodiscard]] result<void, std::string> use_cipher_suites(SSL_CTX& context, const Settings& settings);
+[[nodiscard]] result<void, std::string> configure_cipher_suites(SSL_CTX& context, const Settings& settings);
 
 }  // namespace moldau::tls

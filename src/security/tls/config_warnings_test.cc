@@ -18,12 +18,12 @@ const TestCertificate node = make_certificate({.name = {{"CN", "node"}}}, &inter
 
 std::vector<std::string> warnings_for(const Settings::Map& configs, const std::string& keystore,
                                       const std::string& truststore) {
-  auto store = read_pem_keys(keystore, "");
+  auto store = read_pem_key_store(keystore, "");
   EXPECT_TRUE(store);
   const auto identity = make_identity(std::move(*store));
   EXPECT_TRUE(identity);
   Certificates trusted;
-  if (!truststore.empty()) trusted = *read_pem_trust(truststore);
+  if (!truststore.empty()) trusted = *read_pem_trust_store(truststore);
   return config_warnings(Settings(configs), *identity, trusted);
 }
 
@@ -36,15 +36,15 @@ TEST(TlsConfigWarnings, warns_about_client_auth_without_a_truststore) {
 }
 
 TEST(TlsConfigWarnings, warns_about_a_missing_intermediate_certificate) {
-  const std::string own = node.key_pem() + node.certificate_pem();
-  EXPECT_THAT(warnings_for({}, own, root_ca.certificate_pem()),
+  const std::string leaf_pem = node.key_pem() + node.certificate_pem();
+  EXPECT_THAT(warnings_for({}, leaf_pem, root_ca.certificate_pem()),
               ElementsAre(HasSubstr("the issuer of CN=node is neither")));
-  EXPECT_THAT(warnings_for({}, own, root_ca.certificate_pem() + intermediate_ca.certificate_pem()), IsEmpty());
-  EXPECT_THAT(warnings_for({}, own + intermediate_ca.certificate_pem(), root_ca.certificate_pem()), IsEmpty());
-  EXPECT_THAT(
-      warnings_for({}, own + intermediate_ca.certificate_pem() + root_ca.certificate_pem(), node.certificate_pem()),
-      IsEmpty());
-  EXPECT_THAT(warnings_for({}, own, ""), IsEmpty()) << "without a truststore, the chain cannot be checked";
+  EXPECT_THAT(warnings_for({}, leaf_pem, root_ca.certificate_pem() + intermediate_ca.certificate_pem()), IsEmpty());
+  EXPECT_THAT(warnings_for({}, leaf_pem + intermediate_ca.certificate_pem(), root_ca.certificate_pem()), IsEmpty());
+  EXPECT_THAT(warnings_for({}, leaf_pem + intermediate_ca.certificate_pem() + root_ca.certificate_pem(),
+                           node.certificate_pem()),
+              IsEmpty());
+  EXPECT_THAT(warnings_for({}, leaf_pem, ""), IsEmpty()) << "without a truststore, the chain cannot be checked";
 }
 
 }  // namespace

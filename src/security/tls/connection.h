@@ -37,17 +37,17 @@ class Connection final : public runtime::Connection {
  private:
   // Decrypts buffered input. Returns 0 if more input is needed.
   [[nodiscard]] runtime::io_result<size_t> decrypt(MutableByteView into);
-  [[nodiscard]] runtime::task<runtime::io_result<>> handshake_once();
+  [[nodiscard]] runtime::task<runtime::io_result<>> perform_handshake();
   // The caller must hold write_mutex_.
   [[nodiscard]] runtime::task<runtime::io_result<>> send_encrypted(ByteView bytes);
-  [[nodiscard]] runtime::task<runtime::io_result<>> send_output();
-  [[nodiscard]] std::unexpected<runtime::IoError> failed(const char* operation) const;
+  [[nodiscard]] runtime::task<runtime::io_result<>> flush_output();
+  [[nodiscard]] std::unexpected<runtime::IoError> protocol_error(const char* operation) const;
 
   std::unique_ptr<runtime::Connection> inner_;
   Transport transport_;
   SslPtr ssl_;
-  runtime::Mutex handshaking_;
-  runtime::Mutex writing_;
+  runtime::Mutex handshake_mutex_;
+  runtime::Mutex write_mutex_;
   bool is_established_ = false;
   bool is_closed_ = false;
   std::string failure_reason_;

@@ -27,15 +27,16 @@ static int64_t expiry_s(const X509& certificate) {
 static std::optional<int64_t> earliest_expiry_s(SSL_CTX& context) {
   const X509* const leaf = SSL_CTX_get0_certificate(&context);
   if (leaf == nullptr) return std::nullopt;
-  int64_t first_s = expiry_s(*leaf);
+  int64_t earliest_s = expiry_s(*leaf);
   STACK_OF(X509)* issuers = nullptr;
   // NOLINTNEXTLINE(bugprone-multi-level-implicit-pointer-conversion): inside OpenSSL's macro
   SSL_CTX_get0_chain_certs(&context, &issuers);
-  for (int i = 0; i < sk_X509_num(issuers); ++i) first_s = std::min(first_s, expiry_s(*sk_X509_value(issuers, i)));
-  return first_s;
+  for (int i = 0; i < sk_X509_num(issuers); ++i)
+    earliest_s = std::min(earliest_s, expiry_s(*sk_X509_value(issuers, i)));
+  return earliest_s;
 }
 
-task<Context::Checksums> Context::store_checksums(runtime::FileSystem& files, const Settings& settings) {
+task<Context::Checksums> Context::compute_store_checksums(runtime::FileSystem& files, const Settings& settings) {
   Checksums checksums{};
   size_t i = 0;
   for (const std::string_view key : {"ssl.keystore.location", "ssl.truststore.location"}) {
@@ -48,7 +49,7 @@ task<Context::Checksums> Context::store_checksums(runtime::FileSystem& files, co
 }
 
 bool Context::matches_host(const std::string& host) const {
-  const std::shared_ptr<const Loaded> loaded = loaded_.load();
+  const std::shared_ptr<const LoadedContext> loaded = loaded_.load();
   X509* const leaf = loaded == nullptr ? nullptr : SSL_CTX_get0_certificate(loaded->context.get());
   if (leaf == nullptr) return true;
   return runtime::address_bytes(host).empty() ? X509_check_host(leaf, host.data(), host.size(), 0, nullptr) == 1
@@ -56,47 +57,48 @@ bool Context::matches_host(const std::string& host) const {
 }
 
 std::optional<int64_t> Context::expires_s() const {
-  const std::shared_ptr<const Loaded> loaded = loaded_.load();
+  const std::shared_ptr<const LoadedContext> loaded = loaded_.load();
   return loaded == nullptr ? std::nullopt : loaded->expires_s;
 }
 
 std::shared_ptr<Context> Context::make_client_context() const {
-  const std::shared_ptr<const Loaded> listener = loaded_.load();
-  Loaded loaded{.context = SslContextPtr(SSL_CTX_new(TLS_client_method()), SSL_CTX_free),
-                .checks_server_name = listener->checks_server_name,
-                .listener = listener->context};
+  const std::shared_ptr<const LoadedContext> listener = loaded_.load();
+  LoadedContext loaded{.context = SslContextPtr(SSL_CTX_new(TLS_client_method()), SSL_CTX_free),
+                       .verifies_hostname = listener->verifies_hostname,
+                       .listener = listener->context};
   SSL_CTX_set1_cert_store(loaded.context.get(), SSL_CTX_get_cert_store(listener->context.get()));
   SSL_CTX_set_verify(loaded.context.get(), SSL_VERIFY_PEER, nullptr);
-  use_chain_verification(*loaded.context, SSL_CTX_get0_certificate(listener->context.get()));
+  configure_chain_verification(*loaded.context, SSL_CTX_get0_certificate(listener->context.get()));
   auto context = std::make_shared<Context>(Side::client);
-  context->loaded_.store(std::make_shared<const Loaded>(std::move(loaded)));
+  context->loaded_.store(std::make_shared<const LoadedContext>(std::move(loaded)));
   return context;
 }
 
-task<bool> Context::is_current(runtime::FileSystem& files, const Settings& settings) const {
-  co_return settings == settings_&& co_await store_checksums(files, settings) == checksums_;
+task<bool> Context::is_up_to_date(runtime::FileSystem& files, const Settings& settings) const {
+  co_return settings == settings_&& co_await compute_store_checksums(files, settings) == checksums_;
 }
 
 task<result<void, std::string>> Context::load(runtime::Environment& environment, Settings settings) {
   // Compute the checksums first, so that a file that changes during the load is reloaded later.
-  const Checksums checksums = co_await store_checksums(environment.files(), settings);
-  const std::string_view identification = "ssl.endpoint.identification.algorithm";
-  Loaded loaded;
-  loaded.checks_server_name = !settings.is_explicitly_empty(identification);
-  if (const std::string* algorithm = settings.find(identification);
+  const Checksums checksums = co_await compute_store_checksums(environment.files(), settings);
+  const std::string_view algorithm_key = "ssl.endpoint.identification.algorithm";
+  LoadedContext loaded;
+  loaded.verifies_hostname = !settings.is_explicitly_empty(algorithm_key);
+  if (const std::string* algorithm = settings.find(algorithm_key);
       algorithm != nullptr && *algorithm != "https" && *algorithm != "HTTPS")
-    co_return fail(fmt::format("{}: {} is neither https nor empty", settings.name(identification), *algorithm));
+    co_return fail(
+        fmt::format("{}: {} is neither https nor empty", settings.configured_key(algorithm_key), *algorithm));
   MOLDAU_CO_TRY(loaded.context, co_await make_ssl_context(environment, settings, side_));
   loaded.expires_s = earliest_expiry_s(*loaded.context);
   settings_ = std::move(settings);
   checksums_ = checksums;
-  loaded_.store(std::make_shared<const Loaded>(std::move(loaded)));
+  loaded_.store(std::make_shared<const LoadedContext>(std::move(loaded)));
   co_return result<void, std::string>{};
 }
 
 std::unique_ptr<Connection> Context::wrap(std::unique_ptr<runtime::Connection> connection,
                                           const std::string& server_name) const {
-  const std::shared_ptr<const Loaded> loaded = loaded_.load();
+  const std::shared_ptr<const LoadedContext> loaded = loaded_.load();
   MOLDAU_ASSERT_MSG(loaded != nullptr, "a TLS context was used before its certificates were loaded");
   SslPtr ssl(SSL_new(loaded->context.get()));
   MOLDAU_ASSERT(ssl != nullptr);
@@ -106,8 +108,8 @@ std::unique_ptr<Connection> Context::wrap(std::unique_ptr<runtime::Connection> c
     SSL_set_connect_state(ssl.get());
     if (runtime::address_bytes(server_name).empty()) {
       SSL_set_tlsext_host_name(ssl.get(), server_name.c_str());
-      if (loaded->checks_server_name) SSL_set1_host(ssl.get(), server_name.c_str());
-    } else if (loaded->checks_server_name) {
+      if (loaded->verifies_hostname) SSL_set1_host(ssl.get(), server_name.c_str());
+    } else if (loaded->verifies_hostname) {
       // Strip the IPv6 zone id, as in fe80::1%eth0, because certificates do not include it.
       const std::string address = server_name.substr(0, server_name.find('%'));
       if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl.get()), address.c_str()) != 1)

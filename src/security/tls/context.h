@@ -28,7 +28,7 @@ class Context {
   // before wrap() is called.
   [[nodiscard]] runtime::task<result<void, std::string>> load(runtime::Environment& environment, Settings settings);
   // Whether the settings and the store files are unchanged since the last successful load().
-  [[nodiscard]] runtime::task<bool> is_current(runtime::FileSystem& files, const Settings& settings) const;
+  [[nodiscard]] runtime::task<bool> is_up_to_date(runtime::FileSystem& files, const Settings& settings) const;
   // Whether this context's certificate passes hostname verification for `host`. True if there is no certificate.
   [[nodiscard]] bool matches_host(const std::string& host) const;
   // The earliest expiry in the presented certificate chain, in seconds since the epoch; null if there is no
@@ -40,21 +40,21 @@ class Context {
                                                  const std::string& server_name = {}) const;
 
  private:
-  struct Loaded {
+  struct LoadedContext {
     SslContextPtr context;
-    bool checks_server_name = true;  // ssl.endpoint.identification.algorithm
+    bool verifies_hostname = true;  // ssl.endpoint.identification.algorithm
     std::optional<int64_t> expires_s;
     SslContextPtr listener;  // owns the certificate that make_client_context() trusts
   };
 
   // Checksums of the keystore and truststore files; 0 if a file is not configured or cannot be read.
   using Checksums = std::array<uint32_t, 2>;
-  static runtime::task<Checksums> store_checksums(runtime::FileSystem& files, const Settings& settings);
+  static runtime::task<Checksums> compute_store_checksums(runtime::FileSystem& files, const Settings& settings);
 
   Side side_;
   Settings settings_;
   Checksums checksums_{};
-  std::atomic<std::shared_ptr<const Loaded>> loaded_;
+  std::atomic<std::shared_ptr<const LoadedContext>> loaded_;
 };
 
 }  // namespace moldau::tls

@@ -23,9 +23,9 @@ constexpr std::array<std::pair<int, std::string_view>, 9> keywords{{{NID_commonN
                                                                     {NID_userId, "UID"}}};
 
 std::string_view keyword_of(const ASN1_OBJECT* type) {
-  const int number = OBJ_obj2nid(type);
-  for (const auto& [known, keyword] : keywords)
-    if (known == number) return keyword;
+  const int nid = OBJ_obj2nid(type);
+  for (const auto& [keyword_nid, keyword] : keywords)
+    if (keyword_nid == nid) return keyword;
   return {};
 }
 
@@ -62,7 +62,7 @@ std::string value_of(const ASN1_STRING* value) {
   return text;
 }
 
-std::string encoded(const ASN1_STRING* value) {
+std::string hex_encoded_der(const ASN1_STRING* value) {
   ASN1_TYPE type{};
   type.type = ASN1_STRING_type(value);
   type.value.asn1_string = const_cast<ASN1_STRING*>(value);
@@ -74,12 +74,12 @@ std::string encoded(const ASN1_STRING* value) {
   return text;
 }
 
-std::string attribute(const X509_NAME_ENTRY* entry) {
+std::string format_attribute(const X509_NAME_ENTRY* entry) {
   const ASN1_OBJECT* type = X509_NAME_ENTRY_get_object(entry);
   const ASN1_STRING* value = X509_NAME_ENTRY_get_data(entry);
   if (const std::string_view keyword = keyword_of(type); !keyword.empty())
     return std::string(keyword) + "=" + value_of(value);
-  return oid_of(type) + "=" + encoded(value);
+  return oid_of(type) + "=" + hex_encoded_der(value);
 }
 
 }  // namespace
@@ -93,12 +93,12 @@ std::string subject_of(const X509& certificate) {
   for (int i = 0; i < X509_NAME_entry_count(name); ++i) {
     const X509_NAME_ENTRY* entry = X509_NAME_get_entry(name, i);
     if (X509_NAME_ENTRY_set(entry) == rdn_index) {
-      rdn += "+" + attribute(entry);
+      rdn += "+" + format_attribute(entry);
       continue;
     }
     if (!rdn.empty()) text = text.empty() ? rdn : rdn + "," + text;
     rdn_index = X509_NAME_ENTRY_set(entry);
-    rdn = attribute(entry);
+    rdn = format_attribute(entry);
   }
   if (text.empty()) return rdn;
   return rdn + "," + text;

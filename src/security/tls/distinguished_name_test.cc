@@ -9,7 +9,7 @@ namespace moldau::tls {
 namespace {
 
 std::string subject(const CertificateRequest& request) {
-  const auto store = read_pem_trust(make_certificate(request).certificate_pem());  // as if received from a peer
+  const auto store = read_pem_trust_store(make_certificate(request).certificate_pem());  // as if received from a peer
   return store ? subject_of(*store->front()) : "";
 }
 

@@ -42,9 +42,9 @@ std::string explain_failure(const SSL& ssl) {
   const unsigned long code = ERR_peek_last_error();
   const int reason_code = ERR_GET_REASON(code);
   const std::string reason = take_openssl_error();
-  if (const long verified = SSL_get_verify_result(&ssl); verified != X509_V_OK)
-    return fmt::format("peer certificate verification failed: {}{}", X509_verify_cert_error_string(verified),
-                       advice_for(verified));
+  if (const long verify_result = SSL_get_verify_result(&ssl); verify_result != X509_V_OK)
+    return fmt::format("peer certificate verification failed: {}{}", X509_verify_cert_error_string(verify_result),
+                       advice_for(verify_result));
   if (reason.contains("alert")) return explain_alert(ssl, reason);
   if (reason_code == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
     return "the client presented no certificate, but ssl.client.auth=required";

@@ -11,14 +11,14 @@
 
 namespace moldau::tls {
 
-static std::string text_of(const ASN1_TIME* time) {
+static std::string format_asn1_time(const ASN1_TIME* time) {
   tm parts{};
   ASN1_TIME_to_tm(time, &parts);
   return fmt::format("{:04}-{:02}-{:02} {:02}:{:02} UTC", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday,
                      parts.tm_hour, parts.tm_min);
 }
 
-static bool is_self_signed(const X509* certificate) { return has_signed(*certificate, *certificate); }
+static bool is_self_signed(const X509* certificate) { return is_issuer_of(*certificate, *certificate); }
 
 result<Identity, std::string> make_identity(KeyStore store) {
   if (!store.key)
@@ -36,16 +36,18 @@ result<Identity, std::string> make_identity(KeyStore store) {
         std::string("the private key does not match the certificate; use the key that the certificate was issued for"));
   Identity identity{.key = std::move(store.key), .certificate = std::move(*leaf)};
   certificates.erase(leaf);
-  const ASN1_TIME* end = X509_get0_notAfter(identity.certificate.get());
-  if (X509_cmp_current_time(end) < 0)
-    return fail(fmt::format("the certificate expired on {}; get a new one from its issuer", text_of(end)));
-  const ASN1_TIME* begin = X509_get0_notBefore(identity.certificate.get());
-  if (X509_cmp_current_time(begin) > 0)
-    return fail(fmt::format("the certificate is not valid before {}; check this machine's clock", text_of(begin)));
+  const ASN1_TIME* not_after = X509_get0_notAfter(identity.certificate.get());
+  if (X509_cmp_current_time(not_after) < 0)
+    return fail(
+        fmt::format("the certificate expired on {}; get a new one from its issuer", format_asn1_time(not_after)));
+  const ASN1_TIME* not_before = X509_get0_notBefore(identity.certificate.get());
+  if (X509_cmp_current_time(not_before) > 0)
+    return fail(fmt::format("the certificate is not valid before {}; check this machine's clock",
+                            format_asn1_time(not_before)));
   identity.has_root = is_self_signed(identity.certificate.get());
   for (const X509* last = identity.certificate.get(); !identity.has_root;) {
     const auto issuer = std::ranges::find_if(
-        certificates, [&](const CertificatePtr& candidate) { return has_signed(*candidate, *last); });
+        certificates, [&](const CertificatePtr& candidate) { return is_issuer_of(*candidate, *last); });
     if (issuer == certificates.end()) break;
     identity.has_root = is_self_signed(issuer->get());
     if (identity.has_root) break;

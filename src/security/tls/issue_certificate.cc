@@ -19,7 +19,7 @@ namespace {
 
 constexpr long seconds_per_day = 86400;
 
-BioPtr reader_of(const std::string& text) {
+BioPtr memory_bio(const std::string& text) {
   return BioPtr(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
@@ -32,11 +32,11 @@ std::string as_pem(Write write) {
   return {data, static_cast<size_t>(size)};
 }
 
-void add_extension(X509* certificate, X509* issuer, int kind, const std::string& value) {
+void add_extension(X509* certificate, X509* issuer, int nid, const std::string& value) {
   X509V3_CTX context;
   X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
   const std::unique_ptr<X509_EXTENSION, Free<X509_EXTENSION_free>> extension(
-      X509V3_EXT_conf_nid(nullptr, &context, kind, value.c_str()));
+      X509V3_EXT_conf_nid(nullptr, &context, nid, value.c_str()));
   MOLDAU_ASSERT_MSG(extension != nullptr, "malformed certificate extension value");
   MOLDAU_ASSERT(X509_add_ext(certificate, extension.get(), -1) == 1);
 }
@@ -66,12 +66,12 @@ IssuedCertificate issue(const CertificateOptions& options, const Signer* signer)
   MOLDAU_ASSERT(RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) == 1);
   ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate.get()), serial >> 1);
   X509_gmtime_adj(X509_getm_notBefore(certificate.get()), -seconds_per_day);  // allow for clock skew
-  X509_gmtime_adj(X509_getm_notAfter(certificate.get()), options.days * seconds_per_day);
+  X509_gmtime_adj(X509_getm_notAfter(certificate.get()), options.validity_days * seconds_per_day);
   const auto add_to_name = [&](const char* field, const std::string& text) {
     X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate.get()), field, MBSTRING_UTF8,
                                reinterpret_cast<const unsigned char*>(text.c_str()), -1, -1, 0);
   };
-  if (!options.unit.empty()) add_to_name("OU", options.unit);
+  if (!options.organizational_unit.empty()) add_to_name("OU", options.organizational_unit);
   add_to_name("CN", options.common_name);
   X509* const issuer = signer == nullptr ? certificate.get() : signer->certificate;
   X509_set_issuer_name(certificate.get(), X509_get_subject_name(issuer));
@@ -96,14 +96,13 @@ IssuedCertificate issue(const CertificateOptions& options, const Signer* signer)
 
 }  // namespace
 
-IssuedCertificate issue_authority(const CertificateOptions& options) { return issue(options, nullptr); }
+IssuedCertificate issue_root_ca(const CertificateOptions& options) { return issue(options, nullptr); }
 
 result<IssuedCertificate, std::string> issue_certificate(const CertificateOptions& options,
-                                                         const IssuedCertificate& authority) {
+                                                         const IssuedCertificate& ca) {
   char no_password[] = "";  // otherwise OpenSSL prompts on the terminal
-  const KeyPtr key(PEM_read_bio_PrivateKey(reader_of(authority.key).get(), nullptr, nullptr, no_password));
-  const CertificatePtr certificate(
-      PEM_read_bio_X509(reader_of(authority.certificate).get(), nullptr, nullptr, nullptr));
+  const KeyPtr key(PEM_read_bio_PrivateKey(memory_bio(ca.key).get(), nullptr, nullptr, no_password));
+  const CertificatePtr certificate(PEM_read_bio_X509(memory_bio(ca.certificate).get(), nullptr, nullptr, nullptr));
   if (certificate == nullptr) return fail(std::string("the CA certificate is not valid PEM"));
   if (key == nullptr) return fail(std::string("the CA key is not valid PEM, or is encrypted"));
   if (X509_check_private_key(certificate.get(), key.get()) != 1)
@@ -123,7 +122,7 @@ static std::string address_text(std::span<const unsigned char> bytes) {
 
 std::vector<std::string> hosts_of(const std::string& text) {
   std::vector<std::string> hosts;
-  const CertificatePtr certificate(PEM_read_bio_X509(reader_of(text).get(), nullptr, nullptr, nullptr));
+  const CertificatePtr certificate(PEM_read_bio_X509(memory_bio(text).get(), nullptr, nullptr, nullptr));
   if (certificate == nullptr) return hosts;
   const std::unique_ptr<GENERAL_NAMES, Free<GENERAL_NAMES_free>> names(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));

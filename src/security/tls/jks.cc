@@ -60,27 +60,27 @@ Bytes utf16(std::string_view password) {
 }
 
 // A sequential reader. After a read past the end of the input, every read returns empty or 0.
-class Input {
+class JksReader {
  public:
-  explicit Input(ByteView bytes) : rest_(bytes) {}
+  explicit JksReader(ByteView bytes) : rest_(bytes) {}
   [[nodiscard]] bool failed() const { return failed_; }
-  ByteView take(uint64_t size) {
+  ByteView read_bytes(uint64_t size) {
     if (size > rest_.size()) {
       failed_ = true;
       rest_ = {};
       return {};
     }
-    const ByteView taken = rest_.first(size);
+    const ByteView bytes = rest_.first(size);
     rest_ = rest_.subspan(size);
-    return taken;
+    return bytes;
   }
-  uint32_t number() {
-    const ByteView bytes = take(sizeof(uint32_t));
+  uint32_t read_uint32() {
+    const ByteView bytes = read_bytes(sizeof(uint32_t));
     return bytes.empty() ? 0 : load_be<uint32_t>(bytes.data());
   }
-  ByteView text() {
-    const ByteView size = take(sizeof(uint16_t));
-    return size.empty() ? size : take(load_be<uint16_t>(size.data()));
+  ByteView read_string() {
+    const ByteView size = read_bytes(sizeof(uint16_t));
+    return size.empty() ? size : read_bytes(load_be<uint16_t>(size.data()));
   }
 
  private:
@@ -88,9 +88,9 @@ class Input {
   bool failed_ = false;
 };
 
-CertificatePtr read_certificate(Input& input, uint32_t version) {
-  if (version >= 2) input.text();
-  const ByteView der = input.take(input.number());
+CertificatePtr read_certificate(JksReader& reader, uint32_t version) {
+  if (version >= 2) reader.read_string();
+  const ByteView der = reader.read_bytes(reader.read_uint32());
   const auto* cursor = reinterpret_cast<const unsigned char*>(der.data());
   return CertificatePtr(d2i_X509(nullptr, &cursor, static_cast<long>(der.size())));
 }
@@ -107,11 +107,11 @@ KeyPtr decrypt_key(ByteView bytes, ByteView password) {
                       static_cast<size_t>(ASN1_STRING_length(octets)));
   if (data.size() <= 2 * digest_size) return nullptr;
   Bytes key = to_bytes(data.subspan(digest_size, data.size() - 2 * digest_size));
-  Digest stream;
-  std::copy_n(data.begin(), digest_size, stream.begin());
+  Digest keystream;
+  std::copy_n(data.begin(), digest_size, keystream.begin());
   for (size_t i = 0; i < key.size(); ++i) {
-    if (i % digest_size == 0) stream = sha1({password, stream});
-    key[i] ^= stream[i % digest_size];
+    if (i % digest_size == 0) keystream = sha1({password, keystream});
+    key[i] ^= keystream[i % digest_size];
   }
   KeyPtr decrypted;
   if (equal(sha1({password, key}), data.last(digest_size))) {
@@ -136,34 +136,35 @@ result<std::vector<Entry>, StoreError> read_entries(ByteView bytes, std::string_
       !equal(sha1({utf16(password), as_bytes("Mighty Aphrodite"), content}), bytes.last(digest_size)))
     return fail(StoreError{.kind = StoreError::Kind::wrong_store_password,
                            .detail = "the password is wrong, or the file is corrupt"});
-  Input input(content);
-  input.number();  // magic
-  const uint32_t version = input.number();
+  JksReader reader(content);
+  reader.read_uint32();  // magic
+  const uint32_t version = reader.read_uint32();
   std::vector<Entry> entries;
-  for (uint32_t left = input.number(); left > 0 && !input.failed(); --left) {
-    const uint32_t kind = input.number();
-    input.text();
-    input.take(sizeof(int64_t));
+  for (uint32_t entries_left = reader.read_uint32(); entries_left > 0 && !reader.failed(); --entries_left) {
+    const uint32_t kind = reader.read_uint32();
+    reader.read_string();
+    reader.read_bytes(sizeof(int64_t));
     if (kind != private_key_entry && kind != trusted_entry) return fail(corrupt);
     Entry& entry = entries.emplace_back();
-    if (kind == private_key_entry) entry.encrypted_key = input.take(input.number());
-    for (uint32_t more = kind == trusted_entry ? 1 : input.number(); more > 0 && !input.failed(); --more) {
-      entry.certificates.push_back(read_certificate(input, version));
+    if (kind == private_key_entry) entry.encrypted_key = reader.read_bytes(reader.read_uint32());
+    for (uint32_t certificates_left = kind == trusted_entry ? 1 : reader.read_uint32();
+         certificates_left > 0 && !reader.failed(); --certificates_left) {
+      entry.certificates.push_back(read_certificate(reader, version));
       if (!entry.certificates.back()) return fail(corrupt);
     }
   }
-  if (input.failed()) return fail(corrupt);
+  if (reader.failed()) return fail(corrupt);
   return entries;
 }
 
 }  // namespace
 
-KeyStoreResult read_jks_keys(ByteView bytes, const StorePasswords& passwords) {
+KeyStoreResult read_jks_key_store(ByteView bytes, const StorePasswords& passwords) {
   MOLDAU_TRY(std::vector<Entry> entries, read_entries(bytes, passwords.store));
   KeyStore store;
-  const auto found = std::ranges::find_if(entries, [](const Entry& each) { return !each.encrypted_key.empty(); });
+  const auto found = std::ranges::find_if(entries, [](const Entry& entry) { return !entry.encrypted_key.empty(); });
   if (found == entries.end()) {
-    for (Entry& each : entries) store.certificates.push_back(std::move(each.certificates.front()));
+    for (Entry& entry : entries) store.certificates.push_back(std::move(entry.certificates.front()));
     return store;
   }
   store.key = decrypt_key(found->encrypted_key, utf16(passwords.key.empty() ? passwords.store : passwords.key));
@@ -174,11 +175,11 @@ KeyStoreResult read_jks_keys(ByteView bytes, const StorePasswords& passwords) {
   return store;
 }
 
-TrustResult read_jks_trust(ByteView bytes, std::string_view password) {
+TrustStoreResult read_jks_trust_store(ByteView bytes, std::string_view password) {
   MOLDAU_TRY(std::vector<Entry> entries, read_entries(bytes, password));
   Certificates trusted;
-  for (Entry& each : entries)
-    if (!each.certificates.empty()) trusted.push_back(std::move(each.certificates.front()));
+  for (Entry& entry : entries)
+    if (!entry.certificates.empty()) trusted.push_back(std::move(entry.certificates.front()));
   return trusted;
 }
 

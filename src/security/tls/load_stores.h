@@ -17,7 +17,7 @@ constexpr uint64_t max_store_bytes = 16 << 20;
 [[nodiscard]] runtime::task<result<std::optional<Identity>, std::string>> load_identity(
     runtime::Environment& environment, const Settings& settings);
 // Returns the trusted certificates; empty if no truststore is configured, in which case the system's trusted CAs apply.
-[[nodiscard]] runtime::task<result<Certificates, std::string>> load_trust(runtime::Environment& environment,
-                                                                          const Settings& settings);
+[[nodiscard]] runtime::task<result<Certificates, std::string>> load_truststore(runtime::Environment& environment,
+                                                                               const Settings& settings);
 
 }  // namespace moldau::tls

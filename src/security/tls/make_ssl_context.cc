@@ -15,7 +15,7 @@
 namespace moldau::tls {
 
 using runtime::task;
-using Done = result<void, std::string>;
+using ConfigureResult = result<void, std::string>;
 
 namespace {
 
@@ -31,13 +31,14 @@ void add_trusted_issuer(SSL_CTX& context, const Identity& identity, const Certif
   if (identity.has_root || !identity.issuers.empty()) return;
   const auto issuer = std::ranges::find_if(trusted, [&](const CertificatePtr& certificate) {
     return X509_cmp_current_time(X509_get0_notAfter(certificate.get())) > 0 &&
-           has_signed(*certificate, *identity.certificate);
+           is_issuer_of(*certificate, *identity.certificate);
   });
-  if (issuer != trusted.end() && !has_signed(**issuer, **issuer)) SSL_CTX_add1_chain_cert(&context, issuer->get());
+  if (issuer != trusted.end() && !is_issuer_of(**issuer, **issuer)) SSL_CTX_add1_chain_cert(&context, issuer->get());
 }
 
-Done use_identity(SSL_CTX& context, const Settings& settings, const std::optional<Identity>& identity, Side side) {
-  const std::string key = settings.name("ssl.keystore.location");
+ConfigureResult configure_identity(SSL_CTX& context, const Settings& settings, const std::optional<Identity>& identity,
+                                   Side side) {
+  const std::string key = settings.configured_key("ssl.keystore.location");
   if (!identity) {
     if (side == Side::client) return {};
     return fail(fmt::format(
@@ -51,7 +52,7 @@ Done use_identity(SSL_CTX& context, const Settings& settings, const std::optiona
   return {};
 }
 
-void use_trust(SSL_CTX& context, const Certificates& trusted) {
+void configure_truststore(SSL_CTX& context, const Certificates& trusted) {
   if (trusted.empty()) {
     SSL_CTX_set_default_verify_paths(&context);
     return;
@@ -62,18 +63,18 @@ void use_trust(SSL_CTX& context, const Certificates& trusted) {
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
 }
 
-Done use_protocols(SSL_CTX& context, const Settings& settings) {
+ConfigureResult configure_protocols(SSL_CTX& context, const Settings& settings) {
   const std::string_view key = "ssl.enabled.protocols";
   std::vector<std::string> names = settings.list(key);
   if (names.empty()) names = {"TLSv1.2", "TLSv1.3"};
   const bool has_tls12 = std::ranges::find(names, "TLSv1.2") != names.end();
   const bool has_tls13 = std::ranges::find(names, "TLSv1.3") != names.end();
   if (!has_tls12 && !has_tls13)
-    return fail(
-        fmt::format("{}: Moldau supports only TLSv1.2 and TLSv1.3; older versions are insecure", settings.name(key)));
+    return fail(fmt::format("{}: Moldau supports only TLSv1.2 and TLSv1.3; older versions are insecure",
+                            settings.configured_key(key)));
   SSL_CTX_set_min_proto_version(&context, has_tls12 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_max_proto_version(&context, has_tls13 ? TLS1_3_VERSION : TLS1_2_VERSION);
-  return use_cipher_suites(context, settings);
+  return configure_cipher_suites(context, settings);
 }
 
 // Lists the trusted CA names in the CertificateRequest, so that a client with several certificates can select one (RFC
@@ -91,16 +92,16 @@ void advertise_cas(SSL_CTX& context, const Settings& settings, const Certificate
     return log_warning(
         "{}: the subjects of its {} certificates do not fit in a TLS CertificateRequest, so none are sent. A client "
         "with several certificates may present the wrong one: trust CAs instead of individual client certificates",
-        settings.name("ssl.truststore.location"), trusted.size());
+        settings.configured_key("ssl.truststore.location"), trusted.size());
   for (X509* certificate : by_subject) SSL_CTX_add_client_CA(&context, certificate);
 }
 
-Done use_client_authentication(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
+ConfigureResult configure_client_auth(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
   const std::string* mode = settings.find("ssl.client.auth");
   if (mode == nullptr || *mode == "none") return {};
   if (*mode != "required" && *mode != "requested")
-    return fail(
-        fmt::format("{}: {} is invalid; must be required, requested or none", settings.name("ssl.client.auth"), *mode));
+    return fail(fmt::format("{}: {} is invalid; must be required, requested or none",
+                            settings.configured_key("ssl.client.auth"), *mode));
   SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | (*mode == "required" ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
   SSL_CTX_set_max_cert_list(&context, max_client_certificate_bytes);
   advertise_cas(context, settings, trusted);
@@ -112,23 +113,23 @@ Done use_client_authentication(SSL_CTX& context, const Settings& settings, const
 task<result<SslContextPtr, std::string>> make_ssl_context(runtime::Environment& environment, const Settings& settings,
                                                           Side side) {
   MOLDAU_CO_TRY(const std::optional<Identity> identity, co_await load_identity(environment, settings));
-  MOLDAU_CO_TRY(const Certificates trusted, co_await load_trust(environment, settings));
+  MOLDAU_CO_TRY(const Certificates trusted, co_await load_truststore(environment, settings));
   ERR_clear_error();
   SslContextPtr context(SSL_CTX_new(side == Side::server ? TLS_server_method() : TLS_client_method()), SSL_CTX_free);
   if (!context) co_return fail("cannot initialize OpenSSL: " + take_openssl_error());
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE |
                                          SSL_OP_PRIORITIZE_CHACHA | SSL_OP_NO_COMPRESSION);
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
-  MOLDAU_CO_CHECK(use_protocols(*context, settings));
-  MOLDAU_CO_CHECK(use_identity(*context, settings, identity, side));
+  MOLDAU_CO_CHECK(configure_protocols(*context, settings));
+  MOLDAU_CO_CHECK(configure_identity(*context, settings, identity, side));
   if (identity) add_trusted_issuer(*context, *identity, trusted);
-  use_trust(*context, trusted);
-  use_chain_verification(*context);
+  configure_truststore(*context, trusted);
+  configure_chain_verification(*context);
   if (side == Side::client) {
     SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
     co_return context;
   }
-  MOLDAU_CO_CHECK(use_client_authentication(*context, settings, trusted));
+  MOLDAU_CO_CHECK(configure_client_auth(*context, settings, trusted));
   for (const std::string& warning : config_warnings(settings, *identity, trusted)) log_warning("{}", warning);
   // Session resumption uses stateless tickets, so no server-side cache is needed.
   constexpr unsigned char session_context[] = "moldau";

@@ -89,7 +89,7 @@ result<KeyPtr, StoreError> read_key(const Block& block, std::string_view passwor
 
 }  // namespace
 
-KeyStoreResult read_pem_keys(std::string_view text, std::string_view key_password) {
+KeyStoreResult read_pem_key_store(std::string_view text, std::string_view key_password) {
   KeyStore store;
   Block block;
   for (size_t position = 0; next_block(text, position, block);) {
@@ -107,7 +107,7 @@ KeyStoreResult read_pem_keys(std::string_view text, std::string_view key_passwor
   return store;
 }
 
-TrustResult read_pem_trust(std::string_view text) {
+TrustStoreResult read_pem_trust_store(std::string_view text) {
   Certificates trusted;
   Block block;
   for (size_t position = 0; next_block(text, position, block);) {

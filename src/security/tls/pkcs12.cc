@@ -15,27 +15,28 @@ struct Pkcs12File {
   std::unique_ptr<PKCS12, Free<PKCS12_free>> file;
   std::optional<std::string> password;  // nullopt: no password, which differs from an empty password
 
-  [[nodiscard]] const char* text() const { return password ? password->c_str() : nullptr; }
+  [[nodiscard]] const char* password_or_null() const { return password ? password->c_str() : nullptr; }
 };
 
 result<Pkcs12File, StoreError> open(ByteView bytes, std::string_view password) {
   ERR_clear_error();
   const auto* cursor = reinterpret_cast<const unsigned char*>(bytes.data());
-  Pkcs12File opened{.file{d2i_PKCS12(nullptr, &cursor, static_cast<long>(bytes.size()))},
+  Pkcs12File pkcs12{.file{d2i_PKCS12(nullptr, &cursor, static_cast<long>(bytes.size()))},
                     .password = std::string(password)};
-  if (!opened.file) return fail(StoreError{.detail = "the file is corrupt, or not in PEM, PKCS#12 or JKS format"});
-  if (PKCS12_mac_present(opened.file.get()) != 1 || PKCS12_verify_mac(opened.file.get(), opened.text(), -1) == 1)
-    return opened;
-  if (password.empty() && PKCS12_verify_mac(opened.file.get(), nullptr, 0) == 1) {
-    opened.password.reset();
-    return opened;
+  if (!pkcs12.file) return fail(StoreError{.detail = "the file is corrupt, or not in PEM, PKCS#12 or JKS format"});
+  if (PKCS12_mac_present(pkcs12.file.get()) != 1 ||
+      PKCS12_verify_mac(pkcs12.file.get(), pkcs12.password_or_null(), -1) == 1)
+    return pkcs12;
+  if (password.empty() && PKCS12_verify_mac(pkcs12.file.get(), nullptr, 0) == 1) {
+    pkcs12.password.reset();
+    return pkcs12;
   }
   ERR_clear_error();
   return fail(StoreError{.kind = StoreError::Kind::wrong_store_password,
                          .detail = password.empty() ? "a password is required" : "the password is wrong"});
 }
 
-StoreError unreadable() {
+StoreError pkcs12_read_error() {
   return {.detail = "the PKCS#12 file cannot be read (" + take_openssl_error() +
                     "). If it uses legacy encryption, install OpenSSL's legacy provider, or convert it: keytool "
                     "-importkeystore -srckeystore OLD -destkeystore NEW -deststoretype PKCS12"};
@@ -64,66 +65,67 @@ bool is_marked_as_trusted(const PKCS12_SAFEBAG* bag) {
 
 struct BagContents {
   Certificates trusted;  // marked as trusted, or a key's leaf certificate
-  Certificates others;
+  Certificates unmarked;
   bool has_key = false;
 };
 
-void collect_bags(const STACK_OF(PKCS12_SAFEBAG) * bags, BagContents& found) {
+void collect_bags(const STACK_OF(PKCS12_SAFEBAG) * bags, BagContents& contents) {
   for (int i = 0; i < sk_PKCS12_SAFEBAG_num(bags); ++i) {
     const PKCS12_SAFEBAG* bag = sk_PKCS12_SAFEBAG_value(bags, i);
     const int kind = PKCS12_SAFEBAG_get_nid(bag);
-    if (kind == NID_keyBag || kind == NID_pkcs8ShroudedKeyBag) found.has_key = true;
+    if (kind == NID_keyBag || kind == NID_pkcs8ShroudedKeyBag) contents.has_key = true;
     if (kind != NID_certBag || PKCS12_SAFEBAG_get_bag_nid(bag) != NID_x509Certificate) continue;
     CertificatePtr certificate(PKCS12_SAFEBAG_get1_cert(bag));
     if (!certificate) continue;
     const bool is_trusted = is_marked_as_trusted(bag) || PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr;
-    (is_trusted ? found.trusted : found.others).push_back(std::move(certificate));
+    (is_trusted ? contents.trusted : contents.unmarked).push_back(std::move(certificate));
   }
 }
 
 }  // namespace
 
-KeyStoreResult read_pkcs12_keys(ByteView bytes, const StorePasswords& passwords) {
-  MOLDAU_TRY(const Pkcs12File opened, open(bytes, passwords.store));
+KeyStoreResult read_pkcs12_key_store(ByteView bytes, const StorePasswords& passwords) {
+  MOLDAU_TRY(const Pkcs12File pkcs12, open(bytes, passwords.store));
   EVP_PKEY* key = nullptr;
   X509* leaf = nullptr;
-  STACK_OF(X509)* others = nullptr;
+  STACK_OF(X509)* issuers = nullptr;
   if (!read_with_legacy_fallback(
-          [&] { return PKCS12_parse(opened.file.get(), opened.text(), &key, &leaf, &others) == 1; }))
-    return fail(unreadable());
+          [&] { return PKCS12_parse(pkcs12.file.get(), pkcs12.password_or_null(), &key, &leaf, &issuers) == 1; }))
+    return fail(pkcs12_read_error());
   KeyStore store;
   store.key.reset(key);
   if (leaf != nullptr) store.certificates.emplace_back(leaf);
-  for (int i = 0; i < sk_X509_num(others); ++i) store.certificates.emplace_back(sk_X509_value(others, i));
-  sk_X509_free(others);
+  for (int i = 0; i < sk_X509_num(issuers); ++i) store.certificates.emplace_back(sk_X509_value(issuers, i));
+  sk_X509_free(issuers);
   return store;
 }
 
-static bool read_bags(const Pkcs12File& opened, const STACK_OF(PKCS7) * parts, BagContents& found) {
-  found = {};
+static bool read_bags(const Pkcs12File& pkcs12, const STACK_OF(PKCS7) * parts, BagContents& contents) {
+  contents = {};
   for (int i = 0; i < sk_PKCS7_num(parts); ++i) {
     PKCS7* part = sk_PKCS7_value(parts, i);
-    STACK_OF(PKCS12_SAFEBAG)* bags =
-        PKCS7_type_is_encrypted(part) ? PKCS12_unpack_p7encdata(part, opened.text(), -1) : PKCS12_unpack_p7data(part);
+    STACK_OF(PKCS12_SAFEBAG)* bags = PKCS7_type_is_encrypted(part)
+                                         ? PKCS12_unpack_p7encdata(part, pkcs12.password_or_null(), -1)
+                                         : PKCS12_unpack_p7data(part);
     if (bags == nullptr) return false;
-    collect_bags(bags, found);
+    collect_bags(bags, contents);
     sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
   }
   return true;
 }
 
-TrustResult read_pkcs12_trust(ByteView bytes, std::string_view password) {
-  MOLDAU_TRY(const Pkcs12File opened, open(bytes, password));
-  STACK_OF(PKCS7)* parts = PKCS12_unpack_authsafes(opened.file.get());
-  if (parts == nullptr) return fail(unreadable());
-  BagContents found;
-  const bool is_readable = read_with_legacy_fallback([&] { return read_bags(opened, parts, found); });
+TrustStoreResult read_pkcs12_trust_store(ByteView bytes, std::string_view password) {
+  MOLDAU_TRY(const Pkcs12File pkcs12, open(bytes, password));
+  STACK_OF(PKCS7)* parts = PKCS12_unpack_authsafes(pkcs12.file.get());
+  if (parts == nullptr) return fail(pkcs12_read_error());
+  BagContents contents;
+  const bool is_readable = read_with_legacy_fallback([&] { return read_bags(pkcs12, parts, contents); });
   sk_PKCS7_pop_free(parts, PKCS7_free);
-  if (!is_readable) return fail(unreadable());
+  if (!is_readable) return fail(pkcs12_read_error());
   // Only Java marks certificates as trusted. If a store has neither a private key nor marked certificates, all of its
   // certificates must be meant as trust anchors.
-  if (!found.has_key && found.trusted.empty()) return std::move(found.others);
-  return std::move(found.trusted);
+  if (!contents.has_key && contents.trusted.empty()) return std::move(contents.unmarked);
+  return std::move(contents.trusted);
 }
 
 }  // namespace moldau::tls

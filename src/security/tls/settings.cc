@@ -2,7 +2,7 @@
 
 namespace moldau::tls {
 
-static constexpr std::string_view ssl = "ssl.";
+static constexpr std::string_view ssl_prefix = "ssl.";
 
 static std::string_view trim_whitespace(std::string_view text) {
   const size_t first = text.find_first_not_of(" \t\r\n");
@@ -11,13 +11,13 @@ static std::string_view trim_whitespace(std::string_view text) {
 }
 
 Settings::Settings(const Map& configs, std::string_view prefix) {
-  for (const auto& [name, text] : configs)
-    if (name.starts_with(ssl)) values_.insert_or_assign(name, Value{text, name});
+  for (const auto& [configured_key, text] : configs)
+    if (configured_key.starts_with(ssl_prefix)) values_.insert_or_assign(configured_key, Value{text, configured_key});
   if (prefix.empty()) return;
-  for (const auto& [name, text] : configs) {
-    if (!name.starts_with(prefix)) continue;
-    const std::string key = name.substr(prefix.size());
-    if (key.starts_with(ssl)) values_.insert_or_assign(key, Value{text, name});
+  for (const auto& [configured_key, text] : configs) {
+    if (!configured_key.starts_with(prefix)) continue;
+    const std::string key = configured_key.substr(prefix.size());
+    if (key.starts_with(ssl_prefix)) values_.insert_or_assign(key, Value{text, configured_key});
   }
 }
 
@@ -44,9 +44,9 @@ std::vector<std::string> Settings::list(std::string_view key) const {
   return entries;
 }
 
-std::string Settings::name(std::string_view key) const {
+std::string Settings::configured_key(std::string_view key) const {
   const auto found = values_.find(key);
-  return found == values_.end() ? std::string(key) : found->second.name;
+  return found == values_.end() ? std::string(key) : found->second.configured_key;
 }
 
 }  // namespace moldau::tls

@@ -25,14 +25,14 @@ class Settings {
   // Splits a comma-separated value.
   [[nodiscard]] std::vector<std::string> list(std::string_view key) const;
   // The key as configured, including any prefix; for error messages.
-  [[nodiscard]] std::string name(std::string_view key) const;
+  [[nodiscard]] std::string configured_key(std::string_view key) const;
 
   friend bool operator==(const Settings&, const Settings&) = default;
 
  private:
   struct Value {
     std::string text;
-    std::string name;
+    std::string configured_key;
     friend bool operator==(const Value&, const Value&) = default;
   };
   std::map<std::string, Value, std::less<>> values_;

@@ -25,14 +25,14 @@ result<Format, StoreError> format_of(ByteView bytes) {
 
 KeyStoreResult read_key_store(ByteView bytes, const StorePasswords& passwords) {
   MOLDAU_TRY(const Format format, format_of(bytes));
-  if (format == Format::pem) return read_pem_keys(as_text(bytes), passwords.key);
-  return format == Format::jks ? read_jks_keys(bytes, passwords) : read_pkcs12_keys(bytes, passwords);
+  if (format == Format::pem) return read_pem_key_store(as_text(bytes), passwords.key);
+  return format == Format::jks ? read_jks_key_store(bytes, passwords) : read_pkcs12_key_store(bytes, passwords);
 }
 
-TrustResult read_trust_store(ByteView bytes, std::string_view password) {
+TrustStoreResult read_trust_store(ByteView bytes, std::string_view password) {
   MOLDAU_TRY(const Format format, format_of(bytes));
-  if (format == Format::pem) return read_pem_trust(as_text(bytes));
-  return format == Format::jks ? read_jks_trust(bytes, password) : read_pkcs12_trust(bytes, password);
+  if (format == Format::pem) return read_pem_trust_store(as_text(bytes));
+  return format == Format::jks ? read_jks_trust_store(bytes, password) : read_pkcs12_trust_store(bytes, password);
 }
 
 }  // namespace moldau::tls

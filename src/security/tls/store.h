@@ -35,15 +35,15 @@ struct StorePasswords {
 using KeyStoreResult = result<KeyStore, StoreError>;
 [[nodiscard]] KeyStoreResult read_key_store(ByteView bytes, const StorePasswords& passwords);
 // The PEM may be on a single line, as in a properties file.
-[[nodiscard]] KeyStoreResult read_pem_keys(std::string_view text, std::string_view key_password);
-[[nodiscard]] KeyStoreResult read_pkcs12_keys(ByteView bytes, const StorePasswords& passwords);
-[[nodiscard]] KeyStoreResult read_jks_keys(ByteView bytes, const StorePasswords& passwords);
+[[nodiscard]] KeyStoreResult read_pem_key_store(std::string_view text, std::string_view key_password);
+[[nodiscard]] KeyStoreResult read_pkcs12_key_store(ByteView bytes, const StorePasswords& passwords);
+[[nodiscard]] KeyStoreResult read_jks_key_store(ByteView bytes, const StorePasswords& passwords);
 
 // The certificates that Java would trust. For a private key entry, that is only the leaf certificate, not its issuers.
-using TrustResult = result<Certificates, StoreError>;
-[[nodiscard]] TrustResult read_trust_store(ByteView bytes, std::string_view password);
-[[nodiscard]] TrustResult read_pem_trust(std::string_view text);
-[[nodiscard]] TrustResult read_pkcs12_trust(ByteView bytes, std::string_view password);
-[[nodiscard]] TrustResult read_jks_trust(ByteView bytes, std::string_view password);
+using TrustStoreResult = result<Certificates, StoreError>;
+[[nodiscard]] TrustStoreResult read_trust_store(ByteView bytes, std::string_view password);
+[[nodiscard]] TrustStoreResult read_pem_trust_store(std::string_view text);
+[[nodiscard]] TrustStoreResult read_pkcs12_trust_store(ByteView bytes, std::string_view password);
+[[nodiscard]] TrustStoreResult read_jks_trust_store(ByteView bytes, std::string_view password);
 
 }  // namespace moldau::tls

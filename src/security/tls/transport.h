@@ -30,8 +30,8 @@ class Transport {
   [[nodiscard]] size_t unsent_bytes() const { return output_.size(); }
 
  private:
-  static int read(BIO* bio, char* into, size_t size, size_t* done);
-  static int write(BIO* bio, const char* from, size_t size, size_t* done);
+  static int read(BIO* bio, char* into, size_t size, size_t* transferred);
+  static int write(BIO* bio, const char* from, size_t size, size_t* transferred);
   static long control(BIO* bio, int command, long number, void* pointer);
   static BIO_METHOD* method();
 

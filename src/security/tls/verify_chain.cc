@@ -30,7 +30,8 @@ std::shared_ptr<X509> find_trusted_issuer(X509_STORE_CTX& context, const X509& c
   STACK_OF(X509)* const candidates = X509_STORE_CTX_get1_certs(&context, X509_get_issuer_name(&certificate));
   std::shared_ptr<X509> found;
   for (int i = 0; i < sk_X509_num(candidates) && found == nullptr; ++i)
-    if (X509* candidate = sk_X509_value(candidates, i); is_valid_now(*candidate) && has_signed(*candidate, certificate))
+    if (X509* candidate = sk_X509_value(candidates, i);
+        is_valid_now(*candidate) && is_issuer_of(*candidate, certificate))
       found = share_certificate(candidate);
   sk_X509_pop_free(candidates, X509_free);
   return found;
@@ -58,7 +59,7 @@ CertificatePath find_certificate_path(X509_STORE_CTX& context) {
     const CertificatePath issuer_path = paths[i];
     if (issuer_path.front().get() == leaf) return issuer_path;
     std::erase_if(pending, [&](X509* certificate) {
-      if (!has_signed(*issuer_path.front(), *certificate)) return false;
+      if (!is_issuer_of(*issuer_path.front(), *certificate)) return false;
       CertificatePath& path = paths.emplace_back(issuer_path);
       path.insert(path.begin(), share_certificate(certificate));
       return true;
@@ -111,11 +112,11 @@ int verify_peer_chain(X509_STORE_CTX* context, void* pinned) {
 
 }  // namespace
 
-void use_chain_verification(SSL_CTX& context, X509* pinned) {
+void configure_chain_verification(SSL_CTX& context, X509* pinned) {
   SSL_CTX_set_cert_verify_callback(&context, verify_peer_chain, pinned);
 }
 
-bool has_signed(const X509& issuer, const X509& certificate) {
+bool is_issuer_of(const X509& issuer, const X509& certificate) {
   if (X509_NAME_cmp(X509_get_subject_name(&issuer), X509_get_issuer_name(&certificate)) != 0) return false;
   EVP_PKEY* const key = X509_get0_pubkey(&issuer);
   ERR_set_mark();

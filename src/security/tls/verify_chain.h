@@ -12,9 +12,9 @@ namespace moldau::tls {
 
 // Installs this verification in `context`. A peer that presents the `pinned` certificate is accepted without further
 // checks.
-void use_chain_verification(SSL_CTX& context, X509* pinned = nullptr);
+void configure_chain_verification(SSL_CTX& context, X509* pinned = nullptr);
 
 // Whether `issuer`'s subject matches the certificate's issuer name and its key verifies the signature.
-[[nodiscard]] bool has_signed(const X509& issuer, const X509& certificate);
+[[nodiscard]] bool is_issuer_of(const X509& issuer, const X509& certificate);
 
 }  // namespace moldau::tls

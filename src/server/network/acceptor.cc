@@ -56,11 +56,11 @@ struct Acceptor::State {
   void release(size_t listener, const std::string& host) {
     quotas.release(listener, host);
     closing = false;
-    for (runtime::Listener* waiting : open) waiting->recheck_admission();
+    for (runtime::Listener* waiting : open_listeners) waiting->recheck_admission();
     close_excess();
   }
   void close_excess() {
-    if (closing || !quotas.has_excess() || !close_one) return;
+    if (closing || !quotas.exceeds_max_connections() || !close_one) return;
     closing = true;
     evicted.add();
     close_one();
@@ -71,7 +71,7 @@ struct Acceptor::State {
   Counter& rejected;
   Counter& evicted;
   Counter* delay_counters[4] = {};
-  std::vector<runtime::Listener*> open;
+  std::vector<runtime::Listener*> open_listeners;
   std::function<void()> close_one;
   bool closing = false;  // close_one() is pending, so do not close another connection until a slot is released
   int64_t next_log_us = 0;
@@ -99,12 +99,12 @@ class Acceptor::ListenerEntry final : public runtime::Admission {
 
   [[nodiscard]] int64_t wait_us() override {
     const ConnectionQuotas::Wait wait = state_->quotas.wait(listener_, state_->owner_shard.now_us());
-    if (wait.bound != std::exchange(bound_, wait.bound) && wait.bound != LimitKind::none) {
-      state_->delay_counters[static_cast<size_t>(wait.bound)]->add();
-      log_limit_reached(wait.bound);
+    if (wait.limit_kind != std::exchange(limit_kind_, wait.limit_kind) && wait.limit_kind != LimitKind::none) {
+      state_->delay_counters[static_cast<size_t>(wait.limit_kind)]->add();
+      log_limit_reached(wait.limit_kind);
     }
-    if (wait.bound == LimitKind::none) return 0;
-    return wait.bound == LimitKind::rate ? wait.delay_us : until_notified;
+    if (wait.limit_kind == LimitKind::none) return 0;
+    return wait.limit_kind == LimitKind::rate ? wait.delay_us : until_notified;
   }
 
   [[nodiscard]] std::shared_ptr<void> admit(const runtime::Address& peer) override {
@@ -124,12 +124,12 @@ class Acceptor::ListenerEntry final : public runtime::Admission {
   std::string bound_host;
 
  private:
-  void log_limit_reached(LimitKind bound) {
+  void log_limit_reached(LimitKind limit_kind) {
     if (state_->owner_shard.now_us() < state_->next_log_us) return;
     state_->next_log_us = state_->owner_shard.now_us() + log_interval_us;
-    const char* key = bound == LimitKind::rate   ? "max.connection.creation.rate"
-                      : bound == LimitKind::node ? "max.connections, moldau.connections.max or ulimit -n"
-                                                 : "max.connections for this listener";
+    const char* key = limit_kind == LimitKind::rate   ? "max.connection.creation.rate"
+                      : limit_kind == LimitKind::node ? "max.connections, moldau.connections.max or ulimit -n"
+                                                      : "max.connections for this listener";
     log_warning("delaying new connections on listener {}: reached the limit set by {} ({} connections are open)", name_,
                 key, state_->quotas.total());
   }
@@ -137,7 +137,7 @@ class Acceptor::ListenerEntry final : public runtime::Admission {
   std::shared_ptr<State> state_;
   size_t listener_;
   std::string name_;
-  LimitKind bound_ = LimitKind::none;
+  LimitKind limit_kind_ = LimitKind::none;
 };
 
 Acceptor::Ticket::Ticket(std::shared_ptr<State> state, size_t listener, std::string host)
@@ -180,13 +180,13 @@ Outcome Acceptor::bind(ListenerEntry& entry, const metadata::ListenerEndpoint& e
   entry.endpoint = endpoint;
   entry.bound_host = host;
   entry.endpoint.port = entry.listener->address().port;
-  state_->open.push_back(entry.listener.get());
+  state_->open_listeners.push_back(entry.listener.get());
   return {};
 }
 
 void Acceptor::unbind(ListenerEntry& entry) {
   if (entry.listener == nullptr) return;
-  std::erase(state_->open, entry.listener.get());
+  std::erase(state_->open_listeners, entry.listener.get());
   entry.listener->close();
   entry.listener.reset();
 }
@@ -258,18 +258,20 @@ void Acceptor::set_limits(const metadata::EffectiveConfig& effective, const quot
   add_ip_rate_quotas(limits, quotas);
   // If the inter-broker listener is the only listener, clients use it too, so it is not exempt from the node-wide
   // limits.
-  if (state_->open.size() == 1)
+  if (state_->open_listeners.size() == 1)
     for (ConnectionLimits::ListenerLimits& listener : limits.listeners) listener.is_protected = false;
-  const size_t possible = std::min(runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections,
-                                   environment_.memory_plan().connections);
+  const size_t resource_limit = std::min(runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections,
+                                         environment_.memory_plan().max_connections);
   limits.max_connections =
-      static_cast<int32_t>(std::min<size_t>(static_cast<size_t>(limits.max_connections), possible));
+      static_cast<int32_t>(std::min<size_t>(static_cast<size_t>(limits.max_connections), resource_limit));
   state_->quotas.set_limits(std::move(limits));
-  for (runtime::Listener* listener : state_->open) listener->recheck_admission();
+  for (runtime::Listener* listener : state_->open_listeners) listener->recheck_admission();
   state_->close_excess();
 }
 
-void Acceptor::on_excess(std::function<void()> close_one) { state_->close_one = std::move(close_one); }
+void Acceptor::on_max_connections_exceeded(std::function<void()> close_one) {
+  state_->close_one = std::move(close_one);
+}
 
 void Acceptor::close() {
   state_->close_one = nullptr;

@@ -44,7 +44,7 @@ class Acceptor {
   // from the cluster metadata (KIP-612).
   void set_limits(const metadata::EffectiveConfig& effective, const quotas::ClientQuotas& quotas);
   // `close_one` is called on shard 0 when max.connections is exceeded, and must close one client connection.
-  void on_excess(std::function<void()> close_one);
+  void on_max_connections_exceeded(std::function<void()> close_one);
   void close();
 
   struct Binding {

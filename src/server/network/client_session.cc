@@ -19,13 +19,14 @@ static constexpr size_t max_parts_per_write = 256;
 
 ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
                              std::unique_ptr<runtime::Connection> connection, std::string listener_name,
-                             const ListenerSecurity& security, MemoryBudget& budget, PendingLogins& logins,
-                             const SessionLimits& limits, SessionCounters& counters)
+                             const ListenerSecurity& security, MemoryBudget& budget,
+                             UnauthenticatedSessions& unauthenticated, const SessionLimits& limits,
+                             SessionCounters& counters)
     : broker_(broker),
       shard_(shard),
       connection_(std::move(connection)),
       budget_(budget),
-      logins_(logins),
+      unauthenticated_(unauthenticated),
       memory_(shard.request_memory, [this] { evict(); }),
       security_(security),
       limits_(limits),
@@ -49,13 +50,13 @@ ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
   client_.memory = &memory_;
   if (security.sasl != nullptr) {
     client_.sasl = std::make_shared<security::SaslSession>(security.sasl);
-    buffer_.set_limits(logins.budget, std::min(limits.max_frame_bytes, security.sasl->max_receive_bytes));
+    buffer_.set_limits(unauthenticated.budget, std::min(limits.max_frame_bytes, security.sasl->max_receive_bytes));
   }
 }
 
 task<void> ClientSession::run() {
   timers_.start();
-  if (tls_ != nullptr || awaits_login()) begin_login();
+  if (tls_ != nullptr || awaits_authentication()) begin_authentication();
   if (co_await authenticate()) {
     runtime::Scope loops;
     loops.spawn(read_requests());
@@ -63,27 +64,27 @@ task<void> ClientSession::run() {
     co_await loops.join();
     co_await requests_.join();
   }
-  end_login();
+  end_authentication();
   timers_.stop();
 }
 
 // Registers this connection as unauthenticated, and closes the oldest unauthenticated connections above the limit.
 // Otherwise connections that never authenticate could crowd out legitimate clients.
-void ClientSession::begin_login() {
-  pending_login_ = logins_.sessions.insert(logins_.sessions.end(), this);
+void ClientSession::begin_authentication() {
+  unauthenticated_entry_ = unauthenticated_.sessions.insert(unauthenticated_.sessions.end(), this);
   // Lower the limit during a memory alarm, because OpenSSL allocates the declared size of each handshake message, up to
   // 170 KiB.
   const bool is_memory_low = tls_ != nullptr && broker_.replicas.environment.memory_alarm() != AlarmLevel::none;
-  while (logins_.sessions.size() > limits_.max_logins / (is_memory_low ? 4 : 1)) {
-    ClientSession& oldest = *logins_.sessions.front();
+  while (unauthenticated_.sessions.size() > limits_.max_unauthenticated / (is_memory_low ? 4 : 1)) {
+    ClientSession& oldest = *unauthenticated_.sessions.front();
     oldest.reject({broker::RejectionKind::slow, "too many unauthenticated connections, and this one is the oldest"});
-    oldest.end_login();  // reject() does nothing if the session was already closed
+    oldest.end_authentication();  // reject() does nothing if the session was already closed
   }
 }
 
-void ClientSession::end_login() {
-  if (!pending_login_) return;
-  logins_.sessions.erase(*std::exchange(pending_login_, std::nullopt));
+void ClientSession::end_authentication() {
+  if (!unauthenticated_entry_) return;
+  unauthenticated_.sessions.erase(*std::exchange(unauthenticated_entry_, std::nullopt));
   buffer_.set_limits(budget_, limits_.max_frame_bytes);
 }
 
@@ -123,7 +124,7 @@ void ClientSession::close(std::string_view reason) {
   reading_ = false;
   log_debug("closing the connection from {}: {}", client_.peer.to_string(), reason);
   if (buffer_.lacks_memory()) buffer_.budget().freed.notify_all();  // wakes up wait_for_memory()
-  end_login();
+  end_authentication();
   memory_.mark_closed();
   client_.watch->close();
   connection_->close();
@@ -133,12 +134,12 @@ void ClientSession::close(std::string_view reason) {
 
 void ClientSession::reject(broker::Rejection rejection) {
   if (closed_) return;
-  shard_.rejections.count(rejection, client_.listener_name, client_.peer.host);
+  shard_.rejections.record(rejection, client_.listener_name, client_.peer.host);
   close(rejection.detail);
 }
 
 void ClientSession::reject_slow() {
-  if (awaits_login())
+  if (awaits_authentication())
     return reject({broker::RejectionKind::slow, "authentication timed out (moldau.request.receive.timeout.ms)"});
   reject({broker::RejectionKind::slow, fmt::format("the request arrived too slowly: {} of {} bytes received",
                                                    buffer_.pending_bytes(), buffer_.next_frame_bytes())});
@@ -159,7 +160,7 @@ task<bool> ClientSession::wait_for_memory() {
 }
 
 // Guesses the client's protocol from the first bytes of an invalid frame.
-static broker::Rejection diagnose_invalid_frame(ByteView bytes, FrameError fault, std::string_view limit,
+static broker::Rejection diagnose_invalid_frame(ByteView bytes, FrameError error, std::string_view limit,
                                                 uint32_t max_frame_bytes) {
   using broker::RejectionKind;
   const std::string_view text = as_text(bytes);
@@ -167,24 +168,26 @@ static broker::Rejection diagnose_invalid_frame(ByteView bytes, FrameError fault
   for (const std::string_view method : {"GET ", "POST", "HEAD", "PUT ", "OPTI", "DELE"})
     if (text.starts_with(method)) return {RejectionKind::http, "HTTP on a Kafka listener"};
   const auto size = load_be<int32_t>(bytes.data());
-  if (fault == FrameError::negative_size)
+  if (error == FrameError::negative_size)
     return {RejectionKind::frame_size, fmt::format("invalid frame size {}", size)};
   return {RejectionKind::frame_size, fmt::format("frame size {} exceeds {} = {}", size, limit, max_frame_bytes)};
 }
 
-task<bool> ClientSession::wait_for_slot(bool overlaps) {
+task<bool> ClientSession::wait_for_slot(bool is_concurrent) {
   while (!closed_ && !is_closing_) {
-    const bool may_start = overlaps ? exclusive_ == 0 : in_flight_ == 0;
-    const bool has_memory = slots_.empty() || (memory_.may_hold_more() && budget_.has_room());
+    const bool may_start = is_concurrent ? exclusive_in_flight_ == 0 : in_flight_ == 0;
+    const bool has_memory = slots_.empty() || (memory_.can_start_request() && budget_.has_room());
     if (may_start && slots_.size() < limits_.max_in_flight_requests && has_memory) co_return true;
     co_await changed_.wait();
   }
   co_return false;
 }
 
-bool ClientSession::awaits_login() const { return client_.sasl != nullptr && !client_.sasl->is_authenticated(); }
-bool ClientSession::is_logging_in() const {
-  return awaits_login() || (client_.sasl != nullptr && client_.sasl->is_exchanging());
+bool ClientSession::awaits_authentication() const {
+  return client_.sasl != nullptr && !client_.sasl->is_authenticated();
+}
+bool ClientSession::is_authenticating() const {
+  return awaits_authentication() || (client_.sasl != nullptr && client_.sasl->is_authenticating());
 }
 
 // Mutes the connection after a quota violation. The response includes the throttle time, but not every client honors it
@@ -204,12 +207,12 @@ static bool is_under_pressure(const broker::RequestMemory& memory) {
   return memory.used_bytes() > memory.limit_bytes() / 4 * 3;
 }
 
-static bool is_burst(const broker::RequestMemory& memory, ByteView frame) {
+static bool should_delay_request(const broker::RequestMemory& memory, ByteView frame) {
   return is_under_pressure(memory) && frame.size() > 1024 &&
          load_be<int16_t>(frame.data()) != static_cast<int16_t>(protocol::ApiKey::produce);
 }
 
-static task<void> wait_out_burst(const broker::RequestMemory& memory) {
+static task<void> wait_for_lower_memory_use(const broker::RequestMemory& memory) {
   for (int round = 0; round < 10 && is_under_pressure(memory); ++round) co_await runtime::sleep_ms(5);
 }
 
@@ -217,40 +220,41 @@ task<void> ClientSession::read_requests() {
   while (!closed_ && !is_closing_) {
     if (client_.throttled_until_us > 0) co_await wait_for_throttle();
     if (closed_) break;
-    if (!awaits_login()) end_login();
+    if (!awaits_authentication()) end_authentication();
     auto next = buffer_.next();
     if (!next) {
       reject(diagnose_invalid_frame(buffer_.pending(), next.error(),
-                                    awaits_login() ? "sasl.server.max.receive.size" : limits_.max_frame_reason,
+                                    awaits_authentication() ? "sasl.server.max.receive.size" : limits_.max_frame_reason,
                                     buffer_.max_frame_bytes()));
       break;
     }
     if (next->has_value()) {
       timers_.set_incomplete(false);
-      if (is_burst(shard_.request_memory, (*next)->bytes)) co_await wait_out_burst(shard_.request_memory);
-      bool overlaps = broker::may_overlap((*next)->bytes);
-      if (!co_await wait_for_slot(overlaps)) break;
-      if (overlaps && is_logging_in()) {  // a raw SASL token can look like any request
-        overlaps = false;
-        if (!co_await wait_for_slot(overlaps)) break;
+      if (should_delay_request(shard_.request_memory, (*next)->bytes))
+        co_await wait_for_lower_memory_use(shard_.request_memory);
+      bool is_concurrent = broker::can_pipeline_request((*next)->bytes);
+      if (!co_await wait_for_slot(is_concurrent)) break;
+      if (is_concurrent && is_authenticating()) {  // a raw SASL token can look like any request
+        is_concurrent = false;
+        if (!co_await wait_for_slot(is_concurrent)) break;
       }
       Slot& slot = slots_.emplace_back();
-      slot.overlaps = overlaps;
+      slot.is_concurrent = is_concurrent;
       ++in_flight_;
-      if (!overlaps) ++exclusive_;
+      if (!is_concurrent) ++exclusive_in_flight_;
       requests_.spawn(serve(std::move(**next), slot));
-      if (shard_.shard.is_turn_long()) co_await runtime::yield();
+      if (shard_.shard.should_yield()) co_await runtime::yield();
       continue;
     }
     // Only one frame at a time may overcommit the memory budget, and other connections wait until that frame is
     // released. So read such a frame only after this connection's earlier requests have completed; otherwise a long
     // poll could block the other connections.
-    if (!slots_.empty() && buffer_.would_overdraw()) {
+    if (!slots_.empty() && buffer_.would_overcommit()) {
       timers_.set_incomplete(false);
       co_await changed_.wait_until(shard_.shard.now_us() + memory_recheck_us);
       continue;
     }
-    timers_.set_incomplete(buffer_.pending_bytes() > 0 || awaits_login());
+    timers_.set_incomplete(buffer_.pending_bytes() > 0 || awaits_authentication());
     if (buffer_.lacks_memory() && !co_await wait_for_memory()) break;
     if (buffer_.pending_bytes() > shard_.memory_plan.max_batch_bytes &&
         broker_.replicas.environment.memory_alarm() == AlarmLevel::no_growth) {
@@ -264,7 +268,7 @@ task<void> ClientSession::read_requests() {
       close(read ? "closed by the client" : "read failed");
       break;
     }
-    buffer_.filled(*read);
+    buffer_.commit_read(*read);
     counters_.memory_used_bytes->set(static_cast<int64_t>(budget_.used_bytes));
     counters_.bytes_in->add(*read);
     timers_.record_activity();
@@ -283,8 +287,8 @@ task<void> ClientSession::serve(Frame frame, Slot& slot) {
   slot.finished = true;
   is_closing_ = is_closing_ || slot.response.close_connection || slot.response.rejection;
   --in_flight_;
-  if (!slot.overlaps) --exclusive_;
-  if (!awaits_login()) end_login();
+  if (!slot.is_concurrent) --exclusive_in_flight_;
+  if (!awaits_authentication()) end_authentication();
   if (!closed_) {
     slot.memory = broker::RequestMemory::Charge(memory_, memory_of(slot.response));
     unconfirmed_memory_ = {};
@@ -324,21 +328,21 @@ task<void> ClientSession::write_responses() {
     size_t sent = 0;
     size_t sent_bytes = 0;
     size_t sent_range_bytes = 0;
-    bool closes = false;
+    bool should_close = false;
     for (const Slot& slot : slots_) {
       if (!slot.finished || parts.size() >= max_parts_per_write) break;
       if (slot.response.rejection) break;
       ++sent;
       sent_bytes += slot.response.frame.size();
       sent_range_bytes += append_parts(slot.response, parts);
-      closes = slot.response.close_connection;
-      if (closes) break;
+      should_close = slot.response.close_connection;
+      if (should_close) break;
     }
     if (!parts.empty()) {
       const broker::MeteredClientPtr metered_client = slots_.front().response.metered_client;
       auto write = connection_->write(parts);
-      const auto written =
-          co_await (metered_client == nullptr ? std::move(write) : charge_time(metered_client, std::move(write)));
+      const auto written = co_await (metered_client == nullptr ? std::move(write)
+                                                               : charge_request_time(metered_client, std::move(write)));
       if (!written) {
         close("write failed");
         break;
@@ -348,7 +352,7 @@ task<void> ClientSession::write_responses() {
     slots_.erase(slots_.begin(), slots_.begin() + static_cast<ptrdiff_t>(sent));
     timers_.record_activity();
     changed_.notify_all();
-    if (closes) {
+    if (should_close) {
       close("a failed request, such as an acks=0 produce or a SASL exchange, requires a disconnect");
       break;
     }

@@ -22,8 +22,8 @@ namespace moldau::server {
 struct SessionLimits {
   uint32_t max_frame_bytes = 100 << 20;
   std::string_view max_frame_reason = "socket.request.max.bytes";
-  size_t max_in_flight_requests = 64;  // per connection; reading pauses at the limit
-  size_t max_logins = SIZE_MAX;        // per shard: connections still in the TLS handshake or SASL authentication
+  size_t max_in_flight_requests = 64;     // per connection; reading pauses at the limit
+  size_t max_unauthenticated = SIZE_MAX;  // per shard: connections still in the TLS handshake or SASL authentication
   SessionDeadlines deadlines;
 };
 
@@ -40,7 +40,7 @@ struct SessionCounters {
 class ClientSession;
 
 // State shared by a shard's unauthenticated connections.
-struct PendingLogins {
+struct UnauthenticatedSessions {
   MemoryBudget budget{2 << 20};
   std::list<ClientSession*> sessions;  // oldest first
 };
@@ -49,7 +49,7 @@ class ClientSession {
  public:
   ClientSession(broker::Broker& broker, broker::ApiShard& shard, std::unique_ptr<runtime::Connection> connection,
                 std::string listener_name, const ListenerSecurity& security, MemoryBudget& budget,
-                PendingLogins& logins, const SessionLimits& limits, SessionCounters& counters);
+                UnauthenticatedSessions& unauthenticated, const SessionLimits& limits, SessionCounters& counters);
 
   // Runs until either side has closed the connection and all requests have completed.
   [[nodiscard]] runtime::task<void> run();
@@ -67,7 +67,7 @@ class ClientSession {
   struct Slot {
     broker::Reply response;
     broker::RequestMemory::Charge memory;  // memory charged for the response
-    bool overlaps = false;
+    bool is_concurrent = false;
     bool finished = false;
   };
 
@@ -77,14 +77,14 @@ class ClientSession {
   runtime::task<void> read_requests();
   runtime::task<void> write_responses();
   runtime::task<void> serve(Frame frame, Slot& slot);
-  [[nodiscard]] runtime::task<bool> wait_for_slot(bool overlaps);
+  [[nodiscard]] runtime::task<bool> wait_for_slot(bool is_concurrent);
   void reject(broker::Rejection rejection);
   void reject_slow();
   void evict();
-  void begin_login();
-  void end_login();
-  [[nodiscard]] bool awaits_login() const;
-  [[nodiscard]] bool is_logging_in() const;
+  void begin_authentication();
+  void end_authentication();
+  [[nodiscard]] bool awaits_authentication() const;
+  [[nodiscard]] bool is_authenticating() const;
   [[nodiscard]] runtime::task<bool> wait_for_memory();
   [[nodiscard]] runtime::task<void> wait_for_throttle();
 
@@ -94,17 +94,17 @@ class ClientSession {
   tls::Connection* tls_ = nullptr;  // points to `connection_` if the listener uses TLS; otherwise null
   broker::ClientConnection client_;
   MemoryBudget& budget_;
-  PendingLogins& logins_;
-  std::optional<std::list<ClientSession*>::iterator> pending_login_;
-  broker::RequestMemory::Holder memory_;
+  UnauthenticatedSessions& unauthenticated_;
+  std::optional<std::list<ClientSession*>::iterator> unauthenticated_entry_;
+  broker::RequestMemory::Account memory_;
   broker::RequestMemory::Charge unconfirmed_memory_;
   const ListenerSecurity& security_;
   const SessionLimits& limits_;
   SessionCounters& counters_;
   FrameBuffer buffer_;
-  std::deque<Slot> slots_;  // in request order; a deque keeps serve()'s reference to its slot valid
-  size_t in_flight_ = 0;    // number of in-flight requests
-  size_t exclusive_ = 0;    // number of in-flight requests that must run alone
+  std::deque<Slot> slots_;          // in request order; a deque keeps serve()'s reference to its slot valid
+  size_t in_flight_ = 0;            // number of in-flight requests
+  size_t exclusive_in_flight_ = 0;  // number of in-flight requests that must run alone
   bool reading_ = true;
   bool closed_ = false;
   bool is_closing_ = false;  // a pending response will close the connection, so serve no more requests

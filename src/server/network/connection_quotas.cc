@@ -37,8 +37,8 @@ bool ConnectionQuotas::is_protected(size_t listener) const {
 
 ConnectionQuotas::Wait ConnectionQuotas::wait(size_t listener, int64_t now_us) {
   const ConnectionLimits::ListenerLimits& limits = limits_.listeners[listener];
-  if (listeners_[listener].open >= limits.max_connections) return {.bound = LimitKind::listener};
-  if (!is_protected(listener) && total_ >= limits_.max_connections) return {.bound = LimitKind::node};
+  if (listeners_[listener].open >= limits.max_connections) return {.limit_kind = LimitKind::listener};
+  if (!is_protected(listener) && total_ >= limits_.max_connections) return {.limit_kind = LimitKind::node};
   int64_t delay_us = 0;
   if (limits.max_creation_rate_per_s != no_limit) {
     listeners_[listener].bucket.refill(limits.max_creation_rate_per_s, now_us);
@@ -48,7 +48,7 @@ ConnectionQuotas::Wait ConnectionQuotas::wait(size_t listener, int64_t now_us) {
     bucket_.refill(limits_.max_creation_rate_per_s, now_us);
     delay_us = std::max(delay_us, bucket_.wait_us(limits_.max_creation_rate_per_s));
   }
-  return {.bound = delay_us > 0 ? LimitKind::rate : LimitKind::none, .delay_us = delay_us};
+  return {.limit_kind = delay_us > 0 ? LimitKind::rate : LimitKind::none, .delay_us = delay_us};
 }
 
 bool ConnectionQuotas::exceeds_ip_rate(std::string_view host, int64_t now_us) {
@@ -85,10 +85,10 @@ bool ConnectionQuotas::admit(size_t listener, std::string_view host, int64_t now
   const auto ip_override = limits_.max_connections_per_ip_overrides.find(host);
   const int32_t limit = ip_override == limits_.max_connections_per_ip_overrides.end() ? limits_.max_connections_per_ip
                                                                                       : ip_override->second;
-  const auto it = by_host_.find(host);
-  if ((it == by_host_.end() ? 0 : it->second) >= limit) return false;
-  if (it == by_host_.end())
-    by_host_.emplace(host, 1);
+  const auto it = counts_by_host_.find(host);
+  if ((it == counts_by_host_.end() ? 0 : it->second) >= limit) return false;
+  if (it == counts_by_host_.end())
+    counts_by_host_.emplace(host, 1);
   else
     ++it->second;
   ++listeners_[listener].open;
@@ -97,9 +97,9 @@ bool ConnectionQuotas::admit(size_t listener, std::string_view host, int64_t now
 }
 
 void ConnectionQuotas::release(size_t listener, std::string_view host) {
-  const auto it = by_host_.find(host);
-  MOLDAU_ASSERT(it != by_host_.end() && total_ > 0 && listeners_[listener].open > 0);
-  if (--it->second == 0) by_host_.erase(it);
+  const auto it = counts_by_host_.find(host);
+  MOLDAU_ASSERT(it != counts_by_host_.end() && total_ > 0 && listeners_[listener].open > 0);
+  if (--it->second == 0) counts_by_host_.erase(it);
   --listeners_[listener].open;
   --total_;
 }

@@ -44,7 +44,7 @@ class ConnectionQuotas {
 
   // Whether a listener must wait before accepting a connection. For a rate limit, `delay_us` is the time to wait.
   struct Wait {
-    LimitKind bound = LimitKind::none;
+    LimitKind limit_kind = LimitKind::none;
     int64_t delay_us = 0;  // only for a rate limit
   };
   [[nodiscard]] Wait wait(size_t listener, int64_t now_us);
@@ -55,7 +55,7 @@ class ConnectionQuotas {
   void release(size_t listener, std::string_view host);
 
   // Whether the node has more connections than max.connections.
-  [[nodiscard]] bool has_excess() const { return total_ > limits_.max_connections; }
+  [[nodiscard]] bool exceeds_max_connections() const { return total_ > limits_.max_connections; }
   [[nodiscard]] int32_t total() const { return total_; }
 
  private:
@@ -80,7 +80,7 @@ class ConnectionQuotas {
   std::vector<Listener> listeners_;
   int32_t total_ = 0;
   Bucket bucket_;
-  std::map<std::string, int32_t, std::less<>> by_host_;
+  std::map<std::string, int32_t, std::less<>> counts_by_host_;
   std::map<std::string, Bucket, std::less<>> buckets_by_host_;  // only for addresses with a rate quota
   size_t next_sweep_ = 0;                                       // map size at which idle buckets are removed
 };

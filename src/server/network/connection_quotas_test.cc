@@ -22,16 +22,16 @@ TEST(ConnectionQuotas, node_limit_delays_clients_but_not_brokers) {
   quotas.set_limits(limits);
   EXPECT_TRUE(quotas.admit(0, "a", 0));
   EXPECT_TRUE(quotas.admit(0, "b", 0));
-  EXPECT_EQ(quotas.wait(0, 0).bound, LimitKind::node);
-  EXPECT_EQ(quotas.wait(1, 0).bound, LimitKind::none);
-  EXPECT_FALSE(quotas.has_excess());
+  EXPECT_EQ(quotas.wait(0, 0).limit_kind, LimitKind::node);
+  EXPECT_EQ(quotas.wait(1, 0).limit_kind, LimitKind::none);
+  EXPECT_FALSE(quotas.exceeds_max_connections());
   EXPECT_TRUE(quotas.admit(1, "broker", 0));
-  EXPECT_TRUE(quotas.has_excess()) << "a client's connection must be closed";
+  EXPECT_TRUE(quotas.exceeds_max_connections()) << "a client's connection must be closed";
   quotas.release(0, "a");
-  EXPECT_FALSE(quotas.has_excess());
-  EXPECT_EQ(quotas.wait(0, 0).bound, LimitKind::node);
+  EXPECT_FALSE(quotas.exceeds_max_connections());
+  EXPECT_EQ(quotas.wait(0, 0).limit_kind, LimitKind::node);
   quotas.release(0, "b");
-  EXPECT_EQ(quotas.wait(0, 0).bound, LimitKind::none);
+  EXPECT_EQ(quotas.wait(0, 0).limit_kind, LimitKind::none);
 }
 
 TEST(ConnectionQuotas, a_single_listener_is_not_protected_because_clients_use_it_too) {
@@ -41,7 +41,7 @@ TEST(ConnectionQuotas, a_single_listener_is_not_protected_because_clients_use_it
   limits.listeners = {{.is_protected = true}};
   quotas.set_limits(limits);
   EXPECT_TRUE(quotas.admit(0, "a", 0));
-  EXPECT_EQ(quotas.wait(0, 0).bound, LimitKind::node);
+  EXPECT_EQ(quotas.wait(0, 0).limit_kind, LimitKind::node);
 }
 
 TEST(ConnectionQuotas, a_listener_has_its_own_limit) {
@@ -50,9 +50,9 @@ TEST(ConnectionQuotas, a_listener_has_its_own_limit) {
   limits.listeners[1].max_connections = 1;
   quotas.set_limits(limits);
   EXPECT_TRUE(quotas.admit(1, "a", 0));
-  EXPECT_EQ(quotas.wait(1, 0).bound, LimitKind::listener)
+  EXPECT_EQ(quotas.wait(1, 0).limit_kind, LimitKind::listener)
       << "the inter-broker listener is exempt only from the node-wide limit";
-  EXPECT_EQ(quotas.wait(0, 0).bound, LimitKind::none);
+  EXPECT_EQ(quotas.wait(0, 0).limit_kind, LimitKind::none);
 }
 
 TEST(ConnectionQuotas, per_ip_limit_uses_default_or_override) {
@@ -79,16 +79,16 @@ TEST(ConnectionQuotas, the_rate_allows_a_burst_and_then_delays_connections) {
   quotas.set_limits(limits);
   int64_t now_us = 7 * second_us;
   for (int i = 0; i < 50; ++i) {
-    ASSERT_EQ(quotas.wait(0, now_us).bound, LimitKind::none) << i;
+    ASSERT_EQ(quotas.wait(0, now_us).limit_kind, LimitKind::none) << i;
     ASSERT_TRUE(quotas.admit(0, "a", now_us));
   }
-  EXPECT_EQ(quotas.wait(0, now_us).bound, LimitKind::rate);
+  EXPECT_EQ(quotas.wait(0, now_us).limit_kind, LimitKind::rate);
   EXPECT_EQ(quotas.wait(0, now_us).delay_us, second_us / 5);
-  EXPECT_EQ(quotas.wait(1, now_us).bound, LimitKind::none) << "clients do not slow down brokers";
+  EXPECT_EQ(quotas.wait(1, now_us).limit_kind, LimitKind::none) << "clients do not slow down brokers";
   now_us += second_us / 5;
-  EXPECT_EQ(quotas.wait(0, now_us).bound, LimitKind::none);
+  EXPECT_EQ(quotas.wait(0, now_us).limit_kind, LimitKind::none);
   EXPECT_TRUE(quotas.admit(0, "a", now_us));
-  EXPECT_EQ(quotas.wait(0, now_us).bound, LimitKind::rate);
+  EXPECT_EQ(quotas.wait(0, now_us).limit_kind, LimitKind::rate);
 }
 
 TEST(ConnectionQuotas, changed_limit_applies_immediately) {
@@ -98,8 +98,8 @@ TEST(ConnectionQuotas, changed_limit_applies_immediately) {
   ConnectionLimits limits = two_listener_limits();
   limits.max_connections = 2;
   quotas.set_limits(limits);
-  EXPECT_EQ(quotas.wait(0, 0).bound, LimitKind::node);
-  EXPECT_TRUE(quotas.has_excess());
+  EXPECT_EQ(quotas.wait(0, 0).limit_kind, LimitKind::node);
+  EXPECT_TRUE(quotas.exceeds_max_connections());
 }
 
 TEST(ConnectionQuotas, enforces_per_ip_connection_creation_rate) {

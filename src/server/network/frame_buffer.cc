@@ -9,27 +9,27 @@
 namespace moldau::server {
 
 static constexpr size_t size_prefix_bytes = 4;
-static constexpr size_t max_trusted_bytes = 2 << 20;  // max allocation based only on a frame's declared size
-static constexpr size_t min_read_bytes = 2048;        // a smaller read is not worth a system call
+static constexpr size_t max_preallocation_bytes = 2 << 20;  // max allocation based only on a frame's declared size
+static constexpr size_t min_read_bytes = 2048;              // a smaller read is not worth a system call
 
-Block::Block(MemoryBudget& budget, size_t capacity, bool overdraws)
-    : budget_(budget), capacity_(capacity), overdraws_(overdraws) {
+Block::Block(MemoryBudget& budget, size_t capacity, bool overcommits)
+    : budget_(budget), capacity_(capacity), overcommits_(overcommits) {
   data_ = budget_.cache.acquire(capacity_);
-  if (!overdraws) {
+  if (!overcommits) {
     budget_.acquire(capacity_);
     return;
   }
-  MOLDAU_ASSERT(!budget_.is_overdrawn);
-  budget_.is_overdrawn = true;
+  MOLDAU_ASSERT(!budget_.is_overcommitted);
+  budget_.is_overcommitted = true;
 }
 
 Block::~Block() {
   budget_.cache.release(std::move(data_), capacity_);
-  if (!overdraws_) {
+  if (!overcommits_) {
     budget_.release(capacity_);
     return;
   }
-  budget_.is_overdrawn = false;
+  budget_.is_overcommitted = false;
   budget_.freed.notify_all();
 }
 
@@ -55,13 +55,14 @@ result<std::optional<Frame>, FrameError> FrameBuffer::next() {
 size_t FrameBuffer::target_capacity() const {
   // A large frame is usually followed by another large frame. Start the next frame in a small block, because the bytes
   // that arrive before the frame size is known must be copied to the frame's own block.
-  const bool many_small = busy_ && last_frame_bytes_ <= default_block_bytes;
-  const size_t base_capacity = many_small && budget_->has_room() ? default_block_bytes : initial_block_bytes;
+  const bool has_many_small_frames = busy_ && last_frame_bytes_ <= default_block_bytes;
+  const size_t base_capacity = has_many_small_frames && budget_->has_room() ? default_block_bytes : initial_block_bytes;
   if (next_frame_bytes_ <= base_capacity) return base_capacity;
   // The block for a large frame grows as data arrives: the block has room for twice the bytes received so far, up to
   // the frame size.
-  const size_t trusted = budget_->has_room(max_trusted_bytes) ? std::min(2 * last_frame_bytes_, max_trusted_bytes) : 0;
-  return std::min(next_frame_bytes_, std::max({4 * default_block_bytes, 2 * pending_bytes(), trusted}));
+  const size_t preallocation_bytes =
+      budget_->has_room(max_preallocation_bytes) ? std::min(2 * last_frame_bytes_, max_preallocation_bytes) : 0;
+  return std::min(next_frame_bytes_, std::max({4 * default_block_bytes, 2 * pending_bytes(), preallocation_bytes}));
 }
 
 // Whether the next read fits in the current block.
@@ -80,19 +81,20 @@ bool FrameBuffer::exceeds_budget() const {
   return next_frame_bytes_ > initial_block_bytes && !budget_->has_room(target_capacity());
 }
 
-bool FrameBuffer::lacks_memory() const { return budget_->is_overdrawn && would_overdraw(); }
+bool FrameBuffer::lacks_memory() const { return budget_->is_overcommitted && would_overcommit(); }
 
 void FrameBuffer::shrink() {
-  if (block_ && pending_bytes() == 0 && (block_->capacity() > default_block_bytes || block_->overdraws()))
+  if (block_ && pending_bytes() == 0 && (block_->capacity() > default_block_bytes || block_->overcommits()))
     block_ = nullptr;
 }
 
 // Returns the free part of the block. For a large frame, returns only enough space to complete that frame, so that the
 // next frame starts in its own block.
-MutableByteView FrameBuffer::offer() {
+MutableByteView FrameBuffer::writable_span() {
   const size_t free = block_->capacity() - end_;
-  offered_bytes_ = next_frame_bytes_ > default_block_bytes ? std::min(free, next_frame_bytes_ - pending_bytes()) : free;
-  return {block_->data() + end_, offered_bytes_};
+  writable_bytes_ =
+      next_frame_bytes_ > default_block_bytes ? std::min(free, next_frame_bytes_ - pending_bytes()) : free;
+  return {block_->data() + end_, writable_bytes_};
 }
 
 // Returns space for the next read, using the first case that applies:
@@ -104,7 +106,7 @@ MutableByteView FrameBuffer::space() {
   shrink();  // the connection may now be idle for a long time
   const bool is_unshared = block_ && block_.use_count() == 1;
   if (!block_ || (is_unshared && pending == 0)) begin_ = end_ = 0;
-  if (has_room()) return offer();
+  if (has_room()) return writable_span();
   const size_t missing = next_frame_bytes_ > pending ? next_frame_bytes_ - pending : 1;
   const size_t target = std::max(target_capacity(), pending + 1);
   const bool is_large_enough = block_ && block_->capacity() >= target;
@@ -113,10 +115,10 @@ MutableByteView FrameBuffer::space() {
     begin_ = 0;
     end_ = pending;
   } else {
-    const bool overdraws = exceeds_budget();
-    move_to(std::make_shared<Block>(*budget_, overdraws ? next_frame_bytes_ : target, overdraws));
+    const bool overcommits = exceeds_budget();
+    move_to(std::make_shared<Block>(*budget_, overcommits ? next_frame_bytes_ : target, overcommits));
   }
-  return offer();
+  return writable_span();
 }
 
 void FrameBuffer::move_to(std::shared_ptr<Block> larger) {
@@ -127,10 +129,10 @@ void FrameBuffer::move_to(std::shared_ptr<Block> larger) {
   end_ = pending;
 }
 
-void FrameBuffer::filled(size_t bytes) {
-  MOLDAU_ASSERT(bytes <= offered_bytes_);
+void FrameBuffer::commit_read(size_t bytes) {
+  MOLDAU_ASSERT(bytes <= writable_bytes_);
   end_ += bytes;
-  busy_ = bytes == offered_bytes_ || (busy_ && bytes > initial_block_bytes / 4);
+  busy_ = bytes == writable_bytes_ || (busy_ && bytes > initial_block_bytes / 4);
 }
 
 }  // namespace moldau::server

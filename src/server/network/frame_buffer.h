@@ -22,19 +22,19 @@ namespace moldau::server {
 // A buffer that holds received frames. The block counts against the memory budget until its last frame is released.
 class Block {
  public:
-  Block(MemoryBudget& budget, size_t capacity, bool overdraws);
+  Block(MemoryBudget& budget, size_t capacity, bool overcommits);
   Block(const Block&) = delete;
   Block& operator=(const Block&) = delete;
   ~Block();
   [[nodiscard]] std::byte* data() { return data_.get(); }
   [[nodiscard]] size_t capacity() const { return capacity_; }
-  [[nodiscard]] bool overdraws() const { return overdraws_; }
+  [[nodiscard]] bool overcommits() const { return overcommits_; }
 
  private:
   MemoryBudget& budget_;
   std::unique_ptr<std::byte[]> data_;
   size_t capacity_;
-  bool overdraws_;
+  bool overcommits_;
 };
 
 struct Frame {
@@ -66,13 +66,13 @@ class FrameBuffer {
   // block.
   [[nodiscard]] MutableByteView space();
   // Records that `bytes` were read into the last space().
-  void filled(size_t bytes);
+  void commit_read(size_t bytes);
 
   // Releases a large block that holds no partial frame.
   void shrink();
 
   // Whether space() would need a block that exceeds the budget.
-  [[nodiscard]] bool would_overdraw() const { return !has_room() && exceeds_budget(); }
+  [[nodiscard]] bool would_overcommit() const { return !has_room() && exceeds_budget(); }
   // Whether space() would need a large block for which no memory is available. If so, the caller must wait on the
   // budget.
   [[nodiscard]] bool lacks_memory() const;
@@ -89,7 +89,7 @@ class FrameBuffer {
   [[nodiscard]] size_t target_capacity() const;
   [[nodiscard]] bool has_room() const;
   [[nodiscard]] bool exceeds_budget() const;
-  [[nodiscard]] MutableByteView offer();
+  [[nodiscard]] MutableByteView writable_span();
   void move_to(std::shared_ptr<Block> larger);
 
   MemoryBudget* budget_;
@@ -97,7 +97,7 @@ class FrameBuffer {
   std::shared_ptr<Block> block_;
   size_t begin_ = 0;             // start of the bytes not yet returned by next()
   size_t end_ = 0;               // end of the received bytes
-  size_t offered_bytes_ = 0;     // the size of the last space()
+  size_t writable_bytes_ = 0;    // the size of the last space()
   size_t next_frame_bytes_ = 0;  // see next_frame_bytes()
   size_t last_frame_bytes_ = 0;  // the size of the frame that next() returned last
   bool busy_ = false;            // the last read filled the buffer, so use larger blocks

@@ -20,7 +20,7 @@ void feed(FrameBuffer& buffer, ByteView bytes) {
     ASSERT_FALSE(space.empty());
     const size_t step = std::min(space.size(), bytes.size());
     std::memcpy(space.data(), bytes.data(), step);
-    buffer.filled(step);
+    buffer.commit_read(step);
     bytes = bytes.subspan(step);
     if (!bytes.empty()) ASSERT_FALSE(buffer.next()->has_value()) << "the test feeds one frame at a time";
   }
@@ -55,7 +55,7 @@ TEST(FrameBuffer, reassembles_frames_from_arbitrary_reads) {
     const MutableByteView space = buffer.space();
     const size_t step = std::min({space.size(), stream.size() - position, size_t{1} + random() % 100'000});
     std::memcpy(space.data(), stream.data() + position, step);
-    buffer.filled(step);
+    buffer.commit_read(step);
     position += step;
   }
 }

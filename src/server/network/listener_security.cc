@@ -41,7 +41,7 @@ metadata::ConfigMap authentication_settings(const metadata::ConfigMap& config, s
 }
 
 // Null if the listener does not offer OAUTHBEARER.
-static result<std::shared_ptr<oauth::ProviderKeys>, std::string> make_provider_keys(
+static result<std::shared_ptr<oauth::JwksCache>, std::string> make_provider_keys(
     runtime::Environment& environment, const metadata::EffectiveConfig& config, const std::string& listener_name) {
   const metadata::ConfigMap settings = security::sasl_settings(config, listener_name, sasl::oauthbearer_mechanism);
   const auto mechanisms = metadata::node_list(settings, "sasl.enabled.mechanisms");
@@ -52,9 +52,9 @@ static result<std::shared_ptr<oauth::ProviderKeys>, std::string> make_provider_k
   if (const std::string* value = metadata::find_raw_value(settings, "sasl.jaas.config")) {
     const auto login = sasl::parse_jaas_config(*value);
     if (!login) return fail(fmt::format("listener {}: sasl.jaas.config: {}", listener_name, login.error()));
-    provider->trust = oauth::read_trust(*login);
+    provider->truststore = oauth::read_truststore_config(*login);
   }
-  return std::make_shared<oauth::ProviderKeys>(environment, std::move(*provider));
+  return std::make_shared<oauth::JwksCache>(environment, std::move(*provider));
 }
 
 result<ListenerSecurity, std::string> make_authentication(runtime::Environment& environment,
@@ -70,7 +70,7 @@ result<ListenerSecurity, std::string> make_authentication(runtime::Environment& 
     const tls::Settings settings = tls_settings(config, listener.name, listener.protocol);
     const std::string* rules = settings.find(key);
     auto mapping = security::PrincipalMapping::parse(rules == nullptr ? "DEFAULT" : *rules);
-    if (!mapping) return fail(fmt::format("{}: {}", settings.name(key), mapping.error()));
+    if (!mapping) return fail(fmt::format("{}: {}", settings.configured_key(key), mapping.error()));
     built.principal_mapping = *std::move(mapping);
   }
   if (!uses_sasl(listener.protocol)) return built;
@@ -78,7 +78,9 @@ result<ListenerSecurity, std::string> make_authentication(runtime::Environment& 
   security::SaslEnvironment node{.wall_clock_ms = [&environment] { return environment.wall_clock_ms(); },
                                  .begin_oauthbearer = {}};
   if (built.provider_keys != nullptr)
-    node.begin_oauthbearer = [keys = built.provider_keys] { return sasl::make_oauthbearer_server(keys->authority()); };
+    node.begin_oauthbearer = [keys = built.provider_keys] {
+      return sasl::make_oauthbearer_server(keys->validation_context());
+    };
   MOLDAU_TRY(built.sasl, security::make_sasl_listener(config, listener.name, std::move(cluster_id), node));
   return built;
 }

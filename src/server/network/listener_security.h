@@ -21,9 +21,9 @@ struct ListenerSecurity {
   metadata::SecurityProtocol protocol = metadata::SecurityProtocol::plaintext;
   std::shared_ptr<tls::Context> tls;  // null for plaintext
   security::PrincipalMapping principal_mapping;
-  security::SaslListenerPtr sasl;                      // null: no SASL
-  std::shared_ptr<oauth::ProviderKeys> provider_keys;  // null: no OAUTHBEARER
-  metadata::ConfigMap authentication;                  // the authentication_settings() used to build this
+  security::SaslListenerPtr sasl;                   // null: no SASL
+  std::shared_ptr<oauth::JwksCache> provider_keys;  // null: no OAUTHBEARER
+  metadata::ConfigMap authentication;               // the authentication_settings() used to build this
 };
 using ListenerSecurityPtr = std::shared_ptr<const ListenerSecurity>;
 

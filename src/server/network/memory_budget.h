@@ -41,8 +41,8 @@ struct MemoryBudget {
 
   size_t limit_bytes;
   size_t used_bytes = 0;
-  bool is_overdrawn = false;  // one block, not counted in `used_bytes`, exceeds the budget
-  BlockCache cache;           // cached blocks are not counted in `used_bytes`
+  bool is_overcommitted = false;  // one block, not counted in `used_bytes`, exceeds the budget
+  BlockCache cache;               // cached blocks are not counted in `used_bytes`
   runtime::Signal freed;
 
   void acquire(size_t bytes) { used_bytes += bytes; }

@@ -32,7 +32,7 @@ NodeListeners::NodeListeners(runtime::Environment& environment, const metadata::
       controller_acceptor_(environment, config.node, metrics, std::move(sessions.serve_controller)),
       effective_(config.static_config),
       configured_{config.node.network.listeners, effective_} {
-  broker_acceptor_.on_excess(std::move(sessions.close_one));
+  broker_acceptor_.on_max_connections_exceeded(std::move(sessions.close_one));
 }
 
 Status NodeListeners::open() {

@@ -36,7 +36,7 @@ class NodeListeners {
     Acceptor::ConnectionHandler serve_broker;
     Acceptor::ConnectionHandler serve_controller;
     std::function<runtime::task<void>(std::string listener_name)> close;  // closes all of a listener's sessions
-    std::function<void()> close_one;                                      // see Acceptor::on_excess
+    std::function<void()> close_one;                                      // see Acceptor::on_max_connections_exceeded
   };
 
   // `config` and `security` must outlive this object.

@@ -57,7 +57,7 @@ class ListenerClient {
   task<bool> is_served(uint16_t port, client::Security security = {}) {
     co_return co_await is_served(co_await open({"10.0.0.1", port}, std::move(security)));
   }
-  task<bool> may_log_in(uint16_t port, std::string password) {
+  task<bool> can_authenticate(uint16_t port, std::string password) {
     const auto login = sasl::parse_jaas_config(plain_jaas(fmt::format("username=alice password={}", password)));
     client::Security security;
     security.credentials = std::make_shared<client::Credentials>(*client::make_credentials("PLAIN", *login));
@@ -193,11 +193,11 @@ TEST(NodeListeners, client_credential_changes_apply_to_new_connections) {
     changes.emplace_back(users, plain_jaas("user_alice=old"));
     EXPECT_EQ(co_await client.alter(changes), "");
     EXPECT_FALSE(co_await client.is_served(9094));
-    EXPECT_TRUE(co_await client.may_log_in(9094, "old"));
+    EXPECT_TRUE(co_await client.can_authenticate(9094, "old"));
     changes = {{users, plain_jaas("user_alice=new")}};
     EXPECT_EQ(co_await client.alter(changes), "");
-    EXPECT_FALSE(co_await client.may_log_in(9094, "old"));
-    EXPECT_TRUE(co_await client.may_log_in(9094, "new"));
+    EXPECT_FALSE(co_await client.can_authenticate(9094, "old"));
+    EXPECT_TRUE(co_await client.can_authenticate(9094, "new"));
   });
 }
 

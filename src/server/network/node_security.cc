@@ -68,7 +68,7 @@ static result<client::Credentials, std::string> credentials_for(const metadata::
                                                                 std::string_view mechanism_key) {
   const std::string mechanism = metadata::node_string(config, mechanism_key);
   MOLDAU_TRY(const sasl::LoginModule login,
-             security::read_login(
+             security::read_login_module(
                  config, listener_name, mechanism,
                  fmt::format("so this node cannot authenticate to other nodes ({}={})", mechanism_key, mechanism)));
   auto credentials =
@@ -175,7 +175,7 @@ task<Status> NodeSecurity::check(std::vector<ListenerEndpoint> listeners, metada
 // a certificate may become valid later. `purpose` is used in messages.
 task<Status> NodeSecurity::reload_certificates(tls::Context& context, tls::Settings settings, std::string listener_name,
                                                std::string_view purpose) {
-  if (co_await context.is_current(environment_.files(), settings)) co_return Status{};
+  if (co_await context.is_up_to_date(environment_.files(), settings)) co_return Status{};
   if (const Status loaded = co_await context.load(environment_, std::move(settings)); !loaded)
     co_return fail(
         fmt::format("listener {} keeps its old certificates {}: {}", listener_name, purpose, loaded.error()));
@@ -234,7 +234,7 @@ std::vector<std::string> NodeSecurity::problems(int64_t now_ms) const {
   return all;
 }
 
-MetricFamily NodeSecurity::describe() const {
+MetricFamily NodeSecurity::collect_metrics() const {
   MetricFamily family{.name = "moldau_certificate_expiry_seconds",
                       .help = "Expiry time of a listener's certificate, in seconds since the Unix epoch.",
                       .kind = MetricKind::gauge,

@@ -45,7 +45,7 @@ class NodeSecurity {
   [[nodiscard]] bool uses_certificates() const;
   // One message per certificate that expires within 30 days.
   [[nodiscard]] std::vector<std::string> problems(int64_t now_ms) const;
-  [[nodiscard]] MetricFamily describe() const;  // certificate expiry times
+  [[nodiscard]] MetricFamily collect_metrics() const;  // certificate expiry times
   [[nodiscard]] client::SecurityPtr to_brokers() const { return to_brokers_.security; }
   [[nodiscard]] client::SecurityPtr to_controllers() const { return to_controllers_.security; }
 

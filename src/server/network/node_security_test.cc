@@ -166,7 +166,7 @@ TEST(NodeSecurity, reports_expiring_certificates_and_exports_expiry_metric) {
     co_await write_text(environment, "/node.pem", keystore_for("node"));
     NodeSecurity security(environment, network, [] { return std::string(); });
     EXPECT_TRUE(co_await security.load({{"ssl.keystore.location", "/node.pem"}}));
-    const MetricFamily expiry = security.describe();
+    const MetricFamily expiry = security.collect_metrics();
     EXPECT_EQ(expiry.samples.size(), 1u);
     const auto expires_ms = static_cast<int64_t>(expiry.samples.front().value) * 1000;
     constexpr int64_t day = 86'400'000;

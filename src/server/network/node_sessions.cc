@@ -14,10 +14,10 @@ void NodeSessions::start() {
   const metadata::MoldauConfig& moldau_config = config_.extensions;
   const runtime::MemoryPlan plan = broker_.replicas.environment.memory_plan();
   const size_t connections =
-      std::min({static_cast<size_t>(moldau_config.connections_max), plan.connections,
+      std::min({static_cast<size_t>(moldau_config.connections_max), plan.max_connections,
                 runtime::DescriptorBudget::of(broker_.replicas.environment.descriptor_limit()).connections});
   SessionLimits limits{.max_frame_bytes = static_cast<uint32_t>(network.socket_request_max_bytes),
-                       .max_logins = std::max<size_t>(connections / 4 / broker_.shards.size(), 16),
+                       .max_unauthenticated = std::max<size_t>(connections / 4 / broker_.shards.size(), 16),
                        .deadlines = {.idle_ms = network.connections_max_idle_ms,
                                      .receive_timeout_ms = moldau_config.request_receive_timeout_ms}};
   if (plan.max_frame_bytes < limits.max_frame_bytes) {
@@ -48,7 +48,7 @@ task<void> NodeSessions::close_listener(std::string listener_name) {
 task<void> NodeSessions::evict_one() {
   for (size_t i = 0; i < shards_.size(); ++i) {
     runtime::Shard& shard = broker_.replicas.shards.at(i).shard;
-    if (co_await runtime::call_on(shard, [this] { return runtime::ready(local().close_one()); })) co_return;
+    if (co_await runtime::call_on(shard, [this] { return runtime::ready(local().close_longest_idle()); })) co_return;
   }
 }
 

@@ -6,8 +6,8 @@ namespace moldau::server {
 
 static constexpr int64_t min_bytes_per_s = 16 << 10;  // minimum rate for requests that exceed the receive timeout
 
-SessionTimers::SessionTimers(const SessionDeadlines& deadlines, Session session)
-    : deadlines_(deadlines), session_(std::move(session)) {}
+SessionTimers::SessionTimers(const SessionDeadlines& deadlines, Callbacks callbacks)
+    : deadlines_(deadlines), callbacks_(std::move(callbacks)) {}
 
 SessionTimers::~SessionTimers() { stop(); }
 
@@ -28,7 +28,7 @@ void SessionTimers::arm_idle() {
   idle_timer_ = runtime::Shard::current().call_at(last_activity_us_ + deadlines_.idle_ms * 1000, [this] {
     idle_timer_ = runtime::no_timer;
     const bool is_idle = runtime::Shard::current().now_us() - last_activity_us_ >= deadlines_.idle_ms * 1000;
-    if (is_idle && !session_.is_serving()) return session_.on_idle();
+    if (is_idle && !callbacks_.is_serving()) return callbacks_.on_idle();
     if (is_idle) record_activity();
     arm_idle();
   });
@@ -53,11 +53,11 @@ void SessionTimers::arm_receive(int64_t at_us) {
     receive_timer_ = runtime::no_timer;
     if (incomplete_since_us_ < 0) return;
     // Received bytes extend the deadline; the declared size does not.
-    const auto received_bytes = static_cast<int64_t>(session_.incomplete_bytes());
+    const auto received_bytes = static_cast<int64_t>(callbacks_.incomplete_bytes());
     const int64_t deadline_us =
         incomplete_since_us_ + deadlines_.receive_timeout_ms * 1000 + received_bytes * 1'000'000 / min_bytes_per_s;
     if (runtime::Shard::current().now_us() < deadline_us) return arm_receive(deadline_us);
-    session_.on_slow();
+    callbacks_.on_slow();
   });
 }
 

@@ -18,13 +18,13 @@ struct SessionDeadlines {
 
 class SessionTimers {
  public:
-  struct Session {
+  struct Callbacks {
     std::function<bool()> is_serving;          // a request is in progress, so the connection is not idle
     std::function<size_t()> incomplete_bytes;  // how much of the next request has arrived
     std::function<void()> on_idle;
     std::function<void()> on_slow;
   };
-  SessionTimers(const SessionDeadlines& deadlines, Session session);
+  SessionTimers(const SessionDeadlines& deadlines, Callbacks callbacks);
   ~SessionTimers();
 
   void start();
@@ -44,7 +44,7 @@ class SessionTimers {
   void arm_receive(int64_t at_us);
 
   const SessionDeadlines& deadlines_;
-  Session session_;
+  Callbacks callbacks_;
   int64_t last_activity_us_ = 0;
   int64_t incomplete_since_us_ = -1;  // -1: no request is incomplete
   runtime::TimerId idle_timer_ = runtime::no_timer;

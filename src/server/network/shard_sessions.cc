@@ -29,7 +29,7 @@ ShardSessions::ShardSessions(broker::Broker& broker, broker::ApiShard& shard, co
       limits_(limits),
       reserved_listener_(std::move(reserved_listener)),
       budget_(request_memory_bytes),
-      reserved_(reserved_memory_bytes),
+      inter_broker_budget_(reserved_memory_bytes),
       counters_(make_counters(shard.replicas.metrics)) {}
 
 void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::string listener_name) {
@@ -38,32 +38,32 @@ void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::
     connection->close();
     return;
   }
-  MemoryBudget& budget = listener_name == reserved_listener_ ? reserved_ : budget_;
+  MemoryBudget& budget = listener_name == reserved_listener_ ? inter_broker_budget_ : budget_;
   auto session = std::make_unique<ClientSession>(broker_, shard_, std::move(connection), listener_name, *security,
-                                                 budget, logins_, limits_, counters_);
+                                                 budget, unauthenticated_, limits_, counters_);
   if (security::SaslSession* const sasl = session->sasl())
     sasl->current_listener = [this, listener_name] {
       const ListenerSecurityPtr current = security_.for_listener(listener_name);
       return current == nullptr ? nullptr : current->sasl;
     };
-  const uint64_t number = next_number_++;
-  open_.emplace(number, session.get());
-  sessions_.spawn(run(std::move(session), number, std::move(security)));
+  const uint64_t session_id = next_session_id_++;
+  open_.emplace(session_id, session.get());
+  sessions_.spawn(run(std::move(session), session_id, std::move(security)));
 }
 
 // Keeps `security` alive for the session, even if its listener is reconfigured or removed.
-task<void> ShardSessions::run(std::unique_ptr<ClientSession> session, uint64_t number,
+task<void> ShardSessions::run(std::unique_ptr<ClientSession> session, uint64_t session_id,
                               [[maybe_unused]] ListenerSecurityPtr security) {
   counters_.opened->add();
   counters_.open->add(1);
   co_await session->run();
   counters_.open->add(-1);
-  open_.erase(number);
+  open_.erase(session_id);
 }
 
-bool ShardSessions::close_one() {
+bool ShardSessions::close_longest_idle() {
   ClientSession* longest_idle = nullptr;
-  for (const auto& [number, session] : open_) {
+  for (const auto& [session_id, session] : open_) {
     if (session->listener_name() == reserved_listener_ || session->is_closed()) continue;
     if (longest_idle == nullptr || session->last_activity_us() < longest_idle->last_activity_us())
       longest_idle = session;
@@ -75,15 +75,16 @@ bool ShardSessions::close_one() {
 
 void ShardSessions::close_listener(std::string_view listener_name) {
   const auto open = open_;  // copied, because closing a session may remove it
-  for (const auto& [number, session] : open)
-    if (open_.contains(number) && session->listener_name() == listener_name) session->close("the listener was removed");
+  for (const auto& [session_id, session] : open)
+    if (open_.contains(session_id) && session->listener_name() == listener_name)
+      session->close("the listener was removed");
 }
 
 task<void> ShardSessions::stop() {
   stopping_ = true;
   const auto open = open_;  // copied, because closing a session may remove it
-  for (const auto& [number, session] : open)
-    if (open_.contains(number)) session->close("the node is stopping");
+  for (const auto& [session_id, session] : open)
+    if (open_.contains(session_id)) session->close("the node is stopping");
   co_await sessions_.join();
 }
 

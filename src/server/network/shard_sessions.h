@@ -23,7 +23,7 @@ class ShardSessions {
   void serve(std::unique_ptr<runtime::Connection> connection, std::string listener_name);
 
   // Closes the connection that has been idle longest, except those on the reserved listener. False if there is none.
-  bool close_one();
+  bool close_longest_idle();
 
   // Closes the connections of a listener that has been removed.
   void close_listener(std::string_view listener_name);
@@ -32,7 +32,7 @@ class ShardSessions {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  runtime::task<void> run(std::unique_ptr<ClientSession> session, uint64_t number, ListenerSecurityPtr security);
+  runtime::task<void> run(std::unique_ptr<ClientSession> session, uint64_t session_id, ListenerSecurityPtr security);
 
   broker::Broker& broker_;
   broker::ApiShard& shard_;
@@ -40,11 +40,11 @@ class ShardSessions {
   SessionLimits limits_;
   std::string reserved_listener_;
   MemoryBudget budget_;
-  MemoryBudget reserved_;
-  PendingLogins logins_;
+  MemoryBudget inter_broker_budget_;
+  UnauthenticatedSessions unauthenticated_;
   SessionCounters counters_;
   std::map<uint64_t, ClientSession*> open_;  // keyed by sequence number, in arrival order
-  uint64_t next_number_ = 0;
+  uint64_t next_session_id_ = 0;
   bool stopping_ = false;
   runtime::Scope sessions_;
 };

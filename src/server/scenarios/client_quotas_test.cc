@@ -27,16 +27,17 @@ constexpr double limit_bytes_per_s = 1'000'000;
 constexpr size_t record_bytes = 50'000;
 constexpr int64_t burst_s = 2;
 constexpr int64_t measured_s = 20;
-const std::string windows = "quota.window.num=3\n";
+const std::string quota_window_config = "quota.window.num=3\n";
 
-task<void> make_quota_topic(Cluster& cluster, int32_t partitions) {
+task<void> create_quota_topic(Cluster& cluster, int32_t partitions) {
   const auto created = co_await client::create_topic(cluster, {.name = "t", .partitions = partitions});
   EXPECT_TRUE(created) << created.error().to_string();
   co_await runtime::sleep_ms(500);  // wait until all brokers have the topic
 }
 
 task<void> set_quota(Cluster& cluster, std::string key, double value) {
-  const auto set = co_await client::change_quotas(cluster, {{"client-id", std::nullopt}}, {{std::move(key), value}});
+  const auto set =
+      co_await client::alter_client_quotas(cluster, {{"client-id", std::nullopt}}, {{std::move(key), value}});
   EXPECT_TRUE(set) << set.error().to_string();
   co_await runtime::sleep_ms(500);
 }
@@ -50,7 +51,7 @@ task<void> flood(Cluster& cluster, int32_t partition, int64_t duration_s, uint64
   while (now_ms() < end_ms) {
     const auto queued =
         co_await producer.send({.topic = "t", .partition = partition, .value = Bytes(record_bytes)},
-                               [&bytes, end_ms](const client::client_result<client::Delivery>& delivery) {
+                               [&bytes, end_ms](const client::client_result<client::RecordMetadata>& delivery) {
                                  EXPECT_TRUE(delivery) << delivery.error().to_string();
                                  if (delivery && now_ms() < end_ms) bytes += record_bytes;
                                });
@@ -66,12 +67,12 @@ double rate_of(uint64_t bytes, double limit) {
 
 // Two processes with the same client id, whose connections live on different shards.
 TEST(ClientQuotas, connections_of_one_client_share_its_rate) {
-  TestCluster world(1, 1, windows);
+  TestCluster world(1, 1, quota_window_config);
   ASSERT_TRUE(world.run_until_ready());
   uint64_t bytes = 0;
   bool has_ended = false;
   world.run_client([&](Cluster& cluster) -> task<void> {
-    co_await make_quota_topic(cluster, 2);
+    co_await create_quota_topic(cluster, 2);
     co_await set_quota(cluster, "producer_byte_rate", limit_bytes_per_s);
     world.spawn_client([&](Cluster& other) -> task<void> {
       co_await flood(other, 1, measured_s, bytes);
@@ -84,10 +85,10 @@ TEST(ClientQuotas, connections_of_one_client_share_its_rate) {
 }
 
 TEST(ClientQuotas, quota_applies_per_broker) {
-  TestCluster world(2, 1, windows);
+  TestCluster world(2, 1, quota_window_config);
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
-    co_await make_quota_topic(cluster, 2);
+    co_await create_quota_topic(cluster, 2);
     co_await set_quota(cluster, "producer_byte_rate", limit_bytes_per_s);
     uint64_t bytes = 0;
     runtime::Scope producers;
@@ -99,10 +100,10 @@ TEST(ClientQuotas, quota_applies_per_broker) {
 }
 
 TEST(ClientQuotas, consumer_is_throttled_to_its_quota) {
-  TestCluster world(1, 1, windows);
+  TestCluster world(1, 1, quota_window_config);
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
-    co_await make_quota_topic(cluster, 1);
+    co_await create_quota_topic(cluster, 1);
     uint64_t written = 0;
     co_await flood(cluster, 0, 2, written);
     co_await set_quota(cluster, "consumer_byte_rate", limit_bytes_per_s);
@@ -121,7 +122,7 @@ TEST(ClientQuotas, consumer_is_throttled_to_its_quota) {
 }
 
 TEST(ClientQuotas, replication_is_exempt) {
-  TestCluster world(2, 1, windows);
+  TestCluster world(2, 1, quota_window_config);
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
     const auto created = co_await client::create_topic(cluster, {.name = "t", .replication_factor = 2});
@@ -140,7 +141,7 @@ TEST(ClientQuotas, mutation_quota_violator_is_served_after_throttle_time) {
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
     co_await set_quota(cluster, "controller_mutation_rate", 1);
-    co_await make_quota_topic(cluster, 16);  // five partitions more than the burst allows
+    co_await create_quota_topic(cluster, 16);  // five partitions more than the burst allows
     protocol::CreateTopicsRequest request;
     request.topics.push_back({.name = "next", .num_partitions = 1, .replication_factor = 1});
     const auto rejected = co_await cluster.call_any<protocol::CreateTopicsResponse>(request);

@@ -20,7 +20,7 @@ TEST(Cluster, brokers_join_and_replicate) {
   ASSERT_TRUE(cluster.run_until_ready());
   ProduceResults sent;
   cluster.run_client([&](Cluster& client) -> task<void> {
-    co_await make_topic(client, 3, 1, {{"min.insync.replicas", "2"}});
+    co_await create_orders_topic(client, 3, 1, {{"min.insync.replicas", "2"}});
     co_await produce(client, 0, 20, sent);
     EXPECT_EQ(sent.failures, 0);
     EXPECT_EQ(co_await read_all(client, 20), sent.acknowledged);
@@ -32,21 +32,22 @@ TEST(Cluster, broker_with_full_disk_fails_over) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());
   ProduceResults sent;
-  cluster.run_client(
-      [&](Cluster& client) -> task<void> { co_await make_topic(client, 3, 1, {{"min.insync.replicas", "2"}}); });
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await create_orders_topic(client, 3, 1, {{"min.insync.replicas", "2"}});
+  });
   for (const bool is_leader : {true, false}) {
     SCOPED_TRACE(is_leader ? "the leader's disk" : "a follower's disk");
-    int32_t full = -1;
+    int32_t full_broker = -1;
     cluster.run_client([&](Cluster& client) -> task<void> {
       co_await wait_for_isr(client, 3);
-      full = co_await leader_of(client);
+      full_broker = co_await leader_of(client);
     });
-    if (!is_leader) full = full % 3 + 1;
-    runtime::simulated::Disk& disk = cluster.machine(full).disk;
+    if (!is_leader) full_broker = full_broker % 3 + 1;
+    runtime::simulated::Disk& disk = cluster.machine(full_broker).disk;
     disk.capacity_bytes = disk.used_bytes() + 20'000;  // less free space than the node's disk reserve
     cluster.world.run_for(4 * TestCluster::second_us);
     cluster.run_client([&](Cluster& client) -> task<void> {
-      EXPECT_NE(co_await leader_of(client), full);
+      EXPECT_NE(co_await leader_of(client), full_broker);
       co_await produce(client, 0, 400, sent);
     });
     EXPECT_GT(disk.free_bytes(), 5'000U) << "replication used the node's reserved space";
@@ -57,10 +58,10 @@ TEST(Cluster, broker_with_full_disk_fails_over) {
 }
 
 // Creates a topic with three replicas and min.insync.replicas=2. Returns the leader.
-int32_t make_durable_topic(TestCluster& cluster) {
+int32_t create_durable_topic(TestCluster& cluster) {
   int32_t leader = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
-    co_await make_topic(client, 3, 1, {{"min.insync.replicas", "2"}});
+    co_await create_orders_topic(client, 3, 1, {{"min.insync.replicas", "2"}});
     leader = co_await leader_of(client);
   });
   return leader;
@@ -70,7 +71,7 @@ TEST(Cluster, no_acknowledged_record_is_lost_when_leaders_crash) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());
   ProduceResults sent;
-  int32_t leader = make_durable_topic(cluster);
+  int32_t leader = create_durable_topic(cluster);
   for (int round = 0; round < 3; ++round) {
     bool done = false;
     cluster.spawn_client([&, round](Cluster& client) -> task<void> {
@@ -105,7 +106,7 @@ runtime::simulated::InodePtr first_segment_of(TestCluster& cluster, int broker) 
 int32_t write_to_both(TestCluster& cluster, ProduceResults& sent) {
   int32_t leader = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
-    co_await make_topic(client, 2, 1, {{"min.insync.replicas", "2"}});
+    co_await create_orders_topic(client, 2, 1, {{"min.insync.replicas", "2"}});
     co_await produce(client, 0, 10, sent);
     leader = co_await leader_of(client);
   });
@@ -177,7 +178,7 @@ TEST(Cluster, a_controlled_shutdown_moves_leadership_first) {
   bool done = false;
   int32_t leader = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
-    co_await make_topic(client, 3);
+    co_await create_orders_topic(client, 3);
     co_await produce(client, 0, 1, sent);
     leader = co_await leader_of(client);
   });
@@ -254,7 +255,7 @@ TEST(Cluster, paused_leader_serves_no_stale_offsets_after_resuming) {
     TestCluster cluster(3, seed);
     ASSERT_TRUE(cluster.run_until_ready());
     ProduceResults sent;
-    const int32_t leader = make_durable_topic(cluster);
+    const int32_t leader = create_durable_topic(cluster);
     cluster.spawn_client([&](Cluster& client) -> task<void> { co_await produce(client, 0, 10'000, sent, 5); });
     cluster.world.run_for(TestCluster::second_us);
     cluster.world.pause(cluster.machine(leader), 20 * TestCluster::second_us);
@@ -274,7 +275,7 @@ TEST(Cluster, metadata_may_change_during_broker_shutdown) {
   ASSERT_TRUE(cluster.run_until_ready());
   ProduceResults sent;
   cluster.run_client([&](Cluster& client) -> task<void> {
-    co_await make_topic(client, 2, 10);
+    co_await create_orders_topic(client, 2, 10);
     for (int32_t partition = 0; partition < 10; ++partition) co_await produce(client, 0, 1, sent, 0, partition);
     for (int i = 0; i < 30; ++i)
       EXPECT_TRUE(co_await client::create_topic(
@@ -298,7 +299,7 @@ TEST(Cluster, brokers_survive_controller_restart) {
   ASSERT_TRUE(cluster.run_until_ready());
   ProduceResults sent;
   cluster.run_client([&](Cluster& client) -> task<void> {
-    co_await make_topic(client, 2);
+    co_await create_orders_topic(client, 2);
     // Both brokers allocate a producer ID block.
     for (int i = 0; i < 4; ++i) co_await produce(client, i, 1, sent);
   });

@@ -16,7 +16,7 @@ using runtime::simulated::Disk;
 using runtime::simulated::InodePtr;
 using Volume = std::map<std::string, Bytes>;
 
-Volume copy_of(const Disk& disk) {
+Volume snapshot_disk(const Disk& disk) {
   Volume volume;
   for (const std::string& path : disk.files("/data")) {
     InodePtr file;
@@ -29,7 +29,7 @@ Volume copy_of(const Disk& disk) {
 // Restores the disk's files to `volume`. Rewrites only the files that differ, so that the run file of a crashed process
 // remains valid.
 void restore(Disk& disk, const Volume& volume) {
-  const Volume before = copy_of(disk);
+  const Volume before = snapshot_disk(disk);
   for (const auto& [path, bytes] : before) {
     if (!volume.contains(path)) (void)disk.remove(path);
     (void)disk.remove(path.substr(0, path.rfind('/')));  // succeeds only if the directory is now empty
@@ -54,7 +54,7 @@ struct ThreeNodeWorld {
     EXPECT_TRUE(cluster.run_until_ready());
     configs.emplace_back("min.insync.replicas", "2");
     cluster.run_client([&](Cluster& client) -> task<void> {
-      co_await make_topic(client, 3, 1, configs);
+      co_await create_orders_topic(client, 3, 1, configs);
       if (configs.size() == 1) co_await produce(client, 0, 10, sent);
     });
     cluster.world.run_for(second_us);
@@ -70,8 +70,8 @@ struct ThreeNodeWorld {
     for (const int id : ids) cluster.start(id);
     EXPECT_TRUE(cluster.run_until_ready());
   }
-  void change(int id, const std::function<void(Volume&)>& corrupt) {
-    Volume volume = copy_of(cluster.machine(id).disk);
+  void modify_disk(int id, const std::function<void(Volume&)>& corrupt) {
+    Volume volume = snapshot_disk(cluster.machine(id).disk);
     corrupt(volume);
     restore(cluster.machine(id).disk, volume);
   }
@@ -97,31 +97,36 @@ struct ThreeNodeWorld {
   ProduceResults sent;
 };
 
-void halve(Volume& volume) { volume.at(ThreeNodeWorld::segment).resize(volume.at(ThreeNodeWorld::segment).size() / 2); }
+void truncate_segment_to_half(Volume& volume) {
+  volume.at(ThreeNodeWorld::segment).resize(volume.at(ThreeNodeWorld::segment).size() / 2);
+}
 
 void expect_last_to_stop_repaired(const std::function<void(Volume&)>& corrupt) {
-  ThreeNodeWorld world(TestCluster::Controllers::one);
+  ThreeNodeWorld world(TestCluster::Controllers::dedicated);
   world.stop({1, 2, 3});
-  world.change(3, corrupt);
+  world.modify_disk(3, corrupt);
   world.start({3});
   EXPECT_TRUE(world.reports_problem(3, "waiting for a leader"));
   world.start({1, 2});
   world.expect_no_data_loss(3);
-  EXPECT_EQ(copy_of(world.cluster.machine(3).disk).at(world.segment),
-            copy_of(world.cluster.machine(2).disk).at(world.segment));
+  EXPECT_EQ(snapshot_disk(world.cluster.machine(3).disk).at(world.segment),
+            snapshot_disk(world.cluster.machine(2).disk).at(world.segment));
 }
 
-TEST(CorruptNode, last_broker_to_stop_does_not_lead_with_truncated_segment) { expect_last_to_stop_repaired(halve); }
+TEST(CorruptNode, last_broker_to_stop_does_not_lead_with_truncated_segment) {
+  expect_last_to_stop_repaired(truncate_segment_to_half);
+}
 
 TEST(CorruptNode, withdrawn_replica_is_sealed_as_intact_before_rejoining_isr) {
-  ThreeNodeWorld world(TestCluster::Controllers::one);
+  ThreeNodeWorld world(TestCluster::Controllers::dedicated);
   world.stop({1, 2, 3});
-  world.change(3, halve);
+  world.modify_disk(3, truncate_segment_to_half);
   world.start({3});
   EXPECT_TRUE(world.reports_problem(3, "waiting for a leader"));
   world.start({1, 2});
   world.cluster.run_client([](Cluster& client) { return wait_for_isr(client, 3); });
-  const auto seal = storage::decode_seal(as_text(copy_of(world.cluster.machine(3).disk).at("/data/.moldau_seal")));
+  const auto seal =
+      storage::decode_seal(as_text(snapshot_disk(world.cluster.machine(3).disk).at("/data/.moldau_seal")));
   EXPECT_FALSE(seal.value().find("orders", 0)->log.corruption.is_corrupt());
 }
 
@@ -131,10 +136,10 @@ TEST(CorruptNode, last_broker_to_stop_does_not_lead_without_partition_directory)
 }
 
 TEST(CorruptNode, followers_keep_committed_records_that_leader_silently_lost) {
-  ThreeNodeWorld world(TestCluster::Controllers::one);
+  ThreeNodeWorld world(TestCluster::Controllers::dedicated);
   world.stop({1, 2, 3});
-  world.change(3, [](Volume& volume) {
-    halve(volume);
+  world.modify_disk(3, [](Volume& volume) {
+    truncate_segment_to_half(volume);
     Bytes& file = volume.at("/data/.moldau_seal");
     storage::DirectorySeal seal = storage::decode_seal(as_text(file)).value();
     seal.entries.clear();
@@ -161,7 +166,7 @@ TEST(CorruptNode, cluster_recovers_when_two_of_three_crashed_nodes_restart) {
 }
 
 TEST(CorruptNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
-  ThreeNodeWorld world(TestCluster::Controllers::one,
+  ThreeNodeWorld world(TestCluster::Controllers::dedicated,
                        {{"cleanup.policy", "compact"}, {"segment.ms", "100"}, {"min.compaction.lag.ms", "3600000"}});
   world.cluster.run_client([](Cluster& client) -> task<void> {
     client::Producer producer(client, {.linger_ms = 0});
@@ -174,7 +179,7 @@ TEST(CorruptNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
   });
   world.stop({3});
   const std::string middle = "/data/orders-0/00000000000000000001.log";
-  world.change(3, [&](Volume& volume) {
+  world.modify_disk(3, [&](Volume& volume) {
     for (const char* file : {middle.c_str(), "/data/orders-0/moldau.manifest", "/data/.moldau_seal"})
       EXPECT_EQ(volume.erase(file), 1U) << file;
   });
@@ -182,7 +187,7 @@ TEST(CorruptNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
   world.cluster.run_client([](Cluster& client) { return wait_for_isr(client, 3); });
   const auto records_of = [&](int id) {
     std::string records;
-    for (const auto& [path, bytes] : copy_of(world.cluster.machine(id).disk))
+    for (const auto& [path, bytes] : snapshot_disk(world.cluster.machine(id).disk))
       if (path.contains("orders-0") && path.ends_with(".log")) records += as_text(bytes);
     return records;
   };
@@ -190,10 +195,10 @@ TEST(CorruptNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
 }
 
 TEST(CorruptNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_start) {
-  ThreeNodeWorld world(TestCluster::Controllers::one, {{"cleanup.policy", "compact"},
-                                                       {"delete.retention.ms", "1000"},
-                                                       {"segment.ms", "100"},
-                                                       {"min.cleanable.dirty.ratio", "0"}});
+  ThreeNodeWorld world(TestCluster::Controllers::dedicated, {{"cleanup.policy", "compact"},
+                                                             {"delete.retention.ms", "1000"},
+                                                             {"segment.ms", "100"},
+                                                             {"min.cleanable.dirty.ratio", "0"}});
   const auto write = [&](std::string key, std::optional<Bytes> value) {
     world.cluster.run_client([&](Cluster& client) -> task<void> {
       client::Producer producer(client, {.linger_ms = 0});
@@ -205,7 +210,7 @@ TEST(CorruptNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_
     world.cluster.world.run_for(2 * TestCluster::second_us);
   };
   const auto has_deleted_value = [&](int id) {
-    return std::ranges::any_of(copy_of(world.cluster.machine(id).disk), [](const auto& file) {
+    return std::ranges::any_of(snapshot_disk(world.cluster.machine(id).disk), [](const auto& file) {
       return file.first.ends_with(".log") && as_text(file.second).contains("deleted value");
     });
   };
@@ -224,14 +229,14 @@ TEST(CorruptNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_
 TEST(CorruptNode, an_unclean_election_revives_a_partition_whose_only_replica_was_lost) {
   TestCluster cluster(1);
   ASSERT_TRUE(cluster.run_until_ready());
-  cluster.run_client([](Cluster& client) { return make_topic(client, 1); });
+  cluster.run_client([](Cluster& client) { return create_orders_topic(client, 1); });
   cluster.kill(1);
   restore(cluster.machine(1).disk, {});
   cluster.start(1);
   ASSERT_TRUE(cluster.run_until_ready());
   ProduceResults sent;
   cluster.run_client([&](Cluster& client) -> task<void> {
-    EXPECT_TRUE(co_await client::elect_leaders(client, client::Election::unclean,
+    EXPECT_TRUE(co_await client::elect_leaders(client, client::ElectionType::unclean,
                                                std::vector<client::TopicPartition>{{topic, 0}}));
     co_await leader_of(client);
     co_await produce(client, 0, 1, sent);
@@ -244,7 +249,7 @@ TEST(CorruptNode, volume_from_another_installation_is_rejected) {
   earlier.stop({3});
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   world.stop({3});
-  restore(world.cluster.machine(3).disk, copy_of(earlier.cluster.machine(3).disk));
+  restore(world.cluster.machine(3).disk, snapshot_disk(earlier.cluster.machine(3).disk));
   world.cluster.start(3);
   world.cluster.world.run_for(10 * TestCluster::second_us);
   ASSERT_NE(world.cluster.starting_node(3), nullptr);
@@ -255,7 +260,7 @@ TEST(CorruptNode, volume_from_another_installation_is_rejected) {
 TEST(CorruptNode, rolled_back_voter_does_not_elect_lagging_voter) {
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   world.stop({1});
-  const Volume older = copy_of(world.cluster.machine(3).disk);
+  const Volume older = snapshot_disk(world.cluster.machine(3).disk);
   world.cluster.run_client([](Cluster& client) -> task<void> {
     EXPECT_TRUE(co_await client::create_topic(client, {.name = "meanwhile", .partitions = 1, .replication_factor = 2}));
   });
@@ -271,9 +276,9 @@ TEST(CorruptNode, rolled_back_voter_does_not_elect_lagging_voter) {
 }
 
 TEST(CorruptNode, final_seal_covers_shutdown_producer_snapshot) {
-  ThreeNodeWorld world(TestCluster::Controllers::one);
+  ThreeNodeWorld world(TestCluster::Controllers::dedicated);
   world.stop({3});
-  const Volume volume = copy_of(world.cluster.machine(3).disk);
+  const Volume volume = snapshot_disk(world.cluster.machine(3).disk);
   const storage::DirectorySeal seal = storage::decode_seal(as_text(volume.at("/data/.moldau_seal"))).value();
   EXPECT_EQ(seal.find("orders", 0)->log.snapshot,
             (storage::SnapshotDigest{Offset(10), crc32c(volume.at("/data/orders-0/00000000000000000010.snapshot"))}));

@@ -18,7 +18,7 @@ class FetchWakeUp : public testing::Test {
   static constexpr int32_t long_wait_ms = 20'000;
 
   void start(int brokers, const std::string& properties = "replica.fetch.wait.max.ms=20000\n",
-             TestCluster::Controllers controllers = TestCluster::Controllers::one) {
+             TestCluster::Controllers controllers = TestCluster::Controllers::dedicated) {
     nodes.emplace(brokers, 1, properties, controllers);
     nodes->world.wire().faults.slow = 0;
     ASSERT_TRUE(nodes->run_until_ready());
@@ -45,7 +45,7 @@ class FetchWakeUp : public testing::Test {
     } while (positions[0].error == ErrorCode::none && co_await reader.fetch(max_wait_ms));
   }
   void create(int16_t replicas, int32_t partitions = 1) {
-    nodes->run_client([=](Cluster& cluster) { return make_topic(cluster, replicas, partitions); });
+    nodes->run_client([=](Cluster& cluster) { return create_orders_topic(cluster, replicas, partitions); });
   }
   [[nodiscard]] ErrorCode error_after(int64_t seconds) {
     nodes->world.run_for(seconds * TestCluster::second_us);
@@ -89,7 +89,7 @@ TEST_F(FetchWakeUp, new_partition_does_not_wait_for_pending_fetch) {
     EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "idle", .partitions = 6, .replication_factor = 3}));
     co_await runtime::sleep_ms(3000);
     const int64_t start_ms = now_ms();
-    co_await make_topic(cluster, 3);
+    co_await create_orders_topic(cluster, 3);
     co_await produce(cluster, 0, 1, sent);
     EXPECT_LT(now_ms() - start_ms, 2000);
   });
@@ -200,7 +200,7 @@ TEST_F(FetchWakeUp, idle_follower_refetches_records_truncated_by_repair) {
   });
   replicas::ReplicaShard& owner = brokers.at(static_cast<size_t>(follower - 1))->broker().replicas.shard_of(id, 0);
   storage::Log& log = owner.find(id, 0)->log();
-  owner.shard.post([&] { log.record_corruption({.from = Offset(0)}, "injected corruption"); });
+  owner.shard.post([&] { log.record_corruption({.truncation_offset = Offset(0)}, "injected corruption"); });
   for (const int64_t end : {0, 1})
     EXPECT_TRUE(
         nodes->world.run_until([&] { return log.log_end_offset() == Offset(end); }, 60 * TestCluster::second_us));

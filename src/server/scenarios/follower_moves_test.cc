@@ -50,7 +50,7 @@ TEST(FollowerMoves, keep_every_record_while_producers_append) {
     int32_t leader = -1;
     std::string target;
     cluster.run_client([&](Cluster& client) -> task<void> {
-      co_await make_topic(client, 2, 1, {{"min.insync.replicas", "2"}});
+      co_await create_orders_topic(client, 2, 1, {{"min.insync.replicas", "2"}});
       co_await produce(client, 0, 10, sent);
       leader = co_await leader_of(client);
       target = other_directory(directory_with_log(cluster, 3 - leader));
@@ -75,7 +75,7 @@ TEST(FollowerMoves, truncate_future_log_along_with_follower) {
   ProduceResults sent;
   int32_t deposed = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
-    co_await make_topic(client, 2);
+    co_await create_orders_topic(client, 2);
     co_await produce(client, 0, 5, sent);
     deposed = co_await leader_of(client);
     co_await set_move_rate(client, deposed, "1");

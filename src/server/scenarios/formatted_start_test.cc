@@ -88,7 +88,7 @@ task<void> copy_formatted(runtime::Environment& environment) {
   co_await copy(environment.files(), "meta.properties", "/data");
 }
 
-task<void> copy_used(runtime::Environment& environment) {
+task<void> copy_with_metadata_log(runtime::Environment& environment) {
   co_await copy_formatted(environment);
   co_await copy(environment.files(), "00000000000000000000.log", metadata_directory);
   co_await copy(environment.files(), "quorum-state", metadata_directory);
@@ -115,7 +115,7 @@ TEST(FormattedStart, keeps_feature_levels_of_directory_formatted_by_kafka_4_4) {
 
 TEST(FormattedStart, continues_metadata_log_written_by_kafka_4_4) {
   Machine machine;
-  prepare(machine, copy_used);
+  prepare(machine, copy_with_metadata_log);
   machine.run(
       [](TestBroker& broker) -> task<void> {
         const metadata::MetadataImage& image = image_of(broker);

@@ -9,17 +9,17 @@ namespace {
 using client::Cluster;
 using runtime::task;
 
-constexpr auto read_topic = "orders";
+constexpr auto input_topic = "orders";
 constexpr auto group = "g";
 
-task<void> make_read_topic(Cluster& cluster) {
+task<void> create_input_topic(Cluster& cluster) {
   const auto created =
-      co_await client::create_topic(cluster, {.name = read_topic, .partitions = 1, .replication_factor = 3});
+      co_await client::create_topic(cluster, {.name = input_topic, .partitions = 1, .replication_factor = 3});
   EXPECT_TRUE(created) << created.error().to_string();
 }
 
 task<void> commit(Cluster& cluster, int64_t offset) {
-  std::vector<client::CommittedOffset> offsets{{.partition = {read_topic, 0}, .offset = offset}};
+  std::vector<client::CommittedOffset> offsets{{.partition = {input_topic, 0}, .offset = offset}};
   const auto committed = co_await client::commit_offsets(cluster, group, std::move(offsets));
   EXPECT_TRUE(committed) << committed.error().to_string();
 }
@@ -42,7 +42,7 @@ task<int> coordinator(Cluster& cluster) {
 TEST(GroupsInCluster, are_listed_although_a_dead_broker_is_not_fenced_yet) {
   TestCluster cluster(3, 1, "offsets.topic.replication.factor=3\n");
   ASSERT_TRUE(cluster.run_until_ready());
-  cluster.run_client(make_read_topic);
+  cluster.run_client(create_input_topic);
   int other = 0;
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await commit(client, 1);
@@ -60,7 +60,7 @@ TEST(GroupsInCluster, are_listed_although_a_dead_broker_is_not_fenced_yet) {
 TEST(GroupsInCluster, keep_their_offsets_when_their_coordinator_is_killed) {
   TestCluster cluster(3, 1, "offsets.topic.replication.factor=3\n");
   ASSERT_TRUE(cluster.run_until_ready());
-  cluster.run_client(make_read_topic);
+  cluster.run_client(create_input_topic);
   int64_t offset = 0;
   for (int round = 0; round < 3; ++round) {
     int killed = 0;

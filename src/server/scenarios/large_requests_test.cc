@@ -6,10 +6,10 @@
 namespace moldau::server {
 namespace {
 
-runtime::task<void> count_turns(const bool& is_counting, size_t& turns) {
+runtime::task<void> count_iterations(const bool& is_counting, size_t& iterations) {
   while (is_counting) {
     co_await runtime::yield();
-    ++turns;
+    ++iterations;
   }
 }
 
@@ -17,14 +17,14 @@ TEST(LargeRequests, share_state_request_yields_between_partitions_when_the_event
   constexpr size_t partitions = 100;
   runtime::simulated::World world(1);
   bool is_serving = false;
-  world.turn_us = [&] { return is_serving ? 1'000'000 : 0; };
-  size_t turns = 0;
+  world.iteration_elapsed_us = [&] { return is_serving ? 1'000'000 : 0; };
+  size_t iterations = 0;
   const Scenario scenario = [&](TestBroker& broker) -> runtime::task<void> {
     protocol::ReadShareGroupStateSummaryRequest request;
     request.topics.emplace_back().partitions.resize(partitions);
     is_serving = true;
     runtime::Scope counter;
-    counter.spawn(count_turns(is_serving, turns));
+    counter.spawn(count_iterations(is_serving, iterations));
     const auto response = co_await broker.send<protocol::ReadShareGroupStateSummaryResponse>(request);
     is_serving = false;
     co_await counter.join();
@@ -35,7 +35,7 @@ TEST(LargeRequests, share_state_request_yields_between_partitions_when_the_event
     return run_scenario(environment, scenario, test_config(), done);
   });
   ASSERT_TRUE(world.run_until([&] { return done; }, 60'000'000));
-  EXPECT_GE(turns, partitions);
+  EXPECT_GE(iterations, partitions);
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ constexpr int64_t throttled_bytes_per_s = 100'000;
 constexpr int64_t catch_up_s = 20;  // time to replicate the topic at that rate
 
 // Creates topic "t" with a replication throttle. `side` is "leader" or "follower".
-task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t replicas, int32_t partitions = 1) {
+task<void> create_throttled_topic(Cluster& cluster, std::string side, int16_t replicas, int32_t partitions = 1) {
   EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "t",
                                                       .partitions = partitions,
                                                       .replication_factor = replicas,
@@ -42,9 +42,9 @@ task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t repl
 task<void> fill_throttled_topic(Cluster& cluster, int32_t partitions = 1) {
   client::Producer producer(cluster, {.linger_ms = 0});
   for (int i = 0; i < 2 * catch_up_s; ++i) {
-    EXPECT_TRUE(
-        co_await producer.send({.topic = "t", .partition = i % partitions, .value = Bytes(throttled_bytes_per_s / 2)},
-                               [](const client::client_result<client::Delivery>& delivery) { EXPECT_TRUE(delivery); }));
+    EXPECT_TRUE(co_await producer.send(
+        {.topic = "t", .partition = i % partitions, .value = Bytes(throttled_bytes_per_s / 2)},
+        [](const client::client_result<client::RecordMetadata>& delivery) { EXPECT_TRUE(delivery); }));
     co_await producer.flush();
   }
   co_await producer.close();
@@ -64,7 +64,7 @@ TEST(ThrottledReplicas, in_sync_replicas_are_not_throttled) {
     world.world.wire().faults.slow = 0;
     ASSERT_TRUE(world.run_until_ready());
     world.run_client([&](Cluster& cluster) -> task<void> {
-      co_await make_throttled_topic(cluster, side, 2);
+      co_await create_throttled_topic(cluster, side, 2);
       const int64_t start_ms = runtime::Shard::current().now_ms();
       co_await fill_throttled_topic(cluster);
       EXPECT_LT(runtime::Shard::current().now_ms() - start_ms, 2'000) << side;
@@ -78,7 +78,7 @@ TEST(ThrottledReplicas, new_replica_catches_up_at_throttled_rate) {
     TestCluster world(2, 1, "replica.fetch.max.bytes=60000\n");  // fetches are never split, so limit each to one batch
     ASSERT_TRUE(world.run_until_ready());
     world.run_client([&](Cluster& cluster) -> task<void> {
-      co_await make_throttled_topic(cluster, side, 1);
+      co_await create_throttled_topic(cluster, side, 1);
       co_await fill_throttled_topic(cluster);
       const int64_t start_ms = runtime::Shard::current().now_ms();
       const auto errors = co_await client::reassign(cluster, {{{"t", 0}, std::vector<int32_t>{1, 2}}});
@@ -94,7 +94,7 @@ TEST(ThrottledReplicas, records_omitted_from_a_response_do_not_count_against_the
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([&](Cluster& cluster) -> task<void> {
     constexpr int32_t partitions = 4;  // enough to cover both shards
-    co_await make_throttled_topic(cluster, "leader", 1, partitions);
+    co_await create_throttled_topic(cluster, "leader", 1, partitions);
     for (int32_t i = 0; i < partitions; ++i)
       EXPECT_TRUE(co_await client::reassign(cluster, {{{"t", i}, std::vector{1}}}));
     co_await runtime::sleep_ms(5000);

@@ -18,7 +18,7 @@ TestCluster dynamic_quorum_cluster(const std::string& properties = "", uint64_t 
   return TestCluster(3, seed, properties, TestCluster::Controllers::first_broker);
 }
 
-task<void> make_topic(Cluster& client, std::string name) {
+task<void> create_named_topic(Cluster& client, std::string name) {
   const auto created = co_await client::create_topic(client, {.name = std::move(name), .partitions = 2});
   EXPECT_TRUE(created) << created.error().to_string();
 }
@@ -49,7 +49,7 @@ TEST(VoterChanges, quorum_grows_to_three_and_tolerates_loss_of_any_voter) {
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
     EXPECT_EQ(co_await voters_of(client), Ids{1});
-    co_await make_topic(client, "before");
+    co_await create_named_topic(client, "before");
     co_await add(client, 2);
     co_await add(client, 3);
     EXPECT_EQ(co_await voters_of(client), (Ids{1, 2, 3}));
@@ -58,7 +58,7 @@ TEST(VoterChanges, quorum_grows_to_three_and_tolerates_loss_of_any_voter) {
     SCOPED_TRACE(id);
     cluster.kill(id);
     cluster.run_client(
-        [&](Cluster& client) -> task<void> { co_await make_topic(client, fmt::format("without-{}", id)); });
+        [&](Cluster& client) -> task<void> { co_await create_named_topic(client, fmt::format("without-{}", id)); });
     cluster.start(id);
     ASSERT_TRUE(cluster.run_until_ready());
   }
@@ -79,7 +79,7 @@ TEST(VoterChanges, removed_leader_resigns_and_becomes_observer) {
     co_await add(client, 2);
     co_await add(client, 3);
     co_await remove(client, 1);
-    co_await make_topic(client, "without-the-first");
+    co_await create_named_topic(client, "without-the-first");
     EXPECT_EQ(co_await voters_of(client), (Ids{2, 3}));
     const auto quorum = co_await client::describe_quorum(client);
     EXPECT_NE(quorum->leader_id, 1);
@@ -109,7 +109,7 @@ TEST(VoterChanges, unreplicated_leader_removal_does_not_stall_quorum) {
     cluster.start(1);
     cluster.start(2);
     ASSERT_TRUE(cluster.run_until_ready());
-    cluster.run_client([&](Cluster& client) -> task<void> { co_await make_topic(client, "later"); });
+    cluster.run_client([&](Cluster& client) -> task<void> { co_await create_named_topic(client, "later"); });
   }
 }
 
@@ -127,7 +127,7 @@ TEST(VoterChanges, removal_that_leaves_no_live_majority_is_rejected) {
     EXPECT_THAT(rejected ? "" : rejected.error().to_string(), HasSubstr("not fetching"));
     co_await remove(client, 3);
     co_await remove(client, 2);
-    co_await make_topic(client, "alone");
+    co_await create_named_topic(client, "alone");
   });
   cluster.world.run_for(15 * TestCluster::second_us);
   EXPECT_TRUE(cluster.problems(1).empty()) << "a sole voter reports no missing voters";
@@ -152,7 +152,7 @@ TEST(VoterChanges, removed_leaders_discover_remaining_voter) {
         co_await remove(client, quorum->leader_id);
       }
       co_await runtime::sleep_ms(5000);
-      co_await make_topic(client, "later");
+      co_await create_named_topic(client, "later");
       co_await runtime::sleep_ms(1000);
       const auto quorum = co_await client::describe_quorum(client);
       EXPECT_TRUE(quorum) << quorum.error().to_string();
@@ -172,7 +172,7 @@ TEST(VoterChanges, controllers_auto_join_when_enabled) {
     });
   };
   wait_for_all();
-  cluster.run_client([&](Cluster& client) -> task<void> { co_await make_topic(client, "kept"); });
+  cluster.run_client([&](Cluster& client) -> task<void> { co_await create_named_topic(client, "kept"); });
 
   // With a new disk, the node has a new directory ID and therefore counts as a different voter, which replaces the lost
   // voter.
@@ -184,7 +184,7 @@ TEST(VoterChanges, controllers_auto_join_when_enabled) {
   wait_for_all();
   cluster.kill(1);
   cluster.run_client([&](Cluster& client) -> task<void> {
-    co_await make_topic(client, "later");
+    co_await create_named_topic(client, "later");
     EXPECT_EQ((co_await client.all_topics())->size(), 2U);
   });
 }

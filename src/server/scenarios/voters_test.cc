@@ -104,7 +104,7 @@ TEST(Voters, lost_static_voter_is_reported_with_replacement_advice) {
     return fmt::format("{}{}", fmt::join(cluster.problems(lost % 3 + 1), ""),
                        fmt::join(cluster.problems((lost + 1) % 3 + 1), ""));
   };
-  const std::vector<client::FeatureChange> upgrade{{.name = "kraft.version", .level = 1}};
+  const std::vector<client::FeatureUpdate> upgrade{{.name = "kraft.version", .level = 1}};
   cluster.kill(lost);
   cluster.world.run_for(20 * TestCluster::second_us);
   EXPECT_THAT(peer_problems(), HasSubstr(fmt::format("metadata quorum voter {} is missing", lost)));
@@ -112,7 +112,7 @@ TEST(Voters, lost_static_voter_is_reported_with_replacement_advice) {
     const std::string advice = fmt::format("start a controller with node.id={} and an empty disk", lost);
     const auto removed = co_await client::remove_voter(client, lost);
     EXPECT_THAT(removed ? "" : removed.error().to_string(), HasSubstr(advice));
-    const auto upgraded = co_await client::change_features(client, upgrade, false);
+    const auto upgraded = co_await client::update_features(client, upgrade, false);
     EXPECT_THAT(upgraded ? "" : upgraded.error().to_string(), HasSubstr(advice));
   });
 
@@ -121,7 +121,7 @@ TEST(Voters, lost_static_voter_is_reported_with_replacement_advice) {
   cluster.world.run_for(3 * TestCluster::second_us);
   EXPECT_EQ(peer_problems(), "");
   cluster.run_client(
-      [&](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::change_features(client, upgrade, false)); });
+      [&](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::update_features(client, upgrade, false)); });
 }
 
 // The topic gets a new leader soon after its leader, which may also be the quorum leader, is killed. The killed node
@@ -173,13 +173,13 @@ TEST(Voters, change_is_synced_on_majority_before_acknowledgment) {
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await create(client, "confirmed");
-    int holders = 0;
+    int synced_voters = 0;
     for (int id = 1; id <= 3; ++id) {
       runtime::simulated::InodePtr log;
       EXPECT_EQ(cluster.machine(id).disk.find("/data/__cluster_metadata-0/00000000000000000000.log", log), 0);
-      if (as_text(log->durable).contains("confirmed")) ++holders;
+      if (as_text(log->durable).contains("confirmed")) ++synced_voters;
     }
-    EXPECT_GE(holders, 2);
+    EXPECT_GE(synced_voters, 2);
   });
 }
 

@@ -13,14 +13,14 @@ task<result<replicas::StorageFormat, std::string>> choose_format(
   replicas::StorageFormat format = initial_format(config);
   if (!config.is_controller) {
     status.set("the node is looking for its controllers");
-    MOLDAU_CO_TRY(format.cluster_id, co_await quorum.find_cluster());
+    MOLDAU_CO_TRY(format.cluster_id, co_await quorum.discover_cluster_id());
   }
   const std::string properties = config.logs.metadata_log_dir + "/" + std::string(raft::meta_properties_file_name);
   if (config.is_controller && config.is_in_cluster() && !co_await environment.files().status(properties)) {
     if (config.quorum.voters.empty()) {
       // Join an existing quorum as an observer; this node votes only after it is added as a voter (KIP-853).
       status.set("the node is looking for the other controllers");
-      MOLDAU_CO_TRY(format.cluster_id, co_await quorum.find_cluster());
+      MOLDAU_CO_TRY(format.cluster_id, co_await quorum.discover_cluster_id());
       format.voters.emplace();
     } else {
       MOLDAU_CO_TRY(format.new_cluster_id, co_await agree_on_cluster_id());

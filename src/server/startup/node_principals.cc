@@ -37,7 +37,7 @@ static std::optional<Principal> sasl_principal(const metadata::ConfigMap& config
                                                std::string_view mechanism_key) {
   const std::string mechanism = metadata::node_string(config, mechanism_key);
   if (mechanism != "PLAIN" && !sasl::find_scram_mechanism(mechanism)) return std::nullopt;
-  const auto login = security::read_login(config, listener_name, mechanism, "");
+  const auto login = security::read_login_module(config, listener_name, mechanism, "");
   const auto user = login ? login->option("username") : std::nullopt;
   return user ? std::optional(Principal{.name = std::string(*user)}) : std::nullopt;
 }

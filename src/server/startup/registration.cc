@@ -71,14 +71,14 @@ task<result<void, std::string>> register_broker(broker::Broker& broker, NodeQuor
   status.set("the node is registering with the controller");
   protocol::BrokerRegistrationRequest registration =
       broker_registration(replicas.environment, replicas, broker.cluster_id, broker.advertised_listeners);
-  registration.incarnation_id = replicas::mark_if_trusted(registration.incarnation_id, registered, directories);
-  const bool has_kept_records =
-      is_in_cluster && co_await unclean_shutdown.has_kept_records(*local_image, registration.incarnation_id);
+  registration.incarnation_id = replicas::mark_if_manifests_valid(registration.incarnation_id, registered, directories);
+  const bool has_kept_records = is_in_cluster && co_await unclean_shutdown.has_all_acknowledged_records(
+                                                     *local_image, registration.incarnation_id);
   if (registration.previous_broker_epoch < 0 && has_kept_records) registration.previous_broker_epoch = last_epoch;
   if (MOLDAU_MUTANT("kill-reported-as-clean-stop")) registration.previous_broker_epoch = last_epoch;
   MOLDAU_CO_CHECK(co_await lifecycle.register_broker(std::move(registration)));
-  if (const auto started =
-          co_await directories.begin_run(last_epoch, replicas.broker_epoch, replicas::is_marked(registered));
+  if (const auto started = co_await directories.begin_run(last_epoch, replicas.broker_epoch,
+                                                          replicas::has_valid_manifests_marker(registered));
       !started)
     co_return fail(started.error().message);
   if (!co_await quorum.wait_for_offset(Offset(replicas.broker_epoch)))

@@ -54,14 +54,14 @@ struct CleaningRules {
   DecompressionLimits limits;
 };
 
-struct CleaningCounts {
+struct CleaningStats {
   uint64_t bytes_read = 0;
   uint64_t bytes_written = 0;
   uint64_t records_read = 0;
   uint64_t records_written = 0;
   uint64_t records_without_key = 0;  // dropped, because they are invalid in a compacted log
 
-  CleaningCounts& operator+=(const CleaningCounts& other) {
+  CleaningStats& operator+=(const CleaningStats& other) {
     bytes_read += other.bytes_read;
     bytes_written += other.bytes_written;
     records_read += other.records_read;
@@ -90,28 +90,28 @@ class BatchFilter {
 
   // Appends the retained part of a complete `batch` to `output`. Fails with corrupt_message if it cannot be parsed.
   [[nodiscard]] log_result<> filter(ByteView batch, FilteredBatches& output);
-  [[nodiscard]] const CleaningCounts& counts() const { return counts_; }
+  [[nodiscard]] const CleaningStats& counts() const { return counts_; }
 
  private:
   struct BatchRetention {
     bool drops_records = false;  // drop all records of the batch, regardless of their keys
-    bool keeps_empty = false;
-    bool is_unneeded_marker = false;  // a marker with no remaining data; dropped after its delete horizon
+    bool retains_empty_batch = false;
+    bool is_removable_marker = false;  // a marker with no remaining data; dropped after its delete horizon
   };
   [[nodiscard]] log_result<BatchRetention> check_batch_retention(const protocol::RecordBatchHeader& header,
                                                                  ByteView batch);
   [[nodiscard]] bool is_last_producer_batch(const protocol::RecordBatchHeader& header) const;
   [[nodiscard]] log_result<> parse_records(const protocol::RecordBatchHeader& header, ByteView batch);
-  struct Candidate {
+  struct RecordInfo {
     Offset offset;
     const KeyHash* key;  // null if the record has no key
     bool has_value;
     bool keeps_tombstones;
   };
-  [[nodiscard]] bool should_retain(const Candidate& record);
+  [[nodiscard]] bool should_retain(const RecordInfo& record);
   [[nodiscard]] log_result<> filter_legacy(const protocol::RecordBatchHeader& header, ByteView batch,
                                            FilteredBatches& output);
-  [[nodiscard]] std::optional<int64_t> new_horizon_ms() const;
+  [[nodiscard]] std::optional<int64_t> new_delete_horizon_ms() const;
   void rewrite(const protocol::RecordBatchHeader& header, std::optional<int64_t> delete_horizon_ms,
                FilteredBatches& output);
   void retain_empty_batch(const protocol::RecordBatchHeader& header, FilteredBatches& output) const;
@@ -120,7 +120,7 @@ class BatchFilter {
   const OffsetMap& map_;
   const LastRecords& last_records_;
   CleanedTransactions& transactions_;
-  CleaningCounts counts_;
+  CleaningStats counts_;
   // Scratch space for the current batch, reused to avoid allocations.
   Bytes decompressed_;
   Bytes rewritten_;
@@ -133,15 +133,15 @@ class BatchFilter {
 [[nodiscard]] log_result<std::optional<protocol::ControlRecordType>> control_type_of(ByteView batch);
 // The uncompressed record bytes of a batch: a view into either `batch` or `decompressed`, which never shrinks.
 [[nodiscard]] log_result<ByteView> uncompressed_records(const protocol::RecordBatchHeader& header, ByteView batch,
-                                                        size_t memory_bytes, Bytes& decompressed);
+                                                        size_t memory_limit_bytes, Bytes& decompressed);
 // Parses the first record in `rest`, the unparsed part of a batch's uncompressed records, and advances `rest` past that
 // record. Fails with corrupt_message if the record is malformed, or was compressed and exceeds `max_record_bytes`.
 [[nodiscard]] log_result<RawRecord> next_record(const protocol::RecordBatchHeader& header, ByteView& rest,
                                                 int32_t max_record_bytes);
 // The records of a batch with magic 0 or 1.
 [[nodiscard]] log_result<protocol::LegacyBatch> legacy_records(const protocol::RecordBatchHeader& header,
-                                                               ByteView batch, size_t memory_bytes);
+                                                               ByteView batch, size_t memory_limit_bytes);
 // A corrupt_message error that identifies the batch.
-[[nodiscard]] Error corrupt_batch(const protocol::RecordBatchHeader& header, std::string_view reason);
+[[nodiscard]] Error corrupt_batch_error(const protocol::RecordBatchHeader& header, std::string_view reason);
 
 }  // namespace moldau::storage

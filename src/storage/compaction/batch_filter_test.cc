@@ -16,7 +16,7 @@ constexpr int64_t now_ms = 1'000'000;
 constexpr int64_t retention_ms = 5'000;
 
 // A cleaning pass that is fed one batch at a time.
-struct Pass {
+struct CleaningPass {
   CleaningRules rules{.now_ms = now_ms, .delete_retention_ms = retention_ms, .upper_bound = Offset(1'000'000)};
   OffsetMap map{OffsetMapLimits(), 1000, KeyHasher(1, 2)};
   LastRecords last_records;
@@ -37,28 +37,28 @@ struct Pass {
   }
 };
 
-struct Row {
+struct ExpectedRecord {
   int64_t offset;
   int64_t timestamp_ms;
   std::string key;
   std::optional<std::string> value;
-  friend bool operator==(const Row&, const Row&) = default;
+  friend bool operator==(const ExpectedRecord&, const ExpectedRecord&) = default;
 };
 
-Bytes batch_of(BatchOptions options, const std::vector<Row>& rows) {
+Bytes batch_of(BatchOptions options, const std::vector<ExpectedRecord>& rows) {
   options.base_offset = Offset(rows.front().offset);
   BatchBuilder builder(options);
   const protocol::RecordHeader header{"h", as_bytes("v")};
-  for (const Row& row : rows)
+  for (const ExpectedRecord& row : rows)
     builder.append_at(Offset(row.offset), row.timestamp_ms, as_bytes(row.key),
                       row.value ? std::optional(as_bytes(*row.value)) : std::nullopt, {&header, 1});
   return builder.finish();
 }
 
 TEST(BatchFilter, rejects_a_record_above_max_decompressed_message_bytes) {
-  const std::vector<Row> rows = {{0, now_ms, "key", std::string(1000, 'v')}};
+  const std::vector<ExpectedRecord> rows = {{0, now_ms, "key", std::string(1000, 'v')}};
   for (const Codec codec : {Codec::none, Codec::zstd}) {
-    Pass pass;
+    CleaningPass pass;
     pass.rules.limits.max_record_bytes = 1000;
     FilteredBatches retained;
     const auto outcome = pass.filter.filter(batch_of({.codec = codec}, rows), retained);
@@ -67,9 +67,9 @@ TEST(BatchFilter, rejects_a_record_above_max_decompressed_message_bytes) {
   }
 }
 
-std::vector<Row> rows_of(const Bytes& batch) {
+std::vector<ExpectedRecord> rows_of(const Bytes& batch) {
   EXPECT_TRUE(protocol::is_batch_crc_valid(batch));
-  std::vector<Row> rows;
+  std::vector<ExpectedRecord> rows;
   protocol::RecordIterator records(batch);
   while (true) {
     const auto record = records.next();
@@ -82,7 +82,7 @@ std::vector<Row> rows_of(const Bytes& batch) {
 }
 
 TEST(BatchFilter, copies_a_fully_retained_batch_verbatim) {
-  Pass pass;
+  CleaningPass pass;
   pass.set_latest("a", 0);
   pass.set_latest("b", 1);
   const Bytes batch = batch_of({.codec = Codec::lz4}, {{0, 10, "a", "x"}, {1, 20, "b", "y"}});
@@ -92,7 +92,7 @@ TEST(BatchFilter, copies_a_fully_retained_batch_verbatim) {
 
 TEST(BatchFilter, preserves_offsets_timestamps_and_sequences_for_every_codec) {
   for (const Codec codec : {Codec::none, Codec::gzip, Codec::snappy, Codec::lz4, Codec::zstd}) {
-    Pass pass;
+    CleaningPass pass;
     pass.set_latest("b", 101);
     pass.set_latest("a", 500);
     pass.set_latest("c", 501);
@@ -103,7 +103,7 @@ TEST(BatchFilter, preserves_offsets_timestamps_and_sequences_for_every_codec) {
                                   .base_sequence = 50},
                                  {{100, 10, "a", "x"}, {101, 25, "b", "y"}, {102, 30, "c", "z"}});
     const Bytes retained = pass(batch);
-    EXPECT_EQ(rows_of(retained), (std::vector<Row>{{101, 25, "b", "y"}}));
+    EXPECT_EQ(rows_of(retained), (std::vector<ExpectedRecord>{{101, 25, "b", "y"}}));
     const RecordBatchHeader header = protocol::read_batch_header(retained);
     EXPECT_EQ(header.base_offset, Offset(100));
     EXPECT_EQ(header.last_offset(), Offset(102));
@@ -117,25 +117,25 @@ TEST(BatchFilter, preserves_offsets_timestamps_and_sequences_for_every_codec) {
 }
 
 TEST(BatchFilter, preserves_log_append_time) {
-  Pass pass;
+  CleaningPass pass;
   pass.set_latest("a", 9);
   pass.set_latest("b", 9);
   const Bytes batch = batch_of({.timestamp_type = protocol::TimestampType::log_append_time, .log_append_time_ms = 77},
                                {{8, 10, "a", "x"}, {9, 20, "b", "y"}});
   const Bytes retained = pass(batch);
-  EXPECT_EQ(rows_of(retained), (std::vector<Row>{{9, 77, "b", "y"}}));
+  EXPECT_EQ(rows_of(retained), (std::vector<ExpectedRecord>{{9, 77, "b", "y"}}));
   EXPECT_EQ(protocol::read_batch_header(retained).timestamp_type(), protocol::TimestampType::log_append_time);
 }
 
 TEST(BatchFilter, retains_records_past_the_offset_map) {
-  Pass pass;
+  CleaningPass pass;
   pass.set_latest("a", 5);
   const Bytes batch = batch_of({}, {{6, 10, "a", "x"}, {7, 20, "a", "y"}});
   EXPECT_EQ(pass(batch), batch);
 }
 
 TEST(BatchFilter, drops_records_without_a_key) {
-  Pass pass;
+  CleaningPass pass;
   pass.set_latest("a", 9);
   BatchBuilder builder({});
   builder.append(1, std::nullopt, as_bytes("x"));
@@ -145,38 +145,38 @@ TEST(BatchFilter, drops_records_without_a_key) {
 
 // KIP-534: the delete horizon is stored in the batch header.
 TEST(BatchFilter, sets_the_delete_horizon_once_and_drops_expired_tombstones) {
-  Pass first;
+  CleaningPass first;
   first.set_latest("a", 0);
   first.set_latest("b", 1);
   const Bytes batch = batch_of({}, {{0, 10, "a", std::nullopt}, {1, 20, "b", "y"}});
-  const Bytes marked = first(batch);
-  EXPECT_EQ(protocol::read_batch_header(marked).delete_horizon_ms(), now_ms + retention_ms);
-  EXPECT_EQ(rows_of(marked), rows_of(batch));
+  const Bytes batch_with_horizon = first(batch);
+  EXPECT_EQ(protocol::read_batch_header(batch_with_horizon).delete_horizon_ms(), now_ms + retention_ms);
+  EXPECT_EQ(rows_of(batch_with_horizon), rows_of(batch));
 
-  Pass before_horizon;
+  CleaningPass before_horizon;
   before_horizon.rules.now_ms = now_ms + retention_ms - 1;
   before_horizon.set_latest("c", 2);
-  EXPECT_EQ(before_horizon(marked), marked);
+  EXPECT_EQ(before_horizon(batch_with_horizon), batch_with_horizon);
 
-  Pass after_horizon;
+  CleaningPass after_horizon;
   after_horizon.rules.now_ms = now_ms + retention_ms;
   after_horizon.set_latest("c", 2);
-  const Bytes remaining = after_horizon(marked);
-  EXPECT_EQ(rows_of(remaining), (std::vector<Row>{{1, 20, "b", "y"}}));
+  const Bytes remaining = after_horizon(batch_with_horizon);
+  EXPECT_EQ(rows_of(remaining), (std::vector<ExpectedRecord>{{1, 20, "b", "y"}}));
   EXPECT_EQ(protocol::read_batch_header(remaining).delete_horizon_ms(), now_ms + retention_ms);
 }
 
 TEST(BatchFilter, omits_an_overflowing_delete_horizon) {
-  Pass pass;
+  CleaningPass pass;
   pass.rules.delete_retention_ms = INT64_MAX;
   pass.set_latest("a", 0);
   const Bytes retained = pass(batch_of({}, {{0, 10, "a", std::nullopt}}));
   EXPECT_FALSE(protocol::read_batch_header(retained).delete_horizon_ms());
-  EXPECT_EQ(rows_of(retained), (std::vector<Row>{{0, 10, "a", std::nullopt}}));
+  EXPECT_EQ(rows_of(retained), (std::vector<ExpectedRecord>{{0, 10, "a", std::nullopt}}));
 }
 
 TEST(BatchFilter, retains_the_last_batch_of_a_producer_as_an_empty_batch) {
-  Pass pass;
+  CleaningPass pass;
   pass.set_latest("a", 900);
   pass.last_records[ProducerId(7)] = {Offset(3), ProducerEpoch(0)};
   const BatchOptions producer_options{
@@ -194,7 +194,7 @@ TEST(BatchFilter, retains_the_last_batch_of_a_producer_as_an_empty_batch) {
 }
 
 TEST(BatchFilter, retains_the_last_batch_of_a_round_as_an_empty_batch) {
-  Pass pass;
+  CleaningPass pass;
   pass.rules.upper_bound = Offset(4);
   pass.set_latest("a", 900);
   EXPECT_EQ(pass(batch_of({}, {{2, 10, "a", "x"}, {3, 30, "a", "y"}})).size(), protocol::record_batch_header_bytes);
@@ -202,7 +202,7 @@ TEST(BatchFilter, retains_the_last_batch_of_a_round_as_an_empty_batch) {
 }
 
 TEST(BatchFilter, rejects_malformed_batches) {
-  Pass pass;
+  CleaningPass pass;
   pass.set_latest("a", 9);
   FilteredBatches retained;
   Bytes truncated = batch_of({}, {{0, 10, "a", "x"}});
@@ -240,7 +240,7 @@ Bytes transactional(int64_t offset, int64_t producer, std::string_view key) {
 }
 
 TEST(BatchFilter, drops_the_data_of_aborted_transactions_and_keeps_the_marker_for_this_pass) {
-  Pass pass;
+  CleaningPass pass;
   const AbortedTransaction aborted{ProducerId(1), Offset(0), Offset(2), Offset(0)};
   pass.transactions.add_aborted(std::span(&aborted, 1));
   pass.set_latest("b", 1);
@@ -252,21 +252,21 @@ TEST(BatchFilter, drops_the_data_of_aborted_transactions_and_keeps_the_marker_fo
 }
 
 TEST(BatchFilter, drops_a_marker_without_data_after_its_delete_horizon) {
-  Pass pass;
+  CleaningPass pass;
   pass.set_latest("a", 900);
-  const Bytes marked = pass(marker(2, 1, false));
-  EXPECT_EQ(protocol::read_batch_header(marked).delete_horizon_ms(), now_ms + retention_ms);
-  EXPECT_EQ(pass(marked), marked);
-  Pass after_horizon;
+  const Bytes batch_with_horizon = pass(marker(2, 1, false));
+  EXPECT_EQ(protocol::read_batch_header(batch_with_horizon).delete_horizon_ms(), now_ms + retention_ms);
+  EXPECT_EQ(pass(batch_with_horizon), batch_with_horizon);
+  CleaningPass after_horizon;
   after_horizon.rules.now_ms = now_ms + retention_ms;
-  EXPECT_TRUE(after_horizon(marked).empty());
+  EXPECT_TRUE(after_horizon(batch_with_horizon).empty());
   EXPECT_TRUE(after_horizon.transactions.drain_retained_aborted().empty());
 }
 
 // A marker's delete horizon may have been set when its transaction appeared empty. The horizon must be ignored while
 // any of the transaction's data remains (KAFKA-13727).
 TEST(BatchFilter, never_drops_a_marker_before_the_data_of_its_transaction) {
-  Pass pass;
+  CleaningPass pass;
   pass.rules.now_ms = now_ms + 10 * retention_ms;
   const AbortedTransaction aborted{ProducerId(1), Offset(0), Offset(2), Offset(0)};
   pass.transactions.add_aborted(std::span(&aborted, 1));
@@ -279,7 +279,7 @@ TEST(BatchFilter, never_drops_a_marker_before_the_data_of_its_transaction) {
 }
 
 TEST(BatchFilter, retains_a_marker_that_preserves_the_producer_epoch) {
-  Pass pass;
+  CleaningPass pass;
   pass.rules.now_ms = now_ms + 10 * retention_ms;
   pass.last_records[ProducerId(1)] = {no_offset, ProducerEpoch(0)};
   const Bytes retained = pass(marker(2, 1, false, now_ms));
@@ -289,7 +289,7 @@ TEST(BatchFilter, retains_a_marker_that_preserves_the_producer_epoch) {
 }
 
 TEST(BatchFilter, keeps_the_transaction_index_entry_while_an_empty_batch_remains) {
-  Pass pass;
+  CleaningPass pass;
   pass.rules.now_ms = now_ms + 10 * retention_ms;
   pass.last_records[ProducerId(1)] = {Offset(0), ProducerEpoch(0)};
   const AbortedTransaction aborted{ProducerId(1), Offset(0), Offset(2), Offset(0)};

@@ -11,7 +11,7 @@ using runtime::task;
 namespace {
 
 // The inactive segments, starting with the segment that contains `from`.
-std::vector<SegmentPtr> closed_segments_from(const Log& log, Offset from) {
+std::vector<SegmentPtr> inactive_segments_from(const Log& log, Offset from) {
   return from < log.active_base_offset() ? log.segments_between(from, log.active_base_offset())
                                          : std::vector<SegmentPtr>();
 }
@@ -31,9 +31,9 @@ task<log_result<std::optional<Offset>>> first_segment_newer_than(std::vector<Seg
   co_return std::optional<Offset>{};
 }
 
-task<log_result<int64_t>> compaction_delay_of(std::vector<SegmentPtr> dirty, int64_t due_before_ms) {
+task<log_result<int64_t>> compaction_delay_of(std::vector<SegmentPtr> dirty_segments, int64_t due_before_ms) {
   int64_t earliest_ms = INT64_MAX;
-  for (const SegmentPtr& segment : dirty) {
+  for (const SegmentPtr& segment : dirty_segments) {
     MOLDAU_CO_TRY(const std::optional<int64_t> first_ms, co_await segment->first_batch_timestamp());
     if (first_ms && *first_ms > 0) earliest_ms = std::min(earliest_ms, *first_ms);
   }
@@ -49,29 +49,29 @@ task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset>
     first_dirty = log.log_start_offset();
     cleanable.is_checkpoint_invalid = true;
   }
-  cleanable.range.first_dirty = first_dirty;
+  cleanable.range.first_dirty_offset = first_dirty;
   const LogConfig config = log.config();
   // Never clean past the last stable offset: a record there may still be aborted or truncated, so it must not supersede
   // an older value.
-  const Offset stable =
+  const Offset stable_offset =
       MOLDAU_MUTANT("cleaner-passes-open-transactions") ? log.log_end_offset() : log.last_stable_offset();
-  Offset uncleanable = std::min(stable, log.active_base_offset());
+  Offset first_uncleanable_offset = std::min(stable_offset, log.active_base_offset());
   if (config.min_compaction_lag_ms > 0) {
     MOLDAU_CO_TRY(const std::optional<Offset> first_recent,
-                  co_await first_segment_newer_than(closed_segments_from(log, first_dirty),
+                  co_await first_segment_newer_than(inactive_segments_from(log, first_dirty),
                                                     now_ms - config.min_compaction_lag_ms));
-    if (first_recent) uncleanable = std::min(uncleanable, *first_recent);
+    if (first_recent) first_uncleanable_offset = std::min(first_uncleanable_offset, *first_recent);
   }
-  uncleanable = std::max(uncleanable, first_dirty);
-  MOLDAU_CO_TRY(cleanable.delay_ms,
-                co_await compaction_delay_of(closed_segments_from(log, first_dirty),
+  first_uncleanable_offset = std::max(first_uncleanable_offset, first_dirty);
+  MOLDAU_CO_TRY(cleanable.compaction_delay_ms,
+                co_await compaction_delay_of(inactive_segments_from(log, first_dirty),
                                              now_ms - std::max<int64_t>(config.max_compaction_lag_ms, 0)));
 
   // There are no suspension points below, so the sizes are consistent.
-  const std::vector<SegmentPtr> uncleanable_segments = closed_segments_from(log, uncleanable);
+  const std::vector<SegmentPtr> uncleanable_segments = inactive_segments_from(log, first_uncleanable_offset);
   const Offset end =
       uncleanable_segments.empty() ? log.active_base_offset() : uncleanable_segments.front()->base_offset();
-  cleanable.range.first_uncleanable = std::max(end, first_dirty);
+  cleanable.range.first_uncleanable_offset = std::max(end, first_dirty);
   cleanable.clean_bytes = size_of(log.segments_between(Offset(0), first_dirty));
   if (first_dirty < end) cleanable.cleanable_bytes = size_of(log.segments_between(first_dirty, end));
   co_return cleanable;

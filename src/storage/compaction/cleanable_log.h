@@ -16,15 +16,15 @@ struct CleanableLog {
   bool is_checkpoint_invalid = false;  // the checkpoint is out of range, so cleaning starts at the log start offset
   uint64_t clean_bytes = 0;            // size of the segments that begin below the dirty range
   uint64_t cleanable_bytes = 0;        // size of the segments in the dirty range
-  int64_t delay_ms = 0;                // time by which max.compaction.lag.ms is exceeded, or 0
+  int64_t compaction_delay_ms = 0;     // time by which max.compaction.lag.ms is exceeded, or 0
 
   [[nodiscard]] double dirty_ratio() const {
     const uint64_t total = clean_bytes + cleanable_bytes;
     return total == 0 ? 0.0 : static_cast<double>(cleanable_bytes) / static_cast<double>(total);
   }
   // Whether the log needs cleaning. Always false for an empty range.
-  [[nodiscard]] bool is_due(const LogConfig& config) const {
-    return cleanable_bytes > 0 && (delay_ms > 0 || dirty_ratio() > config.min_cleanable_dirty_ratio);
+  [[nodiscard]] bool needs_cleaning(const LogConfig& config) const {
+    return cleanable_bytes > 0 && (compaction_delay_ms > 0 || dirty_ratio() > config.min_cleanable_dirty_ratio);
   }
 };
 

@@ -43,11 +43,11 @@ class CleanedTransactions {
     bool has_data = false;  // whether this pass has seen a data batch of the transaction
   };
 
-  void begin_aborted_up_to(Offset offset);
+  void consume_aborted_up_to(Offset offset);
 
-  std::multimap<Offset, AbortedTransaction> upcoming_;  // by first offset
-  std::map<ProducerId, OngoingAbort> aborted_;
-  std::set<ProducerId> committed_;  // producers with data since their last marker
+  std::multimap<Offset, AbortedTransaction> upcoming_aborted_;  // by first offset
+  std::map<ProducerId, OngoingAbort> ongoing_aborted_;
+  std::set<ProducerId> ongoing_committed_;  // producers with data since their last marker
   std::vector<AbortedTransaction> retained_aborted_;
 };
 

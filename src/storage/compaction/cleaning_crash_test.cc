@@ -48,9 +48,9 @@ task<void> check(Log& log, const CleaningCrashScenario& scenario) {
 bool crash_after(uint64_t seed, int changes) {
   CleaningCrashScenario scenario(seed);
   scenario.start([&scenario](Log& log) { return write_and_clean(log, scenario); });
-  EXPECT_TRUE(scenario.world.run_until([&scenario] { return scenario.is_written; }, SimulatedLogWorld::limit_us));
+  EXPECT_TRUE(scenario.world.run_until([&scenario] { return scenario.is_written; }, SimulatedLogWorld::timeout_us));
   if (!run_until_changed(scenario.world, scenario.node, changes, scenario.is_finished)) return false;
-  scenario.cut_power();
+  scenario.simulate_power_loss();
   scenario.run([&scenario](Log& log) { return check(log, scenario); });
   return true;
 }

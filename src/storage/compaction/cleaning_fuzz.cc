@@ -8,15 +8,15 @@ namespace moldau::storage {
 namespace {
 
 void fix_checksums(Bytes& segment) {
-  size_t at = 0;
+  size_t position = 0;
   while (true) {
-    protocol::BatchCursor cursor(ByteView(segment).subspan(at));
+    protocol::BatchCursor cursor(ByteView(segment).subspan(position));
     const auto batch = cursor.next();
     if (!batch || !*batch) return;
     const size_t size = (*batch)->bytes.size();
     if ((*batch)->magic == 2)
-      store_be(segment.data() + at + 17, protocol::batch_crc(ByteView(segment).subspan(at, size)));
-    at += size;
+      store_be(segment.data() + position + 17, protocol::batch_crc(ByteView(segment).subspan(position, size)));
+    position += size;
   }
 }
 
@@ -60,14 +60,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   world.log->update_high_watermark(world.log->log_end_offset());
   CleaningOptions cleaning_options;
   cleaning_options.io_buffer_bytes = 4096;
-  if (data[0] & 4) cleaning_options.map = {OffsetMapLimits::slot_bytes * (1 + data[2] % 8U), 0.9};
+  if (data[0] & 4) cleaning_options.offset_map = {OffsetMapLimits::slot_bytes * (1 + data[2] % 8U), 0.9};
   std::optional<Offset> checkpoint;
   for (int round = 0; round < 3; ++round) {
-    const auto found = now(measure_cleanable(*world.log, checkpoint, world.environment.clock_ms));
-    if (!found) break;
-    const auto outcome = now(clean_log(*world.log, found->range, cleaning_options));
+    const auto cleanable = now(measure_cleanable(*world.log, checkpoint, world.environment.clock_ms));
+    if (!cleanable) break;
+    const auto outcome = now(clean_log(*world.log, cleanable->range, cleaning_options));
     if (!outcome || !outcome->is_finished) break;
-    checkpoint = outcome->next_dirty;
+    checkpoint = outcome->next_dirty_offset;
     world.environment.advance_ms(1'001);
   }
   (void)now(world.log->read(world.log->log_start_offset(), 1000, true, ReadIsolation::committed));

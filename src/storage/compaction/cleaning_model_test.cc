@@ -71,21 +71,21 @@ class CleaningScenario {
     // Occasionally clean from the log start offset, as if the checkpoint had been lost.
     const bool is_from_start = history_.pick(6) == 0;
     const Offset from = is_from_start ? world_.log->log_start_offset() : checkpoint_;
-    const auto found = now(measure_cleanable(*world_.log, from, world_.environment.clock_ms));
-    ASSERT_TRUE(found) << found.error().message;
-    ASSERT_FALSE(found->is_checkpoint_invalid);
+    const auto cleanable = now(measure_cleanable(*world_.log, from, world_.environment.clock_ms));
+    ASSERT_TRUE(cleanable) << cleanable.error().message;
+    ASSERT_FALSE(cleanable->is_checkpoint_invalid);
     CleaningOptions options;
     options.io_buffer_bytes = 4096;
     if (history_.pick(3) == 0)
-      options.map = {OffsetMapLimits::slot_bytes * static_cast<uint64_t>(2 + history_.pick(8)), 0.9};
+      options.offset_map = {OffsetMapLimits::slot_bytes * static_cast<uint64_t>(2 + history_.pick(8)), 0.9};
     int64_t blocks_left = history_.pick(8) == 0 ? history_.pick(6) : INT64_MAX;
     options.should_stop = [&blocks_left] { return blocks_left-- <= 0; };
-    const auto outcome = now(clean_log(*world_.log, found->range, options));
+    const auto outcome = now(clean_log(*world_.log, cleanable->range, options));
     ASSERT_TRUE(outcome) << outcome.error().message;
     if (outcome->is_finished) {
       ++rounds_;
-      checkpoint_ = std::max(checkpoint_, outcome->next_dirty);
-      ASSERT_LE(outcome->next_dirty, found->range.first_uncleanable);
+      checkpoint_ = std::max(checkpoint_, outcome->next_dirty_offset);
+      ASSERT_LE(outcome->next_dirty_offset, cleanable->range.first_uncleanable_offset);
     }
     check();
   }

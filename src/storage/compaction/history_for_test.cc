@@ -11,8 +11,8 @@ using runtime::task;
 namespace {
 
 constexpr int key_count = 12;
-constexpr int64_t first_idempotent = 100;
-constexpr int64_t first_transactional = 200;
+constexpr int64_t first_idempotent_producer_id = 100;
+constexpr int64_t first_transactional_producer_id = 200;
 
 // Filters aborted transactions out of fetched batches, as Kafka's consumer does.
 class AbortedBatchFilter {
@@ -46,9 +46,9 @@ ProducerId History::pick_writer() {
     case 0:
       return no_producer_id;
     case 1:
-      return ProducerId(first_idempotent + pick(3));
+      return ProducerId(first_idempotent_producer_id + pick(3));
     default:
-      return ProducerId(first_transactional + pick(3));
+      return ProducerId(first_transactional_producer_id + pick(3));
   }
 }
 
@@ -59,7 +59,7 @@ task<> History::append_random(Log& log, int64_t now_ms) {
     co_return;
   }
   WriterState& state = writers_[id];
-  state.is_transactional = id.value() >= first_transactional;
+  state.is_transactional = id.value() >= first_transactional_producer_id;
   if (state.is_in_transaction && pick(3) == 0) {
     co_await end_transaction(log, id, pick(2) == 0, now_ms);
     co_return;
@@ -88,7 +88,7 @@ task<> History::append(Log& log, ProducerId id, int64_t now_ms) {
     WrittenRecord record;
     record.key = fmt::format("key-{}", pick(key_count));
     if (pick(5) != 0)
-      record.value = fmt::format("value-{}-{}", ++values_, std::string(static_cast<size_t>(pick(30)), 'x'));
+      record.value = fmt::format("value-{}-{}", ++value_counter_, std::string(static_cast<size_t>(pick(30)), 'x'));
     record.timestamp_ms = now_ms - pick(100);
     if (state != nullptr && state->is_transactional) {
       record.transactional_producer = id;
@@ -151,9 +151,9 @@ History::State History::committed_state(Offset end) const {
 
 task<ConsumedRecords> History::consume(Log& log, ReadIsolation isolation) {
   ConsumedRecords records;
-  Offset at = log.log_start_offset();
+  Offset fetch_offset = log.log_start_offset();
   while (true) {
-    const auto read = co_await log.read(at, 700, true, isolation);
+    const auto read = co_await log.read(fetch_offset, 700, true, isolation);
     EXPECT_TRUE(read) << read.error().message;
     if (!read || read->size_bytes == 0) co_return records;
     Bytes bytes(read->size_bytes);
@@ -161,30 +161,30 @@ task<ConsumedRecords> History::consume(Log& log, ReadIsolation isolation) {
     EXPECT_TRUE(bytes_read && *bytes_read == bytes.size());
     AbortedBatchFilter aborted(read->aborted);
     protocol::BatchCursor cursor(bytes);
-    Offset next = at;
+    Offset next_offset = fetch_offset;
     while (true) {
       const auto batch = cursor.next();
       EXPECT_TRUE(batch) << batch.error().message;
       if (!batch || !*batch) break;
       EXPECT_TRUE(protocol::is_batch_crc_valid((*batch)->bytes));
       protocol::RecordIterator iterator((*batch)->bytes);
-      EXPECT_GE(iterator.header().last_offset(), next);
-      next = iterator.header().next_offset();
+      EXPECT_GE(iterator.header().last_offset(), next_offset);
+      next_offset = iterator.header().next_offset();
       // With ReadIsolation::log_end, `aborted` lists no transactions.
       if (aborted.should_skip(iterator.header(), (*batch)->bytes)) continue;
       while (true) {
         const auto record = iterator.next();
         EXPECT_TRUE(record) << record.error().message;
         if (!record || *record == nullptr) break;
-        if ((*record)->offset < at) continue;
+        if ((*record)->offset < fetch_offset) continue;
         records[(*record)->offset] = {
             std::string(as_text(*(*record)->key)),
             (*record)->value ? std::optional(std::string(as_text(*(*record)->value))) : std::nullopt};
       }
     }
-    EXPECT_GT(next, at);
-    if (next <= at) co_return records;
-    at = next;
+    EXPECT_GT(next_offset, fetch_offset);
+    if (next_offset <= fetch_offset) co_return records;
+    fetch_offset = next_offset;
   }
 }
 
@@ -215,14 +215,14 @@ task<> History::check_readers(Log& log) const {
 }
 
 task<> History::check_is_clean(Log& log, Offset clean_end) const {
-  std::map<std::string, Offset> newest;
+  std::map<std::string, Offset> latest_offsets;
   for (const auto& [offset, record] : written_)
-    if (offset < clean_end && record.status != WrittenRecord::Status::aborted) newest[record.key] = offset;
+    if (offset < clean_end && record.status != WrittenRecord::Status::aborted) latest_offsets[record.key] = offset;
   const auto consumed = co_await consume(log, ReadIsolation::log_end);
   for (const auto& [offset, record] : consumed) {
     if (offset >= clean_end) break;
     EXPECT_NE(written_.at(offset).status, WrittenRecord::Status::aborted) << "offset " << offset.value();
-    EXPECT_EQ(offset, newest.at(record.first)) << record.first;
+    EXPECT_EQ(offset, latest_offsets.at(record.first)) << record.first;
   }
 }
 
@@ -242,13 +242,13 @@ void History::check_producers(const Log& log) const {
 task<bool> History::clean_all(Log& log) const {
   CleaningOptions options;
   options.io_buffer_bytes = 4096;
-  const auto found = co_await measure_cleanable(log, std::nullopt, log.environment().wall_clock_ms());
-  EXPECT_TRUE(found) << found.error().message;
-  if (!found) co_return false;
-  const auto outcome = co_await clean_log(log, found->range, options);
+  const auto cleanable = co_await measure_cleanable(log, std::nullopt, log.environment().wall_clock_ms());
+  EXPECT_TRUE(cleanable) << cleanable.error().message;
+  if (!cleanable) co_return false;
+  const auto outcome = co_await clean_log(log, cleanable->range, options);
   EXPECT_TRUE(outcome) << outcome.error().message;
   if (!outcome || !outcome->is_finished) co_return false;
-  co_await check_is_clean(log, outcome->next_dirty);
+  co_await check_is_clean(log, outcome->next_dirty_offset);
   co_return true;
 }
 

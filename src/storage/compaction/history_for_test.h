@@ -39,12 +39,12 @@ using ConsumedRecords = std::map<Offset, std::pair<std::string, std::optional<st
 
 class History {
  public:
-  using Written = std::map<Offset, WrittenRecord>;
+  using WrittenRecords = std::map<Offset, WrittenRecord>;
   using State = std::map<std::string, std::string>;
 
   explicit History(uint64_t seed) : random_(seed) {}
 
-  [[nodiscard]] const Written& written() const { return written_; }
+  [[nodiscard]] const WrittenRecords& written() const { return written_; }
   int64_t pick(int64_t bound) { return std::uniform_int_distribution<int64_t>(0, bound - 1)(random_); }
 
   // Appends a random batch or ends a transaction. Reports failures through gtest.
@@ -73,9 +73,9 @@ class History {
   ProducerId pick_writer();
 
   std::mt19937_64 random_;
-  Written written_;
+  WrittenRecords written_;
   std::map<ProducerId, WriterState> writers_;
-  int64_t values_ = 0;
+  int64_t value_counter_ = 0;
 };
 
 // Options for a compacted log with small segments.

@@ -33,7 +33,7 @@ struct SipState {
   }
 };
 
-uint64_t little_endian(const std::byte* from, size_t count) {
+uint64_t load_little_endian(const std::byte* from, size_t count) {
   uint64_t word = 0;
   if (count > 0) std::memcpy(&word, from, count);  // an empty key may have a null pointer
   if constexpr (std::endian::native == std::endian::big) word = std::byteswap(word);
@@ -46,8 +46,8 @@ KeyHash KeyHasher::operator()(ByteView key) const {
   SipState state{key_0_ ^ 0x736f6d6570736575ULL, key_1_ ^ 0x646f72616e646f6dULL ^ 0xee, key_0_ ^ 0x6c7967656e657261ULL,
                  key_1_ ^ 0x7465646279746573ULL};
   const size_t full_word_bytes = key.size() / 8 * 8;
-  for (size_t at = 0; at < full_word_bytes; at += 8) state.absorb(little_endian(key.data() + at, 8));
-  state.absorb(little_endian(key.data() + full_word_bytes, key.size() - full_word_bytes) |
+  for (size_t at = 0; at < full_word_bytes; at += 8) state.absorb(load_little_endian(key.data() + at, 8));
+  state.absorb(load_little_endian(key.data() + full_word_bytes, key.size() - full_word_bytes) |
                (static_cast<uint64_t>(key.size()) << 56));
   state.v2 ^= 0xee;
   const uint64_t first = state.finish();

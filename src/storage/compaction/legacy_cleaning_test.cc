@@ -18,22 +18,23 @@ class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
   // compressed), and magic 2 at offset 11. An empty active segment follows.
   void open() {
     const protocol::Codec codec = GetParam();
-    add(legacy_bytes_, encode({.magic = 0, .offset = 0, .value = "a0", .key = "a"}));
-    add(legacy_bytes_, encode({.magic = 0, .offset = 1, .value = "b1", .key = "b"}));
+    append_bytes(legacy_bytes_, encode({.magic = 0, .offset = 0, .value = "a0", .key = "a"}));
+    append_bytes(legacy_bytes_, encode({.magic = 0, .offset = 1, .value = "b1", .key = "b"}));
     const LegacyMessage first[] = {{.offset = 2, .value = "a2", .key = "a"},
                                    {.offset = 3, .value = "c3", .key = "c"},
                                    {.offset = 4, .value = "d4", .key = "d"}};
-    add(legacy_bytes_, encode_compressed(codec, 0, first));
-    add(legacy_bytes_, encode({.magic = 1, .offset = 5, .timestamp_ms = 1000, .value = std::nullopt, .key = "b"}));
-    add(legacy_bytes_, encode({.magic = 1, .offset = 6, .timestamp_ms = 1005, .value = "nobody's"}));
+    append_bytes(legacy_bytes_, encode_compressed(codec, 0, first));
+    append_bytes(legacy_bytes_,
+                 encode({.magic = 1, .offset = 5, .timestamp_ms = 1000, .value = std::nullopt, .key = "b"}));
+    append_bytes(legacy_bytes_, encode({.magic = 1, .offset = 6, .timestamp_ms = 1005, .value = "nobody's"}));
     const LegacyMessage second[] = {{.offset = 7, .timestamp_ms = 1010, .value = "e7", .key = "e"},
                                     {.offset = 8, .timestamp_ms = 1040, .value = "a8", .key = "a"},
                                     {.offset = 9, .timestamp_ms = 1030, .value = "e9", .key = "e"},
                                     {.offset = 10, .timestamp_ms = 1015, .value = "f10", .key = "f"}};
-    add(legacy_bytes_, encode_compressed(codec, 1, second));
+    append_bytes(legacy_bytes_, encode_compressed(codec, 1, second));
     protocol::BatchBuilder builder({.base_offset = Offset(11), .leader_epoch = LeaderEpoch(3)});
     builder.append(1050, as_bytes("f"), as_bytes("f11"));
-    add(legacy_bytes_, builder.finish());
+    append_bytes(legacy_bytes_, builder.finish());
     put_file(world_, first_segment, legacy_bytes_);
     world_.environment.disk.files.at(world_.path(first_segment))->modified_ms = world_.environment.clock_ms;
     world_.config.is_compacted = true;
@@ -43,21 +44,21 @@ class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
     world_.log->update_high_watermark(Offset(12));
   }
   Offset clean(Offset from) {
-    const auto found = now(measure_cleanable(*world_.log, from, world_.environment.clock_ms));
-    MOLDAU_ASSERT(found.has_value());
-    const auto outcome = now(clean_log(*world_.log, found->range, {}));
+    const auto cleanable = now(measure_cleanable(*world_.log, from, world_.environment.clock_ms));
+    MOLDAU_ASSERT(cleanable.has_value());
+    const auto outcome = now(clean_log(*world_.log, cleanable->range, {}));
     EXPECT_TRUE(outcome) << outcome.error().message;
     EXPECT_TRUE(outcome && outcome->is_finished);
-    return outcome ? outcome->next_dirty : no_offset;
+    return outcome ? outcome->next_dirty_offset : no_offset;
   }
   // Each batch as "magic last-offset time [horizon]: offset=value@time ...".
   std::vector<std::string> contents() {
-    std::vector<std::string> all;
+    std::vector<std::string> batches;
     const Bytes& bytes = world_.environment.disk.bytes_of(world_.path(first_segment));
     protocol::BatchCursor cursor(bytes);
     while (true) {
       const auto next = cursor.next();
-      if (!next || !*next) return all;
+      if (!next || !*next) return batches;
       EXPECT_TRUE(protocol::is_crc_valid_any_magic((*next)->bytes));
       const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*next)->bytes);
       std::string text = fmt::format("{} {} {}", header.magic, header.last_offset(), header.max_timestamp_ms);
@@ -69,7 +70,7 @@ class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
       for (auto record = records.next(); record && *record != nullptr; record = records.next())
         text += fmt::format(" {}={}@{}", (*record)->offset, (*record)->value ? as_text(*(*record)->value) : "none",
                             (*record)->timestamp_ms);
-      all.push_back(text);
+      batches.push_back(text);
     }
   }
 
@@ -135,8 +136,8 @@ TEST_P(LegacyCleaning, cleaned_log_recovers_after_a_crash) {
 
 // Apache Kafka's cleaner fails here, because it cannot create an empty batch from a legacy message.
 TEST_P(LegacyCleaning, last_batch_of_a_round_is_retained_as_an_empty_batch) {
-  add(legacy_bytes_, encode({.magic = 1, .offset = 0, .timestamp_ms = 1000, .value = "nobody's"}));
-  add(legacy_bytes_, encode({.magic = 1, .offset = 1, .timestamp_ms = 1001, .value = "nobody's"}));
+  append_bytes(legacy_bytes_, encode({.magic = 1, .offset = 0, .timestamp_ms = 1000, .value = "nobody's"}));
+  append_bytes(legacy_bytes_, encode({.magic = 1, .offset = 1, .timestamp_ms = 1001, .value = "nobody's"}));
   put_file(world_, first_segment, legacy_bytes_);
   world_.config.is_compacted = true;
   world_.open();

@@ -19,16 +19,16 @@ namespace {
 constexpr size_t max_chunk_output_bytes = 512 << 10;  // bounded because the output is written on the shard
 
 LastRecords last_records_of(const ProducerState& producers) {
-  LastRecords last;
+  LastRecords last_records;
   for (const auto& [id, entry] : producers.producers())
-    last.emplace(id, LastRecord{entry.last_data_offset(), entry.epoch});
-  return last;
+    last_records.emplace(id, LastRecord{entry.last_data_offset(), entry.epoch});
+  return last_records;
 }
 
 // The records that justify a deletion (a newer record for the key, or a transaction marker) must be durable before
 // cleaning starts. Otherwise the cleaner could delete a key's durable old value, and a power loss could then lose the
 // unflushed new value.
-task<log_result<>> commit_records(Log& log) {
+task<log_result<>> make_records_durable(Log& log) {
   if (MOLDAU_MUTANT("compaction-by-unsynced-records")) co_return log_result<>{};
   MOLDAU_CO_TRY(const Log::Commit commit, co_await log.begin_commit());
   runtime::FileSystem& files = log.environment().files();
@@ -47,8 +47,8 @@ task<log_result<>> commit_records(Log& log) {
 }
 
 log_result<> check_not_corrupt(Segment& segment) {
-  if (!segment.trust().has_corruption()) return {};
-  const CorruptRange& range = segment.trust().corrupt_ranges().front();
+  if (!segment.integrity().has_corruption()) return {};
+  const CorruptRange& range = segment.integrity().corrupt_ranges().front();
   return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("position {} of {} is corrupt: {}", range.begin,
                                                                       segment.path(FileKind::log), range.reason)));
 }
@@ -58,10 +58,10 @@ class CleaningRound {
   CleaningRound(Log& log, CleaningRange range, const CleaningOptions& options)
       : log_(log), range_(range), options_(options), map_(make_map(log, range, options)) {}
 
-  task<log_result<CleaningOutcome>> run() {
+  task<log_result<CleaningResult>> run() {
     MOLDAU_CO_TRY(const bool is_built, co_await build_map());
-    if (!is_built) co_return std::move(outcome_);
-    outcome_.map_utilization = map_.utilization();
+    if (!is_built) co_return std::move(result_);
+    result_.map_utilization = map_.utilization();
     const Offset end = map_.latest_offset() + 1;
     rules_ = make_rules();
     MOLDAU_CO_TRY(const int64_t legacy_horizon_ms, co_await find_legacy_horizon());
@@ -69,23 +69,24 @@ class CleaningRound {
     const std::vector<SegmentPtr> segments = log_.segments_between(Offset(0), end);
     MOLDAU_CO_TRY(const std::vector<size_t> groups, co_await group(segments));
     CleanedTransactions transactions;
-    auto at = segments.begin();
+    auto group_begin = segments.begin();
     for (const size_t count : groups) {
       MOLDAU_CO_TRY(const bool is_swapped,
-                    co_await clean_group({at, at + static_cast<ptrdiff_t>(count)}, transactions));
-      if (!is_swapped) co_return std::move(outcome_);
-      at += static_cast<ptrdiff_t>(count);
+                    co_await clean_group({group_begin, group_begin + static_cast<ptrdiff_t>(count)}, transactions));
+      if (!is_swapped) co_return std::move(result_);
+      group_begin += static_cast<ptrdiff_t>(count);
     }
-    outcome_.is_finished = true;
-    outcome_.next_dirty = end;
-    co_return std::move(outcome_);
+    result_.is_finished = true;
+    result_.next_dirty_offset = end;
+    co_return std::move(result_);
   }
 
  private:
   static OffsetMap make_map(Log& log, const CleaningRange& range, const CleaningOptions& options) {
-    const auto keys = static_cast<uint64_t>(std::max<int64_t>(range.first_uncleanable - range.first_dirty, 0));
+    const auto max_key_count =
+        static_cast<uint64_t>(std::max<int64_t>(range.first_uncleanable_offset - range.first_dirty_offset, 0));
     runtime::Environment& environment = log.environment();
-    return OffsetMap(options.map, keys, KeyHasher(environment.random(), environment.random()));
+    return OffsetMap(options.offset_map, max_key_count, KeyHasher(environment.random(), environment.random()));
   }
 
   [[nodiscard]] CleaningRules make_rules() const {
@@ -93,7 +94,7 @@ class CleaningRound {
     CleaningRules rules;
     rules.now_ms = log_.expiry_now_ms();
     rules.delete_retention_ms = config.delete_retention_ms;
-    rules.upper_bound = range_.first_uncleanable;
+    rules.upper_bound = range_.first_uncleanable_offset;
     rules.levels = {config.gzip_level, config.lz4_level, config.zstd_level};
     rules.limits = {config.max_decompressed_message_bytes, log_.environment().memory_plan().max_batch_bytes};
     return rules;
@@ -101,9 +102,9 @@ class CleaningRound {
 
   // Tombstones with magic 0 and 1 expire by the age of their segment relative to the last clean segment.
   task<log_result<int64_t>> find_legacy_horizon() {
-    const std::vector<SegmentPtr> clean = log_.segments_between(Offset(0), range_.first_dirty);
-    if (clean.empty() || clean.front()->base_offset() >= range_.first_dirty) co_return 0;
-    MOLDAU_CO_TRY(const int64_t modified_ms, co_await clean.back()->modified_ms());
+    const std::vector<SegmentPtr> clean_segments = log_.segments_between(Offset(0), range_.first_dirty_offset);
+    if (clean_segments.empty() || clean_segments.front()->base_offset() >= range_.first_dirty_offset) co_return 0;
+    MOLDAU_CO_TRY(const int64_t modified_ms, co_await clean_segments.back()->modified_ms());
     co_return modified_ms - rules_.delete_retention_ms;
   }
 
@@ -138,11 +139,13 @@ class CleaningRound {
   }
 
   task<log_result<bool>> build_map() {
-    const std::vector<SegmentPtr> dirty = log_.segments_between(range_.first_dirty, range_.first_uncleanable);
+    const std::vector<SegmentPtr> dirty_segments =
+        log_.segments_between(range_.first_dirty_offset, range_.first_uncleanable_offset);
     CleanedTransactions transactions;
-    MOLDAU_CO_TRY(const auto aborted, co_await log_.aborted_between(range_.first_dirty, range_.first_uncleanable));
+    MOLDAU_CO_TRY(const auto aborted, co_await log_.aborted_transactions_between(range_.first_dirty_offset,
+                                                                                 range_.first_uncleanable_offset));
     transactions.add_aborted(aborted);
-    OffsetMapBuilder builder(map_, transactions, range_.first_dirty, rules_.limits);
+    OffsetMapBuilder builder(map_, transactions, range_.first_dirty_offset, rules_.limits);
     bool is_full = false;
     const auto visit = [&](ByteView batch) -> log_result<bool> {
       MOLDAU_TRY(const bool has_capacity, builder.add_batch(batch));
@@ -150,15 +153,17 @@ class CleaningRound {
       return has_capacity;
     };
     const auto after_chunk = [&](uint64_t bytes) {
-      outcome_.map_bytes_read += bytes;
+      result_.map_bytes_read += bytes;
       return runtime::ready(log_result<bool>(!is_full));
     };
-    for (size_t i = 0; i < dirty.size() && !is_full; ++i) {
-      MOLDAU_CO_TRY(const uint32_t position, co_await dirty[i]->position_near(range_.first_dirty));
+    for (size_t i = 0; i < dirty_segments.size() && !is_full; ++i) {
+      MOLDAU_CO_TRY(const uint32_t position,
+                    co_await dirty_segments[i]->scan_start_position(range_.first_dirty_offset));
       MOLDAU_CO_TRY(const bool should_continue,
-                    co_await for_each_batch(dirty[i], position, visit, [] { return false; }, after_chunk));
+                    co_await for_each_batch(dirty_segments[i], position, visit, [] { return false; }, after_chunk));
       if (!should_continue) co_return false;
-      const Offset end = i + 1 < dirty.size() ? dirty[i + 1]->base_offset() : range_.first_uncleanable;
+      const Offset end =
+          i + 1 < dirty_segments.size() ? dirty_segments[i + 1]->base_offset() : range_.first_uncleanable_offset;
       if (!is_full || MOLDAU_MUTANT("full-offset-map-taken-for-whole")) map_.set_latest_offset(end - 1);
     }
     co_return true;
@@ -171,13 +176,14 @@ class CleaningRound {
       sizes.push_back({segment->base_offset(), segment->size_bytes(), indexes.offset_bytes, indexes.time_bytes});
     }
     const LogConfig& config = log_.config();
-    co_return group_segments(sizes, {config.segment_bytes, config.segment_index_bytes, range_.first_uncleanable});
+    co_return group_segments(sizes,
+                             {config.segment_bytes, config.segment_index_bytes, range_.first_uncleanable_offset});
   }
 
   // Cleans a group of segments into one segment and swaps it in. Returns false, leaving the group unchanged, if the
   // cleaning round must abort.
   task<log_result<bool>> clean_group(std::vector<SegmentPtr> group, CleanedTransactions& transactions) {
-    MOLDAU_CO_TRY(SegmentPtr output, co_await log_.make_cleaned_segment(group.front()->base_offset()));
+    MOLDAU_CO_TRY(SegmentPtr output, co_await log_.create_cleaned_segment(group.front()->base_offset()));
     auto is_written = co_await write_output(group, *output, transactions);
     // A reader or the scrubber may have found corruption in the meantime, which the cleaned segment would mask.
     for (const SegmentPtr& source : group)
@@ -187,7 +193,7 @@ class CleaningRound {
       co_await log_.discard_cleaned_segment(std::move(output));
       co_return is_written;
     }
-    co_return co_await log_.swap_in(std::move(output), std::move(group));
+    co_return co_await log_.replace_segments(std::move(output), std::move(group));
   }
 
   task<log_result<bool>> write_output(const std::vector<SegmentPtr>& group, Segment& output,
@@ -206,7 +212,7 @@ class CleaningRound {
       } else {
         MOLDAU_CO_TRY(end, co_await group[i]->read_next_offset());
       }
-      MOLDAU_CO_TRY(const auto aborted, co_await log_.aborted_between(group[i]->base_offset(), end));
+      MOLDAU_CO_TRY(const auto aborted, co_await log_.aborted_transactions_between(group[i]->base_offset(), end));
       transactions.add_aborted(aborted);
       MOLDAU_CO_TRY(const int64_t modified_ms, co_await group[i]->modified_ms());
       rules_.keeps_legacy_tombstones = modified_ms > legacy_horizon_ms_;
@@ -215,17 +221,17 @@ class CleaningRound {
       MOLDAU_CO_TRY(const bool should_continue, co_await for_each_batch(group[i], 0, visit, should_yield, after_chunk));
       if (!should_continue) co_return false;
     }
-    outcome_.counts += filter.counts();
+    result_.counts += filter.counts();
     co_return true;
   }
 
   task<log_result<bool>> write_retained(Segment& output, FilteredBatches& retained, CleanedTransactions& transactions) {
     if (!retained.headers.empty()) {
-      const Offset last = retained.headers.back().last_offset();
-      if (!output.can_hold(last))
+      const Offset last_offset = retained.headers.back().last_offset();
+      if (!output.can_index_offset(last_offset))
         co_return fail(Error(protocol::ErrorCode::corrupt_message,
                              fmt::format("index offset overflow: offset {} is too far from segment base offset {}",
-                                         last, output.base_offset())));
+                                         last_offset, output.base_offset())));
       const ByteView parts[] = {retained.bytes};
       MOLDAU_CO_CHECK(co_await output.append(parts, retained.headers, log_.config()));
       co_await throttle(retained.bytes.size());
@@ -242,7 +248,7 @@ class CleaningRound {
   OffsetMap map_;
   CleaningRules rules_;
   int64_t legacy_horizon_ms_ = 0;
-  CleaningOutcome outcome_;
+  CleaningResult result_;
 };
 
 }  // namespace
@@ -253,10 +259,10 @@ static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningOpt
   for (const SegmentPtr& segment : log.segments_between(Offset(0), end)) {
     if (MOLDAU_MUTANT("compaction-believes-headers")) continue;
     MOLDAU_CO_CHECK(co_await segment->log_file());
-    (void)segment->refresh_trust(log.environment().wall_clock_ms());
+    (void)segment->invalidate_stale_verification(log.environment().wall_clock_ms());
     // An empty segment file has no bytes to verify, but still needs a check, because it may be empty due to data loss.
-    const bool is_unverified = segment->size_bytes() == 0 && !segment->trust().is_fully_scanned();
-    if (is_unverified || segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
+    const bool is_unverified = segment->size_bytes() == 0 && !segment->integrity().is_fully_scanned();
+    if (is_unverified || segment->was_appended_to() || !segment->integrity().is_verified(0, segment->size_bytes()))
       MOLDAU_CO_CHECK(
           co_await log.verify_segment(segment, {.throttle = options.throttle, .should_stop = options.should_stop}));
     MOLDAU_CO_CHECK(check_not_corrupt(*segment));
@@ -264,13 +270,13 @@ static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningOpt
   co_return log_result<>{};
 }
 
-task<log_result<CleaningOutcome>> clean_log(Log& log, CleaningRange range, const CleaningOptions& options) {
-  MOLDAU_ASSERT(range.first_dirty <= range.first_uncleanable);
-  MOLDAU_ASSERT_MSG(options.map.max_keys() >= 1, "the offset map must have capacity for at least one key");
-  if (range.first_dirty == range.first_uncleanable)
-    co_return CleaningOutcome{.is_finished = true, .next_dirty = range.first_dirty};
-  MOLDAU_CO_CHECK(co_await commit_records(log));
-  MOLDAU_CO_CHECK(co_await verify_sources(log, range.first_uncleanable, options));
+task<log_result<CleaningResult>> clean_log(Log& log, CleaningRange range, const CleaningOptions& options) {
+  MOLDAU_ASSERT(range.first_dirty_offset <= range.first_uncleanable_offset);
+  MOLDAU_ASSERT_MSG(options.offset_map.max_keys() >= 1, "the offset map must have capacity for at least one key");
+  if (range.first_dirty_offset == range.first_uncleanable_offset)
+    co_return CleaningResult{.is_finished = true, .next_dirty_offset = range.first_dirty_offset};
+  MOLDAU_CO_CHECK(co_await make_records_durable(log));
+  MOLDAU_CO_CHECK(co_await verify_sources(log, range.first_uncleanable_offset, options));
   CleaningRound round(log, range, options);
   co_return co_await round.run();
 }

@@ -17,7 +17,7 @@
 namespace moldau::storage {
 
 struct CleaningOptions {
-  OffsetMapLimits map;
+  OffsetMapLimits offset_map;
   uint32_t io_buffer_bytes = 256 * 1024;  // read block size
   uint64_t chunk_bytes = 4U << 20;        // bytes processed per off-shard job
   // Waits until `bytes` more bytes may be read or written. Empty means unthrottled.
@@ -27,20 +27,20 @@ struct CleaningOptions {
 };
 
 struct CleaningRange {
-  Offset first_dirty;
-  Offset first_uncleanable;  // a segment base offset
+  Offset first_dirty_offset;
+  Offset first_uncleanable_offset;  // a segment base offset
 };
 
-struct CleaningOutcome {
+struct CleaningResult {
   bool is_finished = false;  // false if aborted, or if the log changed concurrently
-  Offset next_dirty;         // first dirty offset of the next round
-  CleaningCounts counts;     // from the pass that rewrites the segments
+  Offset next_dirty_offset;  // first dirty offset of the next round
+  CleaningStats counts;      // from the pass that rewrites the segments
   uint64_t map_bytes_read = 0;
   double map_utilization = 0;
 };
 
-// Cleans [first_dirty, first_uncleanable), or as much as fits in the offset map. The log must stay open until this
-// completes.
-runtime::task<log_result<CleaningOutcome>> clean_log(Log& log, CleaningRange range, const CleaningOptions& options);
+// Cleans [first_dirty_offset, first_uncleanable_offset), or as much as fits in the offset map. The log must stay open
+// until this completes.
+runtime::task<log_result<CleaningResult>> clean_log(Log& log, CleaningRange range, const CleaningOptions& options);
 
 }  // namespace moldau::storage

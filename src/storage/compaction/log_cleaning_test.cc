@@ -32,8 +32,8 @@ struct CompactedWorld : LogWorld {
     EXPECT_TRUE(found) << found.error().message;
     return found.value_or(CleanableLog());
   }
-  log_result<CleaningOutcome> clean(std::optional<Offset> checkpoint = std::nullopt,
-                                    CleaningOptions cleaning_options = {}) {
+  log_result<CleaningResult> clean(std::optional<Offset> checkpoint = std::nullopt,
+                                   CleaningOptions cleaning_options = {}) {
     return now(clean_log(*log, measure(checkpoint).range, cleaning_options));
   }
   std::map<std::string, Bytes> contents() {
@@ -42,7 +42,7 @@ struct CompactedWorld : LogWorld {
     return all;
   }
   // The temporary compaction files in the partition directory.
-  std::vector<std::string> leftovers() {
+  std::vector<std::string> leftover_files() {
     std::vector<std::string> names;
     for (const auto& [path, node] : environment.disk.files)
       if (path.ends_with(".cleaned") || path.ends_with(".swap")) names.push_back(path);
@@ -61,7 +61,7 @@ TEST(LogCleaning, merges_small_segments_and_retains_the_latest_record_per_key) {
   const auto outcome = world.clean();
   ASSERT_TRUE(outcome) << outcome.error().message;
   EXPECT_TRUE(outcome->is_finished);
-  EXPECT_EQ(outcome->next_dirty, Offset(8));
+  EXPECT_EQ(outcome->next_dirty_offset, Offset(8));
   EXPECT_EQ(outcome->counts.records_read, 8U);
   EXPECT_EQ(outcome->counts.records_written, 2U);
   ASSERT_EQ(world.log->segment_count(), 2U);
@@ -69,12 +69,12 @@ TEST(LogCleaning, merges_small_segments_and_retains_the_latest_record_per_key) {
   const auto read = now(world.log->read(Offset(0), 1000, true, ReadIsolation::log_end));
   ASSERT_TRUE(read);
   EXPECT_EQ(read->first_batch_offset, Offset(6));
-  EXPECT_TRUE(world.leftovers().empty());
+  EXPECT_TRUE(world.leftover_files().empty());
 }
 
 // An old and a new record for one key in separate segments, plus a record in the active segment.
-struct OldAndNewWorld : CompactedWorld {
-  OldAndNewWorld() {
+struct SupersededRecordWorld : CompactedWorld {
+  SupersededRecordWorld() {
     open();
     put("a", "old");
     roll();
@@ -86,10 +86,10 @@ struct OldAndNewWorld : CompactedWorld {
 
 // Otherwise a power loss could lose a key's newer record after its older record was deleted.
 TEST(LogCleaning, makes_records_durable_before_cleaning) {
-  OldAndNewWorld world;
+  SupersededRecordWorld world;
   ASSERT_LT(world.log->durable_end_offset(), Offset(3));
   const CleanableLog found = world.measure();
-  ASSERT_EQ(found.range.first_uncleanable, Offset(2));
+  ASSERT_EQ(found.range.first_uncleanable_offset, Offset(2));
   CleaningOptions cleaning_options;
   Offset durable = no_offset;
   cleaning_options.should_stop = [&] {
@@ -103,7 +103,7 @@ TEST(LogCleaning, makes_records_durable_before_cleaning) {
 // After a failed flush the kernel marks the dirty pages clean, so the cleaner's concurrent fsync succeeds without
 // making the records durable.
 TEST(LogCleaning, concurrent_flush_failure_aborts_the_round_without_changes) {
-  OldAndNewWorld world;
+  SupersededRecordWorld world;
   const CleaningRange range = world.measure().range;
   const Offset durable = world.log->durable_end_offset();
   ASSERT_LT(durable, Offset(3));
@@ -131,15 +131,15 @@ TEST(LogCleaning, readers_of_a_replaced_segment_can_continue) {
     const auto before = now(world.log->read(Offset(0), 100'000, true, ReadIsolation::log_end));
     ASSERT_TRUE(before);
     const Bytes bytes = bytes_of(*before);
-    const SegmentPtr held = world.log->segments_between(Offset(0), Offset(1)).front();
+    const SegmentPtr old_segment = world.log->segments_between(Offset(0), Offset(1)).front();
     ASSERT_TRUE(world.clean());
     ASSERT_TRUE(now(world.log->remove_deleted_files(INT64_MAX)));
     EXPECT_EQ(bytes_of(*before), bytes);
-    const auto found = now(held->find(Offset(7)));
+    const auto found = now(old_segment->find(Offset(7)));
     ASSERT_TRUE(found) << found.error().message;
     ASSERT_TRUE(*found);
     EXPECT_EQ((*found)->base_offset, Offset(7));
-    const auto file = now(held->log_file());
+    const auto file = now(old_segment->log_file());
     ASSERT_TRUE(file);
     Bytes reread(bytes.size());
     ASSERT_EQ(now((*file)->read_at(0, reread)), reread.size());
@@ -177,7 +177,7 @@ TEST(LogCleaning, full_disk_only_aborts_the_round) {
   EXPECT_EQ(outcome.error().io_error_number, ENOSPC);
   EXPECT_FALSE(world.log->is_offline());
   EXPECT_EQ(world.log->segments().front().size_bytes, original_bytes);
-  EXPECT_TRUE(world.leftovers().empty());
+  EXPECT_TRUE(world.leftover_files().empty());
   world.environment.disk.free_space_bytes = INT64_MAX;
   EXPECT_TRUE(world.clean());
 }
@@ -205,12 +205,12 @@ TEST(LogCleaning, output_is_discarded_if_retention_deleted_a_source_segment) {
   world.put("a", "2");
   world.roll();
   const std::vector<SegmentPtr> group = world.log->segments_between(Offset(0), Offset(2));
-  auto output = now(world.log->make_cleaned_segment(Offset(0)));
+  auto output = now(world.log->create_cleaned_segment(Offset(0)));
   ASSERT_TRUE(output);
   ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
   ASSERT_EQ(now(world.log->delete_old_segments()), 1);
-  EXPECT_EQ(now(world.log->swap_in(*output, group)), false);
-  EXPECT_TRUE(world.leftovers().empty());
+  EXPECT_EQ(now(world.log->replace_segments(*output, group)), false);
+  EXPECT_TRUE(world.leftover_files().empty());
   EXPECT_EQ(world.log->segments().front().base_offset, Offset(1));
 }
 
@@ -225,7 +225,7 @@ TEST(LogCleaning, stops_between_blocks_on_request) {
   const auto outcome = world.clean(std::nullopt, cleaning_options);
   ASSERT_TRUE(outcome);
   EXPECT_FALSE(outcome->is_finished);
-  EXPECT_TRUE(world.leftovers().empty());
+  EXPECT_TRUE(world.leftover_files().empty());
 }
 
 TEST(LogCleaning, resumes_where_the_offset_map_filled_up) {
@@ -234,14 +234,14 @@ TEST(LogCleaning, resumes_where_the_offset_map_filled_up) {
   for (const char* key : {"a", "b", "c", "d", "a", "b"}) world.put(key, "v");
   world.roll();
   CleaningOptions cleaning_options;
-  cleaning_options.map = {OffsetMapLimits::slot_bytes * 3, 1.0};
+  cleaning_options.offset_map = {OffsetMapLimits::slot_bytes * 3, 1.0};
   const auto first = world.clean(std::nullopt, cleaning_options);
   ASSERT_TRUE(first);
-  EXPECT_EQ(first->next_dirty, Offset(3));
+  EXPECT_EQ(first->next_dirty_offset, Offset(3));
   EXPECT_EQ(first->counts.records_written, 6U);
-  const auto second = world.clean(first->next_dirty, cleaning_options);
+  const auto second = world.clean(first->next_dirty_offset, cleaning_options);
   ASSERT_TRUE(second);
-  EXPECT_EQ(second->next_dirty, Offset(6));
+  EXPECT_EQ(second->next_dirty_offset, Offset(6));
   EXPECT_EQ(second->counts.records_written, 4U);
 }
 
@@ -268,15 +268,15 @@ TEST(CleanableLog, excludes_the_active_segment_and_unreplicated_records) {
   world.roll();
   world.put("a", "3");
   CleanableLog found = world.measure();
-  EXPECT_EQ(found.range.first_dirty, Offset(0));
-  EXPECT_EQ(found.range.first_uncleanable, Offset(2));
+  EXPECT_EQ(found.range.first_dirty_offset, Offset(0));
+  EXPECT_EQ(found.range.first_uncleanable_offset, Offset(2));
   EXPECT_DOUBLE_EQ(found.dirty_ratio(), 1.0);
-  EXPECT_TRUE(found.is_due(world.config));
+  EXPECT_TRUE(found.needs_cleaning(world.config));
   found = world.measure(Offset(1));
   EXPECT_DOUBLE_EQ(found.dirty_ratio(), 0.5);
-  EXPECT_FALSE(found.is_due(world.config));  // does not exceed min.cleanable.dirty.ratio
+  EXPECT_FALSE(found.needs_cleaning(world.config));  // does not exceed min.cleanable.dirty.ratio
   world.log->update_high_watermark(Offset(1));
-  EXPECT_EQ(world.measure().range.first_uncleanable, Offset(1));
+  EXPECT_EQ(world.measure().range.first_uncleanable_offset, Offset(1));
   EXPECT_EQ(world.measure(Offset(2)).cleanable_bytes, 0U);
 }
 
@@ -288,11 +288,11 @@ TEST(CleanableLog, excludes_segments_within_min_compaction_lag) {
   world.roll();
   world.put("a", "2", start_ms + 500);
   world.roll();
-  EXPECT_EQ(world.measure().range.first_uncleanable, Offset(0));
+  EXPECT_EQ(world.measure().range.first_uncleanable_offset, Offset(0));
   world.environment.advance_ms(1000);
-  EXPECT_EQ(world.measure().range.first_uncleanable, Offset(1));
+  EXPECT_EQ(world.measure().range.first_uncleanable_offset, Offset(1));
   world.environment.advance_ms(500);
-  EXPECT_EQ(world.measure().range.first_uncleanable, Offset(2));
+  EXPECT_EQ(world.measure().range.first_uncleanable_offset, Offset(2));
 }
 
 TEST(CleanableLog, max_compaction_lag_overrides_the_dirty_ratio) {
@@ -302,11 +302,11 @@ TEST(CleanableLog, max_compaction_lag_overrides_the_dirty_ratio) {
   world.open();
   world.put("a", "1", start_ms);
   world.roll();
-  EXPECT_FALSE(world.measure().is_due(world.config));
+  EXPECT_FALSE(world.measure().needs_cleaning(world.config));
   world.environment.advance_ms(1001);
-  EXPECT_EQ(world.measure().delay_ms, 1);
-  EXPECT_TRUE(world.measure().is_due(world.config));
-  EXPECT_FALSE(world.measure(Offset(1)).is_due(world.config));
+  EXPECT_EQ(world.measure().compaction_delay_ms, 1);
+  EXPECT_TRUE(world.measure().needs_cleaning(world.config));
+  EXPECT_FALSE(world.measure(Offset(1)).needs_cleaning(world.config));
 }
 
 TEST(CleanableLog, invalid_checkpoint_resets_to_the_log_start_offset) {
@@ -318,7 +318,7 @@ TEST(CleanableLog, invalid_checkpoint_resets_to_the_log_start_offset) {
   ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
   for (const Offset invalid : {Offset(0), Offset(3)}) {
     EXPECT_TRUE(world.measure(invalid).is_checkpoint_invalid);
-    EXPECT_EQ(world.measure(invalid).range.first_dirty, Offset(1));
+    EXPECT_EQ(world.measure(invalid).range.first_dirty_offset, Offset(1));
   }
   EXPECT_FALSE(world.measure(Offset(2)).is_checkpoint_invalid);
 }

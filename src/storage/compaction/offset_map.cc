@@ -20,7 +20,7 @@ uint64_t OffsetMapLimits::max_keys() const {
   return std::max(static_cast<uint64_t>(static_cast<double>(slots()) * factor), uint64_t{1});
 }
 
-void OffsetMap::Free::operator()(Slot* slots) const { std::free(slots); }
+void OffsetMap::FreeDeleter::operator()(Slot* slots) const { std::free(slots); }
 
 OffsetMap::OffsetMap(const OffsetMapLimits& limits, uint64_t expected_keys, KeyHasher hasher)
     : hasher_(hasher), key_limit_(limits.max_keys()), max_keys_(key_limit_) {
@@ -45,7 +45,7 @@ void OffsetMap::allocate(uint64_t slot_count) {
 }
 
 void OffsetMap::grow() {
-  const std::unique_ptr<Slot[], Free> old_slots = std::move(slots_);
+  const std::unique_ptr<Slot[], FreeDeleter> old_slots = std::move(slots_);
   const uint64_t old_count = slot_count_;
   allocate(std::min(slot_count_ * growth_factor, max_slot_count_));
   // Slots are in hash order, so both tables are traversed sequentially.
@@ -84,7 +84,7 @@ void OffsetMap::insert(Slot incoming) {
   const uint64_t low = incoming.low;
   bool is_placed = false;  // once true, `incoming` holds a displaced entry
   uint64_t distance = 0;
-  for (uint64_t index = home_slot(high);; index = next(index), ++distance) {
+  for (uint64_t index = home_slot(high);; index = next_index(index), ++distance) {
     Slot& slot = slots_[index];
     if (slot.next_offset == 0) {
       slot = incoming;
@@ -106,7 +106,7 @@ void OffsetMap::insert(Slot incoming) {
 
 std::optional<Offset> OffsetMap::find(const KeyHash& key) const {
   uint64_t index = home_slot(key.high);
-  for (uint64_t distance = 0; distance < slot_count_; ++distance, index = next(index)) {
+  for (uint64_t distance = 0; distance < slot_count_; ++distance, index = next_index(index)) {
     const Slot& slot = slots_[index];
     if (slot.next_offset == 0) return std::nullopt;
     if (slot.high == key.high && slot.low == key.low) return Offset(slot.next_offset - 1);

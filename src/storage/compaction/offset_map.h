@@ -58,7 +58,7 @@ class OffsetMap {
     int64_t next_offset;  // the record's offset plus one, so that 0 marks an empty slot
   };
   static_assert(sizeof(Slot) == OffsetMapLimits::slot_bytes);
-  struct Free {
+  struct FreeDeleter {
     void operator()(Slot* slots) const;
   };
 
@@ -69,7 +69,7 @@ class OffsetMap {
   void insert(Slot incoming);
   [[nodiscard]] uint64_t home_slot(uint64_t high) const;
   [[nodiscard]] uint64_t probe_distance(uint64_t index) const;
-  [[nodiscard]] uint64_t next(uint64_t index) const { return index + 1 == slot_count_ ? 0 : index + 1; }
+  [[nodiscard]] uint64_t next_index(uint64_t index) const { return index + 1 == slot_count_ ? 0 : index + 1; }
 
   KeyHasher hasher_;
   uint64_t key_limit_;       // from OffsetMapLimits
@@ -77,7 +77,7 @@ class OffsetMap {
   uint64_t max_slot_count_;  // growth limit
   uint64_t slot_count_ = 0;
   uint64_t capacity_ = 0;  // key capacity of the current table
-  std::unique_ptr<Slot[], Free> slots_;
+  std::unique_ptr<Slot[], FreeDeleter> slots_;
   uint64_t size_ = 0;
   Offset latest_offset_ = no_offset;
 };

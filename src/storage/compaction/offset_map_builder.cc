@@ -3,8 +3,8 @@
 namespace moldau::storage {
 
 log_result<> OffsetMapBuilder::hash_legacy_records(const protocol::RecordBatchHeader& header, ByteView batch) {
-  MOLDAU_TRY(const protocol::LegacyBatch read, legacy_records(header, batch, limits_.batch_memory_bytes));
-  for (const protocol::LegacyRecord& record : read.records)
+  MOLDAU_TRY(const protocol::LegacyBatch legacy_batch, legacy_records(header, batch, limits_.batch_memory_bytes));
+  for (const protocol::LegacyRecord& record : legacy_batch.records)
     if (record.key && record.offset >= first_dirty_) records_.push_back({map_.hash(*record.key), record.offset});
   return {};
 }
@@ -25,7 +25,7 @@ log_result<bool> OffsetMapBuilder::add_batch(ByteView batch) {
     for (int32_t i = 0; i < header.count; ++i) {
       MOLDAU_TRY(const RawRecord record, next_record(header, rest, limits_.max_record_bytes));
       const Offset offset(protocol::wrapping_sum(header.base_offset.value(), record.offset_delta));
-      if (offset < Offset(0)) return fail(corrupt_batch(header, "record with a negative offset"));
+      if (offset < Offset(0)) return fail(corrupt_batch_error(header, "record with a negative offset"));
       if (!record.key || offset < first_dirty_) continue;
       records_.push_back({map_.hash(*record.key), offset});
     }

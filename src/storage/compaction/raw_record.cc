@@ -15,11 +15,11 @@ namespace {
 BatchError malformed(std::string_view reason) { return {BatchError::Reason::malformed, std::string(reason)}; }
 
 // Encodes a zigzag varint, as used in records. Returns the number of bytes written.
-size_t encode_varlong(int64_t value, std::byte* to) {
+size_t encode_varlong(int64_t value, std::byte* output) {
   uint64_t raw = (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
   size_t size = 0;
-  for (; raw >= 0x80; raw >>= 7) to[size++] = static_cast<std::byte>(raw | 0x80);
-  to[size++] = static_cast<std::byte>(raw);
+  for (; raw >= 0x80; raw >>= 7) output[size++] = static_cast<std::byte>(raw | 0x80);
+  output[size++] = static_cast<std::byte>(raw);
   return size;
 }
 
@@ -30,27 +30,27 @@ result<RawRecord, BatchError> parse_raw_record(ByteView& rest) {
   const int32_t length = prefix.varint();
   if (prefix.failed() || length < 0 || static_cast<size_t>(length) > prefix.remaining())
     return fail(malformed("record length exceeds the batch size"));
-  Reader in(prefix.take(static_cast<size_t>(length)));
+  Reader reader(prefix.take(static_cast<size_t>(length)));
   RawRecord record;
-  in.int8();  // attributes: none are defined
-  record.timestamp_delta = in.varlong();
-  record.after_timestamp = in.peek_rest();
-  record.offset_delta = in.varint();
-  const int32_t key_length = in.varint();
-  if (key_length >= 0) record.key = in.take(static_cast<size_t>(key_length));
-  const int32_t value_length = in.varint();
+  reader.int8();  // attributes: none are defined
+  record.timestamp_delta = reader.varlong();
+  record.after_timestamp = reader.peek_rest();
+  record.offset_delta = reader.varint();
+  const int32_t key_length = reader.varint();
+  if (key_length >= 0) record.key = reader.take(static_cast<size_t>(key_length));
+  const int32_t value_length = reader.varint();
   if (value_length >= 0) {
     record.has_value = true;
-    in.take(static_cast<size_t>(value_length));
+    reader.take(static_cast<size_t>(value_length));
   }
-  if (in.failed()) return fail(malformed("record fields exceed the record length"));
+  if (reader.failed()) return fail(malformed("record fields exceed the record length"));
   record.encoded = rest.first(prefix.position());
   rest = rest.subspan(prefix.position());
   return record;
 }
 
-void append_raw_record(Bytes& to, const RawRecord& record, int64_t timestamp_delta) {
-  const auto append = [&to](ByteView bytes) { to.insert(to.end(), bytes.begin(), bytes.end()); };
+void append_raw_record(Bytes& output, const RawRecord& record, int64_t timestamp_delta) {
+  const auto append = [&output](ByteView bytes) { output.insert(output.end(), bytes.begin(), bytes.end()); };
   if (timestamp_delta == record.timestamp_delta) return append(record.encoded);
   constexpr size_t max_varlong_bytes = 10;
   std::byte delta[max_varlong_bytes];

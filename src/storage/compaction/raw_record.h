@@ -27,6 +27,6 @@ struct RawRecord {
 // Parses and consumes the first record of `rest`.
 [[nodiscard]] result<RawRecord, protocol::BatchError> parse_raw_record(ByteView& rest);
 // Appends the record with a new timestamp delta.
-void append_raw_record(Bytes& to, const RawRecord& record, int64_t timestamp_delta);
+void append_raw_record(Bytes& output, const RawRecord& record, int64_t timestamp_delta);
 
 }  // namespace moldau::storage

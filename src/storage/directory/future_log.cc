@@ -12,8 +12,8 @@ using runtime::task;
 
 namespace {
 
-constexpr uint32_t copy_bytes = 1 << 20;
-constexpr uint64_t last_copy_max_bytes = 4 << 20;  // limit on the bytes copied while appends are blocked
+constexpr uint32_t copy_chunk_bytes = 1 << 20;
+constexpr uint64_t max_final_copy_bytes = 4 << 20;  // limit on the bytes copied while appends are blocked
 
 // The start offset for a full copy: the base offset of the first batch, which may be below the log start offset.
 task<log_result<Offset>> first_offset_of(Log& current) {
@@ -59,27 +59,28 @@ bool contains_all_of(const Log& log, const Log& other) {
 LogChoice choose_log(const Log& first, const Log& second, bool prefer_second) {
   const bool first_contains_all = contains_all_of(first, second);
   const bool second_contains_all = contains_all_of(second, first);
-  const bool is_decided = first_contains_all || second_contains_all;
+  const bool either_contains_all = first_contains_all || second_contains_all;
   LogChoice choice;
-  choice.use_second = is_decided ? second_contains_all && (!first_contains_all || prefer_second)
-                                 : second.latest_epoch() > first.latest_epoch();
+  choice.use_second = either_contains_all ? second_contains_all && (!first_contains_all || prefer_second)
+                                          : second.latest_epoch() > first.latest_epoch();
   // All records may have been deleted before the move. If a crash undid that deletion, the old log has its records
   // again while the future log is empty.
   const Log& discarded = choice.use_second ? first : second;
-  choice.loses_records = !is_decided && discarded.log_start_offset() < discarded.log_end_offset();
+  choice.loses_records = !either_contains_all && discarded.log_start_offset() < discarded.log_end_offset();
   return choice;
 }
 
 task<log_result<>> align_future(Log& current, Log& future) {
   while (!contains_all_of(current, future)) {
     const auto epoch = future.latest_epoch();
-    const auto common = epoch ? current.end_offset_for_epoch(*epoch) : std::nullopt;
-    if (!common || common->end_offset <= future.log_start_offset())
+    const auto common_epoch_end = epoch ? current.end_offset_for_epoch(*epoch) : std::nullopt;
+    if (!common_epoch_end || common_epoch_end->end_offset <= future.log_start_offset())
       co_return co_await reset_future_log(current, future);
-    const auto future_epoch_end = future.end_offset_for_epoch(common->epoch);
-    const Offset to =
-        future_epoch_end ? std::min(future_epoch_end->end_offset, common->end_offset) : common->end_offset;
-    MOLDAU_CO_TRY(const bool is_truncated, co_await future.truncate_to(to));
+    const auto future_epoch_end = future.end_offset_for_epoch(common_epoch_end->epoch);
+    const Offset truncation_offset = future_epoch_end
+                                         ? std::min(future_epoch_end->end_offset, common_epoch_end->end_offset)
+                                         : common_epoch_end->end_offset;
+    MOLDAU_CO_TRY(const bool is_truncated, co_await future.truncate_to(truncation_offset));
     if (!is_truncated) co_return co_await reset_future_log(current, future);
   }
   // Nothing has been copied yet, or the current log has since deleted all copied records.
@@ -91,9 +92,9 @@ task<log_result<>> align_future(Log& current, Log& future) {
 task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t max_bytes, Bytes& buffer) {
   if (future.log_end_offset() < current.log_start_offset()) MOLDAU_CO_CHECK(co_await reset_future_log(current, future));
   // The future log may start below the log start offset, with the batch that contains that offset.
-  const Offset from = std::max(future.log_end_offset(), current.log_start_offset());
+  const Offset fetch_offset = std::max(future.log_end_offset(), current.log_start_offset());
   const uint32_t limit = std::min(max_bytes, future.config().segment_bytes);
-  MOLDAU_CO_TRY(const ReadInfo read, co_await current.read(from, limit, true, ReadIsolation::log_end));
+  MOLDAU_CO_TRY(const ReadInfo read, co_await current.read(fetch_offset, limit, true, ReadIsolation::log_end));
   if (!read.file || read.size_bytes == 0) {
     MOLDAU_CO_CHECK(co_await sync_offsets(current, future));
     co_return uint64_t{0};
@@ -114,9 +115,9 @@ task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t ma
     future.update_config(config);
   }
   MOLDAU_CO_TRY(const AppendInfo info, co_await future.append_as_follower(buffer, LeaderEpoch(INT32_MAX)));
-  if (future.log_end_offset() <= from || future.log_end_offset() != info.last_offset + 1)
-    co_return fail(Error(ErrorCode::corrupt_message,
-                         fmt::format("{} has no complete batch at or after offset {}", current.directory(), from)));
+  if (future.log_end_offset() <= fetch_offset || future.log_end_offset() != info.last_offset + 1)
+    co_return fail(Error(ErrorCode::corrupt_message, fmt::format("{} has no complete batch at or after offset {}",
+                                                                 current.directory(), fetch_offset)));
   MOLDAU_CO_CHECK(co_await sync_offsets(current, future));
   co_return uint64_t{info.size_bytes};
 }
@@ -124,13 +125,13 @@ task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t ma
 task<log_result<bool>> promote_future(Log& current, Log& future, const std::function<void()>& swap) {
   // Flush most of the data before blocking appends.
   MOLDAU_CO_CHECK(co_await future.flush());
-  const auto held = co_await current.block_writes();
+  const auto lock = co_await current.block_writes();
   if (current.is_closed()) co_return false;
   Bytes buffer;
   uint64_t copied_bytes = 0;
   while (future.log_end_offset() < current.log_end_offset() && !MOLDAU_MUTANT("future-replica-promoted-early")) {
-    if (copied_bytes > last_copy_max_bytes) co_return false;
-    MOLDAU_CO_TRY(const uint64_t bytes, co_await copy_to_future(current, future, copy_bytes, buffer));
+    if (copied_bytes > max_final_copy_bytes) co_return false;
+    MOLDAU_CO_TRY(const uint64_t bytes, co_await copy_to_future(current, future, copy_chunk_bytes, buffer));
     copied_bytes += bytes;
     // The current log was truncated mid-batch, so there is a gap between its last record and its log end offset.
     if (bytes == 0) MOLDAU_CO_CHECK(co_await future.advance_end_offset(current.log_end_offset()));
@@ -150,22 +151,22 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::func
 // --- Log member functions for directory moves ---
 
 task<log_result<>> Log::copy_producer_state(const Log& current) {
-  const Locked held(*this, co_await mutex_.lock());
-  auto outcome = co_await state_.producers.copy_from(held, current.producers(), end_.offset);
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
+  auto outcome = co_await state_.producers.copy_from(lock, current.producers(), log_end_.offset);
   state_.corruption = current.corruption();
   state_.corruption_reason = current.corruption_reason();
-  caught_up_ = current.caught_up_;
+  last_caught_up_ = current.last_caught_up_;
   set_persist_end_offset(current.persist_end_offset_);
-  update_first_unstable();
+  update_first_unstable_offset();
   if (!outcome) co_return fail(handle_error(std::move(outcome.error())));
   co_return log_result<>{};
 }
 
 task<log_result<>> Log::advance_end_offset(Offset offset) {
-  const Locked held(*this, co_await mutex_.lock());
-  if (offset <= end_.offset) co_return log_result<>{};
-  if (auto rolled = co_await roll(held, offset); !rolled) co_return fail(handle_error(std::move(rolled.error())));
-  set_end(offset);
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
+  if (offset <= log_end_.offset) co_return log_result<>{};
+  if (auto rolled = co_await roll(lock, offset); !rolled) co_return fail(handle_error(std::move(rolled.error())));
+  set_log_end(offset);
   co_return log_result<>{};
 }
 

@@ -40,8 +40,8 @@ struct Directories {
 
   Environment& environment;
   OpenFiles open_files;
-  DirectoryHealthPtr a = std::make_shared<DirectoryHealth>("/a");
-  DirectoryHealthPtr b = std::make_shared<DirectoryHealth>("/b");
+  DirectoryHealthPtr source_health = std::make_shared<DirectoryHealth>("/a");
+  DirectoryHealthPtr target_health = std::make_shared<DirectoryHealth>("/b");
   std::shared_ptr<Log> current;
   std::shared_ptr<Log> future;
   int acknowledged = 0;  // number of records from producer 7, all flushed
@@ -62,10 +62,10 @@ struct Directories {
     return log_options;
   }
   task<void> open() {
-    for (const auto& health : {a, b})
+    for (const auto& health : {source_health, target_health})
       EXPECT_TRUE(co_await runtime::make_directories(environment.files(), health->path()));
-    current = std::move(*co_await Log::open(options(a, "t-0")));
-    LogOptions log_options = options(b, future_name);
+    current = std::move(*co_await Log::open(options(source_health, "t-0")));
+    LogOptions log_options = options(target_health, future_name);
     log_options.config = future_log_config(log_options.config);
     future = std::move(*co_await Log::open(std::move(log_options)));
   }
@@ -81,7 +81,8 @@ struct Directories {
     }
   }
   task<void> append_until_moved(int max_records) {
-    for (int more = 3; acknowledged < max_records && more > 0; more -= static_cast<int>(is_moved)) {
+    for (int appends_left_after_move = 3; acknowledged < max_records && appends_left_after_move > 0;
+         appends_left_after_move -= static_cast<int>(is_moved)) {
       co_await append(7, acknowledged);
       ++acknowledged;
     }
@@ -104,14 +105,14 @@ struct Directories {
         if (!copied) co_return;
         if (*copied == 0) break;
       }
-      const std::shared_ptr<Log> before = current;
-      const auto promoted = co_await promote_future(*before, *future, [this] { current = future; });
+      const std::shared_ptr<Log> old_log = current;
+      const auto promoted = co_await promote_future(*old_log, *future, [this] { current = future; });
       EXPECT_TRUE(promoted) << promoted.error().message;
       if (!promoted) co_return;
       if (!*promoted) continue;
-      EXPECT_TRUE(co_await before->rename_directory(deleted_name));
-      EXPECT_TRUE(co_await before->sync_parent_directory());
-      co_await before->abandon();
+      EXPECT_TRUE(co_await old_log->rename_directory(deleted_name));
+      EXPECT_TRUE(co_await old_log->sync_parent_directory());
+      co_await old_log->abandon();
       is_moved = true;
     }
   }
@@ -274,10 +275,10 @@ TEST(FutureLog, corrupt_batches_are_not_copied) {
 TEST(FutureLog, copy_does_not_use_reserved_disk_space) {
   run_move_scenario([](Node&, Directories& dirs) -> task<void> {
     for (int i = 0; i < 3; ++i) co_await dirs.append(7, i);
-    dirs.b->set_free_space(10);
+    dirs.target_health->set_free_space(10);
     Bytes buffer;
     EXPECT_FALSE(co_await copy_to_future(*dirs.current, *dirs.future, 1000, buffer));
-    dirs.b->set_free_space(10'000);
+    dirs.target_health->set_free_space(10'000);
     EXPECT_TRUE(co_await copy_to_future(*dirs.current, *dirs.future, 1000, buffer));
     EXPECT_EQ(dirs.future->log_end_offset(), Offset(3));
   });
@@ -286,25 +287,28 @@ TEST(FutureLog, copy_does_not_use_reserved_disk_space) {
 // Mimics startup: opens the logs that have the partition's name and chooses the log that contains the other.
 task<void> expect_acknowledged_records(Environment& environment, int acknowledged, std::string context) {
   Directories dirs(environment);
-  std::vector<std::shared_ptr<Log>> live;
-  for (const auto& health : {dirs.a, dirs.b}) {
+  std::vector<std::shared_ptr<Log>> candidate_logs;
+  for (const auto& health : {dirs.source_health, dirs.target_health}) {
     runtime::FileSystem& files = environment.files();
     if (!co_await files.status(health->path() + "/t-0")) continue;
     auto opened = co_await Log::open(dirs.options(health, "t-0"));
     EXPECT_TRUE(opened) << context;
-    if (opened) live.push_back(std::move(*opened));
+    if (opened) candidate_logs.push_back(std::move(*opened));
   }
-  EXPECT_FALSE(live.empty()) << context << " no directory holds the partition";
-  if (!live.empty()) {
-    Log& chosen = live.size() == 2 && contains_all_of(*live[1], *live[0]) ? *live[1] : *live[0];
-    if (live.size() == 2)
-      EXPECT_TRUE(contains_all_of(chosen, *live[0]) && contains_all_of(chosen, *live[1])) << context;
+  EXPECT_FALSE(candidate_logs.empty()) << context << " no directory holds the partition";
+  if (!candidate_logs.empty()) {
+    Log& chosen = candidate_logs.size() == 2 && contains_all_of(*candidate_logs[1], *candidate_logs[0])
+                      ? *candidate_logs[1]
+                      : *candidate_logs[0];
+    if (candidate_logs.size() == 2)
+      EXPECT_TRUE(contains_all_of(chosen, *candidate_logs[0]) && contains_all_of(chosen, *candidate_logs[1]))
+          << context;
     const auto values = co_await read_all(chosen);
     EXPECT_GE(values.size(), static_cast<size_t>(acknowledged))
         << context << " acknowledged records are lost in " << chosen.directory();
     for (size_t i = 0; i < values.size(); ++i) EXPECT_EQ(values[i], "value " + std::to_string(i)) << context;
   }
-  for (const auto& log : live) co_await log->abandon();
+  for (const auto& log : candidate_logs) co_await log->abandon();
 }
 
 TEST(FutureLog, complete_log_survives_a_crash_at_any_step) {
@@ -313,12 +317,12 @@ TEST(FutureLog, complete_log_survives_a_crash_at_any_step) {
     for (uint64_t steps = 0;; ++steps) {
       World world(seed);
       Node& node = world.add_node("node");
-      Directories* survivor = nullptr;  // in the process's coroutine frame, which outlives the crash
+      Directories* process_dirs = nullptr;  // in the process's coroutine frame, which outlives the crash
       bool is_open = false;
       bool done = false;
       world.boot(node, [&](Environment& environment) -> task<void> {
         Directories dirs(environment);
-        survivor = &dirs;
+        process_dirs = &dirs;
         co_await dirs.open();
         is_open = true;
         runtime::Scope tasks;
@@ -331,7 +335,7 @@ TEST(FutureLog, complete_log_survives_a_crash_at_any_step) {
       ASSERT_TRUE(world.run_until([&] { return is_open; }, 60 * second_us));
       for (uint64_t i = 0; i < steps && !done; ++i) world.step();
       const std::string context = fmt::format("seed {}, {} steps:", seed, steps);
-      const int acknowledged = survivor->acknowledged;
+      const int acknowledged = process_dirs->acknowledged;
       const bool was_done = done;
       if (crashes++ % 3 == 0)
         world.kill(node);

@@ -36,7 +36,7 @@ using CommitMemberPtr = std::shared_ptr<CommitMember>;
 struct GroupCommitMetrics {
   Counter* rounds = nullptr;
   Counter* logs = nullptr;  // logs committed, summed over all rounds
-  LatencyHistogram* flush = nullptr;
+  LatencyHistogram* flush_latency = nullptr;
 };
 
 class GroupCommit {
@@ -58,15 +58,15 @@ class GroupCommit {
   runtime::task<> run_rounds();
   runtime::task<log_result<>> commit(const Members& members);
   runtime::task<log_result<>> sync(std::vector<runtime::FilePtr> files,
-                                   std::vector<std::shared_ptr<Log>> with_new_files);
+                                   std::vector<std::shared_ptr<Log>> logs_with_new_files);
   runtime::task<log_result<>> sync_file_system();
-  runtime::task<> sync_one(runtime::FilePtr file, log_result<>& outcome);
+  runtime::task<> sync_file(runtime::FilePtr file, log_result<>& outcome);
 
   runtime::FileSystem& files_;
   DirectoryHealthPtr health_;
   GroupCommitMetrics metrics_;
-  runtime::FilePtr anchor_;  // any file on the file system; kept open for syncfs
-  Members next_;
+  runtime::FilePtr syncfs_file_;  // any file on the file system; kept open for syncfs
+  Members queued_members_;
   bool running_ = false;
   runtime::Scope rounds_;
 };

@@ -24,7 +24,7 @@ struct CommitWorld : LogWorld {
                       health,
                       {.rounds = &metrics.counter("rounds", ""),
                        .logs = &metrics.counter("logs", ""),
-                       .flush = &metrics.histogram("flush", "")}};
+                       .flush_latency = &metrics.histogram("flush", "")}};
 
   explicit CommitWorld(int count) {
     environment.disk.files["/data/meta.properties"] = std::make_shared<MemoryFileSystem::Node>();
@@ -42,7 +42,7 @@ struct CommitWorld : LogWorld {
   void append(size_t index) {
     Bytes batch = batch_of(3);
     EXPECT_TRUE(now(logs[index]->append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)})));
-    environment.disk.syncs = 0;  // ignore the sync of the leader epoch checkpoint
+    environment.disk.sync_count = 0;  // ignore the sync of the leader epoch checkpoint
   }
   void append_to_all() {
     for (size_t i = 0; i < logs.size(); ++i) append(i);
@@ -61,8 +61,8 @@ TEST(GroupCommit, few_logs_are_synced_individually) {
   world.commit_all();
   for (const auto& log : world.logs) EXPECT_EQ(log->durable_end_offset(), Offset(3));
   for (const auto& member : world.members) EXPECT_EQ(member->outcomes, std::vector<bool>{true});
-  EXPECT_EQ(world.environment.disk.syncs, 3u);
-  EXPECT_EQ(world.environment.disk.file_system_syncs, 0u);
+  EXPECT_EQ(world.environment.disk.sync_count, 3u);
+  EXPECT_EQ(world.environment.disk.file_system_sync_count, 0u);
   EXPECT_EQ(world.metrics.counter("rounds", "").value(), 1u);
 }
 
@@ -71,8 +71,8 @@ TEST(GroupCommit, many_logs_share_one_flush) {
   world.append_to_all();
   world.commit_all();
   for (const auto& log : world.logs) EXPECT_EQ(log->durable_end_offset(), Offset(3));
-  EXPECT_EQ(world.environment.disk.syncs, 0u);
-  EXPECT_EQ(world.environment.disk.file_system_syncs, 1u);
+  EXPECT_EQ(world.environment.disk.sync_count, 0u);
+  EXPECT_EQ(world.environment.disk.file_system_sync_count, 1u);
   EXPECT_EQ(world.metrics.counter("logs", "").value(), 20u);
 }
 

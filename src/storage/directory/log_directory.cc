@@ -67,14 +67,14 @@ task<log_result<>> LogDirectory::load() {
                   path(), entry.name);
       continue;
     }
-    if (partition->topic != metadata_topic) found_.push_back({entry.name, std::move(*partition)});
+    if (partition->topic != metadata_topic) discovered_partitions_.push_back({entry.name, std::move(*partition)});
   }
-  MOLDAU_CO_TRY(recovery_points_, co_await read(recovery_point_file));
-  MOLDAU_CO_TRY(log_starts_, co_await read(log_start_file));
-  MOLDAU_CO_TRY(high_watermarks_, co_await read(high_watermark_file));
-  MOLDAU_CO_TRY(cleaner_offsets_, co_await read(cleaner_file));
+  MOLDAU_CO_TRY(recovery_points_, co_await read_checkpoint(recovery_point_file));
+  MOLDAU_CO_TRY(log_starts_, co_await read_checkpoint(log_start_file));
+  MOLDAU_CO_TRY(high_watermarks_, co_await read_checkpoint(high_watermark_file));
+  MOLDAU_CO_TRY(cleaner_offsets_, co_await read_checkpoint(cleaner_file));
   MOLDAU_CO_TRY(last_run_, co_await read_run_file(environment_, path()));
-  MOLDAU_CO_CHECK(co_await read_marker());
+  MOLDAU_CO_CHECK(co_await read_clean_shutdown_marker());
   co_return co_await read_seal();
 }
 
@@ -121,7 +121,7 @@ task<log_result<>> LogDirectory::renew_seal(int64_t previous_epoch) {
 }
 
 task<log_result<>> LogDirectory::write_seal(const DirectorySeal& seal) {
-  return write(seal_file, to_bytes(encode_seal(seal)));
+  return replace_file(seal_file, to_bytes(encode_seal(seal)));
 }
 
 bool LogDirectory::crashed_without_reboot(int64_t previous_epoch) const {
@@ -146,7 +146,7 @@ task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t curre
   co_await prepare_run_file();
   MOLDAU_CO_CHECK(co_await renew_seal(previous_epoch));
   if (trust_manifests && seal_state_ == SealState::none) seal_state_ = SealState::corrupt;
-  if (has_marker_) {
+  if (has_clean_shutdown_marker_) {
     // The marker describes the previous shutdown. Remove it before writing to any log, or a crash would be mistaken for
     // a clean shutdown.
     if (MOLDAU_MUTANT("clean-shutdown-marker-kept")) co_return log_result<>{};
@@ -183,14 +183,14 @@ task<log_result<>> LogDirectory::mark_running() {
   co_return log_result<>{};
 }
 
-task<log_result<>> LogDirectory::read_marker() {
+task<log_result<>> LogDirectory::read_clean_shutdown_marker() {
   const std::string marker = fmt::format("{}/{}", path(), clean_shutdown_file);
   const auto text = co_await runtime::read_file(environment_.files(), marker, 4096);
   if (!text) {
     if (text.error().error_number == ENOENT) co_return log_result<>{};
     co_return fail(Error(text.error()));
   }
-  has_marker_ = had_clean_shutdown_ = true;
+  has_clean_shutdown_marker_ = had_clean_shutdown_ = true;
   previous_broker_epoch_ = parse_broker_epoch(as_text(*text));
   co_return log_result<>{};
 }
@@ -202,7 +202,7 @@ std::unique_ptr<LogDirectory> LogDirectory::offline(runtime::Environment& enviro
   return directory;
 }
 
-task<log_result<LogDirectory::Offsets>> LogDirectory::read(std::string_view file) {
+task<log_result<LogDirectory::Offsets>> LogDirectory::read_checkpoint(std::string_view file) {
   Offsets offsets;
   const std::string name = fmt::format("{}/{}", path(), file);
   const auto text = co_await runtime::read_file(environment_.files(), name);
@@ -219,36 +219,36 @@ task<log_result<LogDirectory::Offsets>> LogDirectory::read(std::string_view file
   co_return offsets;
 }
 
-Offset LogDirectory::find(const Offsets& offsets, const std::string& topic, int32_t partition) {
-  const auto found = offsets.find({topic, partition});
-  return found == offsets.end() || found->second.value() < 0 ? Offset(0) : found->second;
+Offset LogDirectory::offset_or_zero(const Offsets& offsets, const std::string& topic, int32_t partition) {
+  const auto it = offsets.find({topic, partition});
+  return it == offsets.end() || it->second.value() < 0 ? Offset(0) : it->second;
 }
 
-void LogDirectory::fill(LogOptions& options) const {
+void LogDirectory::fill_log_options(LogOptions& options) const {
   options.environment = &environment_;
   options.health = health_;
   options.directory = path() + "/" + partition_directory_name(options.topic, options.partition);
   options.had_clean_shutdown = had_clean_shutdown_;
   options.crashed_without_reboot = crashed_without_reboot_;
   options.had_failed_flush = last_run_.had_failed_flush;
-  options.recovery_point = find(recovery_points_, options.topic, options.partition);
-  options.log_start_offset = find(log_starts_, options.topic, options.partition);
-  options.high_watermark = find(high_watermarks_, options.topic, options.partition);
+  options.recovery_point = offset_or_zero(recovery_points_, options.topic, options.partition);
+  options.log_start_offset = offset_or_zero(log_starts_, options.topic, options.partition);
+  options.high_watermark = offset_or_zero(high_watermarks_, options.topic, options.partition);
   if (seal_state_ == SealState::corrupt) options.seal.emplace();
   const SealEntry* entry = seal_.find(options.topic, options.partition);
   // The seal entry of a log that has never been opened successfully has a zero topic id.
-  const bool is_sealed = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
-  if (is_sealed && !MOLDAU_MUTANT("void-seal-forgets-damage")) options.seal = entry->log;
+  const bool has_seal_entry = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
+  if (has_seal_entry && !MOLDAU_MUTANT("void-seal-forgets-damage")) options.seal = entry->log;
   if (seal_state_ != SealState::current) return;
   // Prefer the seal's offsets, because the checkpoints have no checksums and are never newer than the seal. A log
   // without a seal entry was created after the seal was written.
-  options.seal = is_sealed ? entry->log : LogSeal{.active = {.base_offset = no_offset}};
+  options.seal = has_seal_entry ? entry->log : LogSeal{.active_segment = {.base_offset = no_offset}};
   options.recovery_point = options.seal->recovery_point;
   options.log_start_offset = options.seal->log_start;
   options.high_watermark = options.seal->high_watermark;
 }
 
-std::vector<PartitionOffset> LogDirectory::list(const Offsets& offsets) {
+std::vector<PartitionOffset> LogDirectory::to_entries(const Offsets& offsets) {
   std::vector<PartitionOffset> entries;
   entries.reserve(offsets.size());
   for (const auto& [name, offset] : offsets) entries.push_back({name.first, name.second, offset});
@@ -256,26 +256,27 @@ std::vector<PartitionOffset> LogDirectory::list(const Offsets& offsets) {
 }
 
 std::optional<Offset> LogDirectory::cleaner_offset(const std::string& topic, int32_t partition) const {
-  const auto found = cleaner_offsets_.find({topic, partition});
-  if (found == cleaner_offsets_.end()) return std::nullopt;
-  if (seal_state_ != SealState::current) return found->second;
+  const auto it = cleaner_offsets_.find({topic, partition});
+  if (it == cleaner_offsets_.end()) return std::nullopt;
+  if (seal_state_ != SealState::current) return it->second;
   // Cap the cleaner checkpoint, which has no checksum, at the offset in the seal. If the checkpoint were too high,
   // dirty records would be treated as clean, and old values could outlive their tombstones.
   const SealEntry* entry = seal_.find(topic, partition);
-  return entry == nullptr ? std::nullopt : std::optional(std::min(found->second, entry->cleaner_offset));
+  return entry == nullptr ? std::nullopt : std::optional(std::min(it->second, entry->cleaner_offset));
 }
 
-LogDirectory::CheckpointedOffsets LogDirectory::checkpointed(const std::string& topic, int32_t partition) const {
+LogDirectory::CheckpointedOffsets LogDirectory::checkpointed_offsets(const std::string& topic,
+                                                                     int32_t partition) const {
   const auto entry = [&](const Offsets& offsets) {
-    const auto found = offsets.find({topic, partition});
-    return found == offsets.end() ? std::nullopt : std::optional(found->second);
+    const auto it = offsets.find({topic, partition});
+    return it == offsets.end() ? std::nullopt : std::optional(it->second);
   };
   return {.recovery_point = entry(recovery_points_),
           .log_start = entry(log_starts_),
           .high_watermark = entry(high_watermarks_)};
 }
 
-task<log_result<>> LogDirectory::write(std::string_view file, Bytes contents) {
+task<log_result<>> LogDirectory::replace_file(std::string_view file, Bytes contents) {
   if (is_offline()) co_return fail(health_->offline_error());
   auto written = co_await runtime::write_file_atomically(environment_.files(), fmt::format("{}/{}", path(), file),
                                                          std::move(contents));
@@ -302,16 +303,16 @@ task<void> LogDirectory::update_free_space() {
 }
 
 task<log_result<>> LogDirectory::write_recovery_points(std::vector<PartitionOffset> offsets) {
-  return write(recovery_point_file, encode_partition_offsets(offsets));
+  return replace_file(recovery_point_file, encode_partition_offsets(offsets));
 }
 task<log_result<>> LogDirectory::write_log_starts(std::vector<PartitionOffset> offsets) {
-  return write(log_start_file, encode_partition_offsets(offsets));
+  return replace_file(log_start_file, encode_partition_offsets(offsets));
 }
 task<log_result<>> LogDirectory::write_high_watermarks(std::vector<PartitionOffset> offsets) {
-  return write(high_watermark_file, encode_partition_offsets(offsets));
+  return replace_file(high_watermark_file, encode_partition_offsets(offsets));
 }
 task<log_result<>> LogDirectory::write_cleaner_offsets(std::vector<PartitionOffset> offsets) {
-  return write(cleaner_file, encode_partition_offsets(offsets));
+  return replace_file(cleaner_file, encode_partition_offsets(offsets));
 }
 
 task<log_result<>> LogDirectory::sync_all() {
@@ -334,8 +335,8 @@ task<log_result<>> LogDirectory::mark_clean_shutdown(int64_t broker_epoch) {
   // Remove the run file first: after a clean shutdown, another program may write to this directory, which would make
   // the run file stale.
   MOLDAU_CO_CHECK(co_await remove_run_file(environment_.files(), path()));
-  co_return co_await write(clean_shutdown_file,
-                           to_bytes(fmt::format("{{\"version\":0,\"brokerEpoch\":{}}}", broker_epoch)));
+  co_return co_await replace_file(clean_shutdown_file,
+                                  to_bytes(fmt::format("{{\"version\":0,\"brokerEpoch\":{}}}", broker_epoch)));
 }
 
 task<log_result<>> LogDirectory::renew_clean_shutdown(int64_t broker_epoch) {

@@ -20,7 +20,7 @@
 
 namespace moldau::storage {
 
-struct FoundPartition {
+struct DiscoveredPartition {
   std::string name;  // directory name
   PartitionDirectory partition;
 };
@@ -67,12 +67,12 @@ class LogDirectory {
   runtime::task<log_result<>> mark_running();
 
   // The partition directories found at startup, except __cluster_metadata, sorted by name.
-  [[nodiscard]] const std::vector<FoundPartition>& found() const { return found_; }
+  [[nodiscard]] const std::vector<DiscoveredPartition>& discovered_partitions() const { return discovered_partitions_; }
   [[nodiscard]] bool is_empty() const { return was_empty_; }
 
   // Sets the options that depend on this log directory: the partition's path, the directory health, how the last run
   // ended, and the partition's checkpointed offsets. `options` must already identify the partition.
-  void fill(LogOptions& options) const;
+  void fill_log_options(LogOptions& options) const;
   // The partition's cleaner checkpoint, where compaction resumes; null if there is no entry.
   [[nodiscard]] std::optional<Offset> cleaner_offset(const std::string& topic, int32_t partition) const;
 
@@ -82,13 +82,13 @@ class LogDirectory {
     std::optional<Offset> log_start;
     std::optional<Offset> high_watermark;
   };
-  [[nodiscard]] CheckpointedOffsets checkpointed(const std::string& topic, int32_t partition) const;
+  [[nodiscard]] CheckpointedOffsets checkpointed_offsets(const std::string& topic, int32_t partition) const;
 
   // The checkpoints as read at startup, sorted by topic and partition.
-  [[nodiscard]] std::vector<PartitionOffset> recovery_points() const { return list(recovery_points_); }
-  [[nodiscard]] std::vector<PartitionOffset> log_starts() const { return list(log_starts_); }
-  [[nodiscard]] std::vector<PartitionOffset> high_watermarks() const { return list(high_watermarks_); }
-  [[nodiscard]] std::vector<PartitionOffset> cleaner_offsets() const { return list(cleaner_offsets_); }
+  [[nodiscard]] std::vector<PartitionOffset> recovery_points() const { return to_entries(recovery_points_); }
+  [[nodiscard]] std::vector<PartitionOffset> log_starts() const { return to_entries(log_starts_); }
+  [[nodiscard]] std::vector<PartitionOffset> high_watermarks() const { return to_entries(high_watermarks_); }
+  [[nodiscard]] std::vector<PartitionOffset> cleaner_offsets() const { return to_entries(cleaner_offsets_); }
 
   // The seal as read at startup. After begin_run(), a stale seal retains only the entries with unrepaired corruption.
   [[nodiscard]] const DirectorySeal& seal() const { return seal_; }
@@ -121,19 +121,19 @@ class LogDirectory {
 
   LogDirectory(runtime::Environment& environment, std::string path);
   runtime::task<log_result<>> load();
-  runtime::task<log_result<>> read_marker();
+  runtime::task<log_result<>> read_clean_shutdown_marker();
   runtime::task<log_result<>> read_seal();
   runtime::task<log_result<>> renew_seal(int64_t previous_epoch);
   runtime::task<log_result<>> sync_all();
-  runtime::task<log_result<Offsets>> read(std::string_view file);
-  runtime::task<log_result<>> write(std::string_view file, Bytes contents);
-  [[nodiscard]] static std::vector<PartitionOffset> list(const Offsets& offsets);
-  [[nodiscard]] static Offset find(const Offsets& offsets, const std::string& topic, int32_t partition);
+  runtime::task<log_result<Offsets>> read_checkpoint(std::string_view file);
+  runtime::task<log_result<>> replace_file(std::string_view file, Bytes contents);
+  [[nodiscard]] static std::vector<PartitionOffset> to_entries(const Offsets& offsets);
+  [[nodiscard]] static Offset offset_or_zero(const Offsets& offsets, const std::string& topic, int32_t partition);
 
   runtime::Environment& environment_;
   DirectoryHealthPtr health_;
   std::unique_ptr<runtime::FileLock> lock_;
-  std::vector<FoundPartition> found_;
+  std::vector<DiscoveredPartition> discovered_partitions_;
   bool was_empty_ = false;
   bool had_clean_shutdown_ = false;
   LastRun last_run_;
@@ -143,7 +143,7 @@ class LogDirectory {
   enum class SealState : uint8_t { none, corrupt, current };
   SealState seal_state_ = SealState::none;
   DirectorySeal seal_;
-  bool has_marker_ = false;
+  bool has_clean_shutdown_marker_ = false;
   Offsets recovery_points_;
   Offsets log_starts_;
   Offsets high_watermarks_;

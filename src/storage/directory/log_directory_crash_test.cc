@@ -26,10 +26,10 @@ TEST(LogDirectoryCrash, begin_run_makes_renames_of_a_crashed_process_durable) {
     world.run_until_idle([](Environment& environment) -> task<void> {
       auto directory = std::move(*co_await LogDirectory::open(environment, "/data"));
       EXPECT_FALSE(directory->had_clean_shutdown());
-      EXPECT_EQ(directory->found().size(), 1U);
+      EXPECT_EQ(directory->discovered_partitions().size(), 1U);
       EXPECT_TRUE(co_await directory->begin_run(1, 2));
     });
-    world.cut_power();
+    world.simulate_power_loss();
     runtime::FileStatus status;
     EXPECT_EQ(world.node.disk.status(final_path, status), 0) << "seed " << seed;
     EXPECT_EQ(world.node.disk.status(future_path, status), ENOENT) << "seed " << seed;
@@ -43,7 +43,7 @@ TEST(LogDirectoryCrash, new_directory_and_checkpoints_survive_a_power_loss) {
       auto directory = std::move(*co_await LogDirectory::open(environment, "/srv/moldau/data"));
       EXPECT_TRUE(co_await directory->write_recovery_points({{"t", 0, Offset(7)}}));
     });
-    world.cut_power();
+    world.simulate_power_loss();
     runtime::FileStatus status;
     EXPECT_EQ(world.node.disk.status("/srv/moldau/data/recovery-point-offset-checkpoint", status), 0)
         << "seed " << seed;

@@ -46,11 +46,11 @@ TEST(LogDirectory, persists_checkpoints_and_the_clean_shutdown_marker) {
   EXPECT_TRUE(environment.disk.files.contains("/data/.kafka_cleanshutdown")) << "a failed startup must keep the marker";
   ASSERT_TRUE(now((*directory)->begin_run(1, 2)));
   EXPECT_FALSE(environment.disk.files.contains("/data/.kafka_cleanshutdown"));
-  ASSERT_EQ((*directory)->found().size(), 1U);
+  ASSERT_EQ((*directory)->discovered_partitions().size(), 1U);
   LogOptions options;
   options.topic = "t";
   options.partition = 1;
-  (*directory)->fill(options);
+  (*directory)->fill_log_options(options);
   EXPECT_EQ(options.directory, "/data/t-1");
   EXPECT_EQ(options.recovery_point, Offset(5));
   EXPECT_EQ(options.high_watermark, Offset(7));

@@ -6,7 +6,7 @@ namespace moldau::storage {
 
 namespace {
 
-protocol::ValidationSettings settings_of(const LogConfig& config) {
+protocol::ValidationSettings validation_settings_of(const LogConfig& config) {
   protocol::ValidationSettings settings;
   settings.max_message_bytes = config.max_message_bytes;
   settings.max_decompressed_message_bytes = config.max_decompressed_message_bytes;
@@ -15,20 +15,20 @@ protocol::ValidationSettings settings_of(const LogConfig& config) {
   settings.timestamp_after_max_ms = config.timestamp_after_max_ms;
   settings.is_compacted = config.is_compacted;
   settings.codec = config.codec;
-  if (config.codec) settings.codec_level = config.level_of(*config.codec);
+  if (config.codec) settings.codec_level = config.compression_level(*config.codec);
   return settings;
 }
 
 }  // namespace
 
 LeaderValidator::LeaderValidator(MutableByteView batch, const LeaderAppend& append, const LogConfig& config,
-                                 Offset first_offset, int64_t clock_ms, size_t batch_memory_bytes)
+                                 Offset first_offset, int64_t now_ms, size_t batch_memory_bytes)
     : batch_(batch),
       origin_(append.origin),
-      settings_(settings_of(config)),
+      settings_(validation_settings_of(config)),
       first_offset_(first_offset),
       epoch_(append.leader_epoch),
-      clock_ms_(clock_ms),
+      now_ms_(now_ms),
       records_check_(append.records_check) {
   settings_.batch_memory_bytes = batch_memory_bytes;
 }
@@ -39,16 +39,16 @@ bool LeaderValidator::uses_codec() const {
 }
 
 std::optional<LeaderValidator::ValidationResult> LeaderValidator::validate_if_small() const {
-  auto validation = protocol::validate_small_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_);
-  if (validation && records_check_ != nullptr) validation = with_records_check(std::move(*validation));
+  auto validation = protocol::validate_small_batch(batch_, origin_, settings_, first_offset_, epoch_, now_ms_);
+  if (validation && records_check_ != nullptr) validation = apply_records_check(std::move(*validation));
   return validation;
 }
 
 LeaderValidator::ValidationResult LeaderValidator::validate() const {
-  return with_records_check(protocol::validate_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_));
+  return apply_records_check(protocol::validate_batch(batch_, origin_, settings_, first_offset_, epoch_, now_ms_));
 }
 
-LeaderValidator::ValidationResult LeaderValidator::with_records_check(ValidationResult validation) const {
+LeaderValidator::ValidationResult LeaderValidator::apply_records_check(ValidationResult validation) const {
   if (validation && records_check_ != nullptr)
     MOLDAU_CHECK((*records_check_)(validation->rewritten ? ByteView(*validation->rewritten) : ByteView(batch_)));
   return validation;

@@ -17,7 +17,7 @@ class LeaderValidator {
 
   // Successful validation modifies `batch` in place.
   LeaderValidator(MutableByteView batch, const LeaderAppend& append, const LogConfig& config, Offset first_offset,
-                  int64_t clock_ms, size_t batch_memory_bytes);
+                  int64_t now_ms, size_t batch_memory_bytes);
 
   // Whether validation has to decompress or compress the batch.
   [[nodiscard]] bool uses_codec() const;
@@ -31,14 +31,14 @@ class LeaderValidator {
   void prepare_append(protocol::ValidatedBatch validated, PreparedAppend& prepared) const;
 
  private:
-  [[nodiscard]] ValidationResult with_records_check(ValidationResult validation) const;
+  [[nodiscard]] ValidationResult apply_records_check(ValidationResult validation) const;
 
   MutableByteView batch_;
   AppendOrigin origin_;
   protocol::ValidationSettings settings_;
   Offset first_offset_;
   LeaderEpoch epoch_;
-  int64_t clock_ms_;
+  int64_t now_ms_;
   const protocol::RecordsCheck* records_check_;
 };
 

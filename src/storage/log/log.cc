@@ -17,13 +17,13 @@ Log::Log(LogOptions options) : state_(std::move(options)) {}
 
 Log::~Log() = default;
 
-Log::Locked::~Locked() {
-  log_.check_offsets();
+Log::CheckedLockGuard::~CheckedLockGuard() {
+  log_.assert_offset_invariants();
   if (log_.observer_) log_.observer_();
 }
 
 // Readers take no lock, so these invariants must hold at every suspension point, not only when the mutex is free.
-void Log::check_offsets() const {
+void Log::assert_offset_invariants() const {
   MOLDAU_ASSERT(log_start_offset() <= last_stable_offset());
   MOLDAU_ASSERT(last_stable_offset() <= high_watermark());
   MOLDAU_ASSERT(high_watermark() <= log_end_offset());
@@ -37,7 +37,7 @@ task<log_result<std::unique_ptr<Log>>> Log::open(LogOptions options, LoadReport*
   std::unique_ptr<Log> log(new Log(std::move(options)));
   LoadReport local_report;
   auto opened = co_await log->load(report != nullptr ? *report : local_report);
-  if (opened) opened = co_await log->check_skimmed_batches();
+  if (opened) opened = co_await log->verify_replayed_batches();
   if (!opened) {
     log->state_.options.health->handle_error(opened.error());
     co_await log->abandon();
@@ -47,15 +47,15 @@ task<log_result<std::unique_ptr<Log>>> Log::open(LogOptions options, LoadReport*
 }
 
 task<log_result<>> Log::load(LoadReport& report) {
-  const Held held = co_await mutex_.lock();
-  LogLoader loader(state_, report, held);
+  const LockGuard lock = co_await mutex_.lock();
+  LogLoader loader(state_, report, lock);
   MOLDAU_CO_TRY(const Offset end, co_await loader.load());
-  set_end(end);
+  set_log_end(end);
   // The records of a corrupt log may differ from those that were committed, so ignore the checkpointed high watermark.
   update_high_watermark(corruption().is_corrupt() ? Offset(0) : state_.options.high_watermark);
-  if (state_.options.seal && !corruption().is_corrupt()) caught_up_ = state_.options.seal->caught_up;
-  update_first_unstable();
-  check_offsets();
+  if (state_.options.seal && !corruption().is_corrupt()) last_caught_up_ = state_.options.seal->last_caught_up;
+  update_first_unstable_offset();
+  assert_offset_invariants();
   co_return log_result<>{};
 }
 
@@ -80,18 +80,19 @@ LogSeal Log::seal() const {
           .log_start = state_.log_start > state_.segments.begin()->first ? state_.log_start : Offset(0),
           .high_watermark = high_watermark_.offset,
           .committed_epoch = state_.epochs.epoch_of(high_watermark_.offset - 1).value_or(no_leader_epoch),
-          .epochs_crc = state_.epochs_crc(end_.offset),
-          .caught_up = config().is_compacted && caught_up_.at_ms >= 0
-                           ? LastCaughtUp{caught_up_.at_ms / step_ms * step_ms, caught_up_.delete_retention_ms}
-                           : LastCaughtUp{},
-          .snapshot = state_.producers.newest_snapshot(),
+          .epochs_crc = state_.epochs_crc(log_end_.offset),
+          .last_caught_up =
+              config().is_compacted && last_caught_up_.at_ms >= 0
+                  ? LastCaughtUp{last_caught_up_.at_ms / step_ms * step_ms, last_caught_up_.delete_retention_ms}
+                  : LastCaughtUp{},
+          .snapshot = state_.producers.latest_snapshot_digest(),
           .corruption = state_.corruption,
-          .active = active().summary()};
+          .active_segment = active().summary()};
 }
 
 bool Log::was_recently_caught_up() const {
-  return caught_up_.at_ms >= 0 &&
-         expiry_now_ms() - caught_up_.at_ms <= std::min(caught_up_.delete_retention_ms, config().delete_retention_ms);
+  return last_caught_up_.at_ms >= 0 && expiry_now_ms() - last_caught_up_.at_ms <=
+                                           std::min(last_caught_up_.delete_retention_ms, config().delete_retention_ms);
 }
 
 void Log::set_persist_end_offset(bool enabled) {
@@ -99,44 +100,44 @@ void Log::set_persist_end_offset(bool enabled) {
   persist_end_offset_ = enabled;
   // Persistence is enabled when the ISR shrinks. The shrink can commit records that were appended earlier, so persist
   // the current log end offset now instead of waiting for the next append.
-  if (is_newly_enabled && end_.offset > high_watermark_.offset && !is_closed_)
-    background_.spawn(persist_end_in_background());
+  if (is_newly_enabled && log_end_.offset > high_watermark_.offset && !is_closed_)
+    background_tasks_.spawn(persist_end_offset_in_background());
 }
 
-task<> Log::persist_end_in_background() {
-  const Held held = co_await mutex_.lock();
-  if (!is_closed_ && !is_offline()) co_await state_.write_end_file(held, active().layout().end_offset);
+task<> Log::persist_end_offset_in_background() {
+  const LockGuard lock = co_await mutex_.lock();
+  if (!is_closed_ && !is_offline()) co_await state_.write_end_offset_file(lock, active().layout().end_offset);
 }
 
 // --- offsets ---
 
 void Log::set_high_watermark(OffsetMetadata to) {
-  MOLDAU_ASSERT(to.offset >= state_.log_start && to.offset <= end_.offset);
+  MOLDAU_ASSERT(to.offset >= state_.log_start && to.offset <= log_end_.offset);
   high_watermark_ = to;
   state_.producers.on_high_watermark_updated(to.offset);
-  update_first_unstable();
+  update_first_unstable_offset();
 }
 
 Offset Log::update_high_watermark(Offset to) {
-  if (to >= end_.offset)
-    set_high_watermark(end_);
+  if (to >= log_end_.offset)
+    set_high_watermark(log_end_);
   else
     set_high_watermark({std::max(to, state_.log_start)});
   return high_watermark_.offset;
 }
 
-void Log::update_first_unstable() {
+void Log::update_first_unstable_offset() {
   std::optional<Offset> first = state_.producers.first_unstable_offset();
   if (first) first = std::max(*first, state_.log_start);
-  if (first == first_unstable_) return;
-  first_unstable_ = first;
+  if (first == first_unstable_offset_) return;
+  first_unstable_offset_ = first;
   first_unstable_metadata_ = {first.value_or(Offset{0})};
 }
 
 Offset Log::last_stable_offset() const {
   if (MOLDAU_MUTANT("last-stable-offset-minus-one") && high_watermark_.offset > state_.log_start)
     return high_watermark_.offset - 1;
-  return first_unstable_ ? std::min(*first_unstable_, high_watermark_.offset) : high_watermark_.offset;
+  return first_unstable_offset_ ? std::min(*first_unstable_offset_, high_watermark_.offset) : high_watermark_.offset;
 }
 
 std::optional<LeaderEpoch> Log::latest_epoch() const {
@@ -146,9 +147,9 @@ std::optional<LeaderEpoch> Log::latest_epoch() const {
 
 task<log_result<>> Log::assign_epoch_start(LeaderEpoch epoch, Offset start_offset) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (state_.epochs.assign(epoch, start_offset)) state_.epochs_changed = true;
-  if (auto written = co_await state_.write_epochs(held); !written)
+  if (auto written = co_await state_.write_epochs(lock); !written)
     co_return fail(handle_error(std::move(written.error())));
   co_return log_result<>{};
 }
@@ -164,9 +165,9 @@ std::vector<ActiveProducer> Log::active_producers() const {
 
 task<log_result<>> Log::take_producer_snapshot() {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const Locked held(*this, co_await mutex_.lock());
-  co_await record_aborts_in_manifest(state_, held);
-  auto written = co_await state_.producers.write_snapshot(held, true);
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
+  co_await record_aborts_in_manifest(state_, lock);
+  auto written = co_await state_.producers.write_snapshot(lock, true);
   if (!written) co_return fail(handle_error(std::move(written.error())));
   co_return log_result<>{};
 }
@@ -174,41 +175,41 @@ task<log_result<>> Log::take_producer_snapshot() {
 // --- shutdown ---
 
 task<log_result<>> Log::close() {
-  co_await background_.join();
-  const Locked held(*this, co_await mutex_.lock());
+  co_await background_tasks_.join();
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (is_closed_) co_return log_result<>{};
   is_closed_ = true;
-  state_.end_file_handle.reset();
+  state_.end_offset_file_handle.reset();
   if (is_offline()) {
     for (const auto& [base, segment] : state_.segments) segment->close_files();
     co_return fail(state_.options.health->offline_error());
   }
-  auto written = co_await write_shutdown_state(held);
+  auto written = co_await write_shutdown_state(lock);
   if (written) co_return written;
   state_.options.health->require_recovery();
   for (const auto& [base, segment] : state_.segments) segment->close_files();
   co_return fail(handle_error(std::move(written.error())));
 }
 
-task<log_result<>> Log::write_shutdown_state(const Held& held) {
+task<log_result<>> Log::write_shutdown_state(const LockGuard& lock) {
   const bool has_resolved_corruption = !state_.corruption_reason.empty() && !state_.corruption.needs_truncation();
-  if (state_.has_unlisted_aborts() || has_resolved_corruption) co_await state_.write_manifest(held);
-  MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(held, true));
+  if (state_.has_aborts_missing_from_manifest() || has_resolved_corruption) co_await state_.write_manifest(lock);
+  MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(lock, true));
   for (const auto& [base, segment] : state_.segments) MOLDAU_CO_CHECK(co_await segment->close());
   co_return log_result<>{};
 }
 
 task<> Log::abandon() {
-  co_await background_.join();
+  co_await background_tasks_.join();
   // Skip the invariant checks, because the offsets are undefined if loading failed.
-  const Held held = co_await mutex_.lock();
+  const LockGuard lock = co_await mutex_.lock();
   is_closed_ = true;
-  state_.end_file_handle.reset();
+  state_.end_offset_file_handle.reset();
   for (const auto& [base, segment] : state_.segments) segment->close_files();
 }
 
 task<log_result<>> Log::rename_directory(std::string name) {
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   std::string to = state_.options.directory.substr(0, state_.options.directory.rfind('/') + 1) + name;
   for (const auto& [base, segment] : state_.segments) segment->close_files();
   const auto kind = parse_partition_directory(name);

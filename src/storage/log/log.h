@@ -47,7 +47,7 @@ class Log {
 
   // --- offsets ---
   [[nodiscard]] Offset log_start_offset() const { return state_.log_start; }
-  [[nodiscard]] Offset log_end_offset() const { return end_.offset; }
+  [[nodiscard]] Offset log_end_offset() const { return log_end_.offset; }
   [[nodiscard]] Offset high_watermark() const { return high_watermark_.offset; }
   // The limit for read_committed consumers: the lesser of the high watermark and the first unstable offset (KIP-98).
   [[nodiscard]] Offset last_stable_offset() const;
@@ -89,7 +89,7 @@ class Log {
   // disables caching.
   void set_tail_cache(TailCache* cache) {
     tail_cache_ = cache;
-    tail_ = TailCache::Handle::none;
+    last_cached_batch_ = TailCache::Handle::none;
   }
   // Fast path for caught-up readers: returns the same batches as read() would, possibly none, but from the tail cache.
   // The result never contains aborted records that a read_committed consumer must filter out. Returns null on a cache
@@ -105,7 +105,7 @@ class Log {
   [[nodiscard]] const LeaderEpochs& leader_epochs() const { return state_.epochs; }
   // Returns the end offset of a leader epoch, or null if the epoch is unknown (the undefined end offset of KIP-320).
   [[nodiscard]] std::optional<EpochEnd> end_offset_for_epoch(LeaderEpoch epoch) const {
-    return state_.epochs.end_offset_for(epoch, end_.offset);
+    return state_.epochs.end_offset_for(epoch, log_end_.offset);
   }
   // Fences older leader epochs: their appends fail with not_leader_or_follower, including appends that are waiting for
   // the mutex. A write in progress completes before the next mutation starts.
@@ -116,7 +116,7 @@ class Log {
   // checkpoint. This speeds up startup with ten thousand partitions, and an epoch without records need not survive a
   // restart.
   void assign_epoch_start_in_memory(LeaderEpoch epoch) {
-    if (state_.epochs.assign(epoch, end_.offset)) state_.epochs_changed = true;
+    if (state_.epochs.assign(epoch, log_end_.offset)) state_.epochs_changed = true;
   }
 
   // --- rolling, truncation and retention ---
@@ -136,7 +136,7 @@ class Log {
   runtime::task<log_result<int>> delete_old_segments();
   // For a schedule topic (delayed delivery): allows retention to delete records below `offset`, because no record below
   // it is pending delivery. Retention deletes nothing from such a topic before the first call.
-  void release_before(Offset offset) { released_before_ = offset; }
+  void allow_retention_before(Offset offset) { retention_limit_offset_ = offset; }
   // Removes the files whose delete delay has elapsed. Call periodically and before close().
   runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
   [[nodiscard]] bool has_deleted_files() const { return !state_.deleted_files.empty(); }
@@ -146,7 +146,7 @@ class Log {
   // Returns false if verification was canceled, or if the segment was removed or the log truncated concurrently.
   runtime::task<log_result<bool>> verify_segment(SegmentPtr segment, const SegmentVerificationOptions& options);
   // The corrupt ranges, in offset order.
-  [[nodiscard]] std::vector<QuarantinedRange> quarantined() const;
+  [[nodiscard]] std::vector<QuarantinedRange> quarantined_ranges() const;
   // Whether the log may contain quarantined (corrupt) ranges.
   [[nodiscard]] bool has_corruption() const { return has_corruption_; }
 
@@ -166,7 +166,7 @@ class Log {
   // Clears the corruption state, accepting the data loss. Call when there is no other replica to repair from.
   void accept_data_loss() { state_.corruption = {}; }
   // Records that this replica has all committed records or is empty.
-  void mark_caught_up() { caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
+  void mark_caught_up() { last_caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
   // Whether the last mark_caught_up() was within delete.retention.ms, so that other replicas still have every tombstone
   // and transaction marker written since.
   [[nodiscard]] bool was_recently_caught_up() const;
@@ -182,15 +182,15 @@ class Log {
     return storage::segments_between(state_.segments, from, to);
   }
   // The aborted transactions that overlap [from, to).
-  runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_between(Offset from, Offset to);
+  runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_transactions_between(Offset from, Offset to);
   // Creates an empty segment whose files have the `.cleaned` suffix. The segment is not yet part of the log.
-  runtime::task<log_result<SegmentPtr>> make_cleaned_segment(Offset base_offset);
+  runtime::task<log_result<SegmentPtr>> create_cleaned_segment(Offset base_offset);
   // Removes a `.cleaned` segment. Errors are logged.
   runtime::task<> discard_cleaned_segment(SegmentPtr segment);
   // Replaces adjacent segments with a cleaned segment that has the base offset of the first replaced segment.
   // Crash-safe at every step; in-flight reads of replaced segments continue. Returns false, discarding `cleaned`, if
   // the log changed concurrently.
-  runtime::task<log_result<bool>> swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
+  runtime::task<log_result<bool>> replace_segments(SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
   [[nodiscard]] Offset active_base_offset() const { return active().base_offset(); }
 
   // --- durability ---
@@ -201,7 +201,7 @@ class Log {
   // files, pass this object to end_commit().
   struct Commit {
     Offset end{0};
-    uint64_t truncations = 0;
+    uint64_t truncation_count = 0;
     std::vector<runtime::FilePtr> files;
     bool has_new_files = false;  // new files require a sync of the partition directory too
   };
@@ -251,31 +251,31 @@ class Log {
   runtime::task<log_result<>> copy_producer_state(const Log& current);
 
  private:
-  using Held = runtime::Mutex::Guard;
+  using LockGuard = runtime::Mutex::Guard;
 
   // A guard for the log's mutex that checks the offset invariants on release.
-  class Locked {
+  class CheckedLockGuard {
    public:
-    Locked(const Log& log, Held held) : log_(log), held_(std::move(held)) {}
-    Locked(const Locked&) = delete;
-    ~Locked();
-    operator const Held&() const { return held_; }  // NOLINT(google-explicit-constructor)
+    CheckedLockGuard(const Log& log, LockGuard lock) : log_(log), lock_(std::move(lock)) {}
+    CheckedLockGuard(const CheckedLockGuard&) = delete;
+    ~CheckedLockGuard();
+    operator const LockGuard&() const { return lock_; }  // NOLINT(google-explicit-constructor)
 
    private:
     const Log& log_;
-    Held held_;
+    LockGuard lock_;
   };
 
-  // An offset with its segment and file position. segment_base is no_offset until they are resolved.
+  // An offset with its segment and file position. segment_base_offset is no_offset until they are resolved.
   struct OffsetMetadata {
     Offset offset{0};
-    Offset segment_base = no_offset;
+    Offset segment_base_offset = no_offset;
     uint32_t position = 0;
   };
 
   explicit Log(LogOptions options);
   runtime::task<log_result<>> load(LoadReport& report);
-  void check_offsets() const;
+  void assert_offset_invariants() const;
 
   [[nodiscard]] int64_t now_ms() const { return state_.options.now_ms(); }
   [[nodiscard]] Error closed_error() const {
@@ -288,30 +288,30 @@ class Log {
     state_.options.health->handle_error(error);
     return error;
   }
-  void set_end(Offset offset) {
-    end_ = {offset, active().base_offset(), active().size_bytes()};
-    tail_ = TailCache::Handle::none;
+  void set_log_end(Offset offset) {
+    log_end_ = {offset, active().base_offset(), active().size_bytes()};
+    last_cached_batch_ = TailCache::Handle::none;
   }
   void set_high_watermark(OffsetMetadata to);
   void clamp_high_watermark() {
-    if (high_watermark_.offset >= end_.offset) set_high_watermark(end_);
+    if (high_watermark_.offset >= log_end_.offset) set_high_watermark(log_end_);
   }
-  void update_first_unstable();
-  runtime::task<log_result<>> write_shutdown_state(const Held& held);
+  void update_first_unstable_offset();
+  runtime::task<log_result<>> write_shutdown_state(const LockGuard& lock);
 
   // log_append.cc
-  [[nodiscard]] bool needs_flush_now() const { return end_.offset - recovery_point() >= config().flush_messages; }
-  runtime::task<log_result<AppendInfo>> write_prepared(const Held& held, PreparedAppend& prepared, AppendOrigin origin,
-                                                       uint64_t guard, int transaction_version);
+  [[nodiscard]] bool needs_flush_now() const { return log_end_.offset - recovery_point() >= config().flush_messages; }
+  runtime::task<log_result<AppendInfo>> write_prepared(const LockGuard& lock, PreparedAppend& prepared,
+                                                       AppendOrigin origin, uint64_t guard, int transaction_version);
   [[nodiscard]] log_result<> check_leader_epoch(LeaderEpoch epoch) const;
   log_result<> check_producers(PreparedAppend& prepared, AppendOrigin origin, uint64_t guard, int transaction_version);
-  runtime::task<> record_offset_gaps(const Held& held, const PreparedAppend& prepared);
+  runtime::task<> record_offset_gaps(const LockGuard& lock, const PreparedAppend& prepared);
 
   // log_producer_reload.cc
   [[nodiscard]] bool may_duplicate_evicted_batch(const protocol::RecordBatchHeader& batch) const;
-  runtime::task<log_result<>> reload_producer_batches(const Held& held, ProducerId id);
+  runtime::task<log_result<>> reload_producer_batches(const LockGuard& lock, ProducerId id);
 
-  runtime::task<log_result<>> update_leader_epochs(const Held& held, const PreparedAppend& prepared);
+  runtime::task<log_result<>> update_leader_epochs(const LockGuard& lock, const PreparedAppend& prepared);
 
   // log_read.cc, log_time_search.cc
   struct ReadRequest {
@@ -321,41 +321,42 @@ class Log {
     ReadIsolation isolation = ReadIsolation::log_end;
   };
   runtime::task<log_result<std::optional<ReadInfo>>> read_once(const ReadRequest& request);
-  [[nodiscard]] OffsetMetadata& reader_limit(ReadIsolation isolation);
-  runtime::task<log_result<bool>> read_from(SegmentPtr segment, BatchLocation batch, uint32_t end,
-                                            const ReadRequest& request, ReadInfo& info);
-  [[nodiscard]] log_result<std::optional<ReadInfo>> read_failed(const SegmentPtr& segment, const ReadRequest& request,
-                                                                const ReadInfo& info, Error error) const;
-  runtime::task<log_result<OffsetMetadata>> resolve(OffsetMetadata metadata);
+  [[nodiscard]] OffsetMetadata& max_readable_offset(ReadIsolation isolation);
+  runtime::task<log_result<bool>> read_segment(SegmentPtr segment, BatchLocation batch, uint32_t end,
+                                               const ReadRequest& request, ReadInfo& info);
+  [[nodiscard]] log_result<std::optional<ReadInfo>> handle_read_error(const SegmentPtr& segment,
+                                                                      const ReadRequest& request, const ReadInfo& info,
+                                                                      Error error) const;
+  runtime::task<log_result<OffsetMetadata>> resolve_position(OffsetMetadata metadata);
   runtime::task<log_result<>> collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info);
   // Whether a segment held by a reader has been, or is being, removed from the log.
   [[nodiscard]] bool is_removed(const SegmentPtr& segment) const;
-  runtime::task<log_result<std::optional<OffsetLookupResult>>> newest_record();
-  runtime::task<log_result<std::optional<OffsetLookupResult>>> first_record_since(int64_t timestamp_ms);
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> find_max_timestamp_record();
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> find_first_record_since(int64_t timestamp_ms);
   runtime::task<log_result<std::optional<OffsetLookupResult>>> search_segment(SegmentPtr segment, int64_t timestamp_ms);
-  runtime::task<log_result<std::optional<OffsetLookupResult>>> search_checked(SegmentPtr segment, uint32_t position,
-                                                                              int64_t timestamp_ms, Offset start);
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> verify_and_search(SegmentPtr segment, uint32_t position,
+                                                                                 int64_t timestamp_ms, Offset start);
 
   // log_corruption.cc
-  void review_trust(const SegmentPtr& segment);
-  runtime::task<> check_in_background(SegmentPtr segment);
-  runtime::task<log_result<>> check_skimmed_batches();
-  runtime::task<log_result<bool>> collect_aborted_of(SegmentPtr segment, Offset from, Offset upper_bound,
-                                                     std::vector<AbortedTransaction>& into);
+  void reverify_if_needed(const SegmentPtr& segment);
+  runtime::task<> verify_in_background(SegmentPtr segment);
+  runtime::task<log_result<>> verify_replayed_batches();
+  runtime::task<log_result<bool>> collect_aborted_in_segment(SegmentPtr segment, Offset from, Offset upper_bound,
+                                                             std::vector<AbortedTransaction>& into);
   runtime::task<log_result<>> ensure_verified(SegmentPtr segment, uint32_t begin, uint32_t end);
   runtime::task<log_result<bool>> verify_range(SegmentPtr segment, uint32_t begin, uint32_t end);
-  runtime::task<> persist_end_in_background();
-  [[nodiscard]] bool distrust_for_read(Segment& segment, const BatchLocation& first, uint32_t max_bytes);
-  runtime::task<log_result<std::optional<BatchLocation>>> find_for_reader(SegmentPtr segment, Offset offset);
-  [[nodiscard]] Offset limit_of(const Segment& segment) const;
-  void apply_verification_result(SegmentPtr segment, const SegmentVerificationResult& found);
-  runtime::task<log_result<>> repair_indexes(SegmentPtr segment, const SegmentVerificationResult& found);
+  runtime::task<> persist_end_offset_in_background();
+  [[nodiscard]] bool maybe_mark_unverified(Segment& segment, const BatchLocation& first, uint32_t max_bytes);
+  runtime::task<log_result<std::optional<BatchLocation>>> find_verified_batch(SegmentPtr segment, Offset offset);
+  [[nodiscard]] Offset segment_end_offset(const Segment& segment) const;
+  void apply_verification_result(SegmentPtr segment, const SegmentVerificationResult& verification);
+  runtime::task<log_result<>> repair_indexes(SegmentPtr segment, const SegmentVerificationResult& verification);
   runtime::task<log_result<>> rebuild_indexes(SegmentPtr segment);
 
   // log_roll.cc
-  runtime::task<log_result<>> roll(const Held& held, Offset min_base_offset);
-  runtime::task<log_result<>> begin_segment(const Held& held, Offset base);
-  runtime::task<log_result<>> replace_empty_segment(const Held& held);
+  runtime::task<log_result<>> roll(const LockGuard& lock, Offset min_base_offset);
+  runtime::task<log_result<>> create_active_segment(const LockGuard& lock, Offset base);
+  runtime::task<log_result<>> replace_empty_segment(const LockGuard& lock);
 
   // log_flush.cc; functions without a LockGuard parameter acquire the mutex as needed
   runtime::task<> flush_in_background(Offset below);
@@ -364,57 +365,59 @@ class Log {
   struct UnsyncedFiles {
     std::vector<runtime::FilePtr> files;
     bool has_new_files = false;  // new files require a sync of the partition directory too
-    Offset active_base;          // base offset of the active segment when the files were collected
+    Offset active_base_offset;   // base offset of the active segment when the files were collected
   };
   runtime::task<log_result<UnsyncedFiles>> unsynced_files(Offset from, Offset offset);
   // Any error in these sync functions, except file descriptor exhaustion, takes the log directory offline.
   runtime::task<log_result<>> sync(const std::vector<runtime::FilePtr>& unsynced);
   runtime::task<log_result<>> sync_directory();
-  runtime::task<Error> flush_failed(runtime::IoError error);
+  runtime::task<Error> handle_flush_error(runtime::IoError error);
 
   // log_retention.cc
-  runtime::task<log_result<>> advance_log_start(const Held& held, Offset to);
+  runtime::task<log_result<>> advance_log_start(const LockGuard& lock, Offset to);
   [[nodiscard]] bool may_be_deleted(SegmentMap::const_iterator it) const;
   [[nodiscard]] bool may_expire(SegmentMap::const_iterator it) const;
-  runtime::task<log_result<int>> delete_prefix(const Held& held, size_t count);
-  runtime::task<log_result<int>> delete_old_segments(const Held& held);
-  runtime::task<log_result<int>> delete_below_log_start(const Held& held);
-  runtime::task<log_result<int>> delete_by_size(const Held& held);
-  runtime::task<log_result<int>> delete_by_age(const Held& held);
+  runtime::task<log_result<int>> delete_oldest_segments(const LockGuard& lock, size_t count);
+  runtime::task<log_result<int>> delete_old_segments(const LockGuard& lock);
+  runtime::task<log_result<int>> delete_below_log_start(const LockGuard& lock);
+  runtime::task<log_result<int>> delete_by_size(const LockGuard& lock);
+  runtime::task<log_result<int>> delete_by_age(const LockGuard& lock);
 
   // log_truncate.cc
-  runtime::task<log_result<bool>> truncate_to(const Held& held, Offset offset);
-  runtime::task<log_result<>> truncate_fully(const Held& held, Offset offset);
+  runtime::task<log_result<bool>> truncate_to(const LockGuard& lock, Offset offset);
+  runtime::task<log_result<>> truncate_fully(const LockGuard& lock, Offset offset);
   void rewind_offsets(Offset end, Offset records_end);
-  runtime::task<log_result<>> finish_truncation(const Held& held);
-  runtime::task<log_result<>> sync_active(const Held& held);
+  runtime::task<log_result<>> finish_truncation(const LockGuard& lock);
+  runtime::task<log_result<>> sync_active_segment(const LockGuard& lock);
 
   // log_compaction.cc
-  runtime::task<log_result<>> finish_cleaned(SegmentPtr cleaned, SegmentPtr last_replaced);
-  runtime::task<log_result<>> swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
+  runtime::task<log_result<>> flush_cleaned_segment(SegmentPtr cleaned, SegmentPtr last_replaced);
+  runtime::task<log_result<>> replace_segments(const LockGuard& lock, SegmentPtr cleaned,
+                                               std::vector<SegmentPtr> replaced);
   void invalidate_positions_in(const std::vector<SegmentPtr>& segments);
 
   LogState state_;
   std::function<void()> observer_;
   LeaderEpoch leader_epoch_ = no_leader_epoch;  // the highest epoch passed to begin_leader_epoch()
-  OffsetMetadata end_;
+  OffsetMetadata log_end_;
   TailCache* tail_cache_ = nullptr;
-  TailCache::Handle tail_ = TailCache::Handle::none;  // the most recently appended batch, if it is in the tail cache
+  TailCache::Handle last_cached_batch_ =
+      TailCache::Handle::none;  // the most recently appended batch, if it is in the tail cache
   OffsetMetadata high_watermark_;
-  std::optional<Offset> first_unstable_;
-  Offset released_before_{0};
-  LastCaughtUp caught_up_;
+  std::optional<Offset> first_unstable_offset_;
+  Offset retention_limit_offset_{0};
+  LastCaughtUp last_caught_up_;
   bool persist_end_offset_ = false;
-  OffsetMetadata first_unstable_metadata_;  // position of first_unstable_, resolved lazily
-  uint64_t truncations_ = 0;                // lets a flush or commit detect a concurrent truncation
-  uint64_t swaps_ = 0;                      // lets a read detect a concurrent compaction swap
+  OffsetMetadata first_unstable_metadata_;  // position of first_unstable_offset_, resolved lazily
+  uint64_t truncation_count_ = 0;           // lets a flush or commit detect a concurrent truncation
+  uint64_t swap_count_ = 0;                 // lets a read detect a concurrent compaction swap
   bool is_truncation_unfinished_ = false;   // the producer state still reflects the truncated records
   bool is_closed_ = false;
   bool has_corruption_ = false;
-  runtime::Mutex mutex_;     // serializes mutations
-  runtime::Mutex flushing_;  // one flush at a time
-  runtime::Mutex checking_;  // serializes first-read verification, so that a range is checked only once
-  runtime::Scope background_;
+  runtime::Mutex mutex_;               // serializes mutations
+  runtime::Mutex flush_mutex_;         // one flush at a time
+  runtime::Mutex verification_mutex_;  // serializes first-read verification, so that a range is checked only once
+  runtime::Scope background_tasks_;
 };
 
 }  // namespace moldau::storage

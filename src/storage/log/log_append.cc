@@ -15,14 +15,14 @@ using runtime::task;
 
 namespace {
 
-Error corrupt(std::string message) { return Error(ErrorCode::corrupt_message, std::move(message)); }
+Error corrupt_message_error(std::string message) { return Error(ErrorCode::corrupt_message, std::move(message)); }
 
 // Extracts the single batch of a client or coordinator append. A trailing partial batch is ignored, as in Kafka.
-log_result<MutableByteView> single_batch(MutableByteView records) {
+log_result<MutableByteView> extract_single_batch(MutableByteView records) {
   protocol::BatchCursor cursor(records);
   const auto first = cursor.next();
-  if (!first) return fail(corrupt(first.error().message));
-  if (!*first) return fail(corrupt("the records contain no complete batch"));
+  if (!first) return fail(corrupt_message_error(first.error().message));
+  if (!*first) return fail(corrupt_message_error("the records contain no complete batch"));
   if ((*first)->magic != 2)
     return fail(Error(ErrorCode::invalid_record, fmt::format("magic {} is not supported for writes", (*first)->magic)));
   const size_t size_bytes = (*first)->bytes.size();
@@ -38,7 +38,7 @@ log_result<> parse_batches(ByteView records, AppendOrigin origin, LeaderEpoch ep
   size_t valid_bytes = 0;
   while (true) {
     const auto next = cursor.next();
-    if (!next) return fail(corrupt(next.error().message));
+    if (!next) return fail(corrupt_message_error(next.error().message));
     if (!*next) break;
     const ByteView bytes = (*next)->bytes;
     // A leader may still store and replicate v0 and v1 messages. The metadata log has only ever used magic 2.
@@ -54,7 +54,8 @@ log_result<> parse_batches(ByteView records, AppendOrigin origin, LeaderEpoch ep
     // here; the remaining batches will be fetched again.
     if (origin == AppendOrigin::replication && header.leader_epoch > epoch) break;
     if (!protocol::is_crc_valid_any_magic(bytes))
-      return fail(corrupt(fmt::format("checksum mismatch in the batch at offset {}", header.base_offset)));
+      return fail(
+          corrupt_message_error(fmt::format("checksum mismatch in the batch at offset {}", header.base_offset)));
     if (!into.headers.empty() && header.last_offset() <= into.headers.back().last_offset())
       return fail(Error(
           ErrorCode::unknown_server_error,
@@ -94,14 +95,14 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
     co_return fail(state_.options.health->full_error());
   MutableByteView batch = append.records;
   if (append.origin != AppendOrigin::raft_leader) {
-    MOLDAU_CO_TRY(batch, single_batch(append.records));
+    MOLDAU_CO_TRY(batch, extract_single_batch(append.records));
   }
   log_result<AppendInfo> info;
   {
-    const Locked held(*this, co_await mutex_.lock());
+    const CheckedLockGuard lock(*this, co_await mutex_.lock());
     // Check before validation modifies the batch, because the append may be retried on another log.
     if (is_closed_) co_return fail(closed_error());
-    if (end_.offset.value() >= INT64_MAX - INT32_MAX)  // one more batch could overflow the log end offset
+    if (log_end_.offset.value() >= INT64_MAX - INT32_MAX)  // one more batch could overflow the log end offset
       co_return fail(
           Error(ErrorCode::unknown_server_error, fmt::format("{}-{} has run out of offsets", topic(), partition())));
     PreparedAppend prepared;
@@ -112,25 +113,25 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
       const RecordBatchHeader header = protocol::read_batch_header(batch);
       if (header.has_producer_id() && state_.producers.find(header.producer_id) == nullptr)
         MOLDAU_CO_CHECK(admit_producer(append, header, *state_.options.environment));
-      const LeaderValidator check(batch, append, config(), end_.offset, now_ms(),
-                                  state_.options.environment->memory_plan().max_batch_bytes);
+      const LeaderValidator validator(batch, append, config(), log_end_.offset, now_ms(),
+                                      state_.options.environment->memory_plan().max_batch_bytes);
       // One request may have thousands of small compressed batches that each take a millisecond to validate, so offload
       // even small batches once this event loop iteration has run too long.
-      const bool should_offload = check.uses_codec() && runtime::Shard::current().is_turn_long();
-      auto validation = should_offload ? std::nullopt : check.validate_if_small();
+      const bool should_offload = validator.uses_codec() && runtime::Shard::current().should_yield();
+      auto validation = should_offload ? std::nullopt : validator.validate_if_small();
       // While validation runs on another thread, the shard keeps serving its other partitions. Appends to this
       // partition block on the mutex, so the validation inputs cannot change.
-      if (!validation) co_await state_.options.environment->run_off_shard([&] { validation = check.validate(); });
+      if (!validation) co_await state_.options.environment->run_off_shard([&] { validation = validator.validate(); });
       if (!*validation) co_return fail(Error(std::move((*validation).error())));
-      check.prepare_append(std::move(**validation), prepared);
+      validator.prepare_append(std::move(**validation), prepared);
     }
     if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = state_.log_start};
     info =
-        co_await write_prepared(held, prepared, append.origin, append.verification_guard, append.transaction_version);
+        co_await write_prepared(lock, prepared, append.origin, append.verification_guard, append.transaction_version);
   }
   if (info && needs_flush_now()) {
     if (MOLDAU_MUTANT("ack-before-fsync"))
-      background_.spawn(flush_in_background(end_.offset));
+      background_tasks_.spawn(flush_in_background(log_end_.offset));
     else
       MOLDAU_CO_CHECK(co_await flush());
   }
@@ -145,14 +146,14 @@ task<log_result<AppendInfo>> Log::append_as_follower(ByteView records, LeaderEpo
     prepared.leader_epoch = leader_epoch;
     MOLDAU_CO_CHECK(parse_batches(records, AppendOrigin::replication, leader_epoch, prepared));
     if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = state_.log_start};
-    const Locked held(*this, co_await mutex_.lock());
-    info = co_await write_prepared(held, prepared, AppendOrigin::replication, 0, -1);
+    const CheckedLockGuard lock(*this, co_await mutex_.lock());
+    info = co_await write_prepared(lock, prepared, AppendOrigin::replication, 0, -1);
   }
   if (info && needs_flush_now()) MOLDAU_CO_CHECK(co_await flush());
   co_return info;
 }
 
-task<log_result<>> Log::update_leader_epochs(const Held& held, const PreparedAppend& prepared) {
+task<log_result<>> Log::update_leader_epochs(const LockGuard& lock, const PreparedAppend& prepared) {
   bool has_epoch_regressed = false;
   for (const RecordBatchHeader& batch : prepared.batches) {
     has_epoch_regressed = has_epoch_regressed || state_.epochs.epoch_of(batch.base_offset - 1) > batch.leader_epoch;
@@ -163,21 +164,21 @@ task<log_result<>> Log::update_leader_epochs(const Held& held, const PreparedApp
   // the leader epoch history, so those records can no longer be validated against the history.
   if (has_epoch_regressed) {
     for (const auto& [base, segment] : state_.segments) segment->layout().is_dense = false;
-    co_await state_.write_manifest(held);
+    co_await state_.write_manifest(lock);
   }
   if (!state_.epochs_changed) co_return log_result<>{};
-  co_return co_await state_.write_epochs(held);
+  co_return co_await state_.write_epochs(lock);
 }
 
 // Batches replicated from a compacted log can have offset gaps. The segment manifest must record that the segment has
 // gaps before the batches are written; otherwise recovery would mistake the gaps for corruption.
-task<> Log::record_offset_gaps(const Held& held, const PreparedAppend& prepared) {
+task<> Log::record_offset_gaps(const LockGuard& lock, const PreparedAppend& prepared) {
   SegmentLayout layout = active().layout();
   layout.header_crc = 0;
   for (const RecordBatchHeader& batch : prepared.batches) layout.add(batch);
   if (layout.is_dense == active().layout().is_dense) co_return;
   active().layout().is_dense = false;
-  co_await state_.write_manifest(held);
+  co_await state_.write_manifest(lock);
 }
 
 // A new leader may be elected while a mutation is suspended. Without this check, stale records would interleave with
@@ -188,21 +189,21 @@ log_result<> Log::check_leader_epoch(LeaderEpoch epoch) const {
                                                                    topic(), partition(), leader_epoch_, epoch)));
 }
 
-task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppend& prepared, AppendOrigin origin,
+task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, PreparedAppend& prepared, AppendOrigin origin,
                                                  uint64_t guard, int transaction_version) {
   if (is_closed_) co_return fail(closed_error());
   MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
   if (is_truncation_unfinished_) {
-    if (auto finished = co_await finish_truncation(held); !finished)
+    if (auto finished = co_await finish_truncation(lock); !finished)
       co_return fail(handle_error(std::move(finished.error())));
   }
-  if (prepared.first_offset < end_.offset)
-    co_return fail(
-        Error(ErrorCode::unknown_server_error, fmt::format("offset {} is below the log end offset of {}-{} ({})",
-                                                           prepared.first_offset, topic(), partition(), end_.offset)));
+  if (prepared.first_offset < log_end_.offset)
+    co_return fail(Error(ErrorCode::unknown_server_error,
+                         fmt::format("offset {} is below the log end offset of {}-{} ({})", prepared.first_offset,
+                                     topic(), partition(), log_end_.offset)));
   if (state_.epochs_changed || !state_.epochs.latest() ||
       state_.epochs.latest()->epoch != prepared.batches.back().leader_epoch) {
-    if (auto epochs_updated = co_await update_leader_epochs(held, prepared); !epochs_updated)
+    if (auto epochs_updated = co_await update_leader_epochs(lock, prepared); !epochs_updated)
       co_return fail(handle_error(std::move(epochs_updated.error())));
   }
   const auto size_bytes = static_cast<uint32_t>(prepared.bytes.size());
@@ -214,11 +215,11 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   auto should_roll = co_await active().should_roll(roll_params, config());
   if (!should_roll) co_return fail(handle_error(std::move(should_roll.error())));
   if (*should_roll) {
-    if (auto rolled = co_await roll(held, prepared.first_offset); !rolled)
+    if (auto rolled = co_await roll(lock, prepared.first_offset); !rolled)
       co_return fail(handle_error(std::move(rolled.error())));
   }
   if (origin == AppendOrigin::client && may_duplicate_evicted_batch(prepared.batches.front()))
-    MOLDAU_CO_CHECK(co_await reload_producer_batches(held, prepared.batches.front().producer_id));
+    MOLDAU_CO_CHECK(co_await reload_producer_batches(lock, prepared.batches.front().producer_id));
   MOLDAU_CO_CHECK(check_producers(prepared, origin, guard, transaction_version));
 
   AppendInfo info;
@@ -237,28 +238,30 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   }
 
   if (prepared.batches.size() > 1 || prepared.first_offset != active().layout().end_offset)
-    co_await record_offset_gaps(held, prepared);
+    co_await record_offset_gaps(lock, prepared);
   if (!MOLDAU_MUTANT("deposed-leader-writes")) MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
-  review_trust(state_.segments.rbegin()->second);
+  reverify_if_needed(state_.segments.rbegin()->second);
   Segment& segment = active();
   const ByteView parts[] = {prepared.bytes};
   if (auto written = co_await segment.append(parts, prepared.batches, config()); !written) {
     const Error error = handle_error(std::move(written.error()));
     // The failed append has truncated its partial write; sync that truncation. If the partial write reappeared after a
     // power loss, recovery would treat it as a torn tail and drop all later segments.
-    if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
+    if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced"))
+      MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
     co_return fail(error);
   }
   segment.record_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
   if (persist_end_offset_ && !MOLDAU_MUTANT("end-not-recorded"))
-    co_await state_.write_end_file(held, prepared.last_offset + 1);
+    co_await state_.write_end_offset_file(lock, prepared.last_offset + 1);
   info.size_bytes = size_bytes;
-  const TailCache::Handle previous = tail_;
-  set_end(prepared.last_offset + 1);
+  const TailCache::Handle previous = last_cached_batch_;
+  set_log_end(prepared.last_offset + 1);
   if (tail_cache_ != nullptr && origin != AppendOrigin::replication)
-    tail_ = tail_cache_->add(previous, prepared.bytes, prepared.first_offset, end_.offset, roll_params.now_ms);
+    last_cached_batch_ =
+        tail_cache_->add(previous, prepared.bytes, prepared.first_offset, log_end_.offset, roll_params.now_ms);
   for (const ProducerAppend& producer : prepared.producers) state_.producers.apply(producer, expiry_now_ms());
-  for (const CompletedTransaction& completed : prepared.completed) {
+  for (const CompletedTransaction& completed : prepared.completed_transactions) {
     if (completed.is_aborted) {
       const AbortedTransaction aborted{completed.producer_id, completed.first_offset, completed.last_offset,
                                        state_.producers.last_stable_offset(completed)};
@@ -266,12 +269,12 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
     }
     state_.producers.complete(completed);
   }
-  state_.producers.set_end_offset(end_.offset);
-  update_first_unstable();
+  state_.producers.set_end_offset(log_end_.offset);
+  update_first_unstable_offset();
   for (const RecordBatchHeader& batch : prepared.batches) state_.producers.add_replay_cost(batch);
   if (state_.producers.is_snapshot_due()) {
-    co_await record_aborts_in_manifest(state_, held);
-    co_await state_.producers.write_interim_snapshot(held);
+    co_await record_aborts_in_manifest(state_, lock);
+    co_await state_.producers.write_interim_snapshot(lock);
   }
   co_return info;
 }
@@ -288,7 +291,8 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
     // KIP-98: a retry of a recent batch is not appended again; the producer receives the original offsets.
     if (origin == AppendOrigin::client && entry != nullptr && !MOLDAU_MUTANT("repeat-not-recognised") &&
         !MOLDAU_MUTANT("repeat-appended")) {
-      const BatchMetadata* duplicate = entry->find(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
+      const BatchMetadata* duplicate =
+          entry->find_duplicate(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
       if (duplicate != nullptr) {
         prepared.duplicate_of = *duplicate;
         return {};
@@ -313,7 +317,7 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
     if (producer == nullptr)
       producer = &prepared.producers.emplace_back(state_.producers.prepare(batch.producer_id, origin));
     MOLDAU_TRY(const auto completed, apply_producer_batch(*producer, batch, bytes, transaction_version));
-    if (completed) prepared.completed.push_back(*completed);
+    if (completed) prepared.completed_transactions.push_back(*completed);
     if (batch.is_transactional()) state_.producers.clear_verification(batch.producer_id);
   }
   return {};

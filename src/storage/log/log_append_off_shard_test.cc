@@ -32,7 +32,7 @@ class OffShard : public testing::Test {
  protected:
   OffShard() {
     world_.open();
-    world_.environment.holds_off_shard_work = true;
+    world_.environment.defers_off_shard_work = true;
   }
   ~OffShard() override { finish(); }
   void start(Log& log, StartedAppend& append) { scope_.spawn(run(log, append)); }
@@ -58,7 +58,7 @@ TEST_F(OffShard, validation_blocks_only_its_own_partition) {
 
   for (const auto codec :
        {protocol::Codec::gzip, protocol::Codec::snappy, protocol::Codec::lz4, protocol::Codec::zstd}) {
-    world_.environment.holds_off_shard_work = true;
+    world_.environment.defers_off_shard_work = true;
     const Offset end = world_.log->log_end_offset();
     StartedAppend large{.batch = large_batch({.codec = codec}), .outcome = std::nullopt};
     StartedAppend queued{.batch = batch_of(1), .outcome = std::nullopt};

@@ -15,18 +15,18 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-task<log_result<std::vector<AbortedTransaction>>> Log::aborted_between(Offset from, Offset to) {
+task<log_result<std::vector<AbortedTransaction>>> Log::aborted_transactions_between(Offset from, Offset to) {
   std::vector<AbortedTransaction> aborted;
   SegmentPtr segment = floor_segment(state_.segments, from);
   if (segment == nullptr) segment = state_.segments.begin()->second;
   for (; segment != nullptr; segment = higher_segment(state_.segments, segment->base_offset())) {
-    MOLDAU_CO_TRY(const bool is_complete, co_await collect_aborted_of(segment, from, to, aborted));
+    MOLDAU_CO_TRY(const bool is_complete, co_await collect_aborted_in_segment(segment, from, to, aborted));
     if (is_complete) break;
   }
   co_return aborted;
 }
 
-task<log_result<SegmentPtr>> Log::make_cleaned_segment(Offset base_offset) {
+task<log_result<SegmentPtr>> Log::create_cleaned_segment(Offset base_offset) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   auto segment = std::make_shared<Segment>(*state_.options.open_files, state_.options.directory, base_offset, now_ms(),
                                            0, false, FileStage::cleaned);
@@ -48,8 +48,8 @@ task<> Log::discard_cleaned_segment(SegmentPtr segment) {
 
 // Flushes the cleaned segment before it is renamed to `.swap`. It inherits the modification time of the newest replaced
 // segment, so that compaction does not extend retention.
-task<log_result<>> Log::finish_cleaned(SegmentPtr cleaned, SegmentPtr last_replaced) {
-  MOLDAU_CO_CHECK(co_await cleaned->finish());
+task<log_result<>> Log::flush_cleaned_segment(SegmentPtr cleaned, SegmentPtr last_replaced) {
+  MOLDAU_CO_CHECK(co_await cleaned->on_become_inactive());
   MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await cleaned->prepare_flush(config()));
   for (const FilePtr& file : unsynced)
     if (!MOLDAU_MUTANT("cleaned-segment-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
@@ -58,14 +58,14 @@ task<log_result<>> Log::finish_cleaned(SegmentPtr cleaned, SegmentPtr last_repla
   co_return co_await cleaned->set_modified_ms(modified_ms);
 }
 
-task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
+task<log_result<bool>> Log::replace_segments(SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
   MOLDAU_ASSERT(!replaced.empty() && cleaned->base_offset() == replaced.front()->base_offset());
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  if (auto finished = co_await finish_cleaned(cleaned, replaced.back()); !finished) {
+  if (auto finished = co_await flush_cleaned_segment(cleaned, replaced.back()); !finished) {
     co_await discard_cleaned_segment(std::move(cleaned));
     co_return fail(handle_error(std::move(finished.error())));
   }
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   const bool is_unchanged = !is_closed_ && std::ranges::all_of(replaced, [this](const SegmentPtr& segment) {
     return contains_segment(state_.segments, segment) && segment.get() != &active();
   });
@@ -74,11 +74,11 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
     co_return false;
   }
   for (const SegmentPtr& segment : replaced)
-    if (auto pinned = co_await segment->keep_readable(); !pinned) {
+    if (auto pinned = co_await segment->pin_files(); !pinned) {
       co_await discard_cleaned_segment(std::move(cleaned));
       co_return fail(handle_error(std::move(pinned.error())));
     }
-  if (auto swapped = co_await swap_in(held, std::move(cleaned), std::move(replaced)); !swapped) {
+  if (auto swapped = co_await replace_segments(lock, std::move(cleaned), std::move(replaced)); !swapped) {
     // After any error, the files may no longer match the in-memory segments. The next startup completes the swap.
     state_.options.health->set_offline(swapped.error().message);
     co_return fail(std::move(swapped.error()));
@@ -86,12 +86,12 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
   co_return true;
 }
 
-task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
-  MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, held, replaced));
+task<log_result<>> Log::replace_segments(const LockGuard& lock, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
+  MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, lock, replaced));
   // A repair may add batches whose leader epochs are not in this replica's leader epoch history, so the segment cannot
   // be validated against that history.
   if (config().is_compacted) cleaned->layout().is_dense = false;
-  cleaned->trust().record_full_scan(cleaned->size_bytes(), {});
+  cleaned->integrity().record_full_scan(cleaned->size_bytes(), {});
   cleaned->record_own_write(now_ms());
   if (MOLDAU_MUTANT("swap-without-rename-order"))
     for (const SegmentPtr& segment : replaced) MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
@@ -106,19 +106,19 @@ task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vecto
   for (const SegmentPtr& segment : replaced) state_.segments.erase(segment->base_offset());
   state_.segments.emplace(cleaned->base_offset(), std::move(cleaned));
   invalidate_positions_in(replaced);
-  if (has_corruption_) has_corruption_ = !quarantined().empty();
-  ++swaps_;
+  if (has_corruption_) has_corruption_ = !quarantined_ranges().empty();
+  ++swap_count_;
   MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
-  co_await state_.write_manifest(held);
+  co_await state_.write_manifest(lock);
   replaced.erase(replaced.begin());  // keep the first segment's producer snapshot for the cleaned segment
-  co_return co_await state_.delete_snapshots_of(held, replaced);
+  co_return co_await state_.delete_snapshots_of(lock, replaced);
 }
 
 // Clears the cached file positions that point into these segments; resolve_position() recomputes them.
 void Log::invalidate_positions_in(const std::vector<SegmentPtr>& segments) {
   for (OffsetMetadata* metadata : {&high_watermark_, &first_unstable_metadata_})
     for (const SegmentPtr& segment : segments)
-      if (metadata->segment_base == segment->base_offset()) *metadata = {metadata->offset};
+      if (metadata->segment_base_offset == segment->base_offset()) *metadata = {metadata->offset};
 }
 
 }  // namespace moldau::storage

@@ -17,51 +17,51 @@ using runtime::task;
 
 namespace {
 
-constexpr uint32_t check_block_bytes = 512 * 1024;
+constexpr uint32_t verification_block_bytes = 512 * 1024;
 // Verifying this many bytes takes a few microseconds, which is less than a handoff to a worker thread.
-constexpr uint32_t max_inline_check_bytes = 64 * 1024;
+constexpr uint32_t max_inline_verification_bytes = 64 * 1024;
 
 }  // namespace
 
-Offset Log::limit_of(const Segment& segment) const {
+Offset Log::segment_end_offset(const Segment& segment) const {
   const SegmentPtr next = higher_segment(state_.segments, segment.base_offset());
   // An append in progress may have written records that the log end offset does not include yet.
-  return next == nullptr ? std::max(end_.offset, segment.appended_end()) : next->base_offset();
+  return next == nullptr ? std::max(log_end_.offset, segment.appended_end()) : next->base_offset();
 }
 
-void Log::review_trust(const SegmentPtr& segment) {
-  if (!segment->refresh_trust(now_ms())) background_.spawn(check_in_background(segment));
+void Log::reverify_if_needed(const SegmentPtr& segment) {
+  if (!segment->invalidate_stale_verification(now_ms())) background_tasks_.spawn(verify_in_background(segment));
 }
 
 // If another process writes to a segment file between two of our appends, the file's size and modification time do not
 // reveal it. Verifying on every read would double the cost of reads, so reads of all but the newest records are
 // reverified only up to a rate limit. Returns true if the range being read was marked unverified.
-bool Log::distrust_for_read(Segment& segment, const BatchLocation& first, uint32_t max_bytes) {
+bool Log::maybe_mark_unverified(Segment& segment, const BatchLocation& first, uint32_t max_bytes) {
   if (!segment.was_appended_to() || MOLDAU_MUTANT("appends-hide-a-foreign-write")) return false;
   const int64_t now = now_ms();
-  if (segment.is_recent(first.position, now) || first.position >= segment.size_bytes()) return false;
+  if (segment.was_recently_appended(first.position, now) || first.position >= segment.size_bytes()) return false;
   const uint32_t end =
       first.position + std::min(std::max(max_bytes, first.size_bytes), segment.size_bytes() - first.position);
   if (!state_.options.health->try_spend_verification_budget(end - first.scan_start, now)) return false;
-  segment.trust().clear_verified(first.scan_start, end);
+  segment.integrity().clear_verified(first.scan_start, end);
   return true;
 }
 
-task<> Log::check_in_background(SegmentPtr segment) {
+task<> Log::verify_in_background(SegmentPtr segment) {
   if (const auto checked = co_await ensure_verified(segment, 0, segment->size_bytes()); !checked)
     log_error("cannot verify {}: {}", segment->path(FileKind::log), checked.error().message);
 }
 
 // Verifies the batches that recovery replayed from their headers alone. If they exceed `max_bytes`, they are verified
 // on first read instead, like all other batches.
-task<log_result<>> Log::check_skimmed_batches() {
+task<log_result<>> Log::verify_replayed_batches() {
   constexpr uint32_t max_bytes = 8 << 20;
   if (state_.unverified_replay_start >= state_.unverified_replay_end) co_return log_result<>{};
   const SegmentPtr last = state_.segments.rbegin()->second;
   MOLDAU_CO_TRY(const uint32_t begin,
-                co_await last->position_near(std::max(state_.unverified_replay_start, last->base_offset())));
+                co_await last->scan_start_position(std::max(state_.unverified_replay_start, last->base_offset())));
   if (last->size_bytes() - begin > max_bytes) co_return log_result<>{};
-  review_trust(last);
+  reverify_if_needed(last);
   MOLDAU_CO_CHECK(co_await ensure_verified(last, begin, last->size_bytes()));
   // Corruption that appears in this segment from now on cannot have affected the recovered producer state, so it can be
   // repaired in place instead of by truncation.
@@ -69,24 +69,24 @@ task<log_result<>> Log::check_skimmed_batches() {
   co_return log_result<>{};
 }
 
-task<log_result<bool>> Log::collect_aborted_of(SegmentPtr segment, Offset from, Offset upper_bound,
-                                               std::vector<AbortedTransaction>& into) {
+task<log_result<bool>> Log::collect_aborted_in_segment(SegmentPtr segment, Offset from, Offset upper_bound,
+                                                       std::vector<AbortedTransaction>& into) {
   auto collected = co_await segment->collect_aborted(from, upper_bound, into);
   if (!collected && collected.error().code == ErrorCode::corrupt_message && !is_removed(segment))
-    record_corruption({.from = segment->base_offset()}, collected.error().message);
+    record_corruption({.truncation_offset = segment->base_offset()}, collected.error().message);
   co_return collected;
 }
 
 // Verifies a byte range of a segment, so that each byte in it is known to be either valid or corrupt.
 task<log_result<>> Log::ensure_verified(SegmentPtr segment, uint32_t begin, uint32_t end) {
-  const auto held = co_await checking_.lock();
-  if (segment->trust().is_checked(begin, end)) co_return log_result<>{};
-  const uint32_t unverified_begin = std::max(segment->trust().verified_end(begin), begin);
+  const auto lock = co_await verification_mutex_.lock();
+  if (segment->integrity().is_checked(begin, end)) co_return log_result<>{};
+  const uint32_t unverified_begin = std::max(segment->integrity().verified_end(begin), begin);
   // If the segment has offset gaps or its file was replaced, a wrong base offset can look plausible. Only the checksum
   // over all batch headers detects that, which requires verifying the whole segment.
   const SegmentLayout& layout = segment->layout();
-  bool is_valid =
-      (layout.is_dense && !segment->was_replaced()) || layout.header_crc == 0 || segment->trust().is_fully_scanned();
+  bool is_valid = (layout.is_dense && !segment->may_have_been_replaced()) || layout.header_crc == 0 ||
+                  segment->integrity().is_fully_scanned();
   if (is_valid) {
     MOLDAU_CO_TRY(is_valid, co_await verify_range(segment, unverified_begin, end));
   }
@@ -96,58 +96,59 @@ task<log_result<>> Log::ensure_verified(SegmentPtr segment, uint32_t begin, uint
 }
 
 task<log_result<bool>> Log::verify_range(SegmentPtr segment, uint32_t begin, uint32_t end) {
-  const uint64_t truncations = truncations_;
+  const uint64_t truncation_count = truncation_count_;
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   const uint32_t size = segment->size_bytes();
   const LeaderEpochs epochs = state_.epochs;  // copied because verification may run on another thread
   // Assume that a segment of unknown layout is dense (has no offset gaps). If that is wrong, this check fails and the
   // caller verifies the whole segment.
   const SegmentLayout& layout = segment->layout();
-  const bool is_strict = layout.is_dense || (layout.header_crc == 0 && !segment->trust().is_fully_scanned());
-  BatchCheck check({.begin = begin,
-                    .stop = end,
-                    .size = size,
-                    .min_offset = segment->base_offset(),
-                    .limit = limit_of(*segment),
-                    .is_min_offset_exact = begin == 0,
-                    .epochs = is_strict ? &epochs : nullptr,
-                    .end = layout.end_offset});
+  const bool is_strict = layout.is_dense || (layout.header_crc == 0 && !segment->integrity().is_fully_scanned());
+  BatchVerifier verifier({.start_position = begin,
+                          .stop_position = end,
+                          .file_size = size,
+                          .min_offset = segment->base_offset(),
+                          .offset_limit = segment_end_offset(*segment),
+                          .is_min_offset_exact = begin == 0,
+                          .epochs = is_strict ? &epochs : nullptr,
+                          .end_offset = layout.end_offset});
   Bytes block;
   bool needs_more = true;
   while (needs_more) {
-    const uint64_t at = check.consumed_end();
+    const uint64_t position = verifier.consumed_end();
     // Also read the next batch header after the range, which is the only way to validate the last batch's offsets.
-    const uint64_t read_end = std::max<uint64_t>(end, check.batch_end()) + protocol::record_batch_header_bytes;
-    const uint64_t block_bytes = std::min<uint64_t>({check_block_bytes, size - at, read_end - at});
+    const uint64_t read_end = std::max<uint64_t>(end, verifier.batch_end()) + protocol::record_batch_header_bytes;
+    const uint64_t block_bytes = std::min<uint64_t>({verification_block_bytes, size - position, read_end - position});
     if (block_bytes == 0) break;
     block.resize(block_bytes);
-    const auto read = co_await file->read_at(at, block);
+    const auto read = co_await file->read_at(position, block);
     if (!read && read.error().error_number == EIO) co_return false;
     if (!read) co_return fail(Error(read.error()));
     const size_t bytes_read = *read;
     if (bytes_read == 0) break;
-    const auto consume_block = [&] { needs_more = check.consume(ByteView(block).first(bytes_read)); };
-    if (bytes_read <= max_inline_check_bytes)
+    const auto consume_block = [&] { needs_more = verifier.consume(ByteView(block).first(bytes_read)); };
+    if (bytes_read <= max_inline_verification_bytes)
       consume_block();
     else
       co_await state_.options.environment->run_off_shard(consume_block);
   }
-  check.finish();
-  if (check.is_corrupt()) co_return false;
-  if (truncations == truncations_) segment->trust().mark_verified(begin, static_cast<uint32_t>(check.valid_end()));
+  verifier.finish();
+  if (verifier.is_corrupt()) co_return false;
+  if (truncation_count == truncation_count_)
+    segment->integrity().mark_verified(begin, static_cast<uint32_t>(verifier.valid_end()));
   co_return true;
 }
 
-task<log_result<std::optional<BatchLocation>>> Log::find_for_reader(SegmentPtr segment, Offset offset) {
+task<log_result<std::optional<BatchLocation>>> Log::find_verified_batch(SegmentPtr segment, Offset offset) {
   auto found = co_await segment->find_strict(offset);
   if (MOLDAU_MUTANT("served-without-check")) co_return found;
   if (found && *found) MOLDAU_CO_CHECK(co_await segment->log_file());  // reverify_if_needed() needs an open file
   // Skip the active segment during a mutation, because our own write could be mistaken for an external modification.
-  if (!mutex_.is_locked() || segment.get() != &active()) review_trust(segment);
+  if (!mutex_.is_locked() || segment.get() != &active()) reverify_if_needed(segment);
   if (found && *found) {
     const uint32_t begin = (*found)->scan_start;
     const uint32_t end = (*found)->position + (*found)->size_bytes;
-    if (segment->trust().is_checked(begin, end)) co_return found;
+    if (segment->integrity().is_checked(begin, end)) co_return found;
     MOLDAU_CO_CHECK(co_await ensure_verified(segment, begin, end));
     co_return co_await segment->find_strict(offset);
   }
@@ -155,16 +156,16 @@ task<log_result<std::optional<BatchLocation>>> Log::find_for_reader(SegmentPtr s
   // should contain it. A missing offset was either compacted away or lost with the tail of the file.
   const bool is_unreadable = !found && found.error().io_error_number == EIO;
   const bool has_lookup_failed = is_unreadable || (!found && found.error().code == ErrorCode::corrupt_message &&
-                                                   segment->trust().corrupt_range_at(offset) == nullptr);
+                                                   segment->integrity().corrupt_range_at(offset) == nullptr);
   const bool is_missing =
-      found && offset >= segment->base_offset() && !segment->trust().is_fully_scanned() &&
+      found && offset >= segment->base_offset() && !segment->integrity().is_fully_scanned() &&
       (higher_segment(state_.segments, segment->base_offset()) != nullptr || offset < segment->layout().end_offset);
   if (!has_lookup_failed && !is_missing) co_return found;
-  const auto held = co_await checking_.lock();
-  if (has_lookup_failed || !segment->trust().is_fully_scanned())
+  const auto lock = co_await verification_mutex_.lock();
+  if (has_lookup_failed || !segment->integrity().is_fully_scanned())
     MOLDAU_CO_CHECK(co_await verify_segment(segment, SegmentVerificationOptions{}));
   found = co_await segment->find_strict(offset);
-  if (found || segment.get() != &active() || segment->trust().corrupt_range_at(offset) != nullptr) co_return found;
+  if (found || segment.get() != &active() || segment->integrity().corrupt_range_at(offset) != nullptr) co_return found;
   // The records are valid, so an index must be corrupt. Verification skips the active segment's indexes.
   MOLDAU_CO_CHECK(co_await rebuild_indexes(segment));
   co_return co_await segment->find_strict(offset);
@@ -173,66 +174,69 @@ task<log_result<std::optional<BatchLocation>>> Log::find_for_reader(SegmentPtr s
 // --- full segment verification ---
 
 task<log_result<bool>> Log::verify_segment(SegmentPtr segment, const SegmentVerificationOptions& options) {
-  const uint64_t truncations = truncations_;
+  const uint64_t truncation_count = truncation_count_;
   const bool is_active = segment.get() == &active();
-  const Offset limit = limit_of(*segment);
+  const Offset limit = segment_end_offset(*segment);
   SegmentVerificationOptions options_with_epochs = options;
   options_with_epochs.epochs = state_.epochs;
   MOLDAU_CO_TRY(
-      const SegmentVerificationResult found,
+      const SegmentVerificationResult verification,
       co_await verify_full_segment(*state_.options.environment, segment, limit, is_active, options_with_epochs));
-  if (!found.is_finished || truncations != truncations_ || is_removed(segment)) co_return false;
-  apply_verification_result(segment, found);
-  if (!is_active) MOLDAU_CO_CHECK(co_await repair_indexes(segment, found));
+  if (!verification.is_finished || truncation_count != truncation_count_ || is_removed(segment)) co_return false;
+  apply_verification_result(segment, verification);
+  if (!is_active) MOLDAU_CO_CHECK(co_await repair_indexes(segment, verification));
   co_return true;
 }
 
-void Log::apply_verification_result(SegmentPtr segment, const SegmentVerificationResult& found) {
-  SegmentTrust& trust = segment->trust();
+void Log::apply_verification_result(SegmentPtr segment, const SegmentVerificationResult& verification) {
+  SegmentIntegrity& trust = segment->integrity();
   const std::vector<CorruptRange> previous_ranges = trust.corrupt_ranges();
-  trust.record_full_scan(found.size_bytes, found.corrupt_ranges);
-  has_corruption_ = !found.corrupt_ranges.empty() || (has_corruption_ && !quarantined().empty());
+  trust.record_full_scan(verification.size_bytes, verification.corrupt_ranges);
+  has_corruption_ = !verification.corrupt_ranges.empty() || (has_corruption_ && !quarantined_ranges().empty());
   const std::string file = segment->path(FileKind::log);
   // A segment written by Apache Kafka has no recorded layout. Store the layout just computed, so that from now on the
   // segment is checked like those written by Moldau.
-  if (found.corrupt_ranges.empty() && found.size_bytes == segment->size_bytes() && segment->layout().header_crc == 0)
-    segment->layout() = found.layout;
+  if (verification.corrupt_ranges.empty() && verification.size_bytes == segment->size_bytes() &&
+      segment->layout().header_crc == 0)
+    segment->layout() = verification.layout;
   // The file has lost its tail. Remember the expected end offset, because the index that revealed the loss may be
   // rebuilt.
-  if (!found.corrupt_ranges.empty() && found.corrupt_ranges.back().begin == found.size_bytes)
-    segment->layout().end_offset = std::max(segment->layout().end_offset, found.corrupt_ranges.back().end_offset);
-  for (const CorruptRange& range : found.corrupt_ranges)
+  if (!verification.corrupt_ranges.empty() && verification.corrupt_ranges.back().begin == verification.size_bytes)
+    segment->layout().end_offset =
+        std::max(segment->layout().end_offset, verification.corrupt_ranges.back().end_offset);
+  for (const CorruptRange& range : verification.corrupt_ranges)
     if (range.first_offset < state_.unverified_replay_end && range.end_offset > state_.unverified_replay_start)
-      record_corruption({.from = range.first_offset}, "the producer state was loaded from corrupt batches");
-  for (const CorruptRange& range : found.corrupt_ranges)
+      record_corruption({.truncation_offset = range.first_offset},
+                        "the producer state was loaded from corrupt batches");
+  for (const CorruptRange& range : verification.corrupt_ranges)
     if (std::ranges::find(previous_ranges, range) == previous_ranges.end())
       log_error("{}-{}: offsets {} to {} are quarantined: {} bytes at position {} of {} are corrupt ({})", topic(),
                 partition(), range.first_offset, range.end_offset - 1, range.end - range.begin, range.begin, file,
                 range.reason);
   for (const CorruptRange& range : previous_ranges)
-    if (std::ranges::find(found.corrupt_ranges, range) == found.corrupt_ranges.end())
+    if (std::ranges::find(verification.corrupt_ranges, range) == verification.corrupt_ranges.end())
       log_warning(
           "{}-{}: offsets {} to {} at position {} of {} are no longer quarantined: the file contents have changed",
           topic(), partition(), range.first_offset, range.end_offset - 1, range.begin, file);
   // The file positions of the high watermark and first unstable offset may have been derived from corrupt bytes.
-  if (previous_ranges != found.corrupt_ranges) invalidate_positions_in({segment});
+  if (previous_ranges != verification.corrupt_ranges) invalidate_positions_in({segment});
 }
 
-task<log_result<>> Log::repair_indexes(SegmentPtr segment, const SegmentVerificationResult& found) {
-  if (!found.transaction_index_error.empty())
+task<log_result<>> Log::repair_indexes(SegmentPtr segment, const SegmentVerificationResult& verification) {
+  if (!verification.transaction_index_error.empty())
     log_error(
         "{} is corrupt ({}): read_committed consumers may receive aborted records; stop the node and rebuild the "
         "transaction index with `moldau log repair-index`",
-        segment->path(FileKind::transaction_index), found.transaction_index_error);
-  if (found.offset_index_error.empty() && found.time_index_error.empty()) co_return log_result<>{};
-  for (const auto& [kind, error] : {std::pair(FileKind::offset_index, &found.offset_index_error),
-                                    std::pair(FileKind::time_index, &found.time_index_error)})
+        segment->path(FileKind::transaction_index), verification.transaction_index_error);
+  if (verification.offset_index_error.empty() && verification.time_index_error.empty()) co_return log_result<>{};
+  for (const auto& [kind, error] : {std::pair(FileKind::offset_index, &verification.offset_index_error),
+                                    std::pair(FileKind::time_index, &verification.time_index_error)})
     if (!error->empty()) log_error("{} is corrupt: {}", segment->path(kind), *error);
   co_return co_await rebuild_indexes(std::move(segment));
 }
 
 task<log_result<>> Log::rebuild_indexes(SegmentPtr segment) {
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (is_closed_ || !contains_segment(state_.segments, segment)) co_return log_result<>{};
   if (auto built = co_await segment->rebuild_indexes(config()); !built)
     co_return fail(handle_error(std::move(built.error())));
@@ -243,13 +247,13 @@ task<log_result<>> Log::rebuild_indexes(SegmentPtr segment) {
   co_return log_result<>{};
 }
 
-std::vector<QuarantinedRange> Log::quarantined() const {
-  std::vector<QuarantinedRange> all;
+std::vector<QuarantinedRange> Log::quarantined_ranges() const {
+  std::vector<QuarantinedRange> ranges;
   for (const auto& [base, segment] : state_.segments)
-    for (const CorruptRange& range : segment->trust().corrupt_ranges())
-      all.push_back({range.first_offset, range.end_offset, segment->path(FileKind::log), range.begin,
-                     range.end - range.begin, range.reason});
-  return all;
+    for (const CorruptRange& range : segment->integrity().corrupt_ranges())
+      ranges.push_back({range.first_offset, range.end_offset, segment->path(FileKind::log), range.begin,
+                        range.end - range.begin, range.reason});
+  return ranges;
 }
 
 }  // namespace moldau::storage

@@ -14,13 +14,13 @@
 namespace moldau::storage::test {
 namespace {
 
-struct Quiet {
-  Quiet() { set_log_level(LogLevel::off); }
-  ~Quiet() { set_log_level(level); }
+struct LoggingSuppressor {
+  LoggingSuppressor() { set_log_level(LogLevel::off); }
+  ~LoggingSuppressor() { set_log_level(level); }
   LogLevel level = log_level();
 };
 
-Bytes varied_batch(std::mt19937_64& random, int64_t timestamp_ms) {
+Bytes random_sized_batch(std::mt19937_64& random, int64_t timestamp_ms) {
   protocol::BatchBuilder builder(protocol::BatchOptions{});
   const auto count = 1 + random() % 4;
   for (uint64_t i = 0; i < count; ++i) {
@@ -32,30 +32,30 @@ Bytes varied_batch(std::mt19937_64& random, int64_t timestamp_ms) {
 }
 
 // A cleanly closed log of three segments. Tests corrupt its files and then reopen it, so that all bytes are unverified.
-struct OldLog {
+struct ClosedLogFixture {
   LogWorld world;
-  std::map<Offset, Bytes> written;  // batches by base offset
+  std::map<Offset, Bytes> written_batches;  // batches by base offset
   Offset end{0};
-  std::vector<Offset> bases;
+  std::vector<Offset> base_offsets;
 
-  explicit OldLog(uint64_t seed, int batches_per_segment = 12) {
+  explicit ClosedLogFixture(uint64_t seed, int batches_per_segment = 12) {
     std::mt19937_64 random(seed);
     world.config.index_interval_bytes = 300;
     world.open();
     for (int segment = 0; segment < 3; ++segment) {
       if (segment > 0) EXPECT_TRUE(now(world.log->roll()));
       for (int i = 0; i < batches_per_segment; ++i)
-        EXPECT_TRUE(append(world, varied_batch(random, 1'750'000'000'000 + segment * 1000 + i)));
+        EXPECT_TRUE(append(world, random_sized_batch(random, 1'750'000'000'000 + segment * 1000 + i)));
     }
     end = world.log->log_end_offset();
-    for (const SegmentInfo& segment : world.log->segments()) bases.push_back(segment.base_offset);
+    for (const SegmentInfo& segment : world.log->segments()) base_offsets.push_back(segment.base_offset);
     EXPECT_TRUE(now(world.log->flush()));
     EXPECT_TRUE(now(world.log->close()));
     world.log.reset();
-    for (const Offset base : bases) {
+    for (const Offset base : base_offsets) {
       protocol::BatchCursor cursor(file(base, FileKind::log));
       for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
-        written[(*batch)->base_offset] = Bytes((*batch)->bytes.begin(), (*batch)->bytes.end());
+        written_batches[(*batch)->base_offset] = Bytes((*batch)->bytes.begin(), (*batch)->bytes.end());
     }
   }
 
@@ -73,22 +73,22 @@ struct OldLog {
       const auto read = now(log().read(next, max_bytes, true, ReadIsolation::high_watermark));
       if (!read) {
         EXPECT_EQ(read.error().code, protocol::ErrorCode::corrupt_message) << read.error().message;
-        const auto quarantined = log().quarantined();
-        const auto at = std::ranges::find_if(quarantined, [&](const QuarantinedRange& range) {
+        const auto quarantined = log().quarantined_ranges();
+        const auto it = std::ranges::find_if(quarantined, [&](const QuarantinedRange& range) {
           return range.first_offset <= next && next < range.end_offset;
         });
-        EXPECT_NE(at, quarantined.end()) << read.error().message;
-        if (at == quarantined.end()) break;
-        next = at->end_offset;
+        EXPECT_NE(it, quarantined.end()) << read.error().message;
+        if (it == quarantined.end()) break;
+        next = it->end_offset;
         continue;
       }
       const Offset before = next;
       const Bytes bytes = bytes_of(*read);
       protocol::BatchCursor cursor(bytes);
       for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
-        const auto original = written.find((*batch)->base_offset);
-        EXPECT_NE(original, written.end()) << "offset " << (*batch)->base_offset.value();
-        if (original == written.end()) return received;
+        const auto original = written_batches.find((*batch)->base_offset);
+        EXPECT_NE(original, written_batches.end()) << "offset " << (*batch)->base_offset.value();
+        if (original == written_batches.end()) return received;
         EXPECT_TRUE(equal((*batch)->bytes, original->second)) << "offset " << (*batch)->base_offset.value();
         // The first batch of a read may start before the fetch offset, but no offset may be skipped.
         EXPECT_LE((*batch)->base_offset, next);
@@ -102,11 +102,11 @@ struct OldLog {
   }
 };
 
-bool is_in_leader_epoch(OldLog& old, Offset base, size_t byte) {
+bool is_in_leader_epoch_field(ClosedLogFixture& fixture, Offset base, size_t byte) {
   size_t position = 0;
-  for (auto at = old.written.lower_bound(base); at != old.written.end(); ++at) {
-    if (byte < position + at->second.size()) return byte >= position + 12 && byte < position + 16;
-    position += at->second.size();
+  for (auto it = fixture.written_batches.lower_bound(base); it != fixture.written_batches.end(); ++it) {
+    if (byte < position + it->second.size()) return byte >= position + 12 && byte < position + 16;
+    position += it->second.size();
   }
   return false;
 }
@@ -116,7 +116,7 @@ TEST(LogCorruption, index_rebuild_stops_at_decreasing_offsets) {
   world.config.index_interval_bytes = 1;
   Bytes file;
   for (const int64_t offset : {0, 50, 2, 60})
-    add(file, batch_of(3, 1'750'000'000'000 + std::ssize(file), {.base_offset = Offset(offset)}));
+    append_bytes(file, batch_of(3, 1'750'000'000'000 + std::ssize(file), {.base_offset = Offset(offset)}));
   put_file(world, "00000000000000000000.log", std::move(file));
   world.reopen(true, Offset(100));
   EXPECT_EQ(world.log->segments().size(), 1U);
@@ -126,177 +126,181 @@ TEST(LogCorruption, index_rebuild_stops_at_decreasing_offsets) {
 }
 
 TEST(LogCorruption, bit_flip_is_never_served_and_quarantines_only_its_batch) {
-  const Quiet quiet;
+  const LoggingSuppressor suppress_logging;
   for (uint64_t seed = 0; seed < rounds_for_test(700) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
-    OldLog old(seed % 7);
-    const Offset base = old.bases[seed % 2];
-    Bytes& bytes = old.file(base, FileKind::log);
+    ClosedLogFixture fixture(seed % 7);
+    const Offset base = fixture.base_offsets[seed % 2];
+    Bytes& bytes = fixture.file(base, FileKind::log);
     size_t byte = random() % bytes.size();
     if (seed % 3 == 0) {  // corrupt a batch header
-      auto batch = std::next(old.written.lower_bound(base), static_cast<ptrdiff_t>(random() % 12));
+      auto batch = std::next(fixture.written_batches.lower_bound(base), static_cast<ptrdiff_t>(random() % 12));
       byte = 0;
-      for (auto at = old.written.lower_bound(base); at != batch; ++at) byte += at->second.size();
+      for (auto it = fixture.written_batches.lower_bound(base); it != batch; ++it) byte += it->second.size();
       byte += random() % protocol::record_batch_header_bytes;
     }
-    if (is_in_leader_epoch(old, base, byte)) continue;  // the batch CRC does not cover the leader epoch
+    if (is_in_leader_epoch_field(fixture, base, byte)) continue;  // the batch CRC does not cover the leader epoch
     const int bit = static_cast<int>(random() % 8);
     bytes[byte] ^= std::byte{1} << bit;
     SCOPED_TRACE(fmt::format("seed {}: bit {} of byte {} of segment {}", seed, bit, byte, base));
-    old.reopen();
+    fixture.reopen();
     const auto max_bytes = static_cast<uint32_t>(50 + random() % 3000);
     // A few consumers start at random offsets.
     for (int i = 0; i < 3; ++i)
-      old.consume(Offset(static_cast<int64_t>(random() % static_cast<uint64_t>(old.end.value()))), max_bytes);
-    const std::set<Offset> received = old.consume(Offset(0), max_bytes);
-    EXPECT_EQ(received.size() + 1, old.written.size());
-    ASSERT_EQ(old.log().quarantined().size(), 1U);
-    const QuarantinedRange quarantined = old.log().quarantined().front();
-    EXPECT_TRUE(old.written.contains(quarantined.first_offset));
+      fixture.consume(Offset(static_cast<int64_t>(random() % static_cast<uint64_t>(fixture.end.value()))), max_bytes);
+    const std::set<Offset> received = fixture.consume(Offset(0), max_bytes);
+    EXPECT_EQ(received.size() + 1, fixture.written_batches.size());
+    ASSERT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+    const QuarantinedRange quarantined = fixture.log().quarantined_ranges().front();
+    EXPECT_TRUE(fixture.written_batches.contains(quarantined.first_offset));
     EXPECT_FALSE(received.contains(quarantined.first_offset));
-    EXPECT_EQ(quarantined.size_bytes, old.written.at(quarantined.first_offset).size());
+    EXPECT_EQ(quarantined.size_bytes, fixture.written_batches.at(quarantined.first_offset).size());
   }
 }
 
 TEST(LogCorruption, index_bit_flip_never_hides_a_record) {
-  const Quiet quiet;
+  const LoggingSuppressor suppress_logging;
   for (uint64_t seed = 0; seed < rounds_for_test(400) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
-    OldLog old(seed % 5);
-    Bytes& bytes = old.file(old.bases[1], seed % 2 == 0 ? FileKind::offset_index : FileKind::time_index);
+    ClosedLogFixture fixture(seed % 5);
+    Bytes& bytes = fixture.file(fixture.base_offsets[1], seed % 2 == 0 ? FileKind::offset_index : FileKind::time_index);
     ASSERT_GT(bytes.size(), 24U);
     const size_t byte = random() % bytes.size();
     bytes[byte] ^= std::byte{1} << (random() % 8);
     SCOPED_TRACE(fmt::format("seed {}, byte {}", seed, byte));
-    old.reopen();
+    fixture.reopen();
     for (int i = 0; i < 4; ++i) {
-      const Offset from(static_cast<int64_t>(random() % static_cast<uint64_t>(old.end.value())));
-      const auto received = old.consume(from, 200);
-      EXPECT_EQ(received.size(),
-                static_cast<size_t>(std::distance(std::prev(old.written.upper_bound(from)), old.written.end())));
+      const Offset from(static_cast<int64_t>(random() % static_cast<uint64_t>(fixture.end.value())));
+      const auto received = fixture.consume(from, 200);
+      EXPECT_EQ(received.size(), static_cast<size_t>(std::distance(std::prev(fixture.written_batches.upper_bound(from)),
+                                                                   fixture.written_batches.end())));
     }
-    EXPECT_TRUE(old.log().quarantined().empty());
+    EXPECT_TRUE(fixture.log().quarantined_ranges().empty());
   }
 }
 
 TEST(LogCorruption, verification_rebuilds_a_corrupt_index) {
-  const Quiet quiet;
+  const LoggingSuppressor suppress_logging;
   for (const char* name : {"index", "timeindex"}) {
-    OldLog old(1);
+    ClosedLogFixture fixture(1);
     const FileKind kind = std::string_view(name) == "index" ? FileKind::offset_index : FileKind::time_index;
-    const Bytes original = old.file(old.bases[1], kind);
+    const Bytes original = fixture.file(fixture.base_offsets[1], kind);
     for (size_t byte = 0; byte < original.size(); ++byte) {
-      old.file(old.bases[1], kind) = original;
-      old.file(old.bases[1], kind)[byte] ^= std::byte{0x10};
-      old.reopen();
-      const SegmentPtr segment = old.log().segments_between(old.bases[1], old.bases[1] + 1).front();
-      const auto is_done = now(old.log().verify_segment(segment, {}));
+      fixture.file(fixture.base_offsets[1], kind) = original;
+      fixture.file(fixture.base_offsets[1], kind)[byte] ^= std::byte{0x10};
+      fixture.reopen();
+      const SegmentPtr segment =
+          fixture.log().segments_between(fixture.base_offsets[1], fixture.base_offsets[1] + 1).front();
+      const auto is_done = now(fixture.log().verify_segment(segment, {}));
       ASSERT_TRUE(is_done && *is_done);
-      EXPECT_TRUE(equal(old.file(old.bases[1], kind), original)) << name << ", byte " << byte;
-      old.world.crash();
+      EXPECT_TRUE(equal(fixture.file(fixture.base_offsets[1], kind), original)) << name << ", byte " << byte;
+      fixture.world.crash();
     }
   }
 }
 
 TEST(LogCorruption, verification_finds_corruption_in_unread_batches) {
-  const Quiet quiet;
+  const LoggingSuppressor suppress_logging;
   for (int n = 0; n < 12; ++n) {
-    OldLog old(2);
-    auto batch = old.written.find(old.bases[1]);
+    ClosedLogFixture fixture(2);
+    auto batch = fixture.written_batches.find(fixture.base_offsets[1]);
     size_t position = 0;
     for (int i = 0; i < n; ++i, ++batch) position += batch->second.size();
-    old.file(old.bases[1], FileKind::log)[position + 40] ^= std::byte{2};
-    old.reopen();
-    const SegmentPtr segment = old.log().segments_between(old.bases[1], old.bases[1] + 1).front();
-    const auto is_done = now(old.log().verify_segment(segment, {}));
+    fixture.file(fixture.base_offsets[1], FileKind::log)[position + 40] ^= std::byte{2};
+    fixture.reopen();
+    const SegmentPtr segment =
+        fixture.log().segments_between(fixture.base_offsets[1], fixture.base_offsets[1] + 1).front();
+    const auto is_done = now(fixture.log().verify_segment(segment, {}));
     ASSERT_TRUE(is_done && *is_done);
-    ASSERT_EQ(old.log().quarantined().size(), 1U) << n;
-    EXPECT_EQ(old.log().quarantined()[0].first_offset, batch->first);
-    EXPECT_EQ(old.log().quarantined()[0].position, position);
-    EXPECT_EQ(old.log().quarantined()[0].size_bytes, batch->second.size());
+    ASSERT_EQ(fixture.log().quarantined_ranges().size(), 1U) << n;
+    EXPECT_EQ(fixture.log().quarantined_ranges()[0].first_offset, batch->first);
+    EXPECT_EQ(fixture.log().quarantined_ranges()[0].position, position);
+    EXPECT_EQ(fixture.log().quarantined_ranges()[0].size_bytes, batch->second.size());
   }
 }
 
 TEST(LogCorruption, truncated_file_loses_only_its_tail) {
-  const Quiet quiet;
+  const LoggingSuppressor suppress_logging;
   for (uint64_t seed = 0; seed < rounds_for_test(150) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
-    OldLog old(seed % 5);
-    Bytes& bytes = old.file(old.bases[1], FileKind::log);
+    ClosedLogFixture fixture(seed % 5);
+    Bytes& bytes = fixture.file(fixture.base_offsets[1], FileKind::log);
     size_t size = 1 + random() % (bytes.size() - 1);
     if (seed % 2 == 0) {  // truncate at a batch boundary
       size = 0;
-      auto batch = old.written.find(old.bases[1]);
+      auto batch = fixture.written_batches.find(fixture.base_offsets[1]);
       for (uint64_t i = 0; i < 1 + random() % 11; ++i, ++batch) size += batch->second.size();
     }
     bytes.resize(size);
     SCOPED_TRACE(fmt::format("seed {}, truncated to {}", seed, size));
-    old.reopen();
-    const std::set<Offset> received = old.consume(Offset(0), 400);
+    fixture.reopen();
+    const std::set<Offset> received = fixture.consume(Offset(0), 400);
     std::set<Offset> expected;
     size_t position = 0;
-    for (const auto& [base, batch] : old.written) {
-      if (base < old.bases[1] || base >= old.bases[2]) expected.insert(base);
-      if (base >= old.bases[1] && base < old.bases[2] && (position += batch.size()) <= size) expected.insert(base);
+    for (const auto& [base, batch] : fixture.written_batches) {
+      if (base < fixture.base_offsets[1] || base >= fixture.base_offsets[2]) expected.insert(base);
+      if (base >= fixture.base_offsets[1] && base < fixture.base_offsets[2] && (position += batch.size()) <= size)
+        expected.insert(base);
     }
     EXPECT_EQ(received, expected);
   }
 }
 
 TEST(LogCorruption, separate_corrupt_batches_yield_separate_ranges) {
-  const Quiet quiet;
-  OldLog old(3);
-  Bytes& bytes = old.file(Offset(0), FileKind::log);
+  const LoggingSuppressor suppress_logging;
+  ClosedLogFixture fixture(3);
+  Bytes& bytes = fixture.file(Offset(0), FileKind::log);
   size_t position = 0;
   std::set<Offset> corrupted;
   int n = 0;
-  for (const auto& [base, batch] : old.written) {
-    if (base >= old.bases[1]) break;
+  for (const auto& [base, batch] : fixture.written_batches) {
+    if (base >= fixture.base_offsets[1]) break;
     if (n % 4 == 1) bytes[position + 30] ^= std::byte{1};                   // a bit flip
     if (n % 4 == 3) std::memset(bytes.data() + position, 0, batch.size());  // a lost sector
     if (n % 2 == 1) corrupted.insert(base);
     position += batch.size();
     ++n;
   }
-  old.reopen();
-  const std::set<Offset> received = old.consume(Offset(0), 100);
-  for (const auto& [base, batch] : old.written)
+  fixture.reopen();
+  const std::set<Offset> received = fixture.consume(Offset(0), 100);
+  for (const auto& [base, batch] : fixture.written_batches)
     EXPECT_EQ(received.contains(base), !corrupted.contains(base)) << base.value();
-  EXPECT_EQ(old.log().quarantined().size(), corrupted.size());
+  EXPECT_EQ(fixture.log().quarantined_ranges().size(), corrupted.size());
 }
 
 TEST(LogCorruption, unreadable_sectors_are_quarantined_and_the_directory_stays_online) {
-  const Quiet quiet;
-  OldLog old(8, 120);
-  const size_t size = old.file(old.bases[1], FileKind::log).size();
+  const LoggingSuppressor suppress_logging;
+  ClosedLogFixture fixture(8, 120);
+  const size_t size = fixture.file(fixture.base_offsets[1], FileKind::log).size();
   ASSERT_GT(size, 3 * 4096U);
-  old.world.environment.disk.unreadable[file_path("/data/t-0", old.bases[1], FileKind::log)] = {4096, 8192};
-  old.reopen();
-  const std::set<Offset> received = old.consume(Offset(0), 2000);
+  fixture.world.environment.disk.unreadable_ranges[file_path("/data/t-0", fixture.base_offsets[1], FileKind::log)] = {
+      4096, 8192};
+  fixture.reopen();
+  const std::set<Offset> received = fixture.consume(Offset(0), 2000);
   size_t position = 0;
-  for (const auto& [base, batch] : old.written) {
-    const bool is_in_segment = base >= old.bases[1] && base < old.bases[2];
+  for (const auto& [base, batch] : fixture.written_batches) {
+    const bool is_in_segment = base >= fixture.base_offsets[1] && base < fixture.base_offsets[2];
     const bool is_affected = is_in_segment && position + batch.size() > 4096 && position < 8192;
     if (is_in_segment) position += batch.size();
     EXPECT_EQ(received.contains(base), !is_affected) << base.value();
   }
-  EXPECT_FALSE(old.log().is_offline());
-  EXPECT_EQ(old.log().quarantined().size(), 1U);
+  EXPECT_FALSE(fixture.log().is_offline());
+  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
 }
 
 TEST(LogCorruption, legacy_messages_are_verified) {
-  const Quiet quiet;
+  const LoggingSuppressor suppress_logging;
   for (const int8_t magic : {int8_t{0}, int8_t{1}}) {
     LogWorld world;
     std::vector<size_t> ends;
     put_file(world, "00000000000000000000.log", [&] {
       Bytes log;
       for (int64_t offset = 0; offset < 4; ++offset) {
-        add(log, encode({.magic = magic, .offset = offset, .timestamp_ms = 1000 + offset}));
+        append_bytes(log, encode({.magic = magic, .offset = offset, .timestamp_ms = 1000 + offset}));
         ends.push_back(log.size());
       }
       const LegacyMessage inner[] = {{.offset = 4, .timestamp_ms = 1004}, {.offset = 5, .timestamp_ms = 1005}};
-      add(log, encode_compressed(protocol::Codec::gzip, magic, inner));
+      append_bytes(log, encode_compressed(protocol::Codec::gzip, magic, inner));
       log[ends[1] + 30] ^= std::byte{1};  // corrupt the third message
       return log;
     }());
@@ -313,43 +317,44 @@ TEST(LogCorruption, legacy_messages_are_verified) {
 }
 
 TEST(LogCorruption, newly_appended_batches_are_already_verified) {
-  OldLog old(4);
-  old.reopen();
-  ASSERT_TRUE(append(old.world, batch_of(3)));
-  old.log().update_high_watermark(old.log().log_end_offset());
-  const SegmentPtr active = old.log().segments_between(old.end, old.end + 1).front();
-  ASSERT_TRUE(now(old.log().read(old.end, 1000, true, ReadIsolation::high_watermark)));
-  EXPECT_TRUE(active->trust().is_verified(active->size_bytes() - 1, active->size_bytes()));
+  ClosedLogFixture fixture(4);
+  fixture.reopen();
+  ASSERT_TRUE(append(fixture.world, batch_of(3)));
+  fixture.log().update_high_watermark(fixture.log().log_end_offset());
+  const SegmentPtr active = fixture.log().segments_between(fixture.end, fixture.end + 1).front();
+  ASSERT_TRUE(now(fixture.log().read(fixture.end, 1000, true, ReadIsolation::high_watermark)));
+  EXPECT_TRUE(active->integrity().is_verified(active->size_bytes() - 1, active->size_bytes()));
 }
 
 TEST(LogCorruption, timestamp_lookup_skips_a_corrupt_batch) {
-  const Quiet quiet;
-  OldLog old(5);
-  const auto third = std::next(old.written.begin(), 2);
-  size_t position = old.written.begin()->second.size() + std::next(old.written.begin())->second.size();
-  old.file(Offset(0), FileKind::log)[position + 40] ^= std::byte{4};
-  old.reopen();
-  const auto found = now(old.log().offset_for_timestamp(1'750'000'000'002));  // the third batch's timestamp
+  const LoggingSuppressor suppress_logging;
+  ClosedLogFixture fixture(5);
+  const auto third = std::next(fixture.written_batches.begin(), 2);
+  size_t position =
+      fixture.written_batches.begin()->second.size() + std::next(fixture.written_batches.begin())->second.size();
+  fixture.file(Offset(0), FileKind::log)[position + 40] ^= std::byte{4};
+  fixture.reopen();
+  const auto found = now(fixture.log().offset_for_timestamp(1'750'000'000'002));  // the third batch's timestamp
   ASSERT_TRUE(found && *found);
   EXPECT_EQ((*found)->offset, std::next(third)->first);
-  EXPECT_EQ(old.log().quarantined().size(), 1U);
+  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
 }
 
 TEST(LogCorruption, corruption_is_rediscovered_after_restart_and_removed_by_retention) {
-  const Quiet quiet;
-  OldLog old(6);
-  old.file(Offset(0), FileKind::log)[70] ^= std::byte{1};
+  const LoggingSuppressor suppress_logging;
+  ClosedLogFixture fixture(6);
+  fixture.file(Offset(0), FileKind::log)[70] ^= std::byte{1};
   for (int boot = 0; boot < 2; ++boot) {
-    old.reopen();
-    EXPECT_FALSE(now(old.log().read(Offset(0), 1000, true, ReadIsolation::high_watermark)));
-    EXPECT_EQ(old.log().quarantined().size(), 1U);
-    if (boot == 0) old.world.crash();
+    fixture.reopen();
+    EXPECT_FALSE(now(fixture.log().read(Offset(0), 1000, true, ReadIsolation::high_watermark)));
+    EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+    if (boot == 0) fixture.world.crash();
   }
-  ASSERT_TRUE(now(old.log().delete_records_before(old.bases[1])));
-  const auto deleted = now(old.log().delete_old_segments());
+  ASSERT_TRUE(now(fixture.log().delete_records_before(fixture.base_offsets[1])));
+  const auto deleted = now(fixture.log().delete_old_segments());
   ASSERT_TRUE(deleted);
   EXPECT_EQ(*deleted, 1);
-  EXPECT_TRUE(old.log().quarantined().empty());
+  EXPECT_TRUE(fixture.log().quarantined_ranges().empty());
 }
 
 }  // namespace

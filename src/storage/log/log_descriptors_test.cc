@@ -33,7 +33,7 @@ TEST(Descriptors, inactive_segment_holds_one_descriptor) {
 
 TEST(Descriptors, idle_files_are_closed_on_descriptor_exhaustion) {
   LogWorld world;
-  world.environment.disk.descriptors = 8;  // a descriptor limit below the capacity of the open file cache
+  world.environment.disk.max_descriptors = 8;  // a descriptor limit below the capacity of the open file cache
   world.open();
   write_segments(world, 30);
   EXPECT_EQ(readable_records(world), 30);
@@ -46,7 +46,7 @@ TEST(Descriptors, descriptor_exhaustion_fails_append_but_keeps_log_directory_onl
   write_segments(world, 3);
   world.crash();
   world.reopen(true, Offset(3));
-  world.environment.disk.descriptors = 0;
+  world.environment.disk.max_descriptors = 0;
   const auto rejected = append(world, batch_of(1), 7);  // the leader epoch checkpoint is written first
   ASSERT_FALSE(rejected);
   EXPECT_EQ(rejected.error().code, protocol::ErrorCode::kafka_storage_error);
@@ -54,7 +54,7 @@ TEST(Descriptors, descriptor_exhaustion_fails_append_but_keeps_log_directory_onl
   EXPECT_FALSE(now(world.log->roll()));
   EXPECT_FALSE(world.health->is_offline());
 
-  world.environment.disk.descriptors = SIZE_MAX;
+  world.environment.disk.max_descriptors = SIZE_MAX;
   const auto accepted = append(world, batch_of(1), 7);
   ASSERT_TRUE(accepted) << accepted.error().message;
   EXPECT_EQ(accepted->first_offset, Offset(3));
@@ -68,9 +68,9 @@ TEST(Descriptors, failed_roll_of_an_empty_segment_changes_nothing) {
   LogWorld world;
   world.open();
   write_segments(world, 1);
-  world.environment.disk.descriptors = 0;
+  world.environment.disk.max_descriptors = 0;
   EXPECT_FALSE(now(world.log->roll()));
-  world.environment.disk.descriptors = SIZE_MAX;
+  world.environment.disk.max_descriptors = SIZE_MAX;
   ASSERT_TRUE(append(world, batch_of(1)));
   world.crash();
   world.reopen(false, Offset(0));

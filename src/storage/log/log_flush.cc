@@ -19,15 +19,15 @@ task<> Log::flush_in_background(Offset below) {
 }
 
 task<log_result<>> Log::flush() {
-  const Offset end = end_.offset;
+  const Offset end = log_end_.offset;
   co_return co_await flush_below(end);
 }
 
 bool Log::is_flush_due(int64_t now_ms) const {
-  return end_.offset > recovery_point() && state_.durability.is_flush_due(now_ms, config().flush_ms);
+  return log_end_.offset > recovery_point() && state_.durability.is_flush_due(now_ms, config().flush_ms);
 }
 
-task<Error> Log::flush_failed(runtime::IoError error) {
+task<Error> Log::handle_flush_error(runtime::IoError error) {
   // Out of file descriptors: no sync was attempted, so nothing was lost.
   if (error.is_resource_exhausted()) co_return Error(error);
   co_await record_failed_flush(files(), state_.options.health, error.message());
@@ -38,26 +38,26 @@ task<log_result<>> Log::sync(const std::vector<FilePtr>& unsynced) {
   for (const FilePtr& file : unsynced) {
     auto synced = co_await file->sync();
     if (MOLDAU_MUTANT("fsync-error-ignored")) synced = {};
-    if (!synced) co_return fail(co_await flush_failed(synced.error()));
+    if (!synced) co_return fail(co_await handle_flush_error(synced.error()));
   }
   co_return log_result<>{};
 }
 
 task<log_result<>> Log::sync_directory() {
   const auto synced = co_await files().sync_directory(directory());
-  if (!synced) co_return fail(co_await flush_failed(synced.error()));
+  if (!synced) co_return fail(co_await handle_flush_error(synced.error()));
   co_return log_result<>{};
 }
 
 // The caller may sync the returned files without holding the mutex: only truncation changes data below `offset`, and
 // truncation lowers the recovery point itself.
 task<log_result<Log::UnsyncedFiles>> Log::unsynced_files(Offset from, Offset offset) {
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (is_closed_) co_return UnsyncedFiles{};
   // A flush must also make segment deletions durable by syncing the directory. A group commit can ignore deletions,
   // because the records after a deleted segment are in a new file, which forces a directory sync anyway.
   UnsyncedFiles unsynced{.has_new_files = state_.durability.has_removals_after(from),
-                         .active_base = active().base_offset()};
+                         .active_base_offset = active().base_offset()};
   for (const SegmentPtr& segment : segments_between(from, offset)) {
     auto segment_files = co_await segment->prepare_flush(config());
     if (!segment_files) co_return fail(handle_error(std::move(segment_files.error())));
@@ -76,7 +76,7 @@ task<log_result<Log::UnsyncedFiles>> Log::unsynced_files(Offset from, Offset off
 
 task<log_result<>> Log::flush_below(Offset offset) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const auto flush_lock = co_await flushing_.lock();
+  const auto flush_lock = co_await flush_mutex_.lock();
   // The previous flush may have failed while we waited for the lock. After a failed fsync the kernel marks the dirty
   // pages clean, so another fsync would succeed without writing them.
   bool has_failed = is_offline();
@@ -84,8 +84,8 @@ task<log_result<>> Log::flush_below(Offset offset) {
   if (has_failed) co_return fail(state_.options.health->offline_error());
   // The log may have been truncated while we waited for the lock. This flush does not cover records that replace the
   // truncated records.
-  offset = std::min(offset, end_.offset);
-  const uint64_t truncations = truncations_;
+  offset = std::min(offset, log_end_.offset);
+  const uint64_t truncation_count = truncation_count_;
   const Offset from = recovery_point();
   while (offset > recovery_point()) {
     MOLDAU_CO_TRY(const UnsyncedFiles unsynced, co_await unsynced_files(from, offset));
@@ -93,14 +93,14 @@ task<log_result<>> Log::flush_below(Offset offset) {
     bool needs_directory_sync = unsynced.has_new_files;
     if (MOLDAU_MUTANT("new-segment-directory-unsynced")) needs_directory_sync = false;
     if (needs_directory_sync) MOLDAU_CO_CHECK(co_await sync_directory());
-    const Locked held(*this, co_await mutex_.lock());
-    if (is_closed_ || truncations != truncations_) break;
+    const CheckedLockGuard lock(*this, co_await mutex_.lock());
+    if (is_closed_ || truncation_count != truncation_count_) break;
     // If the active segment was rolled concurrently, flush again: its final index entries and the new snapshot would
     // fall below the recovery point, where no later flush covers them.
-    bool was_rolled = unsynced.active_base < offset && active().base_offset() != unsynced.active_base;
+    bool was_rolled = unsynced.active_base_offset < offset && active().base_offset() != unsynced.active_base_offset;
     if (MOLDAU_MUTANT("roll-during-flush-unsynced")) was_rolled = false;
     if (was_rolled) continue;
-    if (offset > recovery_point()) state_.durability.on_flush(std::min(offset, end_.offset), now_ms());
+    if (offset > recovery_point()) state_.durability.on_flush(std::min(offset, log_end_.offset), now_ms());
     break;
   }
   co_return log_result<>{};
@@ -108,8 +108,8 @@ task<log_result<>> Log::flush_below(Offset offset) {
 
 task<log_result<Log::Commit>> Log::begin_commit() {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const Locked held(*this, co_await mutex_.lock());
-  Commit commit{.end = end_.offset, .truncations = truncations_};
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
+  Commit commit{.end = log_end_.offset, .truncation_count = truncation_count_};
   if (is_closed_) co_return commit;
   const Offset from = durable_end_offset();
   for (const SegmentPtr& segment : segments_between(from, commit.end)) {
@@ -122,7 +122,7 @@ task<log_result<Log::Commit>> Log::begin_commit() {
 }
 
 void Log::end_commit(const Commit& commit) {
-  if (commit.truncations == truncations_) state_.durability.on_commit(std::min(commit.end, end_.offset));
+  if (commit.truncation_count == truncation_count_) state_.durability.on_commit(std::min(commit.end, log_end_.offset));
 }
 
 }  // namespace moldau::storage

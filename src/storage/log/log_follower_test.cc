@@ -6,7 +6,7 @@
 namespace moldau::storage::test {
 namespace {
 
-Bytes transactional(int64_t offset, int64_t producer, int32_t sequence) {
+Bytes transactional_batch_at(int64_t offset, int64_t producer, int32_t sequence) {
   return batch_of(1, MemoryEnvironment::first_clock_ms,
                   {.base_offset = Offset(offset),
                    .leader_epoch = LeaderEpoch(0),
@@ -16,7 +16,7 @@ Bytes transactional(int64_t offset, int64_t producer, int32_t sequence) {
                    .is_transactional = true});
 }
 
-Bytes abort_of(int64_t offset, int64_t producer) {
+Bytes abort_marker_at(int64_t offset, int64_t producer) {
   protocol::BatchBuilder builder({.base_offset = Offset(offset),
                                   .leader_epoch = LeaderEpoch(0),
                                   .producer_id = ProducerId(producer),
@@ -34,18 +34,18 @@ TEST(LogFollower, indexes_multiple_aborted_transactions_in_one_append) {
   world.config.index_interval_bytes = 1;
   world.open();
   Bytes batches;
-  add(batches, transactional(0, 7, 0));
-  add(batches, abort_of(1, 7));
-  add(batches, transactional(2, 7, 1));
-  add(batches, abort_of(3, 7));
-  add(batches, transactional(4, 8, 0));
+  append_bytes(batches, transactional_batch_at(0, 7, 0));
+  append_bytes(batches, abort_marker_at(1, 7));
+  append_bytes(batches, transactional_batch_at(2, 7, 1));
+  append_bytes(batches, abort_marker_at(3, 7));
+  append_bytes(batches, transactional_batch_at(4, 8, 0));
   ASSERT_TRUE(now(world.log->append_as_follower(batches, LeaderEpoch(0))));
-  const auto aborted = now(world.log->aborted_between(Offset(0), Offset(5)));
+  const auto aborted = now(world.log->aborted_transactions_between(Offset(0), Offset(5)));
   ASSERT_TRUE(aborted);
   ASSERT_EQ(aborted->size(), 2U);
   EXPECT_EQ(aborted->front().last_stable_offset, Offset(2));
   EXPECT_EQ(aborted->back().last_stable_offset, Offset(4));
-  const auto overlapping = now(world.log->aborted_between(Offset(2), Offset(3)));
+  const auto overlapping = now(world.log->aborted_transactions_between(Offset(2), Offset(3)));
   ASSERT_TRUE(overlapping);
   ASSERT_EQ(overlapping->size(), 1U) << "read_committed consumers would receive aborted records";
   EXPECT_EQ(overlapping->front().first_offset, Offset(2));

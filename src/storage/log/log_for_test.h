@@ -78,7 +78,7 @@ inline void put_file(LogWorld& world, const char* name, Bytes bytes) {
   world.environment.disk.files[world.path(name)] = std::move(node);
 }
 
-inline void add(Bytes& to, const Bytes& more) { to.insert(to.end(), more.begin(), more.end()); }
+inline void append_bytes(Bytes& to, const Bytes& more) { to.insert(to.end(), more.begin(), more.end()); }
 
 inline log_result<AppendInfo> append(LogWorld& world, Bytes batch, int32_t leader_epoch = 0) {
   LeaderAppend request;

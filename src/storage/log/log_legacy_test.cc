@@ -13,27 +13,27 @@ constexpr const char* segment_file = "00000000000000000000.log";
 // 11.
 struct LegacySegment {
   Bytes bytes;
-  size_t wrapper_v0_at = 0;
-  size_t v1_at = 0;
-  size_t wrapper_v1_at = 0;
-  size_t v2_at = 0;
+  size_t wrapper_v0_position = 0;
+  size_t v1_position = 0;
+  size_t wrapper_v1_position = 0;
+  size_t v2_position = 0;
 
   LegacySegment() {
-    add(bytes, encode({.magic = 0, .offset = 0}));
-    add(bytes, encode({.magic = 0, .offset = 1}));
-    wrapper_v0_at = bytes.size();
+    append_bytes(bytes, encode({.magic = 0, .offset = 0}));
+    append_bytes(bytes, encode({.magic = 0, .offset = 1}));
+    wrapper_v0_position = bytes.size();
     const LegacyMessage first[] = {{.offset = 2}, {.offset = 3}, {.offset = 4}};
-    add(bytes, encode_compressed(protocol::Codec::gzip, 0, first));
-    v1_at = bytes.size();
-    add(bytes, encode({.magic = 1, .offset = 5, .timestamp_ms = 1000}));
-    wrapper_v1_at = bytes.size();
+    append_bytes(bytes, encode_compressed(protocol::Codec::gzip, 0, first));
+    v1_position = bytes.size();
+    append_bytes(bytes, encode({.magic = 1, .offset = 5, .timestamp_ms = 1000}));
+    wrapper_v1_position = bytes.size();
     const LegacyMessage second[] = {{.offset = 6, .timestamp_ms = 1010},
                                     {.offset = 7, .timestamp_ms = 1020},
                                     {.offset = 8, .timestamp_ms = 1030},
                                     {.offset = 9, .timestamp_ms = 1015}};
-    add(bytes, encode_compressed(protocol::Codec::snappy, 1, second));
-    v2_at = bytes.size();
-    add(bytes, batch_of(2, 1040, {.base_offset = Offset(10), .leader_epoch = LeaderEpoch(3)}));
+    append_bytes(bytes, encode_compressed(protocol::Codec::snappy, 1, second));
+    v2_position = bytes.size();
+    append_bytes(bytes, batch_of(2, 1040, {.base_offset = Offset(10), .leader_epoch = LeaderEpoch(3)}));
   }
 };
 
@@ -81,17 +81,17 @@ TEST_F(LegacyLog, opens_after_clean_shutdown_with_or_without_indexes) {
 
 TEST_F(LegacyLog, read_starts_at_message_containing_offset) {
   open_and_check();
-  for (const auto& [offset, at] : {std::pair{int64_t{0}, size_t{0}},
-                                   {3, legacy_.wrapper_v0_at},
-                                   {4, legacy_.wrapper_v0_at},
-                                   {5, legacy_.v1_at},
-                                   {6, legacy_.wrapper_v1_at},
-                                   {9, legacy_.wrapper_v1_at},
-                                   {10, legacy_.v2_at}}) {
+  for (const auto& [offset, position] : {std::pair{int64_t{0}, size_t{0}},
+                                         {3, legacy_.wrapper_v0_position},
+                                         {4, legacy_.wrapper_v0_position},
+                                         {5, legacy_.v1_position},
+                                         {6, legacy_.wrapper_v1_position},
+                                         {9, legacy_.wrapper_v1_position},
+                                         {10, legacy_.v2_position}}) {
     const auto read = now(world_.log->read(Offset(offset), 1 << 20, true, ReadIsolation::log_end));
     ASSERT_TRUE(read) << read.error().message;
-    EXPECT_EQ(read->position, at) << offset;
-    EXPECT_TRUE(equal(bytes_of(*read), ByteView(legacy_.bytes).subspan(at))) << offset;
+    EXPECT_EQ(read->position, position) << offset;
+    EXPECT_TRUE(equal(bytes_of(*read), ByteView(legacy_.bytes).subspan(position))) << offset;
   }
 }
 
@@ -106,15 +106,15 @@ TEST_F(LegacyLog, timestamp_lookup_uses_inner_records) {
 
 TEST_F(LegacyLog, truncates_torn_message_but_keeps_flushed_corrupt_message) {
   Bytes torn = legacy_.bytes;
-  torn.resize(legacy_.v2_at - 1);
+  torn.resize(legacy_.v2_position - 1);
   put_file(world_, segment_file, torn);
   world_.open();
   EXPECT_EQ(world_.log->log_end_offset(), Offset(6));
-  EXPECT_EQ(world_.log->size_bytes(), legacy_.wrapper_v1_at);
+  EXPECT_EQ(world_.log->size_bytes(), legacy_.wrapper_v1_position);
   world_.crash();
 
   Bytes corrupt = legacy_.bytes;
-  corrupt[legacy_.v1_at + 30] ^= std::byte{1};
+  corrupt[legacy_.v1_position + 30] ^= std::byte{1};
   put_file(world_, segment_file, corrupt);
   world_.reopen(false, Offset(8));
   EXPECT_EQ(world_.report.corruption.size(), 1U);
@@ -130,7 +130,7 @@ TEST_F(LegacyLog, truncates_at_message_containing_offset) {
   open_and_check();
   ASSERT_TRUE(now(world_.log->truncate_to(Offset(8))));
   EXPECT_EQ(world_.log->log_end_offset(), Offset(8));
-  EXPECT_EQ(world_.log->size_bytes(), legacy_.wrapper_v1_at);
+  EXPECT_EQ(world_.log->size_bytes(), legacy_.wrapper_v1_position);
   EXPECT_EQ(find(1000)->offset, Offset(5));
   EXPECT_EQ(find(1001), std::nullopt);
 }

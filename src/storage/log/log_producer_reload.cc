@@ -53,19 +53,19 @@ static bool prepend_batch(ProducerEntry& entry, const BatchMetadata& batch) {
 bool Log::may_duplicate_evicted_batch(const protocol::RecordBatchHeader& batch) const {
   const ProducerEntry* entry = batch.has_producer_id() ? state_.producers.find(batch.producer_id) : nullptr;
   return entry != nullptr && entry->has_batches() && entry->batch_count < ProducerEntry::max_cached_batches &&
-         !entry->is_reloaded && entry->epoch == batch.producer_epoch &&
+         !entry->was_reloaded && entry->epoch == batch.producer_epoch &&
          batch.base_sequence != increment_sequence(entry->last_sequence(), 1) &&
-         entry->find(batch.producer_epoch, batch.base_sequence, batch.last_sequence()) == nullptr &&
+         entry->find_duplicate(batch.producer_epoch, batch.base_sequence, batch.last_sequence()) == nullptr &&
          !MOLDAU_MUTANT("earlier-batches-forgotten");
 }
 
-task<log_result<>> Log::reload_producer_batches(const Held&, ProducerId id) {
+task<log_result<>> Log::reload_producer_batches(const LockGuard&, ProducerId id) {
   ProducerEntry entry = *state_.producers.find(id);
   const Offset first_cached_offset = entry.batches[0].first_offset();
   uint64_t read_bytes = 0;
   bool needs_more = true;
   for (const SegmentPtr& segment : segments_between(Offset(0), first_cached_offset) | std::views::reverse) {
-    Offset from = std::min(first_cached_offset, limit_of(*segment));
+    Offset from = std::min(first_cached_offset, segment_end_offset(*segment));
     const auto first_cached = co_await segment->find(from);
     uint32_t end = first_cached && *first_cached ? (*first_cached)->position : segment->size_bytes();
     // Scan backward in doubling steps.
@@ -73,7 +73,7 @@ task<log_result<>> Log::reload_producer_batches(const Held&, ProducerId id) {
       from = std::max(from - records, segment->base_offset());
       uint32_t begin = 0;
       if (from > segment->base_offset()) {
-        MOLDAU_CO_TRY(begin, co_await segment->position_near(from));
+        MOLDAU_CO_TRY(begin, co_await segment->scan_start_position(from));
       }
       if (begin >= end) continue;
       MOLDAU_CO_TRY(const auto found, co_await batches_between(segment, begin, end, id, entry));
@@ -85,7 +85,7 @@ task<log_result<>> Log::reload_producer_batches(const Held&, ProducerId id) {
     }
     if (!needs_more) break;
   }
-  entry.is_reloaded = true;
+  entry.was_reloaded = true;
   // The producer may have expired during the scan.
   if (state_.producers.find(id) != nullptr) state_.producers.load(id, entry);
   co_return log_result<>{};

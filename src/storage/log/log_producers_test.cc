@@ -30,7 +30,7 @@ void end_transaction(LogWorld& world, bool is_commit, int version) {
       {.records = bytes, .origin = AppendOrigin::coordinator, .transaction_version = version})));
 }
 
-void reopen_after(LogWorld& world, bool crashed_without_reboot, Offset recovery_point, Offset log_start) {
+void crash_and_reopen(LogWorld& world, bool crashed_without_reboot, Offset recovery_point, Offset log_start) {
   world.crash();
   LogOptions options = world.options();
   options.crashed_without_reboot = crashed_without_reboot;
@@ -50,7 +50,7 @@ TEST(LogProducers, transaction_started_below_log_start_offset_stays_open_after_c
     world.log->update_high_watermark(Offset(5));
     ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
     ASSERT_EQ(world.log->last_stable_offset(), Offset(1));
-    reopen_after(world, crashed_without_reboot, Offset(0), Offset(1));
+    crash_and_reopen(world, crashed_without_reboot, Offset(0), Offset(1));
     EXPECT_EQ(world.log->last_stable_offset(), Offset(1)) << "records of an open transaction are visible";
     const auto retry = append(world, test_producer_batch(3, 0, true));
     ASSERT_TRUE(retry) << retry.error().message;
@@ -85,12 +85,12 @@ TEST(LogProducers, detects_duplicate_regardless_of_record_age) {
   ASSERT_TRUE(append(world, test_producer_batch(1, 0)));
   world.log->expire_producers();
   expect_duplicate("after producer expiration");
-  reopen_after(world, true, Offset(0), Offset(0));
+  crash_and_reopen(world, true, Offset(0), Offset(0));
   expect_duplicate("after a process crash");
   ASSERT_TRUE(now(world.log->roll()));
-  reopen_after(world, true, Offset(0), Offset(0));
+  crash_and_reopen(world, true, Offset(0), Offset(0));
   expect_duplicate("after a process crash, from a closed segment");
-  reopen_after(world, false, Offset(0), Offset(0));
+  crash_and_reopen(world, false, Offset(0), Offset(0));
   expect_duplicate("after a power loss");
   ASSERT_TRUE(now(world.log->flush()));
   ASSERT_TRUE(now(world.log->close()));
@@ -125,7 +125,7 @@ TEST(LogProducers, snapshot_past_log_end_offset_falls_back_to_earlier_snapshot) 
   ASSERT_TRUE(now(world.log->take_producer_snapshot()));
   world.crash();
   world.environment.disk.files.at(world.path("00000000000000000003.log"))->bytes.clear();
-  reopen_after(world, true, Offset(1), Offset(1));
+  crash_and_reopen(world, true, Offset(1), Offset(1));
   ASSERT_EQ(world.log->log_end_offset(), Offset(3));
   const auto retry = append(world, test_producer_batch(1, 0));
   ASSERT_TRUE(retry) << retry.error().message;
@@ -163,7 +163,7 @@ TEST(LogProducers, sequence_reset_within_epoch_discards_earlier_batches) {
   world.open(std::move(options));
   ASSERT_EQ(world.log->producers().find(producer), nullptr);
   ASSERT_TRUE(append(world, test_producer_batch(2, 0)));
-  reopen_after(world, false, Offset(4), Offset(0));
+  crash_and_reopen(world, false, Offset(4), Offset(0));
   const auto next = append(world, test_producer_batch(2, 2));
   ASSERT_TRUE(next) << next.error().message;
   EXPECT_FALSE(next->is_duplicate) << "mistaken for a duplicate of an older batch and dropped";
@@ -187,13 +187,13 @@ TEST(LogProducers, transaction_with_compacted_marker_does_not_block_last_stable_
   ASSERT_TRUE(now(world.log->delete_old_segments()));
   for (int round = 0; round < 3; ++round) {
     world.environment.clock_ms += 1000;
-    ASSERT_TRUE(
-        now(clean_log(*world.log, {.first_dirty = Offset(2), .first_uncleanable = Offset(4)}, CleaningOptions{})));
+    ASSERT_TRUE(now(clean_log(*world.log, {.first_dirty_offset = Offset(2), .first_uncleanable_offset = Offset(4)},
+                              CleaningOptions{})));
   }
   ASSERT_EQ(world.log->last_stable_offset(), Offset(5));
   world.crash();
   std::erase_if(world.environment.disk.files, [](const auto& file) { return file.first.ends_with("4.snapshot"); });
-  reopen_after(world, false, Offset(2), Offset(2));
+  crash_and_reopen(world, false, Offset(2), Offset(2));
   EXPECT_EQ(world.log->last_stable_offset(), Offset(5)) << "a completed transaction blocks the last stable offset";
 }
 

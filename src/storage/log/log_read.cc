@@ -17,21 +17,21 @@ bool Log::is_removed(const SegmentPtr& segment) const {
   return segment->is_deleted() || !contains_segment(state_.segments, segment);
 }
 
-task<log_result<Log::OffsetMetadata>> Log::resolve(OffsetMetadata metadata) {
-  if (metadata.segment_base != no_offset) co_return metadata;
-  if (metadata.offset == end_.offset) co_return end_;
+task<log_result<Log::OffsetMetadata>> Log::resolve_position(OffsetMetadata metadata) {
+  if (metadata.segment_base_offset != no_offset) co_return metadata;
+  if (metadata.offset == log_end_.offset) co_return log_end_;
   for (SegmentPtr segment = floor_segment(state_.segments, metadata.offset); segment != nullptr;
        segment = higher_segment(state_.segments, segment->base_offset())) {
-    auto found = co_await find_for_reader(segment, metadata.offset);
-    const CorruptRange* corrupt_range = found ? nullptr : segment->trust().corrupt_range_at(metadata.offset);
+    auto found = co_await find_verified_batch(segment, metadata.offset);
+    const CorruptRange* corrupt_range = found ? nullptr : segment->integrity().corrupt_range_at(metadata.offset);
     if (!found && corrupt_range == nullptr && is_removed(segment)) continue;
     if (!found && corrupt_range == nullptr) co_return fail(std::move(found.error()));
     if (found && !*found) continue;
-    metadata.segment_base = segment->base_offset();
+    metadata.segment_base_offset = segment->base_offset();
     metadata.position = corrupt_range != nullptr ? corrupt_range->begin : (*found)->position;
     co_return metadata;
   }
-  co_return end_;
+  co_return log_end_;
 }
 
 task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_one_batch, ReadIsolation isolation) {
@@ -42,14 +42,14 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
       co_return fail(
           Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is below the log start offset of {}-{} ({})",
                                                             from, topic(), partition(), state_.log_start)));
-    if (from > end_.offset)
+    if (from > log_end_.offset)
       co_return fail(
           Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is beyond the log end offset of {}-{} ({})",
-                                                            from, topic(), partition(), end_.offset)));
-    const uint64_t swaps = swaps_;
+                                                            from, topic(), partition(), log_end_.offset)));
+    const uint64_t swap_count = swap_count_;
     auto read = co_await read_once(request);
     // Compaction may have replaced a segment that we read, possibly merging several, so retry.
-    if (swaps_ != swaps) continue;
+    if (swap_count_ != swap_count) continue;
     if (!read) co_return fail(std::move(read.error()));
     if (*read) co_return std::move(**read);
     // Let the concurrent segment change finish.
@@ -58,24 +58,24 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
 }
 
 std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation isolation) {
-  if (is_offline() || from < state_.log_start || from > end_.offset) return std::nullopt;
-  const Offset limit = reader_limit(isolation).offset;
+  if (is_offline() || from < state_.log_start || from > log_end_.offset) return std::nullopt;
+  const Offset limit = max_readable_offset(isolation).offset;
   if (from >= limit) return Bytes();
-  if (tail_ == TailCache::Handle::none || has_corruption_) return std::nullopt;
+  if (last_cached_batch_ == TailCache::Handle::none || has_corruption_) return std::nullopt;
   // Cached batches are in the active segment, and so are the markers of their transactions. The tail cache cannot list
   // aborted transactions, so read from the file if the active segment may contain any.
-  if (isolation == ReadIsolation::committed && active().transactions().may_have_entries() &&
+  if (isolation == ReadIsolation::committed && active().transaction_index().may_have_entries() &&
       !MOLDAU_MUTANT("tail-shows-aborted-records"))
     return std::nullopt;
-  Bytes records = tail_cache_->read(tail_, from, limit, max_bytes, now_ms());
+  Bytes records = tail_cache_->read(last_cached_batch_, from, limit, max_bytes, now_ms());
   return records.empty() ? std::nullopt : std::optional(std::move(records));
 }
 
 // Returns the upper bound for reads at this isolation level. Its file position may be unresolved.
-Log::OffsetMetadata& Log::reader_limit(ReadIsolation isolation) {
-  if (isolation == ReadIsolation::log_end) return end_;
-  const bool is_limited_by_lso =
-      isolation == ReadIsolation::committed && first_unstable_ && *first_unstable_ < high_watermark_.offset;
+Log::OffsetMetadata& Log::max_readable_offset(ReadIsolation isolation) {
+  if (isolation == ReadIsolation::log_end) return log_end_;
+  const bool is_limited_by_lso = isolation == ReadIsolation::committed && first_unstable_offset_ &&
+                                 *first_unstable_offset_ < high_watermark_.offset;
   return is_limited_by_lso ? first_unstable_metadata_ : high_watermark_;
 }
 
@@ -85,27 +85,27 @@ task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& requ
   info.log_start_offset = state_.log_start;
   info.high_watermark = high_watermark_.offset;
   info.last_stable_offset = last_stable_offset();
-  info.log_end_offset = end_.offset;
-  OffsetMetadata& cached_limit = reader_limit(request.isolation);
+  info.log_end_offset = log_end_.offset;
+  OffsetMetadata& cached_limit = max_readable_offset(request.isolation);
   OffsetMetadata limit = cached_limit;
   if (request.from >= limit.offset || (request.max_bytes == 0 && !request.min_one_batch)) co_return info;
-  if (limit.segment_base == no_offset) {
-    auto resolved = co_await resolve(limit);
+  if (limit.segment_base_offset == no_offset) {
+    auto resolved = co_await resolve_position(limit);
     if (!resolved) co_return fail(handle_error(std::move(resolved.error())));
     limit = *resolved;
     if (cached_limit.offset == limit.offset) cached_limit = limit;
   }
   for (SegmentPtr segment = floor_segment(state_.segments, request.from);
-       segment != nullptr && segment->base_offset() <= limit.segment_base;
+       segment != nullptr && segment->base_offset() <= limit.segment_base_offset;
        segment = higher_segment(state_.segments, segment->base_offset())) {
-    auto found = co_await find_for_reader(segment, request.from);
-    if (found && *found && distrust_for_read(*segment, **found, request.max_bytes))
-      found = co_await find_for_reader(segment, request.from);
-    if (!found) co_return read_failed(segment, request, info, std::move(found.error()));
+    auto found = co_await find_verified_batch(segment, request.from);
+    if (found && *found && maybe_mark_unverified(*segment, **found, request.max_bytes))
+      found = co_await find_verified_batch(segment, request.from);
+    if (!found) co_return handle_read_error(segment, request, info, std::move(found.error()));
     if (!*found) continue;
-    const uint32_t end = segment->base_offset() == limit.segment_base ? limit.position : segment->size_bytes();
-    auto is_current = co_await read_from(segment, **found, end, request, info);
-    if (!is_current) co_return read_failed(segment, request, info, std::move(is_current.error()));
+    const uint32_t end = segment->base_offset() == limit.segment_base_offset ? limit.position : segment->size_bytes();
+    auto is_current = co_await read_segment(segment, **found, end, request, info);
+    if (!is_current) co_return handle_read_error(segment, request, info, std::move(is_current.error()));
     if (!*is_current) co_return std::nullopt;
     break;
   }
@@ -113,8 +113,8 @@ task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& requ
 }
 
 // Retention and truncation rename files without waiting for readers. The resulting read errors are not disk failures.
-log_result<std::optional<ReadInfo>> Log::read_failed(const SegmentPtr& segment, const ReadRequest& request,
-                                                     const ReadInfo& info, Error error) const {
+log_result<std::optional<ReadInfo>> Log::handle_read_error(const SegmentPtr& segment, const ReadRequest& request,
+                                                           const ReadInfo& info, Error error) const {
   if (!is_removed(segment)) return fail(handle_error(std::move(error)));
   if (request.from < state_.log_start)
     return fail(Error(ErrorCode::offset_out_of_range,
@@ -128,8 +128,8 @@ log_result<std::optional<ReadInfo>> Log::read_failed(const SegmentPtr& segment, 
 
 // Fills `info` with the range that starts at `batch` and ends no later than `end`. Returns false if the segment
 // changed.
-task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchLocation batch, uint32_t end, const ReadRequest& request,
-                                      ReadInfo& info) {
+task<log_result<bool>> Log::read_segment(SegmentPtr segment, BatchLocation batch, uint32_t end,
+                                         const ReadRequest& request, ReadInfo& info) {
   const uint32_t read_size = request.min_one_batch ? std::max(request.max_bytes, batch.size_bytes) : request.max_bytes;
   const uint32_t position = batch.position;
   info.is_first_batch_incomplete = read_size < batch.size_bytes;
@@ -137,7 +137,7 @@ task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchLocation batch, u
   info.first_batch_offset = batch.base_offset;
   info.size_bytes = position < end ? std::min(end - position, read_size) : 0;
   if (info.size_bytes == 0) co_return true;
-  SegmentTrust& trust = segment->trust();
+  SegmentIntegrity& trust = segment->integrity();
   bool is_checked = trust.is_verified(position, position + info.size_bytes);
   if (MOLDAU_MUTANT("served-without-check")) is_checked = true;
   if (!is_checked) {
@@ -154,16 +154,16 @@ task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchLocation batch, u
 }
 
 task<log_result<>> Log::collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info) {
-  const auto may_have_aborted = [](const auto& entry) { return entry.second->transactions().may_have_entries(); };
+  const auto may_have_aborted = [](const auto& entry) { return entry.second->transaction_index().may_have_entries(); };
   if (std::none_of(state_.segments.lower_bound(segment->base_offset()), state_.segments.end(), may_have_aborted))
     co_return log_result<>{};
   MOLDAU_CO_TRY(const std::optional<Offset> bound,
                 co_await segment->upper_bound_offset(static_cast<uint32_t>(info.position), info.size_bytes));
   const SegmentPtr next = higher_segment(state_.segments, segment->base_offset());
-  const Offset upper = bound ? *bound : next != nullptr ? next->base_offset() : end_.offset;
+  const Offset upper = bound ? *bound : next != nullptr ? next->base_offset() : log_end_.offset;
   std::vector<AbortedTransaction> aborted;
   for (; segment != nullptr; segment = higher_segment(state_.segments, segment->base_offset())) {
-    MOLDAU_CO_TRY(const bool is_complete, co_await collect_aborted_of(segment, from, upper, aborted));
+    MOLDAU_CO_TRY(const bool is_complete, co_await collect_aborted_in_segment(segment, from, upper, aborted));
     if (is_complete) break;
   }
   info.aborted.reserve(aborted.size());

@@ -40,7 +40,7 @@ struct RepairRange {
 class SegmentRewriter {
  public:
   SegmentRewriter(Log& log, const RepairOptions& options, Segment& output)
-      : log_(log), options_(options), output_(output), next_(output.base_offset()) {}
+      : log_(log), options_(options), output_(output), next_offset_(output.base_offset()) {}
 
   [[nodiscard]] uint64_t bytes_copied() const { return bytes_copied_; }
 
@@ -103,7 +103,7 @@ class SegmentRewriter {
       MOLDAU_CO_TRY(const std::vector<AbortedTransaction> indexed, co_await segment->read_aborted());
       aborted.insert(aborted.end(), indexed.begin(), indexed.end());
     }
-    for (const AbortedTransaction& copied : copied_aborted_)
+    for (const AbortedTransaction& copied : fetched_aborted_transactions_)
       if (std::ranges::find(aborted, copied.last_offset, &AbortedTransaction::last_offset) == aborted.end())
         aborted.push_back(copied);
     std::ranges::sort(aborted, {}, &AbortedTransaction::last_offset);
@@ -124,7 +124,7 @@ class SegmentRewriter {
   log_result<Offset> add_fetched_batch(ByteView batch, Offset first, Offset end,
                                        const std::vector<AbortedRange>& aborted) {
     const RecordBatchHeader header = protocol::read_header_any_magic(batch);
-    if (first < next_ || header.last_offset() >= end)
+    if (first < next_offset_ || header.last_offset() >= end)
       return fail(repair_corruption_error(
           fmt::format("the fetched batch with offsets {} to {} overlaps intact batches of this replica", first,
                       header.last_offset())));
@@ -136,7 +136,8 @@ class SegmentRewriter {
       // The true last stable offset is unknown, so use the transaction's first offset. The field only lets a
       // transaction index scan stop early, so a value that is too low is slower but still correct.
       if (transaction_start)
-        copied_aborted_.push_back({header.producer_id, *transaction_start, header.base_offset, *transaction_start});
+        fetched_aborted_transactions_.push_back(
+            {header.producer_id, *transaction_start, header.base_offset, *transaction_start});
     }
     MOLDAU_CHECK(add_batch(batch, header));
     bytes_copied_ += batch.size();
@@ -144,58 +145,58 @@ class SegmentRewriter {
   }
 
   log_result<> add_batch(ByteView batch, const RecordBatchHeader& header) {
-    if (header.last_offset() < next_ || header.leader_epoch < epoch_)
+    if (header.last_offset() < next_offset_ || header.leader_epoch < last_epoch_)
       return fail(repair_corruption_error(
           fmt::format("the batch with last offset {} and leader epoch {} cannot follow offset {} with leader epoch {}",
-                      header.last_offset(), header.leader_epoch, next_ - 1, epoch_)));
-    if (!output_.can_hold(header.last_offset()) ||
-        uint64_t{output_.size_bytes()} + bytes_.size() + batch.size() > INT32_MAX)
+                      header.last_offset(), header.leader_epoch, next_offset_ - 1, last_epoch_)));
+    if (!output_.can_index_offset(header.last_offset()) ||
+        uint64_t{output_.size_bytes()} + pending_bytes_.size() + batch.size() > INT32_MAX)
       return fail(Error(ErrorCode::record_list_too_large,
                         fmt::format("the records from offset {} to {} do not fit into one segment",
                                     output_.base_offset(), header.last_offset())));
-    next_ = header.next_offset();
-    epoch_ = header.leader_epoch;
-    bytes_.insert(bytes_.end(), batch.begin(), batch.end());
-    headers_.push_back(header);
+    next_offset_ = header.next_offset();
+    last_epoch_ = header.leader_epoch;
+    pending_bytes_.insert(pending_bytes_.end(), batch.begin(), batch.end());
+    pending_headers_.push_back(header);
     return {};
   }
 
   task<log_result<>> write() {
-    if (headers_.empty()) co_return log_result<>{};
-    const ByteView parts[] = {bytes_};
-    MOLDAU_CO_CHECK(co_await output_.append(parts, headers_, log_.config()));
-    bytes_.clear();
-    headers_.clear();
+    if (pending_headers_.empty()) co_return log_result<>{};
+    const ByteView parts[] = {pending_bytes_};
+    MOLDAU_CO_CHECK(co_await output_.append(parts, pending_headers_, log_.config()));
+    pending_bytes_.clear();
+    pending_headers_.clear();
     co_return log_result<>{};
   }
 
   Log& log_;
   const RepairOptions& options_;
   Segment& output_;
-  Bytes bytes_;  // batches not yet written to the output segment
-  std::vector<RecordBatchHeader> headers_;
-  Offset next_;  // the offset after the last batch added
-  LeaderEpoch epoch_ = no_leader_epoch;
-  std::vector<AbortedTransaction> copied_aborted_;
+  Bytes pending_bytes_;  // batches not yet written to the output segment
+  std::vector<RecordBatchHeader> pending_headers_;
+  Offset next_offset_;  // the offset after the last batch added
+  LeaderEpoch last_epoch_ = no_leader_epoch;
+  std::vector<AbortedTransaction> fetched_aborted_transactions_;
   uint64_t bytes_copied_ = 0;
 };
 
-class Repair {
+class LogRepairer {
  public:
-  Repair(Log& log, const RepairOptions& options) : log_(log), options_(options) {}
+  LogRepairer(Log& log, const RepairOptions& options) : log_(log), options_(options) {}
 
   task<log_result<RepairOutcome>> run() {
-    const std::vector<QuarantinedRange> quarantined = log_.quarantined();
+    const std::vector<QuarantinedRange> quarantined = log_.quarantined_ranges();
     if (quarantined.empty()) co_return std::move(outcome_);
     if (quarantined.back().first_offset >= log_.active_base_offset()) MOLDAU_CO_CHECK(co_await log_.roll());
     const Offset end = log_.active_base_offset();
     const std::vector<SegmentPtr> segments = log_.segments_between(Offset(0), end);
-    outcome_.was_replaced = log_.config().is_compacted && !MOLDAU_MUTANT("compacted-replicas-mixed");
+    outcome_.replaced_all_segments = log_.config().is_compacted && !MOLDAU_MUTANT("compacted-replicas-mixed");
     for (const SegmentPtr& segment : segments)
-      if (!outcome_.was_replaced && segment->trust().has_corruption())
+      if (!outcome_.replaced_all_segments && segment->integrity().has_corruption())
         MOLDAU_CO_CHECK(co_await replace({segment}, end));
-    if (outcome_.was_replaced) MOLDAU_CO_CHECK(co_await replace(segments, end));
-    const std::vector<QuarantinedRange> remaining = log_.quarantined();
+    if (outcome_.replaced_all_segments) MOLDAU_CO_CHECK(co_await replace(segments, end));
+    const std::vector<QuarantinedRange> remaining = log_.quarantined_ranges();
     for (const QuarantinedRange& range : quarantined)
       if (std::ranges::find(remaining, range.first_offset, &QuarantinedRange::first_offset) == remaining.end())
         outcome_.repaired.push_back(range);
@@ -205,10 +206,10 @@ class Repair {
  private:
   // Replaces the segments with a single new one, unless the log has changed or the repair was stopped.
   task<log_result<>> replace(std::vector<SegmentPtr> replaced, Offset end) {
-    MOLDAU_CO_TRY(SegmentPtr output, co_await log_.make_cleaned_segment(replaced.front()->base_offset()));
+    MOLDAU_CO_TRY(SegmentPtr output, co_await log_.create_cleaned_segment(replaced.front()->base_offset()));
     SegmentRewriter rewriter(log_, options_, *output);
     log_result<bool> written;
-    if (outcome_.was_replaced)
+    if (outcome_.replaced_all_segments)
       written =
           co_await rewriter.copy_from_replica({std::max(output->base_offset(), log_.log_start_offset()), end, true});
     else
@@ -220,13 +221,13 @@ class Repair {
       if (!written) co_return fail(std::move(written.error()));
       co_return log_result<>{};
     }
-    MOLDAU_CO_TRY(const bool is_swapped, co_await log_.swap_in(std::move(output), std::move(replaced)));
+    MOLDAU_CO_TRY(const bool is_swapped, co_await log_.replace_segments(std::move(output), std::move(replaced)));
     if (is_swapped) outcome_.bytes_copied += rewriter.bytes_copied();
     co_return log_result<>{};
   }
 
   task<log_result<bool>> write_repaired(SegmentPtr segment, SegmentRewriter& rewriter) {
-    const std::vector<CorruptRange> corrupt_ranges = segment->trust().corrupt_ranges();
+    const std::vector<CorruptRange> corrupt_ranges = segment->integrity().corrupt_ranges();
     uint32_t intact_from = 0;
     for (const CorruptRange& range : corrupt_ranges) {
       MOLDAU_CO_CHECK(co_await rewriter.copy_intact(segment, intact_from, range.begin));
@@ -235,7 +236,7 @@ class Repair {
       MOLDAU_CO_TRY(const bool is_complete, co_await rewriter.copy_from_replica({begin, range.end_offset}));
       // Unless the repair was stopped, the source replica has an offset gap here, which means that the log used to be
       // compacted. Fall back to replacing all closed segments.
-      if (!is_complete) outcome_.was_replaced = !options_.should_stop || !options_.should_stop();
+      if (!is_complete) outcome_.replaced_all_segments = !options_.should_stop || !options_.should_stop();
       if (!is_complete) co_return false;
     }
     MOLDAU_CO_CHECK(co_await rewriter.copy_intact(segment, intact_from, segment->size_bytes()));
@@ -250,7 +251,7 @@ class Repair {
 }  // namespace
 
 task<log_result<RepairOutcome>> repair_log(Log& log, const RepairOptions& options) {
-  Repair repair(log, options);
+  LogRepairer repair(log, options);
   co_return co_await repair.run();
 }
 

@@ -31,8 +31,8 @@ struct RepairOptions {
 
 struct RepairOutcome {
   std::vector<QuarantinedRange> repaired;
-  uint64_t bytes_copied = 0;  // bytes fetched from the other replica
-  bool was_replaced = false;  // all closed segments were replaced, as for compacted logs
+  uint64_t bytes_copied = 0;           // bytes fetched from the other replica
+  bool replaced_all_segments = false;  // all closed segments were replaced, as for compacted logs
 };
 
 // Repairs the corrupt ranges listed by Log::quarantined_ranges(). A range is missing from the result if the log changed

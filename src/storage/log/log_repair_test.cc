@@ -17,14 +17,14 @@ namespace {
 using protocol::ErrorCode;
 using runtime::task;
 
-struct QuietLog {
-  QuietLog() { set_log_level(LogLevel::off); }
-  ~QuietLog() { set_log_level(level); }
+struct ScopedLoggingOff {
+  ScopedLoggingOff() { set_log_level(LogLevel::off); }
+  ~ScopedLoggingOff() { set_log_level(level); }
   LogLevel level = log_level();
 };
 
 // A fake replica that serves its batches up to `end`.
-struct OtherReplica {
+struct FakeSourceReplica {
   std::map<Offset, Bytes> batches;  // by base offset
   std::vector<AbortedRange> aborted;
   Offset end;
@@ -35,7 +35,7 @@ struct OtherReplica {
     auto at = batches.upper_bound(from);
     if (at != batches.begin() && protocol::read_batch_header(std::prev(at)->second).last_offset() >= from) --at;
     for (size_t i = 0; i < batches_per_fetch && at != batches.end() && at->first < end; ++i, ++at)
-      add(records.batches, at->second);
+      append_bytes(records.batches, at->second);
     return runtime::ready(log_result<ReplicaRecords>(std::move(records)));
   }
 };
@@ -58,10 +58,10 @@ std::map<Offset, Bytes> batches_of(Log& log) {
 
 // A log with three segments, and an identical second replica.
 struct RepairWorld {
-  const QuietLog quiet;
+  const ScopedLoggingOff logging_off;
   LogWorld world;
-  OtherReplica other;
-  std::vector<Offset> bases;
+  FakeSourceReplica source;
+  std::vector<Offset> base_offsets;
 
   explicit RepairWorld(uint64_t seed = 1) {
     std::mt19937_64 random(seed);
@@ -72,15 +72,15 @@ struct RepairWorld {
       for (int i = 0; i < 12; ++i)
         EXPECT_TRUE(append(world, batch_of(1 + static_cast<int>(random() % 5), 1'750'000'000'000 + i), segment));
     }
-    for (const SegmentInfo& segment : world.log->segments()) bases.push_back(segment.base_offset);
-    other = {.batches = batches_of(*world.log), .aborted = {}, .end = world.log->log_end_offset()};
+    for (const SegmentInfo& segment : world.log->segments()) base_offsets.push_back(segment.base_offset);
+    source = {.batches = batches_of(*world.log), .aborted = {}, .end = world.log->log_end_offset()};
   }
   Bytes& file(Offset base, FileKind kind = FileKind::log) {
     return world.environment.disk.bytes_of(file_path("/data/t-0", base, kind));
   }
-  [[nodiscard]] bool is_in_leader_epoch(Offset base, size_t byte) const {
+  [[nodiscard]] bool is_in_leader_epoch_field(Offset base, size_t byte) const {
     size_t position = 0;
-    auto at = other.batches.find(base);
+    auto at = source.batches.find(base);
     for (; byte >= position + at->second.size(); ++at) position += at->second.size();
     return byte >= position + 12 && byte < position + 16;
   }
@@ -100,7 +100,7 @@ struct RepairWorld {
       ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
   }
   log_result<RepairOutcome> repair() {
-    return now(repair_log(*world.log, {.read = [this](Offset from) { return other.read(from); }, .should_stop = {}}));
+    return now(repair_log(*world.log, {.read = [this](Offset from) { return source.read(from); }, .should_stop = {}}));
   }
 };
 
@@ -108,16 +108,16 @@ TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
   for (uint64_t seed = 0; seed < rounds_for_test(300) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
     RepairWorld fixture(seed);
-    const Offset base = fixture.bases[seed % 3];
+    const Offset base = fixture.base_offsets[seed % 3];
     SCOPED_TRACE(fmt::format("seed {}, segment {}", seed, base));
     fixture.corrupt([&] {
       Bytes& bytes = fixture.file(base);
       // Leave the end of the last segment intact, because it is read when the log is opened.
-      const size_t size = base == fixture.bases.back() ? bytes.size() / 2 : bytes.size();
+      const size_t size = base == fixture.base_offsets.back() ? bytes.size() / 2 : bytes.size();
       for (uint64_t i = 0; i < 1 + seed % 3; ++i) {
         const size_t at = random() % size;
-        if (fixture.is_in_leader_epoch(base, at)) continue;  // the batch CRC does not cover the leader epoch
-        if (i == 0 && seed % 5 == 0 && base != fixture.bases.back())
+        if (fixture.is_in_leader_epoch_field(base, at)) continue;  // the batch CRC does not cover the leader epoch
+        if (i == 0 && seed % 5 == 0 && base != fixture.base_offsets.back())
           bytes.resize(at);
         else if (at < bytes.size())
           bytes[at] ^= std::byte{1} << (random() % 8);
@@ -125,20 +125,20 @@ TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
     });
     const auto outcome = fixture.repair();
     ASSERT_TRUE(outcome) << outcome.error().message;
-    EXPECT_FALSE(outcome->was_replaced);
+    EXPECT_FALSE(outcome->replaced_all_segments);
     fixture.verify_all();
-    EXPECT_TRUE(fixture.world.log->quarantined().empty());
+    EXPECT_TRUE(fixture.world.log->quarantined_ranges().empty());
     const std::map<Offset, Bytes> repaired_batches = batches_of(*fixture.world.log);
-    ASSERT_EQ(repaired_batches.size(), fixture.other.batches.size());
-    for (const auto& [offset, batch] : fixture.other.batches)
+    ASSERT_EQ(repaired_batches.size(), fixture.source.batches.size());
+    for (const auto& [offset, batch] : fixture.source.batches)
       EXPECT_TRUE(equal(repaired_batches.at(offset), batch)) << offset.value();
     // The repair is durable: the log is intact after a restart.
     const Offset end = fixture.world.log->log_end_offset();
     fixture.world.crash();
     fixture.world.reopen(false, end, Offset(0), end);
     fixture.verify_all();
-    EXPECT_TRUE(fixture.world.log->quarantined().empty());
-    EXPECT_EQ(batches_of(*fixture.world.log).size(), fixture.other.batches.size());
+    EXPECT_TRUE(fixture.world.log->quarantined_ranges().empty());
+    EXPECT_EQ(batches_of(*fixture.world.log).size(), fixture.source.batches.size());
   }
 }
 
@@ -146,35 +146,37 @@ TEST(LogRepair, leaves_log_unchanged_if_source_replica_is_unusable) {
   const auto flip = [](Bytes& bytes, size_t at) { bytes[at] ^= std::byte{1}; };
   struct Case {
     const char* name;
-    std::function<void(OtherReplica&, Offset)> inject_fault;
+    std::function<void(FakeSourceReplica&, Offset)> inject_fault;
   };
   const Case cases[] = {
-      {"not committed yet", [](OtherReplica& other, Offset at) { other.end = at; }},
-      {"also corrupt", [&](OtherReplica& other, Offset at) { flip(other.batches.at(at), 65); }},
+      {"not committed yet", [](FakeSourceReplica& source, Offset at) { source.end = at; }},
+      {"also corrupt", [&](FakeSourceReplica& source, Offset at) { flip(source.batches.at(at), 65); }},
       {"different leader epoch",
-       [](OtherReplica& other, Offset at) { protocol::patch_leader_epoch(other.batches.at(at), LeaderEpoch(7)); }},
+       [](FakeSourceReplica& source, Offset at) {
+         protocol::patch_leader_epoch(source.batches.at(at), LeaderEpoch(7));
+       }},
       {"extends past the corrupt range",
-       [](OtherReplica& other, Offset at) {
-         other.batches[at] = batch_of(9, 1'750'000'000'000, {.base_offset = at, .leader_epoch = LeaderEpoch(1)});
+       [](FakeSourceReplica& source, Offset at) {
+         source.batches[at] = batch_of(9, 1'750'000'000'000, {.base_offset = at, .leader_epoch = LeaderEpoch(1)});
        }},
   };
   for (const Case& test_case : cases) {
     SCOPED_TRACE(test_case.name);
     RepairWorld fixture;
-    const Offset base = fixture.bases[1];
+    const Offset base = fixture.base_offsets[1];
     fixture.corrupt([&] { flip(fixture.file(base), 65); });
-    ASSERT_EQ(fixture.world.log->quarantined().size(), 1U);
+    ASSERT_EQ(fixture.world.log->quarantined_ranges().size(), 1U);
     const Bytes before = fixture.file(base);
-    test_case.inject_fault(fixture.other, base);
+    test_case.inject_fault(fixture.source, base);
     EXPECT_FALSE(fixture.repair());
-    EXPECT_EQ(fixture.world.log->quarantined().size(), 1U);
+    EXPECT_EQ(fixture.world.log->quarantined_ranges().size(), 1U);
     EXPECT_TRUE(equal(fixture.file(base), before));
     EXPECT_FALSE(
         fixture.world.environment.disk.files.contains(file_path("/data/t-0", base, FileKind::log, FileStage::cleaned)));
   }
 }
 
-Bytes keyed(std::string_view key, std::optional<std::string_view> value) {
+Bytes single_keyed_batch(std::string_view key, std::optional<std::string_view> value) {
   protocol::BatchBuilder builder(protocol::BatchOptions{});
   builder.append(1'750'000'000'000, as_bytes(key), value ? std::optional(as_bytes(*value)) : std::nullopt);
   return builder.finish();
@@ -184,27 +186,28 @@ Bytes keyed(std::string_view key, std::optional<std::string_view> value) {
 // both records away.
 TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
   for (const bool was_formerly_compacted : {false, true}) {
-    const QuietLog quiet;
+    const ScopedLoggingOff logging_off;
     LogWorld world;
     world.config.is_compacted = !was_formerly_compacted;
     world.open();
-    for (const Bytes& batch : {keyed("a", "old"), keyed("b", "value"), keyed("a", std::nullopt), keyed("c", "value")})
+    for (const Bytes& batch : {single_keyed_batch("a", "old"), single_keyed_batch("b", "value"),
+                               single_keyed_batch("a", std::nullopt), single_keyed_batch("c", "value")})
       ASSERT_TRUE(append(world, batch));
     ASSERT_TRUE(now(world.log->roll()));
-    ASSERT_TRUE(append(world, keyed("d", "value")));
+    ASSERT_TRUE(append(world, single_keyed_batch("d", "value")));
     const std::map<Offset, Bytes> written = batches_of(*world.log);
-    const OtherReplica other{.batches = {{Offset(1), written.at(Offset(1))}, {Offset(3), written.at(Offset(3))}},
-                             .aborted = {},
-                             .end = Offset(5)};
+    const FakeSourceReplica source{.batches = {{Offset(1), written.at(Offset(1))}, {Offset(3), written.at(Offset(3))}},
+                                   .aborted = {},
+                                   .end = Offset(5)};
     const size_t tombstone = written.at(Offset(0)).size() + written.at(Offset(1)).size();
     world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log))[tombstone + 65] ^= std::byte{1};
     const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
     ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
-    ASSERT_EQ(world.log->quarantined().size(), 1U);
+    ASSERT_EQ(world.log->quarantined_ranges().size(), 1U);
     const auto outcome =
-        now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}}));
+        now(repair_log(*world.log, {.read = [&](Offset from) { return source.read(from); }, .should_stop = {}}));
     ASSERT_TRUE(outcome) << outcome.error().message;
-    EXPECT_TRUE(outcome->was_replaced);
+    EXPECT_TRUE(outcome->replaced_all_segments);
     std::vector<Offset> remaining;
     for (const auto& [offset, batch] : batches_of(*world.log)) remaining.push_back(offset);
     EXPECT_EQ(remaining, (std::vector<Offset>{Offset(1), Offset(3), Offset(4)}));
@@ -214,34 +217,35 @@ TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
 // This replica has compacted away an old value of key `a` and the key's tombstone. The other replica still has both
 // records.
 TEST(LogRepair, fetches_tombstone_together_with_deleted_value) {
-  const QuietLog quiet;
+  const ScopedLoggingOff logging_off;
   LogWorld world;
   world.config.is_compacted = true;
   world.open();
   for (const Bytes& batch :
-       {keyed("a", "old"), keyed("b", "value"), keyed("c", "value"), keyed("a", std::nullopt), keyed("d", "value")})
+       {single_keyed_batch("a", "old"), single_keyed_batch("b", "value"), single_keyed_batch("c", "value"),
+        single_keyed_batch("a", std::nullopt), single_keyed_batch("d", "value")})
     ASSERT_TRUE(append(world, batch));
   ASSERT_TRUE(now(world.log->roll()));
-  ASSERT_TRUE(append(world, keyed("e", "value")));
-  const OtherReplica other{.batches = batches_of(*world.log), .aborted = {}, .end = Offset(6)};
+  ASSERT_TRUE(append(world, single_keyed_batch("e", "value")));
+  const FakeSourceReplica source{.batches = batches_of(*world.log), .aborted = {}, .end = Offset(6)};
   ASSERT_TRUE(now(world.log->flush()));
   ASSERT_TRUE(now(world.log->close()));
   world.log.reset();
-  Bytes compacted = other.batches.at(Offset(1));
+  Bytes compacted = source.batches.at(Offset(1));
   compacted[65] ^= std::byte{1};
-  add(compacted, other.batches.at(Offset(2)));
-  add(compacted, other.batches.at(Offset(4)));
+  append_bytes(compacted, source.batches.at(Offset(2)));
+  append_bytes(compacted, source.batches.at(Offset(4)));
   world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log)) = compacted;
   world.reopen(true, Offset(6), Offset(0), Offset(6));
   ASSERT_TRUE(now(world.log->verify_segment(world.log->segments_between(Offset(0), Offset(1)).front(), {})));
-  ASSERT_EQ(world.log->quarantined().size(), 1U);
-  ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}})));
+  ASSERT_EQ(world.log->quarantined_ranges().size(), 1U);
+  ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return source.read(from); }, .should_stop = {}})));
   EXPECT_EQ(batches_of(*world.log).size(), 6U);
 }
 
 // Recovery could not read the corrupt abort marker, so the rebuilt transaction index lacks that transaction.
 TEST(LogRepair, restores_abort_marker_and_transaction_index_entry) {
-  const QuietLog quiet;
+  const ScopedLoggingOff logging_off;
   LogWorld world;
   world.open();
   const protocol::BatchOptions in_transaction{
@@ -256,19 +260,19 @@ TEST(LogRepair, restores_abort_marker_and_transaction_index_entry) {
   ASSERT_TRUE(now(world.log->roll()));
   ASSERT_TRUE(append(world, batch_of(1)));
   world.log->update_high_watermark(Offset(4));
-  const OtherReplica other{
+  const FakeSourceReplica source{
       .batches = batches_of(*world.log), .aborted = {{ProducerId(9), Offset(0)}}, .end = Offset(4)};
   ASSERT_TRUE(now(world.log->flush()));
   ASSERT_TRUE(now(world.log->close()));
   world.log.reset();
   const std::string file = file_path("/data/t-0", Offset(0), FileKind::log);
-  world.environment.disk.bytes_of(file)[other.batches.at(Offset(0)).size() + 65] ^= std::byte{1};
+  world.environment.disk.bytes_of(file)[source.batches.at(Offset(0)).size() + 65] ^= std::byte{1};
   world.environment.disk.files.erase(file_path("/data/t-0", Offset(0), FileKind::transaction_index));
   world.reopen(true, Offset(4), Offset(0), Offset(4));
   const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
   ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
-  ASSERT_EQ(world.log->quarantined().size(), 1U);
-  ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}})));
+  ASSERT_EQ(world.log->quarantined_ranges().size(), 1U);
+  ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return source.read(from); }, .should_stop = {}})));
   const auto read = now(world.log->read(Offset(0), 1 << 20, true, ReadIsolation::committed));
   ASSERT_TRUE(read);
   EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(9), Offset(0)}}));

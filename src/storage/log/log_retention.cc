@@ -14,19 +14,19 @@ using runtime::task;
 
 task<log_result<bool>> Log::delete_records_before(Offset offset) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (is_closed_) co_return fail(closed_error());
   if (offset > high_watermark_.offset)
     co_return fail(Error(ErrorCode::offset_out_of_range,
                          fmt::format("cannot advance the log start offset of {}-{} to {}: the high watermark is {}",
                                      topic(), partition(), offset, high_watermark_.offset)));
   if (offset <= state_.log_start) co_return false;
-  if (auto moved = co_await advance_log_start(held, offset); !moved)
+  if (auto moved = co_await advance_log_start(lock, offset); !moved)
     co_return fail(handle_error(std::move(moved.error())));
   co_return true;
 }
 
-task<log_result<>> Log::advance_log_start(const Held& held, Offset to) {
+task<log_result<>> Log::advance_log_start(const LockGuard& lock, Offset to) {
   if (to <= state_.log_start) co_return log_result<>{};
   MOLDAU_ASSERT_MSG(to <= high_watermark_.offset, "the log start offset must not exceed the high watermark");
   state_.log_start = to;
@@ -35,10 +35,10 @@ task<log_result<>> Log::advance_log_start(const Held& held, Offset to) {
   // Do not advance the recovery point. The deleted records must still be flushed: if a power loss leaves an older log
   // start offset in the checkpoint, recovery would find them torn and truncate the log there.
   if (state_.epochs.truncate_from_start(to)) state_.epochs_changed = true;
-  state_.producers.advance_log_start(held, to);
-  update_first_unstable();
+  state_.producers.advance_log_start(lock, to);
+  update_first_unstable_offset();
   if (observer_) observer_();  // readers see the new offset before the files are updated
-  co_return co_await state_.write_epochs_if_possible(held);
+  co_return co_await state_.write_epochs_if_possible(lock);
 }
 
 task<log_result<>> Log::remove_deleted_files(int64_t now_ms) {
@@ -55,54 +55,54 @@ task<log_result<>> Log::remove_deleted_files(int64_t now_ms) {
 // Deletes the `count` oldest segments, rolling first if that would leave none. A producer snapshot is flushed
 // beforehand. If the disk is too full to write the snapshot, the segment files are removed without waiting for
 // file.delete.delay.ms, and the snapshot is written immediately afterwards.
-task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
+task<log_result<int>> Log::delete_oldest_segments(const LockGuard& lock, size_t count) {
   if (count == 0) co_return 0;
-  if (count == state_.segments.size()) MOLDAU_CO_CHECK(co_await roll(held, end_.offset));
+  if (count == state_.segments.size()) MOLDAU_CO_CHECK(co_await roll(lock, log_end_.offset));
   MOLDAU_ASSERT(count < state_.segments.size());
   std::vector<SegmentPtr> removed;
   auto it = state_.segments.begin();
   for (size_t i = 0; i < count; ++i, ++it) removed.push_back(it->second);
-  const Offset first_kept = it->first;
-  auto persisted = co_await state_.producers.persist_before_deletion(held, first_kept);
-  const bool is_full = !persisted && persisted.error().is_disk_full();
-  if (!persisted && !is_full) co_return fail(std::move(persisted.error()));
-  MOLDAU_CO_CHECK(co_await advance_log_start(held, first_kept));
-  state_.durability.on_removal(first_kept);
-  MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, held, removed));
-  MOLDAU_CO_CHECK(co_await state_.remove_segments(held, removed));
-  MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(held, removed));
-  if (is_full) {
+  const Offset first_retained_offset = it->first;
+  auto persisted = co_await state_.producers.persist_before_deletion(lock, first_retained_offset);
+  const bool is_disk_full = !persisted && persisted.error().is_disk_full();
+  if (!persisted && !is_disk_full) co_return fail(std::move(persisted.error()));
+  MOLDAU_CO_CHECK(co_await advance_log_start(lock, first_retained_offset));
+  state_.durability.on_removal(first_retained_offset);
+  MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, lock, removed));
+  MOLDAU_CO_CHECK(co_await state_.remove_segments(lock, removed));
+  MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(lock, removed));
+  if (is_disk_full) {
     MOLDAU_CO_CHECK(co_await remove_deleted_files(INT64_MAX));
-    if (persisted = co_await state_.producers.persist_before_deletion(held, first_kept); !persisted) {
+    if (persisted = co_await state_.producers.persist_before_deletion(lock, first_retained_offset); !persisted) {
       if (!persisted.error().is_transient()) co_return fail(std::move(persisted.error()));
       log_warning("{}: cannot write a producer snapshot after deleting segments: {}", directory(),
                   persisted.error().message);
     }
-    MOLDAU_CO_CHECK(co_await state_.write_epochs_if_possible(held));
+    MOLDAU_CO_CHECK(co_await state_.write_epochs_if_possible(lock));
   }
-  if (has_corruption_) has_corruption_ = !quarantined().empty();
-  co_await state_.write_manifest(held);
+  if (has_corruption_) has_corruption_ = !quarantined_ranges().empty();
+  co_await state_.write_manifest(lock);
   co_return static_cast<int>(count);
 }
 
 task<log_result<int>> Log::delete_old_segments() {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (is_closed_) co_return 0;
-  auto deleted = co_await delete_old_segments(held);
+  auto deleted = co_await delete_old_segments(lock);
   if (!deleted) co_return fail(handle_error(std::move(deleted.error())));
   co_return *deleted;
 }
 
-task<log_result<int>> Log::delete_old_segments(const Held& held) {
-  MOLDAU_CO_TRY(int deleted, co_await delete_below_log_start(held));
+task<log_result<int>> Log::delete_old_segments(const LockGuard& lock) {
+  MOLDAU_CO_TRY(int deleted, co_await delete_below_log_start(lock));
   if (!config().has_delete_policy) co_return deleted;
   if (config().retention_bytes >= 0) {
-    MOLDAU_CO_TRY(const int by_size, co_await delete_by_size(held));
+    MOLDAU_CO_TRY(const int by_size, co_await delete_by_size(lock));
     deleted += by_size;
   }
   if (config().retention_ms >= 0) {
-    MOLDAU_CO_TRY(const int by_age, co_await delete_by_age(held));
+    MOLDAU_CO_TRY(const int by_age, co_await delete_by_age(lock));
     deleted += by_age;
   }
   co_return deleted;
@@ -113,36 +113,37 @@ task<log_result<int>> Log::delete_old_segments(const Held& held) {
 bool Log::may_be_deleted(SegmentMap::const_iterator it) const {
   const auto next = std::next(it);
   const bool is_active = next == state_.segments.end();
-  if (is_active && end_.offset == it->first) return false;  // an empty active segment cannot be rolled
-  return high_watermark_.offset >= (is_active ? end_.offset : next->first);
+  if (is_active && log_end_.offset == it->first) return false;  // an empty active segment cannot be rolled
+  return high_watermark_.offset >= (is_active ? log_end_.offset : next->first);
 }
 
 bool Log::may_expire(SegmentMap::const_iterator it) const {
   if (!may_be_deleted(it)) return false;
   if (MOLDAU_MUTANT("retention-deletes-waiting-records")) return true;
   const auto next = std::next(it);
-  return !config().is_schedule || (next == state_.segments.end() ? end_.offset : next->first) <= released_before_;
+  return !config().is_schedule_topic ||
+         (next == state_.segments.end() ? log_end_.offset : next->first) <= retention_limit_offset_;
 }
 
-task<log_result<int>> Log::delete_below_log_start(const Held& held) {
+task<log_result<int>> Log::delete_below_log_start(const LockGuard& lock) {
   size_t count = 0;
   for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_be_deleted(it); ++it, ++count) {
     const auto next = std::next(it);
     if (next == state_.segments.cend() || next->first > state_.log_start) break;
   }
   if (count > 0) log_info("{}: deleting {} segments below log start offset {}", directory(), count, state_.log_start);
-  co_return co_await delete_prefix(held, count);
+  co_return co_await delete_oldest_segments(lock, count);
 }
 
-task<log_result<int>> Log::delete_by_size(const Held& held) {
+task<log_result<int>> Log::delete_by_size(const LockGuard& lock) {
   auto excess = static_cast<int64_t>(size_bytes()) - config().retention_bytes;
   if (excess < 0) co_return 0;
   // Unlike Apache Kafka, do not count uncommitted records toward retention.bytes. They may still be truncated, so they
   // must not cause committed records to be deleted.
   if (const Offset committed = high_watermark_.offset;
-      committed < end_.offset && !MOLDAU_MUTANT("retention-counts-uncommitted-bytes")) {
-    for (const SegmentPtr& segment : segments_between(committed, end_.offset)) {
-      MOLDAU_CO_TRY(const uint32_t committed_bytes, co_await segment->position_near(committed));
+      committed < log_end_.offset && !MOLDAU_MUTANT("retention-counts-uncommitted-bytes")) {
+    for (const SegmentPtr& segment : segments_between(committed, log_end_.offset)) {
+      MOLDAU_CO_TRY(const uint32_t committed_bytes, co_await segment->scan_start_position(committed));
       excess -= segment->size_bytes() - committed_bytes;
     }
   }
@@ -155,10 +156,10 @@ task<log_result<int>> Log::delete_by_size(const Held& held) {
   }
   if (count > 0)
     log_info("{}: deleting {} segments to enforce retention.bytes {}", directory(), count, config().retention_bytes);
-  co_return co_await delete_prefix(held, count);
+  co_return co_await delete_oldest_segments(lock, count);
 }
 
-task<log_result<int>> Log::delete_by_age(const Held& held) {
+task<log_result<int>> Log::delete_by_age(const LockGuard& lock) {
   int64_t retention_ms = config().retention_ms;
   if (MOLDAU_MUTANT("retention-too-early")) retention_ms /= 2;
   const int64_t now = state_.options.expiry_now_ms();
@@ -173,7 +174,7 @@ task<log_result<int>> Log::delete_by_age(const Held& held) {
   }
   if (count > 0)
     log_info("{}: deleting {} segments older than retention.ms {}", directory(), count, config().retention_ms);
-  co_return co_await delete_prefix(held, count);
+  co_return co_await delete_oldest_segments(lock, count);
 }
 
 }  // namespace moldau::storage

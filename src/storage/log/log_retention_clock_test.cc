@@ -59,7 +59,7 @@ TEST(LogRetentionClock, clock_jump_does_not_delete_unexpired_segments) {
   world.environment.jump_ms(-10 * year_ms);
   EXPECT_EQ(world.delete_old(), 0);
   world.environment.jump_ms(10 * year_ms);
-  world.clock.set_bound_ms(11 * year_ms);
+  world.clock.set_max_jump_ms(11 * year_ms);
   EXPECT_EQ(world.delete_old(), 3) << "the clock jump has been confirmed";
 }
 

@@ -26,7 +26,7 @@ void LogState::schedule_file_deletion(const Segment& segment) {
     deleted_files.push_back({due_ms, file_path(directory(), segment.base_offset(), kind, FileStage::deleted)});
 }
 
-task<log_result<>> LogState::remove_segments(const Held&, std::vector<SegmentPtr> removed) {
+task<log_result<>> LogState::remove_segments(const LockGuard&, std::vector<SegmentPtr> removed) {
   for (const SegmentPtr& segment : removed) {
     MOLDAU_ASSERT(contains_segment(segments, segment));
     MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
@@ -36,14 +36,14 @@ task<log_result<>> LogState::remove_segments(const Held&, std::vector<SegmentPtr
   co_return log_result<>{};
 }
 
-task<log_result<>> LogState::delete_snapshots_of(const Held& held, const std::vector<SegmentPtr>& removed) {
-  MOLDAU_CO_TRY(std::vector<std::string> deleted, co_await producers.delete_snapshots_of(held, removed));
+task<log_result<>> LogState::delete_snapshots_of(const LockGuard& lock, const std::vector<SegmentPtr>& removed) {
+  MOLDAU_CO_TRY(std::vector<std::string> deleted, co_await producers.delete_snapshots_of(lock, removed));
   const int64_t due_ms = options.now_ms() + config().file_delete_delay_ms;
   for (std::string& path : deleted) deleted_files.push_back({due_ms, std::move(path)});
   co_return log_result<>{};
 }
 
-task<log_result<>> LogState::write_epochs(const Held&) {
+task<log_result<>> LogState::write_epochs(const LockGuard&) {
   if (!epochs_changed) co_return log_result<>{};
   const std::string path = fmt::format("{}/{}", directory(), leader_epoch_file);
   epochs_changed = false;  // clear first: a new epoch may be assigned during the write
@@ -53,32 +53,32 @@ task<log_result<>> LogState::write_epochs(const Held&) {
   co_return fail(Error(written.error()));
 }
 
-task<log_result<>> LogState::write_epochs_if_possible(const Held& held) {
-  auto written = co_await write_epochs(held);
+task<log_result<>> LogState::write_epochs_if_possible(const LockGuard& lock) {
+  auto written = co_await write_epochs(lock);
   if (written || !written.error().is_transient()) co_return written;
   log_warning("{}: cannot write leader-epoch-checkpoint; retrying on the next append: {}", directory(),
               written.error().message);
   co_return log_result<>{};
 }
 
-task<> LogState::write_end_file(const Held&, Offset end) {
-  if (!end_file_handle) end_file_handle.emplace(*options.open_files, FileUse::index);
-  runtime::FilePtr file = end_file_handle->if_open();
+task<> LogState::write_end_offset_file(const LockGuard&, Offset end) {
+  if (!end_offset_file_handle) end_offset_file_handle.emplace(*options.open_files, FileUse::index);
+  runtime::FilePtr file = end_offset_file_handle->get_if_open();
   if (file == nullptr) {
-    const auto opened =
-        co_await end_file_handle->open(fmt::format("{}/{}", directory(), end_file), runtime::OpenMode::create);
+    const auto opened = co_await end_offset_file_handle->open(fmt::format("{}/{}", directory(), end_offset_file),
+                                                              runtime::OpenMode::create);
     if (!opened) co_return;
     file = *opened;
   }
-  const std::string text = encode_end(end);
+  const std::string text = encode_end_offset(end);
   const ByteView parts[] = {as_bytes(text)};
   (void)co_await file->write_at(0, parts);
 }
 
-task<log_result<>> LogState::remove_end_file(const Held&) {
+task<log_result<>> LogState::remove_end_offset_file(const LockGuard&) {
   if (!options.keeps_manifest) co_return log_result<>{};
-  end_file_handle.reset();
-  const auto removed = co_await files().remove(fmt::format("{}/{}", directory(), end_file));
+  end_offset_file_handle.reset();
+  const auto removed = co_await files().remove(fmt::format("{}/{}", directory(), end_offset_file));
   if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
   co_return log_result<>{};
 }
@@ -97,7 +97,9 @@ uint32_t LogState::epochs_crc(Offset end) const {
 
 void LogState::record_corruption(LogCorruption found, std::string reason) {
   if (found.needs_truncation())
-    corruption.from = corruption.needs_truncation() ? std::min(corruption.from, found.from) : found.from;
+    corruption.truncation_offset = corruption.needs_truncation()
+                                       ? std::min(corruption.truncation_offset, found.truncation_offset)
+                                       : found.truncation_offset;
   corruption.is_incomplete = corruption.is_incomplete || found.is_incomplete;
   if (reason != corruption_reason) log_error("{}: {}", directory(), reason);
   corruption_reason = std::move(reason);

@@ -20,7 +20,7 @@
 namespace moldau::storage {
 
 struct LogState {
-  using Held = runtime::Mutex::Guard;
+  using LockGuard = runtime::Mutex::Guard;
   struct DeletedFile {
     int64_t due_ms = 0;
     std::string path;
@@ -45,28 +45,30 @@ struct LogState {
   // Creates the segment object only, not its files.
   [[nodiscard]] SegmentPtr make_segment(Offset base_offset, bool has_transaction_index = false) const;
   // Removes segments from the log. Their files are renamed to `.deleted` and unlinked after file.delete.delay.ms.
-  runtime::task<log_result<>> remove_segments(const Held& held, std::vector<SegmentPtr> removed);
-  runtime::task<log_result<>> delete_snapshots_of(const Held& held, const std::vector<SegmentPtr>& removed);
+  runtime::task<log_result<>> remove_segments(const LockGuard& lock, std::vector<SegmentPtr> removed);
+  runtime::task<log_result<>> delete_snapshots_of(const LockGuard& lock, const std::vector<SegmentPtr>& removed);
   void schedule_file_deletion(const Segment& segment);
 
   // Writes leader-epoch-checkpoint if `epochs` has changed.
-  runtime::task<log_result<>> write_epochs(const Held& held);
+  runtime::task<log_result<>> write_epochs(const LockGuard& lock);
   // Like write_epochs(), but tolerates transient errors: the next append retries, and startup drops entries below the
   // log start offset.
-  runtime::task<log_result<>> write_epochs_if_possible(const Held& held);
+  runtime::task<log_result<>> write_epochs_if_possible(const LockGuard& lock);
 
   // The manifest (`moldau.manifest`, which lists the segments and their sizes) must be removed before a segment is
   // deleted, replaced or truncated, and rewritten afterwards. After a crash, the manifest can then be missing or
   // incomplete but never wrong, so it is flushed only for compacted logs.
-  runtime::task<log_result<>> remove_manifest(const Held& held);
-  runtime::task<> write_manifest(const Held& held);
+  runtime::task<log_result<>> remove_manifest(const LockGuard& lock);
+  runtime::task<> write_manifest(const LockGuard& lock);
   // Whether the manifest lacks aborted transactions that recovery after a process crash would not rediscover.
-  [[nodiscard]] bool has_unlisted_aborts() const { return active().summary().aborted != listed_aborted; }
+  [[nodiscard]] bool has_aborts_missing_from_manifest() const {
+    return active().summary().transaction_index != manifest_aborted_digest;
+  }
   // `moldau.end` stores the log end offset. The file is trusted only after a process crash without a reboot, so it
   // needs no flush. A failed write merely leaves an earlier offset in the file. The file must be removed before the log
   // is truncated, or the truncation would look like data loss.
-  runtime::task<> write_end_file(const Held& held, Offset end);
-  runtime::task<log_result<>> remove_end_file(const Held& held);
+  runtime::task<> write_end_offset_file(const LockGuard& lock, Offset end);
+  runtime::task<log_result<>> remove_end_offset_file(const LockGuard& lock);
   // Returns the CRC of the leader epoch entries that start below `end`.
   [[nodiscard]] uint32_t epochs_crc(Offset end) const;
 
@@ -77,13 +79,14 @@ struct LogState {
   SegmentMap segments;  // never empty once loaded
   LeaderEpochs epochs;
   bool epochs_changed = false;  // `epochs` has changed since leader-epoch-checkpoint was last written
-  ProducerHistory producers;
+  ProducerStateManager producers;
   Durability durability;
   Offset log_start{0};
   LogCorruption corruption;
   std::string corruption_reason;
-  AbortedDigest listed_aborted;  // digest of the active segment's aborted transactions, as in the manifest
-  std::optional<CachedFile> end_file_handle;
+  TransactionIndexDigest
+      manifest_aborted_digest;  // digest of the active segment's aborted transactions, as in the manifest
+  std::optional<CachedFile> end_offset_file_handle;
   // The offset range whose batch headers were applied to the producer state without CRC verification after a process
   // crash.
   Offset unverified_replay_start{0};

@@ -190,12 +190,12 @@ TEST(Log, loads_a_clean_log_without_reading_its_segments) {
   ASSERT_TRUE(now(world.log->flush()));
   ASSERT_TRUE(now(world.log->close()));
   world.log.reset();
-  const uint64_t opens = world.environment.disk.opens;
+  const uint64_t opens = world.environment.disk.open_count;
   world.reopen(true, Offset(500), Offset(0), Offset(500));
   EXPECT_EQ(world.log->log_end_offset(), Offset(500));
   EXPECT_EQ(world.log->high_watermark(), Offset(500));
   EXPECT_EQ(world.report.segments_recovered, 0U);
-  EXPECT_LE(world.environment.disk.opens - opens, 6U);
+  EXPECT_LE(world.environment.disk.open_count - opens, 6U);
 }
 
 TEST(Log, segment_without_valid_records_fails_roll_and_is_not_deleted) {
@@ -241,12 +241,12 @@ TEST(Log, retention_keeps_pending_scheduled_records) {
   LogWorld world;
   world.config.segment_bytes = 100;
   world.config.retention_bytes = 0;
-  world.config.is_schedule = true;
+  world.config.is_schedule_topic = true;
   world.open();
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(append(world, batch_of(1, 1'750'000'000'000)));
   world.log->update_high_watermark(world.log->log_end_offset());
   EXPECT_EQ(*now(world.log->delete_old_segments()), 0) << "retention has not been allowed to delete any offsets yet";
-  world.log->release_before(Offset(2));
+  world.log->allow_retention_before(Offset(2));
   EXPECT_EQ(*now(world.log->delete_old_segments()), 2);
   EXPECT_EQ(world.log->log_start_offset(), Offset(2));
 }
@@ -265,12 +265,12 @@ TEST(Log, retention_syncs_producer_snapshot) {
         batch_of(1, 1'750'000'000'000,
                  {.producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = sequence})));
   world.log->update_high_watermark(world.log->log_end_offset());
-  world.environment.disk.synced.clear();
+  world.environment.disk.synced_paths.clear();
   const auto deleted = now(world.log->delete_old_segments());
   ASSERT_TRUE(deleted);
   ASSERT_GT(*deleted, 0);
   const Offset start = world.log->log_start_offset();
-  EXPECT_TRUE(world.environment.disk.synced.contains(file_path("/data/t-0", start, FileKind::producer_snapshot)))
+  EXPECT_TRUE(world.environment.disk.synced_paths.contains(file_path("/data/t-0", start, FileKind::producer_snapshot)))
       << start.value();
 }
 

@@ -75,15 +75,15 @@ task<log_result<std::optional<OffsetLookupResult>>> search(runtime::Environment&
 }  // namespace
 
 // Verifies and searches the segment one chunk at a time, skipping corrupt ranges.
-task<log_result<std::optional<OffsetLookupResult>>> Log::search_checked(SegmentPtr segment, uint32_t position,
-                                                                        int64_t timestamp_ms, Offset start) {
+task<log_result<std::optional<OffsetLookupResult>>> Log::verify_and_search(SegmentPtr segment, uint32_t position,
+                                                                           int64_t timestamp_ms, Offset start) {
   constexpr uint32_t step_bytes = 256 * 1024;
   while (position < segment->size_bytes()) {
     const uint32_t size = segment->size_bytes();
     const uint32_t chunk_end = position + std::min(step_bytes, size - position);
-    if (!segment->trust().is_checked(position, chunk_end))
+    if (!segment->integrity().is_checked(position, chunk_end))
       MOLDAU_CO_CHECK(co_await ensure_verified(segment, position, chunk_end));
-    SegmentTrust& trust = segment->trust();
+    SegmentIntegrity& trust = segment->integrity();
     // A concurrent read may have marked the start of this chunk unverified while the rest was being verified. If so,
     // retry.
     if (!trust.is_checked(position, position + 1) && !is_removed(segment) &&
@@ -95,7 +95,7 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::search_checked(SegmentP
     MOLDAU_CO_TRY(const auto found,
                   co_await search(*state_.options.environment, segment, position, end, timestamp_ms, start));
     if (found) co_return found;
-    const uint32_t next = segment->trust().corruption_end(end);
+    const uint32_t next = segment->integrity().corruption_end(end);
     if (next == position) break;  // the segment was truncated
     position = next;
   }
@@ -107,15 +107,15 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::search_segment(SegmentP
   MOLDAU_CO_TRY(const int64_t largest_ms, co_await segment->largest_timestamp_ms());
   if (largest_ms < timestamp_ms) co_return std::optional<OffsetLookupResult>{};
   MOLDAU_CO_TRY(uint32_t position, co_await segment->position_for_timestamp(timestamp_ms, state_.log_start));
-  if (position < segment->size_bytes() && !segment->trust().is_checked(position, position + 1)) {
+  if (position < segment->size_bytes() && !segment->integrity().is_checked(position, position + 1)) {
     // Verification rebuilds the index if it was wrong, so repeat the lookup.
     MOLDAU_CO_CHECK(co_await ensure_verified(segment, position, position + 1));
     MOLDAU_CO_TRY(position, co_await segment->position_for_timestamp(timestamp_ms, state_.log_start));
   }
-  co_return co_await search_checked(segment, position, timestamp_ms, state_.log_start);
+  co_return co_await verify_and_search(segment, position, timestamp_ms, state_.log_start);
 }
 
-task<log_result<std::optional<OffsetLookupResult>>> Log::first_record_since(int64_t timestamp_ms) {
+task<log_result<std::optional<OffsetLookupResult>>> Log::find_first_record_since(int64_t timestamp_ms) {
   for (const SegmentPtr& segment : all_segments(state_.segments)) {
     auto found = co_await search_segment(segment, timestamp_ms);
     if (!found && is_removed(segment)) continue;
@@ -126,7 +126,7 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::first_record_since(int6
   co_return std::optional<OffsetLookupResult>{};
 }
 
-task<log_result<std::optional<OffsetLookupResult>>> Log::newest_record() {
+task<log_result<std::optional<OffsetLookupResult>>> Log::find_max_timestamp_record() {
   SegmentPtr newest;
   TimestampOffset best{-1, Offset(0)};
   for (const SegmentPtr& segment : all_segments(state_.segments)) {
@@ -143,10 +143,11 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::newest_record() {
   if (location && !*location) co_return std::optional<OffsetLookupResult>{};
   log_result<std::optional<OffsetLookupResult>> found;
   if (location)
-    found = co_await search_checked(newest, (*location)->position, best.timestamp_ms, Offset(0));
+    found = co_await verify_and_search(newest, (*location)->position, best.timestamp_ms, Offset(0));
   else
     found = fail(std::move(location.error()));
-  if (!found && is_removed(newest)) co_return co_await newest_record();  // retry with the remaining segments
+  if (!found && is_removed(newest))
+    co_return co_await find_max_timestamp_record();  // retry with the remaining segments
   if (!found) co_return fail(handle_error(std::move(found.error())));
   co_return *found;
 }
@@ -154,7 +155,7 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::newest_record() {
 task<log_result<std::optional<OffsetLookupResult>>> Log::offset_for_timestamp(int64_t timestamp_ms) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   if (timestamp_ms == latest_timestamp)
-    co_return OffsetLookupResult{-1, end_.offset, latest_epoch().value_or(no_leader_epoch)};
+    co_return OffsetLookupResult{-1, log_end_.offset, latest_epoch().value_or(no_leader_epoch)};
   if (timestamp_ms == earliest_timestamp || timestamp_ms == earliest_local_timestamp) {
     const auto earliest = state_.epochs.earliest();
     const bool is_known = earliest && earliest->start_offset <= state_.log_start;
@@ -162,8 +163,8 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::offset_for_timestamp(in
   }
   if (timestamp_ms == latest_tiered_timestamp || timestamp_ms == earliest_pending_upload_timestamp)
     co_return OffsetLookupResult{};  // no tiered storage
-  if (timestamp_ms == max_timestamp) co_return co_await newest_record();
-  co_return co_await first_record_since(timestamp_ms);
+  if (timestamp_ms == max_timestamp) co_return co_await find_max_timestamp_record();
+  co_return co_await find_first_record_since(timestamp_ms);
 }
 
 }  // namespace moldau::storage

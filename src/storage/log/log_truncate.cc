@@ -14,14 +14,15 @@ using runtime::task;
 
 task<log_result<bool>> Log::truncate_to(Offset offset, std::optional<LeaderEpoch> leader_epoch) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (leader_epoch) MOLDAU_CO_CHECK(check_leader_epoch(*leader_epoch));
-  auto outcome = co_await truncate_to(held, offset);
+  auto outcome = co_await truncate_to(lock, offset);
   // If `offset` was inside a batch or an offset gap, the log end offset is now past the last record. Truncate a
   // follower further, to the end of that record; otherwise it would never fetch the offsets in between.
-  if (const Offset records_end = active().layout().end_offset;
-      outcome && *outcome && leader_epoch && records_end < end_.offset && !MOLDAU_MUTANT("truncation-leaves-a-hole"))
-    outcome = co_await truncate_to(held, records_end);
+  if (const Offset records_end = active().layout().end_offset; outcome && *outcome && leader_epoch &&
+                                                               records_end < log_end_.offset &&
+                                                               !MOLDAU_MUTANT("truncation-leaves-a-hole"))
+    outcome = co_await truncate_to(lock, records_end);
   if (!outcome) co_return fail(handle_error(std::move(outcome.error())));
   co_return *outcome;
 }
@@ -29,158 +30,160 @@ task<log_result<bool>> Log::truncate_to(Offset offset, std::optional<LeaderEpoch
 // Returns the segments in reverse order, from the last down to `first`.
 static std::vector<SegmentPtr> segments_from_end(const SegmentMap& segments, SegmentMap::const_iterator first) {
   std::vector<SegmentPtr> found;
-  for (auto at = segments.cend(); at != first;) found.push_back((--at)->second);
+  for (auto it = segments.cend(); it != first;) found.push_back((--it)->second);
   return found;
 }
 
-task<log_result<>> Log::sync_active(const Held&) {
+task<log_result<>> Log::sync_active_segment(const LockGuard&) {
   MOLDAU_CO_TRY(runtime::FilePtr file, co_await active().log_file());
   const std::vector<runtime::FilePtr> unsynced{std::move(file)};
   co_return co_await sync(unsynced);
 }
 
-task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
-  if (is_truncation_unfinished_) MOLDAU_CO_CHECK(co_await finish_truncation(held));
-  if (offset >= end_.offset) {
-    if (state_.epochs.truncate_from_end(end_.offset)) state_.epochs_changed = true;
-    MOLDAU_CO_CHECK(co_await state_.write_epochs(held));
+task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
+  if (is_truncation_unfinished_) MOLDAU_CO_CHECK(co_await finish_truncation(lock));
+  if (offset >= log_end_.offset) {
+    if (state_.epochs.truncate_from_end(log_end_.offset)) state_.epochs_changed = true;
+    MOLDAU_CO_CHECK(co_await state_.write_epochs(lock));
     co_return false;
   }
-  log_info("{}: truncating from log end offset {} to {}", directory(), end_.offset, offset);
+  log_info("{}: truncating from log end offset {} to {}", directory(), log_end_.offset, offset);
   if (state_.segments.begin()->first > offset) {
-    MOLDAU_CO_CHECK(co_await truncate_fully(held, offset));
+    MOLDAU_CO_CHECK(co_await truncate_fully(lock, offset));
     co_return true;
   }
-  ++truncations_;
-  MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
-  MOLDAU_CO_CHECK(co_await state_.remove_end_file(held));
+  ++truncation_count_;
+  MOLDAU_CO_CHECK(co_await state_.remove_manifest(lock));
+  MOLDAU_CO_CHECK(co_await state_.remove_end_offset_file(lock));
   const std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.upper_bound(offset));
-  MOLDAU_CO_CHECK(co_await state_.remove_segments(held, removed));
+  MOLDAU_CO_CHECK(co_await state_.remove_segments(lock, removed));
   if (!removed.empty()) MOLDAU_CO_CHECK(co_await sync_directory());
   MOLDAU_CO_TRY(const uint32_t truncated_bytes, co_await active().truncate_to(offset, now_ms()));
-  if (!MOLDAU_MUTANT("truncation-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
+  if (!MOLDAU_MUTANT("truncation-unsynced")) MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
   log_info("{}: truncation removed {} segments and {} bytes", directory(), removed.size(), truncated_bytes);
   MOLDAU_CO_TRY(Offset records_end, co_await active().read_next_offset());
   // The last remaining batch may be corrupt, in which case the end offset in its header cannot be trusted.
-  const bool is_suspect = records_end > offset || active().trust().corrupt_range_at(offset - 1) != nullptr;
+  const bool is_suspect = records_end > offset || active().integrity().corrupt_range_at(offset - 1) != nullptr;
   if (is_suspect && !MOLDAU_MUTANT("truncation-believes-damaged-header")) records_end = offset;
   rewind_offsets(offset, records_end);
   active().layout().end_offset = records_end;
   is_truncation_unfinished_ = true;
-  MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(held, removed));
-  MOLDAU_CO_CHECK(co_await finish_truncation(held));
+  MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(lock, removed));
+  MOLDAU_CO_CHECK(co_await finish_truncation(lock));
   co_return true;
 }
 
 // Updates all offsets without suspending, so that readers never see them in an inconsistent state.
 void Log::rewind_offsets(Offset end, Offset records_end) {
-  ++truncations_;  // also invalidates operations that started mid-truncation and saw the old log end offset
-  set_end(end);
+  ++truncation_count_;  // also invalidates operations that started mid-truncation and saw the old log end offset
+  set_log_end(end);
   state_.durability.on_truncation(end, records_end);
   state_.log_start = std::min(state_.log_start, end);
   state_.unverified_replay_end = std::min(state_.unverified_replay_end, end);
-  if (has_corruption_) has_corruption_ = !quarantined().empty();
-  if (high_watermark_.offset >= end) set_high_watermark(end_);
+  if (has_corruption_) has_corruption_ = !quarantined_ranges().empty();
+  if (high_watermark_.offset >= end) set_high_watermark(log_end_);
   if (observer_) observer_();
 }
 
 // Truncates the leader epochs and producer state to the log end offset. If this fails for lack of disk space or file
 // descriptors, the next append or truncation retries.
-task<log_result<>> Log::finish_truncation(const Held& held) {
-  if (state_.epochs.truncate_from_end(end_.offset)) state_.epochs_changed = true;
-  MOLDAU_CO_CHECK(co_await state_.write_epochs(held));
-  if (auto rebuilt = co_await state_.producers.rebuild(held, end_.offset, false); !rebuilt) {
+task<log_result<>> Log::finish_truncation(const LockGuard& lock) {
+  if (state_.epochs.truncate_from_end(log_end_.offset)) state_.epochs_changed = true;
+  MOLDAU_CO_CHECK(co_await state_.write_epochs(lock));
+  if (auto rebuilt = co_await state_.producers.rebuild(lock, log_end_.offset, false); !rebuilt) {
     if (rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
-    record_corruption({.from = state_.producers.end_offset()},
+    record_corruption({.truncation_offset = state_.producers.end_offset()},
                       "cannot rebuild producer state: " + rebuilt.error().message);
-    state_.producers.set_end_offset(end_.offset);
+    state_.producers.set_end_offset(log_end_.offset);
   }
-  co_await state_.write_manifest(held);
-  if (persist_end_offset_) co_await state_.write_end_file(held, active().layout().end_offset);
+  co_await state_.write_manifest(lock);
+  if (persist_end_offset_) co_await state_.write_end_offset_file(lock, active().layout().end_offset);
   // Make the snapshot deletions durable. A stale snapshot would look valid once the log reaches its offset again.
   MOLDAU_CO_CHECK(co_await sync_directory());
   is_truncation_unfinished_ = false;
   // Replayed transactions whose markers are already replicated must not hold back the last stable offset.
   state_.producers.on_high_watermark_updated(high_watermark_.offset);
-  update_first_unstable();
+  update_first_unstable_offset();
   // The cached file positions may point into the truncated range.
-  if (high_watermark_.offset < end_.offset) high_watermark_ = {high_watermark_.offset};
-  first_unstable_metadata_ = {first_unstable_.value_or(Offset{0})};
+  if (high_watermark_.offset < log_end_.offset) high_watermark_ = {high_watermark_.offset};
+  first_unstable_metadata_ = {first_unstable_offset_.value_or(Offset{0})};
   co_return log_result<>{};
 }
 
 task<log_result<>> Log::truncate_fully_and_start_at(Offset offset, std::optional<LeaderEpoch> leader_epoch) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (leader_epoch) MOLDAU_CO_CHECK(check_leader_epoch(*leader_epoch));
-  if (auto outcome = co_await truncate_fully(held, offset); !outcome)
+  if (auto outcome = co_await truncate_fully(lock, offset); !outcome)
     co_return fail(handle_error(std::move(outcome.error())));
   co_return log_result<>{};
 }
 
 task<log_result<>> Log::truncate_corruption(LeaderEpoch leader_epoch) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const Locked held(*this, co_await mutex_.lock());
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (is_closed_) co_return fail(closed_error());
   MOLDAU_CO_CHECK(check_leader_epoch(leader_epoch));
   MOLDAU_ASSERT(corruption().needs_truncation());
   state_.corruption.is_incomplete = true;
   // A compacted log is truncated fully. One replica may have dropped a tombstone while the other still has the deleted
   // value, so mixing their records could resurrect the key.
-  const SegmentPtr first = floor_segment(state_.segments, corruption().from);
+  const SegmentPtr first = floor_segment(state_.segments, corruption().truncation_offset);
   if (first == nullptr || first->base_offset() <= state_.log_start || config().is_compacted) {
-    if (auto outcome = co_await truncate_fully(held, Offset(0)); !outcome)
+    if (auto outcome = co_await truncate_fully(lock, Offset(0)); !outcome)
       co_return fail(handle_error(std::move(outcome.error())));
-  } else if (auto outcome = co_await truncate_to(held, first->base_offset()); !outcome) {
+  } else if (auto outcome = co_await truncate_to(lock, first->base_offset()); !outcome) {
     co_return fail(handle_error(std::move(outcome.error())));
   }
-  if (corruption().from >= end_.offset)
+  if (corruption().truncation_offset >= log_end_.offset)
     // Clear the corruption state, unless the truncation found more corruption at an earlier offset.
-    state_.corruption.from = no_offset;
+    state_.corruption.truncation_offset = no_offset;
   co_return log_result<>{};
 }
 
 // Reuses a deleted segment's file when the disk is too full to create even an empty file. The old records must be
 // durably erased before the rename, or they could reappear in the new segment after a power loss.
-static task<log_result<>> reuse_segment_file(Segment& deleted, Segment& fresh, runtime::FileSystem& files) {
+static task<log_result<>> reuse_segment_file(Segment& deleted, Segment& new_segment, runtime::FileSystem& files) {
   MOLDAU_CO_TRY(const runtime::FilePtr file, co_await deleted.log_file());
   MOLDAU_CO_CHECK(co_await file->truncate(0));
   MOLDAU_CO_CHECK(co_await file->sync());
-  MOLDAU_CO_CHECK(co_await files.rename(deleted.path(FileKind::log), fresh.path(FileKind::log)));
-  co_return co_await fresh.create();
+  MOLDAU_CO_CHECK(co_await files.rename(deleted.path(FileKind::log), new_segment.path(FileKind::log)));
+  co_return co_await new_segment.create();
 }
 
-task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
-  log_info("{}: truncating fully from log end offset {} and starting at offset {}", directory(), end_.offset, offset);
-  ++truncations_;
-  MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
-  MOLDAU_CO_CHECK(co_await state_.remove_end_file(held));
+task<log_result<>> Log::truncate_fully(const LockGuard& lock, Offset offset) {
+  log_info("{}: truncating fully from log end offset {} and starting at offset {}", directory(), log_end_.offset,
+           offset);
+  ++truncation_count_;
+  MOLDAU_CO_CHECK(co_await state_.remove_manifest(lock));
+  MOLDAU_CO_CHECK(co_await state_.remove_end_offset_file(lock));
   std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.begin());
   // Readers access the segment map without the mutex, so keep one segment in the map until the new segment is ready.
   const SegmentPtr last = removed.back();
   removed.pop_back();
-  MOLDAU_CO_CHECK(co_await state_.remove_segments(held, std::move(removed)));
+  MOLDAU_CO_CHECK(co_await state_.remove_segments(lock, std::move(removed)));
   MOLDAU_CO_CHECK(co_await last->change_stage(FileStage::deleted));
-  SegmentPtr fresh = state_.make_segment(offset);
-  auto created = co_await fresh->create();
-  if (!created && created.error().is_disk_full()) created = co_await reuse_segment_file(*last, *fresh, state_.files());
+  SegmentPtr new_segment = state_.make_segment(offset);
+  auto created = co_await new_segment->create();
+  if (!created && created.error().is_disk_full())
+    created = co_await reuse_segment_file(*last, *new_segment, state_.files());
   // The log cannot continue without an active segment file, whatever the cause.
   if (!created) state_.options.health->set_offline(created.error().message);
   state_.schedule_file_deletion(*last);
   state_.segments.erase(last->base_offset());
-  state_.segments.emplace(offset, std::move(fresh));
+  state_.segments.emplace(offset, std::move(new_segment));
   rewind_offsets(offset, offset);
   state_.log_start = offset;
-  set_high_watermark(end_);
+  set_high_watermark(log_end_);
   if (observer_) observer_();
   if (!created) co_return created;
   MOLDAU_CO_CHECK(co_await sync_directory());
-  MOLDAU_CO_CHECK(co_await state_.producers.truncate_fully_and_start_at(held, offset));
-  update_first_unstable();
+  MOLDAU_CO_CHECK(co_await state_.producers.truncate_fully_and_start_at(lock, offset));
+  update_first_unstable_offset();
   is_truncation_unfinished_ = false;
   state_.epochs.clear();
   state_.epochs_changed = true;
-  co_return co_await state_.write_epochs(held);
+  co_return co_await state_.write_epochs(lock);
 }
 
 }  // namespace moldau::storage

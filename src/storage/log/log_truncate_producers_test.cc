@@ -21,7 +21,7 @@ task<AppendInfo> write(Log& log, ProducerId producer, int32_t sequence) {
 
 // Flushes eleven records with snapshots at offsets 6 and 10, truncates to offset 4, then appends and flushes eight
 // different records in the same leader epoch.
-task<void> replace_history(Log& log) {
+task<void> truncate_and_replace_records(Log& log) {
   for (int32_t sequence = 0; sequence < 11; ++sequence) {
     if (sequence == 6) EXPECT_TRUE(co_await log.take_producer_snapshot());
     if (sequence == 10) EXPECT_TRUE(co_await log.roll());
@@ -58,8 +58,8 @@ TEST(LogTruncateProducers, truncated_snapshots_do_not_reappear_after_power_loss)
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
     world.options.producers.producer_id_expiration_ms = INT64_MAX;
-    world.run_until_idle(replace_history);
-    world.cut_power();
+    world.run_until_idle(truncate_and_replace_records);
+    world.simulate_power_loss();
     EXPECT_EQ(snapshots_on(world.node.disk), std::vector<std::string>{"/data/t-0/00000000000000000004.snapshot"});
     world.options.recovery_point = Offset(12);
     world.run(expect_producers_resume);
@@ -140,7 +140,7 @@ TEST(LogTruncateProducers, crash_during_truncation_does_not_expose_aborted_recor
       is_truncating = true;
       EXPECT_TRUE(co_await log.truncate_to(Offset(1)));
     });
-    EXPECT_TRUE(world.world.run_until([&] { return is_truncating; }, SimulatedLogWorld::limit_us));
+    EXPECT_TRUE(world.world.run_until([&] { return is_truncating; }, SimulatedLogWorld::timeout_us));
     for (uint64_t i = 0; i < steps && !world.is_finished; ++i) world.world.step();
     world.kill();
     world.options.crashed_without_reboot = true;

@@ -35,8 +35,8 @@ TEST(LogTruncate, last_stable_offset_does_not_regress_below_high_watermark) {
 }
 
 // A simulated log with three batches per segment.
-struct SmallSegments : SimulatedLogWorld {
-  explicit SmallSegments(uint64_t seed) : SimulatedLogWorld(seed) { options.config.segment_bytes = 300; }
+struct SmallSegmentsWorld : SimulatedLogWorld {
+  explicit SmallSegmentsWorld(uint64_t seed) : SimulatedLogWorld(seed) { options.config.segment_bytes = 300; }
 };
 
 task<void> write(Log& log, int count, int32_t leader_epoch) {
@@ -70,8 +70,8 @@ std::vector<int32_t> recovered_epochs(SimulatedLogWorld& world, Offset recovery_
 // Flushes eleven records, truncates to offset 4, and appends two records in a new epoch. The new records have the same
 // size as the truncated records, so they line up with the old batches in the file. The node crashes after `steps`
 // simulation steps. Returns the recovered leader epochs; `is_done` reports whether the truncation had completed.
-std::vector<int32_t> epochs_after(uint64_t seed, uint64_t steps, bool is_power_loss, bool& is_done) {
-  SmallSegments world(seed);
+std::vector<int32_t> epochs_after_crash(uint64_t seed, uint64_t steps, bool is_power_loss, bool& is_done) {
+  SmallSegmentsWorld world(seed);
   bool has_started = false;
   is_done = false;
   world.start([&](Log& log) -> task<void> {
@@ -82,10 +82,10 @@ std::vector<int32_t> epochs_after(uint64_t seed, uint64_t steps, bool is_power_l
     is_done = true;
     co_await write(log, 2, 2);
   });
-  EXPECT_TRUE(world.world.run_until([&] { return has_started; }, SimulatedLogWorld::limit_us));
+  EXPECT_TRUE(world.world.run_until([&] { return has_started; }, SimulatedLogWorld::timeout_us));
   for (uint64_t i = 0; i < steps && !world.is_finished; ++i) world.world.step();
   if (is_power_loss)
-    world.cut_power();
+    world.simulate_power_loss();
   else
     world.kill();
   return recovered_epochs(world, Offset(4), !is_power_loss);
@@ -95,7 +95,7 @@ TEST(LogTruncate, truncated_records_do_not_reappear_after_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed)
     for (uint64_t steps = 0; steps < 120 && !testing::Test::HasFailure(); steps += 3) {
       bool is_done = false;
-      const std::vector<int32_t> epochs = epochs_after(seed, steps, true, is_done);
+      const std::vector<int32_t> epochs = epochs_after_crash(seed, steps, true, is_done);
       EXPECT_GE(epochs.size(), 4U);
       EXPECT_TRUE(std::ranges::is_sorted(epochs))
           << "truncated records follow new records, seed " << seed << ", " << steps << " steps";
@@ -107,7 +107,7 @@ TEST(LogTruncate, truncated_records_do_not_reappear_after_power_loss) {
 // reads the hidden records.
 TEST(LogTruncate, flushed_records_after_deleted_records_survive_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
-    SmallSegments world(seed);
+    SmallSegmentsWorld world(seed);
     world.run_until_idle([](Log& log) -> task<void> {
       // When the records are deleted, the second segment's flush is still queued after the first segment's flush.
       for (int i = 0; i < 2; ++i) {
@@ -119,7 +119,7 @@ TEST(LogTruncate, flushed_records_after_deleted_records_survive_power_loss) {
       co_await write(log, 1, 1);
       EXPECT_TRUE(co_await log.flush());
     });
-    world.cut_power();
+    world.simulate_power_loss();
     EXPECT_EQ(recovered_epochs(world, Offset(0), false).size(), 5U) << "seed " << seed;
   }
 }
@@ -128,7 +128,7 @@ TEST(LogTruncate, flushed_records_after_deleted_records_survive_power_loss) {
 // below the recovery point would look like corruption, and recovery would move all later segments to `.damaged` files.
 TEST(LogTruncate, deleted_unflushed_segments_do_not_reappear_below_recovery_point) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
-    SmallSegments world(seed);
+    SmallSegmentsWorld world(seed);
     bool is_removed = false;
     world.run_until_idle([&](Log& log) -> task<void> {
       co_await write(log, 2, 1);
@@ -146,7 +146,7 @@ TEST(LogTruncate, deleted_unflushed_segments_do_not_reappear_below_recovery_poin
       EXPECT_EQ(log.recovery_point(), Offset(4));
       co_await write(log, 1, 1);
     });
-    world.cut_power();
+    world.simulate_power_loss();
     ASSERT_TRUE(is_removed);
     world.options.recovery_point = Offset(4);
     world.run([](Log&) { return runtime::ready(); });
@@ -157,7 +157,7 @@ TEST(LogTruncate, deleted_unflushed_segments_do_not_reappear_below_recovery_poin
 // The flush starts at the old log end offset, and finishes after new records have reached that offset again.
 TEST(LogTruncate, concurrent_flush_does_not_mark_later_appends_durable) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
-    SmallSegments world(seed);
+    SmallSegmentsWorld world(seed);
     world.node.disk_faults.deferred = 0.7;
     Offset durable(0);
     world.run_until_idle([&durable](Log& log) -> task<void> {
@@ -173,7 +173,7 @@ TEST(LogTruncate, concurrent_flush_does_not_mark_later_appends_durable) {
       co_await concurrent.join();
       durable = log.durable_end_offset();
     });
-    world.cut_power();
+    world.simulate_power_loss();
     EXPECT_EQ(std::ssize(recovered_epochs(world, Offset(0), false, durable)), durable.value()) << "seed " << seed;
   }
 }
@@ -181,7 +181,7 @@ TEST(LogTruncate, concurrent_flush_does_not_mark_later_appends_durable) {
 // The scrubber, the cleaner and readers access a log without taking its mutex.
 TEST(LogTruncate, log_always_has_segment_during_full_truncation) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
-    SmallSegments world(seed);
+    SmallSegmentsWorld world(seed);
     world.node.disk_faults.deferred = 0.7;
     world.run_until_idle([](Log& log) -> task<void> {
       co_await write(log, 11, 1);
@@ -205,7 +205,7 @@ TEST(LogTruncate, log_always_has_segment_during_full_truncation) {
 TEST(LogTruncate, crash_during_truncation_leaves_no_gap) {
   for (uint64_t steps = 0; steps < 120 && !testing::Test::HasFailure(); ++steps) {
     bool is_done = false;
-    EXPECT_TRUE(std::ranges::is_sorted(epochs_after(1, steps, false, is_done))) << steps << " steps";
+    EXPECT_TRUE(std::ranges::is_sorted(epochs_after_crash(1, steps, false, is_done))) << steps << " steps";
   }
 }
 

@@ -9,15 +9,15 @@ namespace moldau::storage::test {
 namespace {
 
 // Fixture for the producer state of a log without segments. Snapshots are stored in /data/t-0.
-struct HistoryWorld {
+struct ProducerStateManagerWorld {
   MemoryEnvironment environment;
   OpenFiles open_files{environment.disk, 16};
   LogOptions options;
   SegmentMap segments;
   runtime::Mutex mutex;
-  runtime::Mutex::Guard held = now(mutex.lock());
+  runtime::Mutex::Guard lock = now(mutex.lock());
 
-  HistoryWorld() {
+  ProducerStateManagerWorld() {
     options.environment = &environment;
     options.open_files = &open_files;
     options.health = std::make_shared<DirectoryHealth>("/data");
@@ -32,61 +32,61 @@ struct HistoryWorld {
 
 // Applies a single-record batch at the state's end offset.
 void produce(ProducerState& state, int64_t producer) {
-  const Offset at = state.end_offset();
+  const Offset offset = state.end_offset();
   ProducerAppend append = state.prepare(ProducerId(producer), AppendOrigin::client);
-  ASSERT_TRUE(append.append_data(ProducerEpoch(0), 0, 0, MemoryEnvironment::first_clock_ms, at, at, false));
+  ASSERT_TRUE(append.append_data(ProducerEpoch(0), 0, 0, MemoryEnvironment::first_clock_ms, offset, offset, false));
   state.apply(append);
-  state.set_end_offset(at + 1);
+  state.set_end_offset(offset + 1);
 }
 
 TEST(ProducerStateManager, snapshot_restores_state_at_startup) {
-  HistoryWorld world;
-  ProducerHistory before(world.options, world.segments);
+  ProducerStateManagerWorld world;
+  ProducerStateManager before(world.options, world.segments);
   produce(before, 7);
-  ASSERT_TRUE(now(before.write_snapshot(world.held, true)));
+  ASSERT_TRUE(now(before.write_snapshot(world.lock, true)));
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000001.snapshot"});
-  ProducerHistory after(world.options, world.segments);
+  ProducerStateManager after(world.options, world.segments);
   after.register_snapshot(Offset(1));
-  ASSERT_TRUE(now(after.load_snapshot(world.held, Offset(0))));
+  ASSERT_TRUE(now(after.load_snapshot(world.lock, Offset(0))));
   EXPECT_NE(after.find(ProducerId(7)), nullptr);
   EXPECT_EQ(after.end_offset(), Offset(1));
 }
 
 TEST(ProducerStateManager, unreadable_snapshot_falls_back_to_previous_one) {
-  HistoryWorld world;
-  ProducerHistory before(world.options, world.segments);
+  ProducerStateManagerWorld world;
+  ProducerStateManager before(world.options, world.segments);
   for (const int64_t producer : {7, 8}) {
     produce(before, producer);
-    ASSERT_TRUE(now(before.write_snapshot(world.held, true)));
+    ASSERT_TRUE(now(before.write_snapshot(world.lock, true)));
   }
   world.environment.disk.bytes_of("/data/t-0/00000000000000000002.snapshot").back() ^= std::byte{1};
-  ProducerHistory after(world.options, world.segments);
+  ProducerStateManager after(world.options, world.segments);
   after.register_snapshot(Offset(1));
   after.register_snapshot(Offset(2));
-  ASSERT_TRUE(now(after.load_snapshot(world.held, Offset(0))));
+  ASSERT_TRUE(now(after.load_snapshot(world.lock, Offset(0))));
   EXPECT_NE(after.find(ProducerId(7)), nullptr);
   EXPECT_EQ(after.find(ProducerId(8)), nullptr);
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000001.snapshot"});
 }
 
 TEST(ProducerStateManager, interim_snapshot_is_deleted_when_next_is_written) {
-  HistoryWorld world;
-  ProducerHistory history(world.options, world.segments);
+  ProducerStateManagerWorld world;
+  ProducerStateManager manager(world.options, world.segments);
   for (const int64_t producer : {7, 8}) {
-    produce(history, producer);
-    now(history.write_interim_snapshot(world.held));
+    produce(manager, producer);
+    now(manager.write_interim_snapshot(world.lock));
   }
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000002.snapshot"});
 }
 
 TEST(ProducerStateManager, full_truncation_drops_producers_and_snapshots) {
-  HistoryWorld world;
-  ProducerHistory history(world.options, world.segments);
-  produce(history, 7);
-  ASSERT_TRUE(now(history.write_snapshot(world.held, true)));
-  ASSERT_TRUE(now(history.truncate_fully_and_start_at(world.held, Offset(100))));
-  EXPECT_TRUE(history.is_empty());
-  EXPECT_EQ(history.end_offset(), Offset(100));
+  ProducerStateManagerWorld world;
+  ProducerStateManager manager(world.options, world.segments);
+  produce(manager, 7);
+  ASSERT_TRUE(now(manager.write_snapshot(world.lock, true)));
+  ASSERT_TRUE(now(manager.truncate_fully_and_start_at(world.lock, Offset(100))));
+  EXPECT_TRUE(manager.is_empty());
+  EXPECT_EQ(manager.end_offset(), Offset(100));
   EXPECT_EQ(world.files(), std::vector<std::string>());
 }
 

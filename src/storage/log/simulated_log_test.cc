@@ -83,7 +83,7 @@ TEST(SimulatedLog, timestamp_lookup_finds_rolled_segment_after_power_loss) {
       co_await append_at(log, first_ms + 5);
       recovery_point = log.recovery_point();
     });
-    world.cut_power();
+    world.simulate_power_loss();
     world.options.recovery_point = recovery_point;
     world.run([appends_after_roll](Log& log) -> task<void> {
       EXPECT_EQ(log.log_end_offset(), Offset(appends_after_roll ? 6 : 5));
@@ -110,7 +110,7 @@ TEST(SimulatedLog, timestamp_lookup_finds_segment_rolled_during_flush_after_powe
       EXPECT_TRUE(co_await log.flush());
       recovery_point = log.recovery_point();
     });
-    world.cut_power();
+    world.simulate_power_loss();
     world.options.recovery_point = recovery_point;
     world.run([](Log& log) { return expect_timestamp_lookups(log, 3); });
   }
@@ -192,7 +192,7 @@ TEST(SimulatedLog, data_from_failed_flush_is_made_durable_before_being_served) {
       visible_end = log.log_end_offset();
     });
     EXPECT_EQ(visible_end, Offset(7));
-    world.cut_power();
+    world.simulate_power_loss();
     world.options.had_failed_flush = false;
     world.run([&](Log& log) -> task<void> {
       EXPECT_EQ(log.log_end_offset(), visible_end);
@@ -218,7 +218,7 @@ TEST(SimulatedLog, flush_failure_just_before_crash_is_seen_at_next_startup) {
       EXPECT_FALSE(synced);
       co_await record_failed_flush(environment.files(), health, synced.error().message());
     });
-    EXPECT_TRUE(world.world.run_until([&] { return health->is_offline(); }, world.limit_us));
+    EXPECT_TRUE(world.world.run_until([&] { return health->is_offline(); }, world.timeout_us));
     world.kill();
     world.run([](Environment& environment) -> task<void> {
       const auto last = co_await read_run_file(environment, "/data");
@@ -246,7 +246,7 @@ TEST(SimulatedLog, commit_of_deleted_log_does_not_take_directory_offline) {
       GroupCommit commits(log.environment().files(), health,
                           {.rounds = &metrics.counter("rounds", ""),
                            .logs = &metrics.counter("logs", ""),
-                           .flush = &metrics.histogram("flush", "")});
+                           .flush_latency = &metrics.histogram("flush", "")});
       co_await append_at(log, first_ms);
       commits.request(std::make_shared<Member>(log));
       for (int i = 0; i < 3; ++i) co_await runtime::yield();
@@ -346,12 +346,12 @@ Bytes aborted_transaction(Offset at) {
   protocol::BatchBuilder marker(options);
   marker.append(first_ms, from_hex("00000000"), from_hex("000000000001"));
   Bytes both = records.finish();
-  add(both, marker.finish());
+  append_bytes(both, marker.finish());
   return both;
 }
 
-task<void> read_aborted(Log& log, Offset from, int64_t later_ms) {
-  co_await runtime::sleep_ms(later_ms);
+task<void> read_aborted(Log& log, Offset from, int64_t delay_ms) {
+  co_await runtime::sleep_ms(delay_ms);
   const auto read = co_await log.read(from, 1000, true, ReadIsolation::committed);
   if (read && read->size_bytes > 0) EXPECT_FALSE(read->aborted.empty()) << "aborted records appear committed";
 }
@@ -386,7 +386,7 @@ TEST(SimulatedLog, retention_does_not_expose_aborted_records) {
 
 // Writes twelve records, one millisecond apart and two per segment, then stops the process, so that the test starts
 // with nothing cached.
-void write_in_previous_run(SimulatedLogWorld& world) {
+void write_before_restart(SimulatedLogWorld& world) {
   world.max_open_files = 4;
   world.run([](Log& log) -> task<void> {
     for (int i = 0; i < 12; ++i) {
@@ -408,7 +408,7 @@ TEST(SimulatedLog, timestamp_lookups_succeed_during_retention) {
   for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
-    write_in_previous_run(world);
+    write_before_restart(world);
     world.run([](Log& log) -> task<void> {
       runtime::Scope readers;
       for (int i = 0; i < 12; i += 2) {
@@ -431,7 +431,7 @@ TEST(SimulatedLog, read_of_deleted_log_does_not_take_directory_offline) {
   for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
-    write_in_previous_run(world);
+    write_before_restart(world);
     world.run([](Log& log) -> task<void> {
       const DirectoryHealthPtr health = log.health();
       runtime::Scope readers;
@@ -443,7 +443,7 @@ TEST(SimulatedLog, read_of_deleted_log_does_not_take_directory_offline) {
   }
 }
 
-task<void> expect_at(Log& log, int64_t timestamp_ms, Offset offset) {
+task<void> expect_offset_for_timestamp(Log& log, int64_t timestamp_ms, Offset offset) {
   const auto found = co_await log.offset_for_timestamp(timestamp_ms);
   EXPECT_TRUE(found && *found && (*found)->offset == offset);
 }
@@ -467,7 +467,7 @@ TEST(SimulatedLog, concurrent_lookups_load_index_consistently) {
     world.options.had_clean_shutdown = true;
     world.run([](Log& log) -> task<void> {
       runtime::Scope readers;
-      for (int i = 0; i < 6; ++i) readers.spawn(expect_at(log, first_ms + 1, Offset(1)));
+      for (int i = 0; i < 6; ++i) readers.spawn(expect_offset_for_timestamp(log, first_ms + 1, Offset(1)));
       co_await readers.join();
     });
   }
@@ -492,7 +492,7 @@ TEST(SimulatedLog, compacted_log_ends_at_closed_segment_shortened_by_power_loss)
         EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
       }
     });
-    world.cut_power();
+    world.simulate_power_loss();
     world.run([&](Log& log) -> task<void> {
       dropped += world.report.segments_dropped > 0 ? 1 : 0;
       EXPECT_FALSE(log.corruption().is_corrupt()) << log.corruption_reason();
@@ -525,7 +525,8 @@ TEST(SimulatedLog, crash_during_compaction_is_not_corruption) {
     world.options.crashed_without_reboot = true;
     world.start([&](Log& log) -> task<void> {
       log.update_high_watermark(Offset(records));
-      EXPECT_TRUE(co_await clean_log(log, {.first_dirty = Offset(0), .first_uncleanable = Offset(records - 1)}, {}));
+      EXPECT_TRUE(co_await clean_log(
+          log, {.first_dirty_offset = Offset(0), .first_uncleanable_offset = Offset(records - 1)}, {}));
       is_finished = true;
     });
     world.world.run_for(static_cast<int64_t>(seed % 300) * 1000);
@@ -554,14 +555,14 @@ TEST(SimulatedLog, segments_dropped_by_recovery_do_not_reappear) {
         EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
       }
     });
-    world.cut_power();
+    world.simulate_power_loss();
     int64_t kept = 0;
     world.run_until_idle([&](Log& log) -> task<void> {
       kept = log.log_end_offset().value();
       dropped += world.report.segments_dropped > 0 ? 1 : 0;
       co_await append_at(log, later_ms);
     });
-    world.cut_power();
+    world.simulate_power_loss();
     world.run([kept](Log& log) -> task<void> {
       const auto found = co_await log.offset_for_timestamp(first_ms + kept);
       EXPECT_TRUE(found && (!*found || (*found)->timestamp_ms == later_ms))
@@ -604,7 +605,7 @@ TEST(SimulatedLog, commit_after_truncated_tail_survives_next_power_loss) {
       Bytes batch = batch_at(first_ms + 1, 600);
       EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
     });
-    world.cut_power();
+    world.simulate_power_loss();
     world.options.recovery_point = Offset(1);
     Offset durable_end(0);
     world.run_until_idle([&](Log& log) -> task<void> {
@@ -612,7 +613,7 @@ TEST(SimulatedLog, commit_after_truncated_tail_survives_next_power_loss) {
       co_await commit_in_new_segment(log, world.node.disk_faults);
       durable_end = log.durable_end_offset();
     });
-    world.cut_power();
+    world.simulate_power_loss();
     world.run([durable_end](Log& log) -> task<void> {
       EXPECT_GE(log.log_end_offset(), durable_end);
       co_return;
@@ -638,7 +639,7 @@ TEST(SimulatedLog, commit_after_failed_append_survives_next_power_loss) {
       co_await commit_in_new_segment(log, world.node.disk_faults);
       durable_end = log.durable_end_offset();
     });
-    world.cut_power();
+    world.simulate_power_loss();
     world.run([durable_end](Log& log) -> task<void> {
       EXPECT_EQ(log.log_end_offset(), durable_end);
       co_return;
@@ -646,8 +647,8 @@ TEST(SimulatedLog, commit_after_failed_append_survives_next_power_loss) {
   }
 }
 
-struct SoleMember : CommitMember {
-  explicit SoleMember(Log& target) : log(target) {}
+struct SingleLogCommitMember : CommitMember {
+  explicit SingleLogCommitMember(Log& target) : log(target) {}
   [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log}; }
   void on_commit(const log_result<>& outcome) override { EXPECT_TRUE(outcome); }
   Log& log;
@@ -660,14 +661,14 @@ TEST(SimulatedLog, commit_is_retried_when_out_of_file_descriptors) {
     GroupCommit commits(log.environment().files(), log.health(),
                         {.rounds = &metrics.counter("rounds", ""),
                          .logs = &metrics.counter("logs", ""),
-                         .flush = &metrics.histogram("flush", "")});
+                         .flush_latency = &metrics.histogram("flush", "")});
     co_await append_at(log, first_ms);
-    world.node.disk_faults.no_descriptor = 1;
-    commits.request(std::make_shared<SoleMember>(log));
+    world.node.disk_faults.emfile_error = 1;
+    commits.request(std::make_shared<SingleLogCommitMember>(log));
     co_await runtime::sleep_ms(1000);
     EXPECT_EQ(log.durable_end_offset(), Offset(0));
     EXPECT_FALSE(log.is_offline());
-    world.node.disk_faults.no_descriptor = 0;
+    world.node.disk_faults.emfile_error = 0;
     co_await commits.stop();
     EXPECT_EQ(log.durable_end_offset(), Offset(1));
   });

@@ -19,7 +19,7 @@ class TailCache {
   enum class Handle : uint64_t { none = 0 };
   static constexpr size_t capacity_bytes = 256 << 10;
   static constexpr size_t max_batch_bytes = 8 << 10;
-  // Older batches are read from the file, so that corruption is detected (Segment::refresh_trust).
+  // Older batches are read from the file, so that corruption is detected (Segment::invalidate_stale_verification).
   static constexpr int64_t max_age_ms = 20;
 
   // Adds the batch with the offsets [first, end), which directly follows `previous` in its log. Returns Handle::none if

@@ -20,9 +20,9 @@ struct Seeds {
 };
 
 Seeds seeds_to_run() {
-  const char* const setting = std::getenv("MOLDAU_LOG_MODEL");
-  if (setting == nullptr) return {};
-  const std::string_view text(setting);
+  const char* const env_value = std::getenv("MOLDAU_LOG_MODEL");
+  if (env_value == nullptr) return {};
+  const std::string_view text(env_value);
   Seeds seeds;
   const auto first = std::from_chars(text.begin(), text.end(), seeds.first);
   seeds.last = seeds.first;

@@ -9,7 +9,7 @@
 
 namespace moldau::storage::test {
 
-static constexpr int64_t limit_us = 3'600'000'000;
+static constexpr int64_t timeout_us = 3'600'000'000;
 static constexpr size_t max_trace_lines = 60;
 
 LogScenario::LogScenario(uint64_t seed)
@@ -48,7 +48,7 @@ std::string LogScenario::describe() const {
   return text;
 }
 
-LogOptions LogScenario::options_of(int directory, const std::string& name) {
+LogOptions LogScenario::log_options_for(int directory, const std::string& name) {
   LogOptions options;
   options.environment = environment_;
   options.open_files = open_files_;
@@ -87,9 +87,9 @@ task<void> LogScenario::run_process(Environment& environment, int steps) {
     in_progress_ = {};
     if (!testing::Test::HasFailure()) co_await check();
   }
-  if (injects_failure_ && !testing::Test::HasFailure()) co_await fail();
+  if (injects_failure_ && !testing::Test::HasFailure()) co_await inject_io_error();
   is_idle_ = true;
-  if (next_shutdown_ != Shutdown::clean || testing::Test::HasFailure()) co_await runtime::sleep_ms(limit_us);
+  if (next_shutdown_ != Shutdown::clean || testing::Test::HasFailure()) co_await runtime::sleep_ms(timeout_us);
   for (const auto& log : {log_, future_log_}) {
     if (log == nullptr) continue;
     EXPECT_TRUE(co_await log->flush());
@@ -107,8 +107,8 @@ void LogScenario::end_process() {
   for (const auto& log : {log_, future_log_})
     if (log != nullptr && log->is_offline()) has_failed_[log->log_dir() == "/a" ? 0 : 1] = true;
   // Capture the durability guarantee at the time of the crash.
-  durable_ = std::max(durable_, log_->durable_end_offset());
-  trace(next_shutdown_ == Shutdown::kill ? "kill" : fmt::format("power loss, durable {}", durable_));
+  durable_end_offset_ = std::max(durable_end_offset_, log_->durable_end_offset());
+  trace(next_shutdown_ == Shutdown::kill ? "kill" : fmt::format("power loss, durable {}", durable_end_offset_));
   if (next_shutdown_ == Shutdown::kill)
     world_.kill(node_);
   else
@@ -142,7 +142,7 @@ void LogScenario::run(int steps) {
       if (!node_.is_running() || testing::Test::HasFailure()) return true;
       return next_shutdown_ != Shutdown::clean && (is_idle_ || (is_in_last_step_ && crashes_mid_step_));
     };
-    EXPECT_TRUE(world_.run_until(is_done, limit_us));
+    EXPECT_TRUE(world_.run_until(is_done, timeout_us));
     if (node_.is_running()) end_process();
     last_shutdown_ = next_shutdown_;
   }

@@ -1,4 +1,4 @@
-// LogScenario drives one partition's log on a simulated machine with two log directories, in lockstep with a NaiveLog.
+// LogScenario drives one partition's log on a simulated machine with two log directories, in lockstep with a ModelLog.
 //
 // A scenario is a series of process runs. Each run opens the log as a node would (based on the log's location, the
 // checkpoints and the kind of the previous shutdown) and compares the log with the model. The run then takes random
@@ -31,7 +31,7 @@ using runtime::task;
 
 // Whether a compacted batch matches the model's batch. The actual delete horizon may be later than expected by up to
 // the duration of the cleaning round.
-[[nodiscard]] bool matches_cleaned(const NaiveBatch& found, const NaiveBatch& expected);
+[[nodiscard]] bool matches_cleaned(const ModelBatch& actual, const ModelBatch& expected);
 
 class LogScenario {
  public:
@@ -53,7 +53,7 @@ class LogScenario {
     Offset log_start{0};
   };
   // Effects that the current step may already have had if the process dies mid-step.
-  struct InProgress {
+  struct InProgressStep {
     Bytes batch;                        // the batch being appended; the log assigns its offset and timestamp
     std::optional<Offset> truncate_to;  // truncation target
     std::optional<Offset> new_log_start;
@@ -66,7 +66,7 @@ class LogScenario {
   void trace(std::string message);
   task<void> trace_layout(std::string message);
   int64_t pick(int64_t bound) { return static_cast<int64_t>(random_.below(static_cast<uint64_t>(bound))); }
-  [[nodiscard]] LogOptions options_of(int directory, const std::string& name);
+  [[nodiscard]] LogOptions log_options_for(int directory, const std::string& name);
   [[nodiscard]] int64_t now_ms() const { return environment_->wall_clock_ms(); }
 
   // --- opening ---
@@ -76,7 +76,7 @@ class LogScenario {
   task<void> reconcile();
   task<void> sync_all();
   void reconcile_producers();
-  void expect_found(const std::vector<NaiveBatch>& found, bool is_opening);
+  void expect_batches_match_model(const std::vector<ModelBatch>& actual, bool is_opening);
 
   // --- steps ---
   task<void> step();
@@ -84,17 +84,17 @@ class LogScenario {
   task<void> retry();
   task<void> end_transaction();
   task<void> write(Bytes batch, AppendOrigin origin = AppendOrigin::client, int transaction_version = -1);
-  void move_high_watermark();
+  void advance_high_watermark();
   task<void> roll();
   task<void> flush();
   task<void> commit();
-  task<void> fail();
+  task<void> inject_io_error();
   task<void> truncate();
   task<void> delete_records();
-  task<void> retention();
+  task<void> apply_retention();
   task<void> clean();
   task<void> begin_move();
-  task<void> copy();
+  task<void> copy_to_future_log();
   task<void> promote();
   void advance_clock();
   void write_checkpoint();
@@ -102,15 +102,15 @@ class LogScenario {
   void skip_deadlines(const std::vector<int64_t>& deadlines_ms);
 
   // --- checks ---
-  task<std::vector<NaiveBatch>> read_all_batches();
-  task<std::vector<NaiveBatch>> consume(ReadIsolation isolation);
+  task<std::vector<ModelBatch>> read_all_batches();
+  task<std::vector<ModelBatch>> consume(ReadIsolation isolation);
   task<void> check();
   task<void> check_all();
   task<void> check_read();
-  task<void> check_time();
+  task<void> check_timestamp_lookup();
   void check_offsets();
   void check_producers();
-  [[nodiscard]] bool matches_producer(const NaiveProducer& producer, const ProducerEntry* entry) const;
+  [[nodiscard]] bool matches_producer(const ModelProducer& producer, const ProducerEntry* entry) const;
 
   const uint64_t seed_;
   runtime::simulated::Random random_;
@@ -121,27 +121,27 @@ class LogScenario {
   std::array<int64_t, 16> weights_;  // relative probability of each step kind
   bool fills_disk_;                  // appends occasionally hit a full disk
 
-  NaiveLog naive_;
-  std::vector<NaiveBatch> removed_;  // deleted by retention; a power loss may restore them
+  ModelLog model_;
+  std::vector<ModelBatch> removed_batches_;  // deleted by retention; a power loss may restore them
   std::array<Checkpoint, 2> checkpoints_;
-  std::array<bool, 2> has_failed_{};  // log directories that failed in the previous run
-  int current_dir_ = 0;               // index of the current log directory
-  Offset durable_{0};                 // records below this offset must survive a power loss
-  Offset clean_to_{0};                // the cleaner's checkpoint
-  Offset min_truncation_offset_{0};   // compaction relied on transaction outcomes below this offset
-  std::set<ProducerId> retired_;      // producers whose state the model cannot predict; they no longer write
-  Offset batches_cached_from_{0};     // from this offset, each producer's last five batches are cached
+  std::array<bool, 2> has_failed_{};        // log directories that failed in the previous run
+  int current_dir_ = 0;                     // index of the current log directory
+  Offset durable_end_offset_{0};            // records below this offset must survive a power loss
+  Offset cleaner_checkpoint_{0};            // the cleaner's checkpoint
+  Offset min_truncation_offset_{0};         // compaction relied on transaction outcomes below this offset
+  std::set<ProducerId> retired_producers_;  // producers whose state the model cannot predict; they no longer write
+  Offset batches_cached_from_{0};           // from this offset, each producer's last five batches are cached
   Offset epochs_known_from_{0};
   int32_t leader_epoch_ = 0;
-  int64_t values_ = 0;
-  int names_ = 0;
+  int64_t value_counter_ = 0;
+  int directory_name_counter_ = 0;
 
   // State of the current run:
   Environment* environment_ = nullptr;
   OpenFiles* open_files_ = nullptr;
   std::shared_ptr<Log> log_;
   std::shared_ptr<Log> future_log_;
-  InProgress in_progress_;
+  InProgressStep in_progress_;
   Shutdown last_shutdown_ = Shutdown::clean;
   Shutdown next_shutdown_ = Shutdown::clean;
   bool crashes_mid_step_ = false;

@@ -11,70 +11,70 @@
 
 namespace moldau::storage::test {
 
-static constexpr int64_t keys = 12;
+static constexpr int64_t key_count = 12;
 static constexpr int64_t first_idempotent_id = 100;
 static constexpr int64_t first_transactional_id = 200;
 
 task<void> LogScenario::step() {
-  enum Kind : uint8_t {
-    appends,
-    retries,
-    ends,
-    high_watermark,
-    rolls,
-    flushes,
-    commits,
-    truncates,
-    deletes,
-    retains,
-    cleans,
-    moves,
-    promotes,
-    time,
-    checkpoints,
-    reads
+  enum StepKind : uint8_t {
+    append_step,
+    retry_step,
+    end_transaction_step,
+    high_watermark_step,
+    roll_step,
+    flush_step,
+    commit_step,
+    truncate_step,
+    delete_records_step,
+    retention_step,
+    clean_step,
+    move_step,
+    promote_step,
+    clock_step,
+    checkpoint_step,
+    read_step
   };
   std::array<int64_t, 16> weights = weights_;
-  weights[appends] = 8;
-  weights[ends] = 2;
-  weights[time] += 1;
+  weights[append_step] = 8;
+  weights[end_transaction_step] = 2;
+  weights[clock_step] += 1;
   int64_t sum = 0;
   for (const int64_t weight : weights) sum += weight;
-  int64_t at = pick(sum);
+  int64_t remaining_weight = pick(sum);
   uint8_t kind = 0;
-  while (at >= weights[kind]) at -= weights[kind++];
-  switch (static_cast<Kind>(kind)) {
-    case appends:
+  while (remaining_weight >= weights[kind]) remaining_weight -= weights[kind++];
+  switch (static_cast<StepKind>(kind)) {
+    case append_step:
       co_return co_await append();
-    case retries:
+    case retry_step:
       co_return co_await retry();
-    case ends:
+    case end_transaction_step:
       co_return co_await end_transaction();
-    case high_watermark:
-      co_return move_high_watermark();
-    case rolls:
+    case high_watermark_step:
+      co_return advance_high_watermark();
+    case roll_step:
       co_return co_await roll();
-    case flushes:
+    case flush_step:
       co_return co_await flush();
-    case commits:
+    case commit_step:
       co_return co_await commit();
-    case truncates:
+    case truncate_step:
       co_return co_await truncate();
-    case deletes:
+    case delete_records_step:
       co_return co_await delete_records();
-    case retains:
-      co_return co_await retention();
-    case cleans:
+    case retention_step:
+      co_return co_await apply_retention();
+    case clean_step:
       co_return co_await clean();
-    case moves:
-      co_return co_await (future_log_ ? copy() : begin_move());
-    case promotes:
+    case move_step:
+      co_return co_await (future_log_ ? copy_to_future_log() : begin_move());
+    case promote_step:
       co_return co_await promote();
-    case time:
+    case clock_step:
       co_return advance_clock();
-    case checkpoints:
+    case checkpoint_step:
       co_return write_checkpoint();
-    case reads:
+    case read_step:
       co_return co_await check_all();
   }
 }
@@ -86,8 +86,9 @@ task<void> LogScenario::append() {
   if (kind > 1) {
     options.is_transactional = kind == 3;
     options.producer_id = ProducerId((kind == 3 ? first_transactional_id : first_idempotent_id) + pick(3));
-    while (retired_.contains(options.producer_id)) options.producer_id = ProducerId(options.producer_id.value() + 3);
-    const auto producers = naive_.producers();
+    while (retired_producers_.contains(options.producer_id))
+      options.producer_id = ProducerId(options.producer_id.value() + 3);
+    const auto producers = model_.producers();
     const auto producer = producers.find(options.producer_id);
     options.producer_epoch = producer == producers.end() ? ProducerEpoch(0) : producer->second.epoch;
     options.base_sequence = producer == producers.end() ? 0 : producer->second.last_sequence + 1;
@@ -99,8 +100,8 @@ task<void> LogScenario::append() {
   }
   protocol::BatchBuilder builder(options);
   for (int64_t count = 1 + pick(4); count > 0; --count) {
-    const std::string key = fmt::format("key-{}", pick(keys));
-    const std::string value = fmt::format("{}-{}", ++values_, std::string(static_cast<size_t>(pick(30)), 'x'));
+    const std::string key = fmt::format("key-{}", pick(key_count));
+    const std::string value = fmt::format("{}-{}", ++value_counter_, std::string(static_cast<size_t>(pick(30)), 'x'));
     const bool has_key = config_.is_compacted || kind == 0 || pick(3) == 0;
     builder.append(now_ms() - pick(1'000), has_key ? std::optional(as_bytes(key)) : std::nullopt,
                    pick(5) == 0 ? std::nullopt : std::optional(as_bytes(value)));
@@ -109,11 +110,11 @@ task<void> LogScenario::append() {
 }
 
 task<void> LogScenario::end_transaction() {
-  std::vector<std::pair<ProducerId, ProducerEpoch>> open;
-  for (const auto& [id, producer] : naive_.producers())
-    if (producer.transaction_first_offset != no_offset) open.emplace_back(id, producer.epoch);
-  if (open.empty()) co_return;
-  auto [id, epoch] = open[static_cast<size_t>(pick(std::ssize(open)))];
+  std::vector<std::pair<ProducerId, ProducerEpoch>> open_transactions;
+  for (const auto& [id, producer] : model_.producers())
+    if (producer.transaction_first_offset != no_offset) open_transactions.emplace_back(id, producer.epoch);
+  if (open_transactions.empty()) co_return;
+  auto [id, epoch] = open_transactions[static_cast<size_t>(pick(std::ssize(open_transactions)))];
   const int version = 1 + static_cast<int>(pick(2));
   if (version == 2) ++epoch;  // transaction version 2 bumps the epoch with each marker (KIP-890)
   protocol::BatchBuilder builder(
@@ -129,70 +130,71 @@ task<void> LogScenario::write(Bytes batch, AppendOrigin origin, int transaction_
                        .leader_epoch = LeaderEpoch(leader_epoch_),
                        .origin = origin,
                        .transaction_version = transaction_version};
-  trace(fmt::format("append {} bytes at {}", in_progress_.batch.size(), naive_.end));
+  trace(fmt::format("append {} bytes at {}", in_progress_.batch.size(), model_.end_offset));
   const bool injects_write_error = node_.disk_faults.write_error > 0;
-  const bool is_full = !injects_write_error && fills_disk_ && pick(5) == 0;
-  if (is_full) node_.disk.capacity_bytes = node_.disk.used_bytes() + static_cast<uint64_t>(pick(300));
-  const bool lacks_descriptors = !injects_write_error && !is_full && fills_disk_ && pick(5) == 0;
-  if (lacks_descriptors) node_.disk_faults.no_descriptor = 0.9;
+  const bool is_disk_full = !injects_write_error && fills_disk_ && pick(5) == 0;
+  if (is_disk_full) node_.disk.capacity_bytes = node_.disk.used_bytes() + static_cast<uint64_t>(pick(300));
+  const bool lacks_descriptors = !injects_write_error && !is_disk_full && fills_disk_ && pick(5) == 0;
+  if (lacks_descriptors) node_.disk_faults.emfile_error = 0.9;
   const auto appended = co_await log_->append_as_leader(request);
   node_.disk.capacity_bytes = UINT64_MAX;
-  node_.disk_faults.no_descriptor = 0;
-  if (is_full && !appended) {
+  node_.disk_faults.emfile_error = 0;
+  if (is_disk_full && !appended) {
     trace("  disk full: " + appended.error().message);
     EXPECT_EQ(appended.error().io_error_number, ENOSPC);
     EXPECT_FALSE(log_->is_offline());
     // If the write fit but the following flush ran out of space, the batch is in the log although the append failed.
-    if (log_->log_end_offset() == naive_.end || config_.flush_messages == INT64_MAX) co_return;
+    if (log_->log_end_offset() == model_.end_offset || config_.flush_messages == INT64_MAX) co_return;
   } else if (lacks_descriptors && !appended) {
     trace("  out of file descriptors: " + appended.error().message);
     EXPECT_EQ(appended.error().io_error_number, EMFILE);
     EXPECT_FALSE(log_->is_offline());
-    if (log_->log_end_offset() == naive_.end || config_.flush_messages == INT64_MAX) co_return;
+    if (log_->log_end_offset() == model_.end_offset || config_.flush_messages == INT64_MAX) co_return;
   } else {
     if (!appended && injects_write_error) co_return;  // the batch may be partially or fully written
     EXPECT_TRUE(appended) << appended.error().message;
     if (!appended) co_return;
     EXPECT_FALSE(appended->is_duplicate);
-    EXPECT_EQ(appended->first_offset, naive_.end);
+    EXPECT_EQ(appended->first_offset, model_.end_offset);
   }
-  NaiveBatch written = decode_batches(in_progress_.batch).front();
+  ModelBatch written = decode_batches(in_progress_.batch).front();
   trace("  " + test::describe(written));
   if (appended) EXPECT_EQ(appended->last_offset, written.last_offset);
-  naive_.append(std::move(written));
-  if (pick(4) != 0) move_high_watermark();
+  model_.append(std::move(written));
+  if (pick(4) != 0) advance_high_watermark();
 }
 
 // Retries a batch as if its response had been lost. The log must detect a retry of any of the producer's last five
 // batches as a duplicate and return the original offsets.
 task<void> LogScenario::retry() {
-  const auto producers = naive_.producers();
-  std::vector<const NaiveProducer*> candidates;
+  const auto producers = model_.producers();
+  std::vector<const ModelProducer*> candidates;
   for (const auto& [id, producer] : producers) {
     const ProducerEntry* entry = log_->producers().find(id);
-    if (!producer.recent.empty() && entry != nullptr && entry->epoch == producer.epoch && entry->has_batches())
+    if (!producer.recent_batches.empty() && entry != nullptr && entry->epoch == producer.epoch && entry->has_batches())
       candidates.push_back(&producer);
   }
   if (candidates.empty()) co_return;
-  const NaiveProducer& producer = *candidates[static_cast<size_t>(pick(std::ssize(candidates)))];
-  const auto index = static_cast<size_t>(pick(std::ssize(producer.recent)));
-  const NaiveBatch& original = *producer.recent[index];
+  const ModelProducer& producer = *candidates[static_cast<size_t>(pick(std::ssize(candidates)))];
+  const auto index = static_cast<size_t>(pick(std::ssize(producer.recent_batches)));
+  const ModelBatch& original = *producer.recent_batches[index];
   // A producer whose state was dropped has restarted its sequence, so a sequence number may match two batches.
-  const auto is_newer = [&original](const NaiveBatch* later) { return later->base_sequence > original.base_sequence; };
-  if (!std::all_of(producer.recent.begin() + static_cast<ptrdiff_t>(index) + 1, producer.recent.end(), is_newer))
+  const auto is_newer = [&original](const ModelBatch* later) { return later->base_sequence > original.base_sequence; };
+  if (!std::all_of(producer.recent_batches.begin() + static_cast<ptrdiff_t>(index) + 1, producer.recent_batches.end(),
+                   is_newer))
     co_return;
   protocol::BatchBuilder builder({.producer_id = original.producer_id,
                                   .producer_epoch = original.producer_epoch,
                                   .base_sequence = original.base_sequence,
                                   .is_transactional = original.is_transactional});
-  for (Offset at = original.base_offset; at <= original.last_offset; at = at + 1)
+  for (Offset offset = original.base_offset; offset <= original.last_offset; offset = offset + 1)
     builder.append(now_ms(), as_bytes("key-0"), as_bytes("again"));
   Bytes batch = builder.finish();
   trace("retry of " + test::describe(original));
   const auto appended = co_await log_->append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(leader_epoch_)});
-  const bool is_in_log = !config_.is_compacted && original.base_offset >= naive_.start;
+  const bool is_in_log = !config_.is_compacted && original.base_offset >= model_.start_offset;
   const bool must_be_duplicate =
-      index + 1 == producer.recent.size() || original.base_offset >= batches_cached_from_ || is_in_log;
+      index + 1 == producer.recent_batches.size() || original.base_offset >= batches_cached_from_ || is_in_log;
   if (must_be_duplicate || appended) {
     EXPECT_TRUE(appended) << appended.error().message;
     if (!appended) co_return;
@@ -204,41 +206,41 @@ task<void> LogScenario::retry() {
   }
 }
 
-void LogScenario::move_high_watermark() {
-  Offset to = naive_.end;
+void LogScenario::advance_high_watermark() {
+  Offset new_high_watermark = model_.end_offset;
   if (pick(4) == 0)  // advance to a random batch boundary
-    for (const NaiveBatch& batch : naive_.batches)
-      if (batch.next_offset() >= naive_.high_watermark && pick(3) == 0) {
-        to = batch.next_offset();
+    for (const ModelBatch& batch : model_.batches)
+      if (batch.next_offset() >= model_.high_watermark && pick(3) == 0) {
+        new_high_watermark = batch.next_offset();
         break;
       }
-  to = std::max(to, naive_.high_watermark);
-  naive_.high_watermark = to;
-  trace(fmt::format("high watermark {}", to));
-  EXPECT_EQ(log_->update_high_watermark(to), to);
+  new_high_watermark = std::max(new_high_watermark, model_.high_watermark);
+  model_.high_watermark = new_high_watermark;
+  trace(fmt::format("high watermark {}", new_high_watermark));
+  EXPECT_EQ(log_->update_high_watermark(new_high_watermark), new_high_watermark);
 }
 
 task<void> LogScenario::flush() {
-  trace(fmt::format("flush at {}", naive_.end));
+  trace(fmt::format("flush at {}", model_.end_offset));
   EXPECT_TRUE(co_await log_->flush());
-  EXPECT_EQ(log_->durable_end_offset(), naive_.end);
+  EXPECT_EQ(log_->durable_end_offset(), model_.end_offset);
 }
 
 // Mirrors group_commit.cc: records become durable, but indexes and snapshots are not flushed.
 task<void> LogScenario::commit() {
-  trace(fmt::format("commit at {}", naive_.end));
+  trace(fmt::format("commit at {}", model_.end_offset));
   const auto commit = co_await log_->begin_commit();
   EXPECT_TRUE(commit);
   if (!commit) co_return;
   for (const runtime::FilePtr& file : commit->files) EXPECT_TRUE(co_await file->sync());
   if (commit->has_new_files) EXPECT_TRUE(co_await environment_->files().sync_directory(log_->directory()));
   log_->end_commit(*commit);
-  EXPECT_EQ(log_->durable_end_offset(), naive_.end);
+  EXPECT_EQ(log_->durable_end_offset(), model_.end_offset);
 }
 
 // Injects an I/O error into a write, flush or commit as the last action of a run. The error takes the log directory
 // offline, unless the flush has nothing to sync.
-task<void> LogScenario::fail() {
+task<void> LogScenario::inject_io_error() {
   const int64_t fault_kind = pick(3);
   trace(fault_kind == 0 ? "a write fails" : "a flush fails");
   if (fault_kind == 0) {
@@ -258,9 +260,9 @@ task<void> LogScenario::fail() {
 }
 
 void LogScenario::advance_clock() {
-  const int64_t by_ms = pick(4) == 0 ? pick(30'000) : pick(2'000);
-  trace(fmt::format("advance clock by {} ms", by_ms));
-  node_.clock_offset_ms += by_ms;
+  const int64_t delta_ms = pick(4) == 0 ? pick(30'000) : pick(2'000);
+  trace(fmt::format("advance clock by {} ms", delta_ms));
+  node_.clock_offset_ms += delta_ms;
 }
 
 void LogScenario::write_checkpoint() {

@@ -29,7 +29,7 @@ struct PreparedAppend {
 
   // Set by producer state validation.
   std::vector<ProducerAppend> producers;
-  std::vector<CompletedTransaction> completed;
+  std::vector<CompletedTransaction> completed_transactions;
   std::optional<BatchMetadata> duplicate_of;
 };
 

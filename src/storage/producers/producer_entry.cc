@@ -26,8 +26,8 @@ void ProducerEntry::set_epoch(ProducerEpoch new_epoch) {
 // Whether `later` comes after `earlier` in sequence order. Sequence numbers wrap around, so any sequence up to half the
 // range ahead counts as later.
 static bool follows(const BatchMetadata& later, const BatchMetadata& earlier) {
-  const int32_t ahead = decrement_sequence(later.first_sequence(), earlier.last_sequence);
-  return ahead > 0 && ahead <= INT32_MAX / 2;
+  const int32_t distance = decrement_sequence(later.first_sequence(), earlier.last_sequence);
+  return distance > 0 && distance <= INT32_MAX / 2;
 }
 
 void ProducerEntry::add_batch(const BatchMetadata& batch) {
@@ -42,8 +42,8 @@ void ProducerEntry::add_batch(const BatchMetadata& batch) {
   batches[batch_count++] = batch;
 }
 
-const BatchMetadata* ProducerEntry::find(ProducerEpoch batch_epoch, int32_t first_sequence,
-                                         int32_t last_sequence) const {
+const BatchMetadata* ProducerEntry::find_duplicate(ProducerEpoch batch_epoch, int32_t first_sequence,
+                                                   int32_t last_sequence) const {
   if (batch_epoch != epoch) return nullptr;
   for (size_t i = 0; i < batch_count; ++i)
     if (batches[i].last_sequence == last_sequence && batches[i].first_sequence() == first_sequence) return &batches[i];
@@ -88,14 +88,15 @@ log_result<> ProducerAppend::check_sequence(ProducerEpoch epoch, int32_t first_s
       return out_of_order(fmt::format("an epoch above {} must start at 0", updated.epoch));
     return {};
   }
-  const int32_t last = updated.has_batches()    ? updated.last_sequence()
-                       : epoch == current.epoch ? current.last_sequence()
-                                                : no_sequence;
-  const bool follows = int64_t{first_sequence} == int64_t{last} + 1 ||
-                       (first_sequence == 0 && last == INT32_MAX && !MOLDAU_MUTANT("sequence-wrap"));
+  const int32_t previous_sequence = updated.has_batches()    ? updated.last_sequence()
+                                    : epoch == current.epoch ? current.last_sequence()
+                                                             : no_sequence;
+  const bool is_in_sequence =
+      int64_t{first_sequence} == int64_t{previous_sequence} + 1 ||
+      (first_sequence == 0 && previous_sequence == INT32_MAX && !MOLDAU_MUTANT("sequence-wrap"));
   // An unknown producer may start at any sequence, because its state may have expired (KIP-360).
-  if (current.epoch != no_producer_epoch && !follows)
-    return out_of_order(fmt::format("the last sequence in the log is {}", last));
+  if (current.epoch != no_producer_epoch && !is_in_sequence)
+    return out_of_order(fmt::format("the last sequence in the log is {}", previous_sequence));
   return {};
 }
 
@@ -108,13 +109,13 @@ log_result<> ProducerAppend::append_data(ProducerEpoch epoch, int32_t first_sequ
   updated.set_epoch(epoch);
   updated.add_batch({last_sequence, static_cast<int32_t>(last_offset - first_offset), last_offset, max_timestamp_ms});
   updated.last_timestamp_ms = max_timestamp_ms;
-  const bool is_open = updated.transaction_first_offset != no_offset;
-  if (is_open && !is_transactional)
+  const bool has_open_transaction = updated.transaction_first_offset != no_offset;
+  if (has_open_transaction && !is_transactional)
     return fail(
         Error{ErrorCode::invalid_txn_state,
               fmt::format("producer {} has an open transaction, but its batch at offset {} is not transactional",
                           producer_id, first_offset)});
-  if (!is_open && is_transactional) {
+  if (!has_open_transaction && is_transactional) {
     updated.transaction_first_offset = first_offset;
     started_transactions.push_back(first_offset);
   }

@@ -44,7 +44,7 @@ struct ProducerEntry {
   int64_t last_seen_ms = -1;                    // last append time (record timestamps may be older); not persisted
   Offset transaction_first_offset = no_offset;  // no_offset: no open transaction
   uint8_t batch_count = 0;
-  bool is_reloaded = false;                                 // earlier batches were reloaded from the log; not persisted
+  bool was_reloaded = false;                                // earlier batches were reloaded from the log; not persisted
   std::array<BatchMetadata, max_cached_batches> batches{};  // oldest first
   uint64_t insertion_order = 0;                             // assigned by ProducerState; orders snapshot entries
 
@@ -57,8 +57,8 @@ struct ProducerEntry {
   // Changing the epoch clears the cached batches, because sequence numbers restart at 0.
   void set_epoch(ProducerEpoch new_epoch);
   void add_batch(const BatchMetadata& batch);
-  [[nodiscard]] const BatchMetadata* find(ProducerEpoch batch_epoch, int32_t first_sequence,
-                                          int32_t last_sequence) const;
+  [[nodiscard]] const BatchMetadata* find_duplicate(ProducerEpoch batch_epoch, int32_t first_sequence,
+                                                    int32_t last_sequence) const;
 };
 
 using protocol::AppendOrigin;

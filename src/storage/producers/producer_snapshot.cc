@@ -10,19 +10,19 @@ constexpr size_t header_size = 10;
 constexpr size_t producer_size = sizeof(EncodedProducer);
 
 SnapshotProducer decode_producer(const EncodedProducer& encoded) {
-  const std::byte* const at = encoded.data();
+  const std::byte* const cursor = encoded.data();
   SnapshotProducer producer;
-  producer.id = ProducerId(load_be<int64_t>(at));
+  producer.id = ProducerId(load_be<int64_t>(cursor));
   ProducerEntry& entry = producer.entry;
-  entry.epoch = ProducerEpoch(load_be<int16_t>(at + 8));
-  entry.last_timestamp_ms = load_be<int64_t>(at + 26);
-  entry.coordinator_epoch = load_be<int32_t>(at + 34);
-  const auto open_from = load_be<int64_t>(at + 38);
-  entry.transaction_first_offset = open_from >= 0 ? Offset(open_from) : no_offset;
-  const auto last_offset = load_be<int64_t>(at + 14);
+  entry.epoch = ProducerEpoch(load_be<int16_t>(cursor + 8));
+  entry.last_timestamp_ms = load_be<int64_t>(cursor + 26);
+  entry.coordinator_epoch = load_be<int32_t>(cursor + 34);
+  const auto current_txn_first_offset = load_be<int64_t>(cursor + 38);
+  entry.transaction_first_offset = current_txn_first_offset >= 0 ? Offset(current_txn_first_offset) : no_offset;
+  const auto last_offset = load_be<int64_t>(cursor + 14);
   if (last_offset >= 0)
     entry.add_batch(
-        {load_be<int32_t>(at + 10), load_be<int32_t>(at + 22), Offset(last_offset), entry.last_timestamp_ms});
+        {load_be<int32_t>(cursor + 10), load_be<int32_t>(cursor + 22), Offset(last_offset), entry.last_timestamp_ms});
   return producer;
 }
 
@@ -33,18 +33,18 @@ Bytes encode_snapshot(const ProducerState& state) {
   Bytes file(header_size + order.size() * producer_size);
   store_be(file.data(), snapshot_version);
   store_be(file.data() + 6, static_cast<int32_t>(order.size()));
-  std::byte* at = file.data() + header_size;
+  std::byte* cursor = file.data() + header_size;
   for (const ProducerId id : order) {
     const ProducerEntry& entry = *state.find(id);
-    store_be(at, id.value());
-    store_be(at + 8, entry.epoch.value());
-    store_be(at + 10, entry.last_sequence());
-    store_be(at + 14, entry.last_data_offset().value());
-    store_be(at + 22, entry.last_offset_delta());
-    store_be(at + 26, entry.last_timestamp_ms);
-    store_be(at + 34, entry.coordinator_epoch);
-    store_be(at + 38, entry.transaction_first_offset.value());
-    at += producer_size;
+    store_be(cursor, id.value());
+    store_be(cursor + 8, entry.epoch.value());
+    store_be(cursor + 10, entry.last_sequence());
+    store_be(cursor + 14, entry.last_data_offset().value());
+    store_be(cursor + 22, entry.last_offset_delta());
+    store_be(cursor + 26, entry.last_timestamp_ms);
+    store_be(cursor + 34, entry.coordinator_epoch);
+    store_be(cursor + 38, entry.transaction_first_offset.value());
+    cursor += producer_size;
   }
   store_be(file.data() + 2, crc32c(ByteView(file).subspan(snapshot_crc_start)));
   return file;
@@ -55,9 +55,10 @@ result<SnapshotProducers, std::string> decode_snapshot(ByteView file) {
   const auto version = load_be<int16_t>(file.data());
   if (version != snapshot_version)
     return fail(fmt::format("unsupported snapshot version {}, expected {}", version, snapshot_version));
-  const auto stored = load_be<uint32_t>(file.data() + 2);
-  const uint32_t computed = crc32c(file.subspan(snapshot_crc_start));
-  if (stored != computed) return fail(fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", stored, computed));
+  const auto stored_crc = load_be<uint32_t>(file.data() + 2);
+  const uint32_t computed_crc = crc32c(file.subspan(snapshot_crc_start));
+  if (stored_crc != computed_crc)
+    return fail(fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", stored_crc, computed_crc));
   const auto count = load_be<int32_t>(file.data() + 6);
   if (count < 0 || static_cast<size_t>(count) > (file.size() - header_size) / producer_size)
     return fail(fmt::format("invalid producer count {} for a file of {} bytes", count, file.size()));

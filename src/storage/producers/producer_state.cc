@@ -24,9 +24,9 @@ ProducerAppend ProducerState::prepare(ProducerId id, AppendOrigin origin) const 
 }
 
 void ProducerState::put(ProducerId id, const ProducerEntry& entry) {
-  const auto [at, is_new] = producers_.insert_or_assign(id, entry);
+  const auto [it, is_new] = producers_.insert_or_assign(id, entry);
   if (!is_new) return;
-  at->second.insertion_order = ++insertions_;
+  it->second.insertion_order = ++insertions_;
   // Track the table size of Kafka's java.util.HashMap, which determines snapshot_order(). That table doubles when it is
   // three quarters full and never shrinks.
   while (producers_.size() > java_table_size_ / 4 * 3) java_table_size_ *= 2;
@@ -66,9 +66,9 @@ void ProducerState::complete(const CompletedTransaction& completed) {
   if (completed.last_offset >= high_watermark_) unreplicated_[completed.first_offset] = ended;
 }
 
-void ProducerState::on_high_watermark_updated(Offset to) {
-  high_watermark_ = to;
-  remove_replicated(to);
+void ProducerState::on_high_watermark_updated(Offset offset) {
+  high_watermark_ = offset;
+  remove_replicated(offset);
 }
 
 Offset ProducerState::last_stable_offset(const CompletedTransaction& completed) const {
@@ -102,9 +102,9 @@ std::optional<Offset> ProducerState::first_unstable_offset(ProducerId id) const 
   return entry->transaction_first_offset;
 }
 
-void ProducerState::on_log_start_advanced(Offset to) {
-  remove_replicated(to);
-  end_offset_ = std::max(end_offset_, to);
+void ProducerState::on_log_start_advanced(Offset offset) {
+  remove_replicated(offset);
+  end_offset_ = std::max(end_offset_, offset);
 }
 
 bool ProducerState::has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const {
@@ -115,8 +115,8 @@ bool ProducerState::has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) 
 uint64_t ProducerState::start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch,
                                            bool supports_epoch_bump, int64_t now_ms) {
   if (has_ongoing_transaction(id, epoch)) return 0;
-  const auto [at, is_new] = verifications_.try_emplace(id);
-  VerificationState& state = at->second;
+  const auto [it, is_new] = verifications_.try_emplace(id);
+  VerificationState& state = it->second;
   if (is_new) {
     state = {++last_guard_, now_ms, sequence, epoch, supports_epoch_bump};
   } else if (epoch > state.epoch) {
@@ -165,7 +165,7 @@ void ProducerState::load(ProducerId id, const ProducerEntry& entry) {
 std::vector<ProducerId> ProducerState::snapshot_order() const {
   struct SortKey {
     uint32_t bucket;
-    uint64_t inserted;
+    uint64_t insertion_order;
     ProducerId id;
     auto operator<=>(const SortKey&) const = default;
   };

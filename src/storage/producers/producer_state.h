@@ -43,8 +43,8 @@ class ProducerState {
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const;
   // Like first_unstable_offset(), but considers only the transactions of producer `id`.
   [[nodiscard]] std::optional<Offset> first_unstable_offset(ProducerId id) const;
-  void on_high_watermark_updated(Offset to);
-  void on_log_start_advanced(Offset to);
+  void on_high_watermark_updated(Offset offset);
+  void on_log_start_advanced(Offset offset);
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const;
 
   // Starts transaction verification (KIP-890). Returns the verification guard to pass with the append, or 0 if a

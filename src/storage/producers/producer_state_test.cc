@@ -9,11 +9,11 @@ namespace {
 
 constexpr ProducerId pid{7};
 
-log_result<> add(ProducerState& state, int16_t epoch, int32_t first, int32_t count, Offset at,
+log_result<> add(ProducerState& state, int16_t epoch, int32_t first_sequence, int32_t count, Offset base_offset,
                  bool transactional = false) {
   ProducerAppend append = state.prepare(pid, AppendOrigin::client);
-  MOLDAU_CHECK(append.append_data(ProducerEpoch(epoch), first, increment_sequence(first, count - 1), 1000, at,
-                                  at + (count - 1), transactional));
+  MOLDAU_CHECK(append.append_data(ProducerEpoch(epoch), first_sequence, increment_sequence(first_sequence, count - 1),
+                                  1000, base_offset, base_offset + (count - 1), transactional));
   state.apply(append);
   return {};
 }
@@ -25,14 +25,14 @@ TEST(ProducerState, sequences_must_be_consecutive_and_wrap_around) {
   ASSERT_TRUE(add(state, 0, INT32_MAX - 1, 2, Offset(0)));
   EXPECT_FALSE(add(state, 0, 1, 1, Offset(2)));
   ASSERT_TRUE(add(state, 0, 0, 1, Offset(2)));
-  ASSERT_NE(state.find(pid)->find(ProducerEpoch(0), INT32_MAX - 1, INT32_MAX), nullptr);
+  ASSERT_NE(state.find(pid)->find_duplicate(ProducerEpoch(0), INT32_MAX - 1, INT32_MAX), nullptr);
 }
 
 TEST(ProducerState, caches_last_five_batches) {
   ProducerState state{ProducerStateConfig{}};
   for (int i = 0; i < 6; ++i) ASSERT_TRUE(add(state, 0, i, 1, Offset(i)));
-  EXPECT_EQ(state.find(pid)->find(ProducerEpoch(0), 0, 0), nullptr);
-  const BatchMetadata* oldest = state.find(pid)->find(ProducerEpoch(0), 1, 1);
+  EXPECT_EQ(state.find(pid)->find_duplicate(ProducerEpoch(0), 0, 0), nullptr);
+  const BatchMetadata* oldest = state.find(pid)->find_duplicate(ProducerEpoch(0), 1, 1);
   ASSERT_NE(oldest, nullptr);
   EXPECT_EQ(oldest->first_offset(), Offset(1));
 }
@@ -120,12 +120,12 @@ TEST(ProducerSnapshot, round_trips_and_detects_every_bit_flip) {
   ASSERT_TRUE(add(state, 3, 0, 2, Offset(5), true));
   const Bytes file = encode_snapshot(state);
   EXPECT_EQ(file.size(), 56U);
-  const auto read = decode_snapshot(file);
-  ASSERT_TRUE(read);
-  ASSERT_EQ(read->size(), 1U);
-  EXPECT_EQ(read->front().id, pid);
-  EXPECT_EQ(read->front().entry.transaction_first_offset, Offset(5));
-  EXPECT_EQ(read->front().entry.last_sequence(), 1);
+  const auto decoded = decode_snapshot(file);
+  ASSERT_TRUE(decoded);
+  ASSERT_EQ(decoded->size(), 1U);
+  EXPECT_EQ(decoded->front().id, pid);
+  EXPECT_EQ(decoded->front().entry.transaction_first_offset, Offset(5));
+  EXPECT_EQ(decoded->front().entry.last_sequence(), 1);
   for (size_t bit = 0; bit < file.size() * 8; ++bit) {
     Bytes corrupt = file;
     corrupt[bit / 8] ^= std::byte{1} << (bit % 8);

@@ -26,7 +26,8 @@ struct SegmentCorruption {
 // Finds the first position that does not start an intact batch with the expected offset; null if the whole file is
 // valid.
 task<log_result<std::optional<SegmentCorruption>>> find_first_corruption(runtime::FilePtr file, uint64_t size_bytes,
-                                                                         Offset& next, const LeaderEpochs& epochs) {
+                                                                         Offset& next_offset,
+                                                                         const LeaderEpochs& epochs) {
   const std::string path = file->path();
   BatchScanner scanner(std::move(file), 0, size_bytes, ScanDepth::whole_batches);
   while (true) {
@@ -35,7 +36,7 @@ task<log_result<std::optional<SegmentCorruption>>> find_first_corruption(runtime
         MOLDAU_CO_CHECK(co_await scanner.fill());
         continue;
       case ScanStep::corrupt:
-        if (const NewerBatch* newer = scanner.newer_batch(next))
+        if (const NewerBatch* newer = scanner.newer_batch(next_offset))
           co_return fail(Error(
               ErrorCode::kafka_storage_error,
               describe_newer_batch(path, *newer) +
@@ -52,28 +53,28 @@ task<log_result<std::optional<SegmentCorruption>>> find_first_corruption(runtime
     const bool has_valid_crc = protocol::is_crc_valid_any_magic(scanner.bytes());
     // The CRC does not cover the base offset. But sectors lost in a power loss read as zeros, so a torn write cannot
     // make the offset too high.
-    if (batch.base_offset != next || batch.last_offset_delta < 0)
-      co_return SegmentCorruption{scanner.position(),
-                                  fmt::format("offset {} instead of expected offset {}", batch.base_offset, next),
-                                  has_valid_crc && batch.base_offset > next};
+    if (batch.base_offset != next_offset || batch.last_offset_delta < 0)
+      co_return SegmentCorruption{
+          scanner.position(), fmt::format("offset {} instead of expected offset {}", batch.base_offset, next_offset),
+          has_valid_crc && batch.base_offset > next_offset};
     if (!has_valid_crc)
       co_return SegmentCorruption{scanner.position(), fmt::format("checksum mismatch at offset {}", batch.base_offset)};
     if (const auto epoch = epochs.epoch_of(batch.base_offset); epoch && *epoch != batch.leader_epoch)
       co_return SegmentCorruption{
           scanner.position(),
           fmt::format("leader epoch {}, but leader-epoch-checkpoint has {}", batch.leader_epoch, *epoch), true};
-    next = batch.next_offset();
+    next_offset = batch.next_offset();
   }
 }
 
 // Searches `bytes`, skipping position 0, for an intact batch with a base offset of at least `min_offset`.
-std::optional<size_t> find_intact_batch(ByteView bytes, Offset next) {
+std::optional<size_t> find_intact_batch(ByteView bytes, Offset min_offset) {
   for (size_t at = 1; at + protocol::record_batch_header_bytes <= bytes.size(); ++at) {
     if (load_be<int8_t>(bytes.data() + at + 16) != 2) continue;
     const auto length = load_be<int32_t>(bytes.data() + at + 8);
     const uint64_t size = uint64_t{protocol::batch_overhead_bytes} + static_cast<uint32_t>(std::max(length, 0));
     if (size < protocol::record_batch_header_bytes || size > bytes.size() - at) continue;
-    if (load_be<int64_t>(bytes.data() + at) < next.value()) continue;
+    if (load_be<int64_t>(bytes.data() + at) < min_offset.value()) continue;
     if (protocol::is_crc_valid_any_magic(bytes.subspan(at, size))) return at;
   }
   return std::nullopt;
@@ -119,20 +120,20 @@ task<log_result<>> check_for_corruption(runtime::FileSystem& files, std::string 
         name && name->kind == FileKind::log && name->stage == FileStage::live)
       segments.push_back(*name);
   std::ranges::sort(segments, {}, &SegmentFileName::base_offset);
-  Offset next = segments.empty() ? Offset(0) : segments.front().base_offset;
+  Offset next_offset = segments.empty() ? Offset(0) : segments.front().base_offset;
   for (size_t i = 0; i < segments.size() && !MOLDAU_MUTANT("metadata-damage-cut"); ++i) {
     const std::string path = file_path(directory, segments[i].base_offset, FileKind::log);
     MOLDAU_CO_TRY(const runtime::FilePtr file, co_await files.open(path, runtime::OpenMode::read));
     MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
     MOLDAU_CO_TRY(const std::optional<SegmentCorruption> corruption,
-                  co_await find_first_corruption(file, size_bytes, next, epochs));
+                  co_await find_first_corruption(file, size_bytes, next_offset, epochs));
     if (!corruption) continue;
     if (corruption->was_fully_written)
       co_return fail(
           Error(ErrorCode::corrupt_message, corruption_advice(path, *corruption, "the batch has a valid checksum")));
     Bytes rest(size_bytes - corruption->position);
     MOLDAU_CO_TRY(const size_t bytes_read, co_await file->read_at(corruption->position, rest));
-    const auto intact_position = find_intact_batch(ByteView(rest).first(bytes_read), next);
+    const auto intact_position = find_intact_batch(ByteView(rest).first(bytes_read), next_offset);
     if (intact_position && !has_lost_sector(ByteView(rest).first(bytes_read), corruption->position, *intact_position))
       co_return fail(
           Error(ErrorCode::corrupt_message, corruption_advice(path, *corruption,

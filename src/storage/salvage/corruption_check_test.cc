@@ -21,9 +21,9 @@ struct CorruptionCheckWorld : LogWorld {
     return environment.disk.files[file_path("/data/t-0", Offset(base), FileKind::log)]->bytes;
   }
   [[nodiscard]] std::string check() {
-    const auto before = environment.disk.files.size();
+    const auto file_count_before = environment.disk.files.size();
     const auto outcome = now(check_for_corruption(environment.disk, "/data/t-0"));
-    EXPECT_EQ(environment.disk.files.size(), before);
+    EXPECT_EQ(environment.disk.files.size(), file_count_before);
     return outcome ? std::string() : outcome.error().message;
   }
 };
@@ -105,13 +105,13 @@ TEST(CorruptionCheck, unwritten_sector_is_a_torn_tail) {
 // The leading bytes of a base offset are zeros whether or not they reached the disk.
 TEST(CorruptionCheck, lost_sector_may_end_inside_the_next_base_offset_field) {
   constexpr size_t sector_bytes = 512;
-  int found = 0;
-  for (int first = 60; first < 200 && found < 3; ++first)
-    for (int second = 60; second < 100 && found < 3; ++second) {
-      const size_t third_at = batch_of(first).size() + batch_of(second).size();
-      const size_t end = (third_at / sector_bytes + 1) * sector_bytes;
-      if (end - third_at > 6 || end - sector_bytes < batch_of(first).size()) continue;
-      ++found;
+  int cases_tested = 0;
+  for (int first = 60; first < 200 && cases_tested < 3; ++first)
+    for (int second = 60; second < 100 && cases_tested < 3; ++second) {
+      const size_t third_batch_position = batch_of(first).size() + batch_of(second).size();
+      const size_t end = (third_batch_position / sector_bytes + 1) * sector_bytes;
+      if (end - third_batch_position > 6 || end - sector_bytes < batch_of(first).size()) continue;
+      ++cases_tested;
       LogWorld world;
       world.open();
       for (const int count : {first, second, 60}) ASSERT_TRUE(append(world, batch_of(count)));
@@ -121,7 +121,7 @@ TEST(CorruptionCheck, lost_sector_may_end_inside_the_next_base_offset_field) {
                 std::byte{0});
       EXPECT_TRUE(now(check_for_corruption(world.environment.disk, "/data/t-0"))) << first << " and " << second;
     }
-  EXPECT_EQ(found, 3);
+  EXPECT_EQ(cases_tested, 3);
 }
 
 TEST(CorruptionCheck, corrupt_length_does_not_hide_later_batches) {

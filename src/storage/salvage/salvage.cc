@@ -18,14 +18,14 @@ namespace {
 constexpr uint64_t salvage_block_bytes = 1 << 20;
 
 // Concatenates the intact ranges of `from` into the file at `path`.
-task<log_result<uint64_t>> copy_intact(runtime::FileSystem& files, SegmentPtr from, std::string path) {
+task<log_result<uint64_t>> copy_intact_ranges(runtime::FileSystem& files, SegmentPtr from, std::string path) {
   MOLDAU_CO_TRY(FilePtr source, co_await from->log_file());
   MOLDAU_CO_TRY(const FilePtr to, co_await files.open(path, runtime::OpenMode::create_new));
   const uint32_t size = from->size_bytes();
   uint64_t written = 0;
   Bytes block(salvage_block_bytes);
   for (uint32_t begin = 0; begin < size;) {
-    const uint32_t end = from->trust().intact_end(begin, size);
+    const uint32_t end = from->integrity().intact_end(begin, size);
     for (uint64_t at = begin; at < end;) {
       const MutableByteView chunk = MutableByteView(block).first(std::min<uint64_t>(block.size(), end - at));
       MOLDAU_CO_TRY(const size_t bytes_read, co_await source->read_at(at, chunk));
@@ -35,7 +35,7 @@ task<log_result<uint64_t>> copy_intact(runtime::FileSystem& files, SegmentPtr fr
       written += bytes_read;
       at += bytes_read;
     }
-    begin = from->trust().corruption_end(end);
+    begin = from->integrity().corruption_end(end);
   }
   MOLDAU_CO_CHECK(co_await to->sync());
   co_return written;
@@ -76,13 +76,14 @@ task<log_result<SalvageResult>> salvage_partition(runtime::Environment& environm
   SalvageResult salvaged;
   for (size_t n = 0; n < partition.segments().size(); ++n) {
     const SegmentPtr& segment = partition.segments()[n];
-    MOLDAU_CO_CHECK(co_await partition.verify_segment(n, salvaged.skipped));
+    MOLDAU_CO_CHECK(co_await partition.verify_segment(n, salvaged.skipped_ranges));
     Segment copy(partition.open_files(), to, segment->base_offset(), 0, 0, false);
-    MOLDAU_CO_TRY(const uint64_t copied, co_await copy_intact(files, segment, copy.path(FileKind::log)));
+    MOLDAU_CO_TRY(const uint64_t copied, co_await copy_intact_ranges(files, segment, copy.path(FileKind::log)));
     MOLDAU_CO_CHECK(co_await copy.open_existing());
     MOLDAU_CO_CHECK(co_await copy.rebuild_indexes(LogConfig{}));
-    MOLDAU_CO_TRY(const std::vector<AbortedTransaction> aborted, co_await partition.aborted_in(segment));
-    if (!aborted.empty()) MOLDAU_CO_CHECK(co_await write_transactions(copy, aborted));
+    MOLDAU_CO_TRY(const std::vector<AbortedTransaction> aborted,
+                  co_await partition.collect_aborted_transactions(segment));
+    if (!aborted.empty()) MOLDAU_CO_CHECK(co_await write_transaction_index(copy, aborted));
     MOLDAU_CO_CHECK(co_await sync_segment(copy));
     MOLDAU_CO_TRY(const int64_t modified_ms, co_await segment->modified_ms());
     MOLDAU_CO_CHECK(co_await copy.set_modified_ms(modified_ms));
@@ -111,25 +112,27 @@ task<log_result<IndexRepairResult>> repair_indexes(runtime::Environment& environ
                                                    SalvageProgress progress) {
   StoppedPartition partition(environment, directory, std::move(progress));
   MOLDAU_CO_CHECK(co_await partition.open());
-  IndexRepairResult repaired;
+  IndexRepairResult repair_result;
   for (size_t n = 0; n < partition.segments().size(); ++n) {
     const SegmentPtr& segment = partition.segments()[n];
-    MOLDAU_CO_TRY(const SegmentVerificationResult found, co_await partition.verify_segment(n, repaired.corrupt_ranges));
-    ++repaired.segments;
-    if (!found.offset_index_error.empty() || !found.time_index_error.empty()) {
+    MOLDAU_CO_TRY(const SegmentVerificationResult verification,
+                  co_await partition.verify_segment(n, repair_result.corrupt_ranges));
+    ++repair_result.segments;
+    if (!verification.offset_index_error.empty() || !verification.time_index_error.empty()) {
       MOLDAU_CO_CHECK(co_await segment->rebuild_indexes(LogConfig{}));
       MOLDAU_CO_CHECK(co_await sync_segment(*segment));
-      if (!found.offset_index_error.empty())
-        repaired.repaired.push_back({segment->path(FileKind::offset_index), found.offset_index_error});
-      if (!found.time_index_error.empty())
-        repaired.repaired.push_back({segment->path(FileKind::time_index), found.time_index_error});
+      if (!verification.offset_index_error.empty())
+        repair_result.repaired.push_back({segment->path(FileKind::offset_index), verification.offset_index_error});
+      if (!verification.time_index_error.empty())
+        repair_result.repaired.push_back({segment->path(FileKind::time_index), verification.time_index_error});
     }
-    MOLDAU_CO_TRY(std::vector<AbortedTransaction> expected, co_await partition.aborted_in(segment));
+    MOLDAU_CO_TRY(std::vector<AbortedTransaction> expected, co_await partition.collect_aborted_transactions(segment));
     const std::string path = segment->path(FileKind::transaction_index);
-    std::string error = found.transaction_index_error;
+    std::string error = verification.transaction_index_error;
     if (error.empty()) {
       // Keep extra index entries: they may refer to records removed by compaction or retention.
-      MOLDAU_CO_TRY(const std::vector<AbortedTransaction> indexed, co_await segment->transactions().read_all(path));
+      MOLDAU_CO_TRY(const std::vector<AbortedTransaction> indexed,
+                    co_await segment->transaction_index().read_all(path));
       for (const AbortedTransaction& transaction : expected)
         if (std::ranges::find(indexed, transaction.last_offset, &AbortedTransaction::last_offset) == indexed.end() &&
             error.empty())
@@ -140,13 +143,13 @@ task<log_result<IndexRepairResult>> repair_indexes(runtime::Environment& environ
           expected.push_back(transaction);
     }
     if (!error.empty()) {
-      MOLDAU_CO_CHECK(co_await write_transactions(*segment, std::move(expected)));
-      repaired.repaired.push_back({path, error});
+      MOLDAU_CO_CHECK(co_await write_transaction_index(*segment, std::move(expected)));
+      repair_result.repaired.push_back({path, error});
     }
     segment->close_files();
   }
   MOLDAU_CO_CHECK(co_await environment.files().sync_directory(directory));
-  co_return repaired;
+  co_return repair_result;
 }
 
 }  // namespace moldau::storage

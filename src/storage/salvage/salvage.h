@@ -26,7 +26,7 @@ struct SalvageResult {
   uint64_t bytes_copied = 0;
   Offset first_offset = no_offset;  // first offset copied, or no_offset if none
   Offset end_offset = no_offset;
-  std::vector<QuarantinedRange> skipped;
+  std::vector<QuarantinedRange> skipped_ranges;
 };
 
 // Copies every intact batch from the partition directory `from` to the new directory `to`, which must not exist. Also

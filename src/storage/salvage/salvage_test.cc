@@ -31,7 +31,9 @@ struct StoppedLog {
   }
   ~StoppedLog() { set_log_level(level); }
   [[nodiscard]] Bytes& file(const char* name) { return world.environment.disk.bytes_of(world.path(name)); }
-  [[nodiscard]] Bytes& saved(const std::string& name) { return world.environment.disk.bytes_of("/saved/t-0/" + name); }
+  [[nodiscard]] Bytes& salvaged_file(const std::string& name) {
+    return world.environment.disk.bytes_of("/saved/t-0/" + name);
+  }
 };
 
 TEST(Salvage, copies_intact_batches_and_leaves_source_unchanged) {
@@ -49,11 +51,11 @@ TEST(Salvage, copies_intact_batches_and_leaves_source_unchanged) {
   EXPECT_EQ(salvaged->segments, 2U);
   EXPECT_EQ(salvaged->first_offset, Offset(0));
   EXPECT_EQ(salvaged->end_offset, Offset(80));
-  ASSERT_EQ(salvaged->skipped.size(), 1U);
-  EXPECT_EQ(salvaged->skipped[0].first_offset, Offset(10));
-  EXPECT_EQ(salvaged->skipped[0].end_offset, Offset(12));
-  EXPECT_EQ(salvaged->skipped[0].position, 5 * batch_bytes);
-  EXPECT_TRUE(equal(stopped.saved(first_log), expected));
+  ASSERT_EQ(salvaged->skipped_ranges.size(), 1U);
+  EXPECT_EQ(salvaged->skipped_ranges[0].first_offset, Offset(10));
+  EXPECT_EQ(salvaged->skipped_ranges[0].end_offset, Offset(12));
+  EXPECT_EQ(salvaged->skipped_ranges[0].position, 5 * batch_bytes);
+  EXPECT_TRUE(equal(stopped.salvaged_file(first_log), expected));
   for (const auto& [path, bytes] : before)
     EXPECT_TRUE(equal(stopped.world.environment.disk.bytes_of(path), bytes)) << path;
 
@@ -78,8 +80,8 @@ TEST(Salvage, rejects_locked_log_directory) {
   stopped.world.environment.disk.files["/data/.lock"] = std::make_shared<MemoryFileSystem::Node>();
   auto& files = stopped.world.environment.disk;
   {
-    const auto held = now(lock_parent_log_dir(files, "/data/t-0"));
-    ASSERT_TRUE(held);
+    const auto lock = now(lock_parent_log_dir(files, "/data/t-0"));
+    ASSERT_TRUE(lock);
     EXPECT_FALSE(now(lock_parent_log_dir(files, "/data/t-0/")));
   }
   EXPECT_TRUE(now(lock_parent_log_dir(files, "/data/t-0")));
@@ -88,9 +90,9 @@ TEST(Salvage, rejects_locked_log_directory) {
 TEST(RepairIndexes, rebuilds_only_invalid_or_missing_indexes) {
   StoppedLog stopped;
   auto& disk = stopped.world.environment.disk;
-  const auto untouched = now(repair_indexes(stopped.world.environment, "/data/t-0", {}));
-  ASSERT_TRUE(untouched) << untouched.error().message;
-  EXPECT_TRUE(untouched->repaired.empty());
+  const auto intact_result = now(repair_indexes(stopped.world.environment, "/data/t-0", {}));
+  ASSERT_TRUE(intact_result) << intact_result.error().message;
+  EXPECT_TRUE(intact_result->repaired.empty());
 
   stopped.file("00000000000000000000.index")[6] ^= std::byte{2};
   disk.files.erase(stopped.world.path("00000000000000000040.timeindex"));
@@ -100,9 +102,10 @@ TEST(RepairIndexes, rebuilds_only_invalid_or_missing_indexes) {
   EXPECT_TRUE(repaired->repaired[0].file.ends_with("00000000000000000000.index"));
   EXPECT_TRUE(repaired->repaired[1].file.ends_with("00000000000000000040.timeindex"));
   EXPECT_TRUE(repaired->corrupt_ranges.empty());
-  const auto again = now(repair_indexes(stopped.world.environment, "/data/t-0", {}));
-  ASSERT_TRUE(again);
-  EXPECT_TRUE(again->repaired.empty()) << again->repaired[0].file << ": " << again->repaired[0].error;
+  const auto second_repair = now(repair_indexes(stopped.world.environment, "/data/t-0", {}));
+  ASSERT_TRUE(second_repair);
+  EXPECT_TRUE(second_repair->repaired.empty())
+      << second_repair->repaired[0].file << ": " << second_repair->repaired[0].error;
 }
 
 TEST(RepairIndexes, rebuilds_lost_transaction_index) {
@@ -115,10 +118,10 @@ TEST(RepairIndexes, rebuilds_lost_transaction_index) {
                                     .base_sequence = is_marker ? -1 : 0,
                                     .is_transactional = true,
                                     .is_control = is_marker});
-    const std::array<std::byte, 4> abort{};  // version 0, type 0
-    const std::array<std::byte, 6> coordinator{};
+    const std::array<std::byte, 4> abort_key{};  // version 0, type 0
+    const std::array<std::byte, 6> marker_value{};
     if (is_marker)
-      builder.append(1'750'000'000'000, ByteView(abort), ByteView(coordinator));
+      builder.append(1'750'000'000'000, ByteView(abort_key), ByteView(marker_value));
     else
       builder.append(1'750'000'000'000, as_bytes("key"), as_bytes("value"));
     return builder.finish();
@@ -127,7 +130,7 @@ TEST(RepairIndexes, rebuilds_lost_transaction_index) {
     Bytes log = transactional(false);
     Bytes marker = transactional(true);
     protocol::patch_base_offset(marker, Offset(1));
-    add(log, marker);
+    append_bytes(log, marker);
     return log;
   }());
   const std::string index = world.path("00000000000000000000.txnindex");

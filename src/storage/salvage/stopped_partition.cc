@@ -22,12 +22,12 @@ StoppedPartition::StoppedPartition(runtime::Environment& environment, std::strin
 task<log_result<>> StoppedPartition::open() {
   auto entries = co_await environment_.files().list(directory_);
   if (!entries) co_return fail(Error(entries.error()));
-  std::vector<Offset> with_transactions;
+  std::vector<Offset> transaction_index_offsets;
   std::vector<Offset> snapshots;
   for (const runtime::DirectoryEntry& entry : *entries) {
     const auto name = parse_file_name(entry.name);
     if (entry.is_directory || !name || name->stage != FileStage::live) continue;
-    if (name->kind == FileKind::transaction_index) with_transactions.push_back(name->base_offset);
+    if (name->kind == FileKind::transaction_index) transaction_index_offsets.push_back(name->base_offset);
     if (name->kind == FileKind::producer_snapshot) snapshots.push_back(name->base_offset);
     if (name->kind == FileKind::log)
       segments_.push_back(std::make_shared<Segment>(open_files_, directory_, name->base_offset, 0, 0, false));
@@ -37,8 +37,8 @@ task<log_result<>> StoppedPartition::open() {
   std::ranges::sort(segments_, {}, [](const SegmentPtr& segment) { return segment->base_offset(); });
   for (const SegmentPtr& segment : segments_) {
     MOLDAU_CO_CHECK(co_await segment->open_existing());
-    if (std::ranges::find(with_transactions, segment->base_offset()) != with_transactions.end())
-      segment->transactions().set_may_exist();
+    if (std::ranges::find(transaction_index_offsets, segment->base_offset()) != transaction_index_offsets.end())
+      segment->transaction_index().set_may_exist();
   }
   co_return co_await load_producers(snapshots);
 }
@@ -62,46 +62,46 @@ task<log_result<SegmentVerificationResult>> StoppedPartition::verify_segment(
   SegmentVerificationOptions options;
   options.indexes_are_preallocated = is_last;
   options.throttle = [this, &segment](uint64_t bytes) {
-    bytes_ += bytes;
-    if (progress_) progress_(segment->path(FileKind::log), bytes_);
+    bytes_read_ += bytes;
+    if (progress_) progress_(segment->path(FileKind::log), bytes_read_);
     return runtime::ready();
   };
-  MOLDAU_CO_TRY(SegmentVerificationResult found,
+  MOLDAU_CO_TRY(SegmentVerificationResult verification,
                 co_await verify_full_segment(environment_, segment, limit, false, options));
   // If the tail of the last segment is lost, its end offset is unknown.
   if (is_last)
-    for (CorruptRange& range : found.corrupt_ranges)
+    for (CorruptRange& range : verification.corrupt_ranges)
       if (range.end_offset == limit) range.end_offset = Offset(INT64_MAX);
-  segment->trust().record_full_scan(found.size_bytes, found.corrupt_ranges);
-  for (const CorruptRange& range : found.corrupt_ranges)
+  segment->integrity().record_full_scan(verification.size_bytes, verification.corrupt_ranges);
+  for (const CorruptRange& range : verification.corrupt_ranges)
     corrupt_ranges.push_back({range.first_offset, range.end_offset, segment->path(FileKind::log), range.begin,
                               range.end - range.begin, range.reason});
-  co_return found;
+  co_return verification;
 }
 
-task<log_result<std::vector<AbortedTransaction>>> StoppedPartition::aborted_in(SegmentPtr segment) {
+task<log_result<std::vector<AbortedTransaction>>> StoppedPartition::collect_aborted_transactions(SegmentPtr segment) {
   std::vector<AbortedTransaction> aborted;
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
-  Bytes control;
+  Bytes control_batch;
   const uint32_t size = segment->size_bytes();
   for (uint32_t begin = 0; begin < size;) {
-    const uint32_t end = segment->trust().intact_end(begin, size);
-    BatchScanner headers(file, begin, end);
-    for (ScanStep step = headers.next(); step == ScanStep::batch || step == ScanStep::need_bytes;
-         step = headers.next()) {
+    const uint32_t end = segment->integrity().intact_end(begin, size);
+    BatchScanner scanner(file, begin, end);
+    for (ScanStep step = scanner.next(); step == ScanStep::batch || step == ScanStep::need_bytes;
+         step = scanner.next()) {
       if (step == ScanStep::need_bytes) {
-        MOLDAU_CO_CHECK(co_await headers.fill());
+        MOLDAU_CO_CHECK(co_await scanner.fill());
         continue;
       }
-      const protocol::RecordBatchHeader& batch = headers.header();
+      const protocol::RecordBatchHeader& batch = scanner.header();
       if (!batch.has_producer_id()) continue;
       if (batch.is_control()) {
-        control.resize(batch.size_bytes());
-        MOLDAU_CO_TRY(const size_t bytes_read, co_await file->read_at(headers.position(), control));
-        if (bytes_read < control.size()) break;
+        control_batch.resize(batch.size_bytes());
+        MOLDAU_CO_TRY(const size_t bytes_read, co_await file->read_at(scanner.position(), control_batch));
+        if (bytes_read < control_batch.size()) break;
       }
       ProducerAppend producer = producers_.prepare(batch.producer_id, AppendOrigin::replication);
-      const auto completed = apply_producer_batch(producer, batch, control, -1);
+      const auto completed = apply_producer_batch(producer, batch, control_batch, -1);
       if (!completed) continue;  // after a skipped corrupt range, a valid batch can fail producer validation
       producers_.apply(producer);
       if (!*completed) continue;
@@ -110,18 +110,19 @@ task<log_result<std::vector<AbortedTransaction>>> StoppedPartition::aborted_in(S
                            producers_.last_stable_offset(**completed)});
       producers_.complete(**completed);
     }
-    begin = segment->trust().corruption_end(end);
+    begin = segment->integrity().corruption_end(end);
   }
   co_return aborted;
 }
 
-task<log_result<>> write_transactions(Segment& segment, std::vector<AbortedTransaction> aborted) {
+task<log_result<>> write_transaction_index(Segment& segment, std::vector<AbortedTransaction> aborted) {
   std::ranges::sort(aborted, {}, &AbortedTransaction::last_offset);
-  MOLDAU_CO_CHECK(co_await segment.transactions().reset(segment.path(FileKind::transaction_index)));
+  MOLDAU_CO_CHECK(co_await segment.transaction_index().reset(segment.path(FileKind::transaction_index)));
   for (const AbortedTransaction& transaction : aborted)
-    MOLDAU_CO_CHECK(co_await segment.transactions().append(segment.path(FileKind::transaction_index), transaction));
+    MOLDAU_CO_CHECK(
+        co_await segment.transaction_index().append(segment.path(FileKind::transaction_index), transaction));
   MOLDAU_CO_TRY(const FilePtr file,
-                co_await segment.transactions().prepare_flush(segment.path(FileKind::transaction_index)));
+                co_await segment.transaction_index().prepare_flush(segment.path(FileKind::transaction_index)));
   if (file != nullptr) MOLDAU_CO_CHECK(co_await file->sync());
   co_return log_result<>{};
 }

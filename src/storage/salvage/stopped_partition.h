@@ -27,7 +27,7 @@ class StoppedPartition {
   runtime::task<log_result<SegmentVerificationResult>> verify_segment(size_t n,
                                                                       std::vector<QuarantinedRange>& corrupt_ranges);
   // Returns the transactions whose abort markers are in the intact parts of the segment.
-  runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_in(SegmentPtr segment);
+  runtime::task<log_result<std::vector<AbortedTransaction>>> collect_aborted_transactions(SegmentPtr segment);
 
  private:
   runtime::task<log_result<>> load_producers(const std::vector<Offset>& snapshots);
@@ -36,13 +36,13 @@ class StoppedPartition {
   OpenFiles open_files_;
   std::string directory_;
   SalvageProgress progress_;
-  uint64_t bytes_ = 0;
+  uint64_t bytes_read_ = 0;
   ProducerState producers_;
   std::vector<SegmentPtr> segments_;
 };
 
 // Replaces a segment's transaction index.
-runtime::task<log_result<>> write_transactions(Segment& segment, std::vector<AbortedTransaction> aborted);
+runtime::task<log_result<>> write_transaction_index(Segment& segment, std::vector<AbortedTransaction> aborted);
 runtime::task<log_result<>> sync_segment(Segment& segment);
 
 }  // namespace moldau::storage

@@ -17,53 +17,58 @@ ByteView without_preallocation(ByteView index, size_t entry_bytes) {
   return index;
 }
 
-IndexCheck::IndexCheck(Offset base_offset, Bytes offset_index, Bytes time_index) {
+IndexVerifier::IndexVerifier(Offset base_offset, Bytes offset_index, Bytes time_index) {
   if (offset_index.size() % OffsetIndex::entry_size != 0)
     offset_error_ = "file size is not a multiple of the entry size";
   if (time_index.size() % TimeIndex::entry_size != 0) time_error_ = "file size is not a multiple of the entry size";
   for (size_t at = 0; at + OffsetIndex::entry_size <= offset_index.size(); at += OffsetIndex::entry_size) {
-    const PositionEntry entry{base_offset + load_be<int32_t>(offset_index.data() + at),
-                              load_be<uint32_t>(offset_index.data() + at + 4)};
-    if (!positions_.empty() &&
-        (entry.offset <= positions_.back().offset || entry.position <= positions_.back().position) &&
+    const OffsetEntry entry{base_offset + load_be<int32_t>(offset_index.data() + at),
+                            load_be<uint32_t>(offset_index.data() + at + 4)};
+    if (!offset_entries_.empty() &&
+        (entry.offset <= offset_entries_.back().offset || entry.position <= offset_entries_.back().position) &&
         offset_error_.empty())
-      offset_error_ = fmt::format("out-of-order entry: offset {} at position {} follows offset {} at position {}",
-                                  entry.offset, entry.position, positions_.back().offset, positions_.back().position);
-    positions_.push_back(entry);
+      offset_error_ =
+          fmt::format("out-of-order entry: offset {} at position {} follows offset {} at position {}", entry.offset,
+                      entry.position, offset_entries_.back().offset, offset_entries_.back().position);
+    offset_entries_.push_back(entry);
   }
   for (size_t at = 0; at + TimeIndex::entry_size <= time_index.size(); at += TimeIndex::entry_size) {
     const TimeEntry entry{load_be<int64_t>(time_index.data() + at),
                           base_offset + load_be<int32_t>(time_index.data() + at + 8)};
-    if (!times_.empty() && (entry.timestamp_ms < times_.back().timestamp_ms || entry.offset < times_.back().offset) &&
+    if (!time_entries_.empty() &&
+        (entry.timestamp_ms < time_entries_.back().timestamp_ms || entry.offset < time_entries_.back().offset) &&
         time_error_.empty())
-      time_error_ = fmt::format("out-of-order entry: timestamp {} at offset {} follows timestamp {} at offset {}",
-                                entry.timestamp_ms, entry.offset, times_.back().timestamp_ms, times_.back().offset);
-    times_.push_back(entry);
+      time_error_ =
+          fmt::format("out-of-order entry: timestamp {} at offset {} follows timestamp {} at offset {}",
+                      entry.timestamp_ms, entry.offset, time_entries_.back().timestamp_ms, time_entries_.back().offset);
+    time_entries_.push_back(entry);
   }
 }
 
-std::optional<Offset> IndexCheck::lost_offset(uint64_t size, Offset end, Offset limit) const {
+std::optional<Offset> IndexVerifier::find_lost_offset(uint64_t size, Offset end, Offset limit) const {
   const auto is_lost = [&](Offset offset) { return offset >= end && offset < limit; };
-  if (!positions_.empty() && positions_.back().position >= size && is_lost(positions_.back().offset))
-    return positions_.back().offset;
-  if (!times_.empty() && times_.back().timestamp_ms > max_timestamp_ms_ && is_lost(times_.back().offset))
-    return times_.back().offset;
+  if (!offset_entries_.empty() && offset_entries_.back().position >= size && is_lost(offset_entries_.back().offset))
+    return offset_entries_.back().offset;
+  if (!time_entries_.empty() && time_entries_.back().timestamp_ms > max_timestamp_ms_ &&
+      is_lost(time_entries_.back().offset))
+    return time_entries_.back().offset;
   return std::nullopt;
 }
 
-void IndexCheck::add_batch(const protocol::RecordBatchHeader& batch, uint64_t position) {
+void IndexVerifier::add_batch(const protocol::RecordBatchHeader& batch, uint64_t position) {
   max_timestamp_ms_ = std::max(max_timestamp_ms_, batch.max_timestamp_ms);
-  while (next_position_ < positions_.size() && positions_[next_position_].position < position) ++next_position_;
-  if (next_position_ < positions_.size() && positions_[next_position_].position == position) {
-    PositionEntry& entry = positions_[next_position_++];
+  while (next_offset_entry_ < offset_entries_.size() && offset_entries_[next_offset_entry_].position < position)
+    ++next_offset_entry_;
+  if (next_offset_entry_ < offset_entries_.size() && offset_entries_[next_offset_entry_].position == position) {
+    OffsetEntry& entry = offset_entries_[next_offset_entry_++];
     // Older Kafka versions may have indexed the last offset of several batches that were appended together.
     entry.is_matched = batch.last_offset() <= entry.offset;
     if (!entry.is_matched && offset_error_.empty())
       offset_error_ = fmt::format("offset {} points to position {}, but the batch there ends at offset {}",
                                   entry.offset, position, batch.last_offset());
   }
-  while (next_time_ < times_.size() && times_[next_time_].offset <= batch.last_offset()) {
-    TimeEntry& entry = times_[next_time_++];
+  while (next_time_entry_ < time_entries_.size() && time_entries_[next_time_entry_].offset <= batch.last_offset()) {
+    TimeEntry& entry = time_entries_[next_time_entry_++];
     entry.is_matched = true;
     if (entry.timestamp_ms >= 0 && entry.offset >= batch.base_offset && entry.timestamp_ms != batch.max_timestamp_ms &&
         time_error_.empty())
@@ -72,18 +77,18 @@ void IndexCheck::add_batch(const protocol::RecordBatchHeader& batch, uint64_t po
   }
 }
 
-void IndexCheck::finish(const std::vector<CorruptRange>& corrupt_ranges, Offset end, Offset limit) {
-  if (offset_error_.empty() && !positions_.empty() && positions_.back().offset >= limit)
-    offset_error_ = fmt::format("offset {} is out of range (must be below {})", positions_.back().offset, limit);
+void IndexVerifier::finish(const std::vector<CorruptRange>& corrupt_ranges, Offset end, Offset limit) {
+  if (offset_error_.empty() && !offset_entries_.empty() && offset_entries_.back().offset >= limit)
+    offset_error_ = fmt::format("offset {} is out of range (must be below {})", offset_entries_.back().offset, limit);
   const auto is_corrupt_at = [&](uint32_t position) {
     return std::ranges::any_of(
         corrupt_ranges, [&](const CorruptRange& range) { return position >= range.begin && position <= range.end; });
   };
-  for (const PositionEntry& entry : positions_)
+  for (const OffsetEntry& entry : offset_entries_)
     if (!entry.is_matched && offset_error_.empty() && !is_corrupt_at(entry.position))
       offset_error_ =
           fmt::format("offset {} points to position {}, which is not a batch boundary", entry.offset, entry.position);
-  for (const TimeEntry& entry : times_) {
+  for (const TimeEntry& entry : time_entries_) {
     const bool is_lost = std::ranges::any_of(corrupt_ranges, [&](const CorruptRange& range) {
       return entry.offset >= range.first_offset && entry.offset < range.end_offset;
     });

@@ -19,9 +19,9 @@ namespace moldau::storage {
 // The entries of an index file, without the trailing zeros that are preallocated while the segment is active.
 [[nodiscard]] ByteView without_preallocation(ByteView index, size_t entry_bytes);
 
-class IndexCheck {
+class IndexVerifier {
  public:
-  IndexCheck(Offset base_offset, Bytes offset_index, Bytes time_index);
+  IndexVerifier(Offset base_offset, Bytes offset_index, Bytes time_index);
 
   void add_batch(const protocol::RecordBatchHeader& batch, uint64_t position);
   // Call after the last batch. `corrupt_ranges` are the parts of the log that were skipped, `end` is the offset after
@@ -34,10 +34,10 @@ class IndexCheck {
   // Detects a lost segment tail. Returns an offset in [end, limit) that an index references but the segment no longer
   // contains, or null. `size` is the segment size in bytes, and `end` is the offset after the last scanned batch. An
   // index entry that is merely invalid does not count as data loss.
-  [[nodiscard]] std::optional<Offset> lost_offset(uint64_t size, Offset end, Offset limit) const;
+  [[nodiscard]] std::optional<Offset> find_lost_offset(uint64_t size, Offset end, Offset limit) const;
 
  private:
-  struct PositionEntry {
+  struct OffsetEntry {
     Offset offset;
     uint32_t position = 0;
     bool is_matched = false;
@@ -48,10 +48,10 @@ class IndexCheck {
     bool is_matched = false;
   };
 
-  std::vector<PositionEntry> positions_;
-  std::vector<TimeEntry> times_;
-  size_t next_position_ = 0;
-  size_t next_time_ = 0;
+  std::vector<OffsetEntry> offset_entries_;
+  std::vector<TimeEntry> time_entries_;
+  size_t next_offset_entry_ = 0;
+  size_t next_time_entry_ = 0;
   int64_t max_timestamp_ms_ = -1;
   std::string offset_error_;
   std::string time_error_;

@@ -17,13 +17,13 @@ task<io_result<bool>> IndexFile::load(std::string path) {
   if (!status && status.error().error_number != ENOENT) co_return fail(status.error());
   exists_ = status.has_value();
   const uint64_t size_bytes = exists_ ? status->size_bytes : 0;
-  written_ = static_cast<uint32_t>(size_bytes / entry_size_);
+  written_entries_ = static_cast<uint32_t>(size_bytes / entry_size_);
   has_partial_entry_ = size_bytes % entry_size_ != 0;
   co_return true;
 }
 
 void IndexFile::start_empty() {
-  written_ = 0;
+  written_entries_ = 0;
   pending_.clear();
   is_loaded_ = true;
   has_partial_entry_ = false;
@@ -31,7 +31,7 @@ void IndexFile::start_empty() {
 }
 
 task<io_result<FilePtr>> IndexFile::file(std::string path, OpenMode mode) {
-  if (FilePtr handle = slot_.if_open()) return runtime::ready(io_result<FilePtr>(std::move(handle)));
+  if (FilePtr handle = slot_.get_if_open()) return runtime::ready(io_result<FilePtr>(std::move(handle)));
   return slot_.open(std::move(path), mode);
 }
 
@@ -44,14 +44,15 @@ task<io_result<>> IndexFile::write_pending(std::string path, uint64_t full_size_
   if (pending_.empty() && exists_) co_return io_result<>{};
   MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::create));
   if (!is_preallocated_ || !exists_) {
-    if (full_size_bytes > uint64_t{written_} * entry_size_) MOLDAU_CO_CHECK(co_await handle->truncate(full_size_bytes));
+    if (full_size_bytes > uint64_t{written_entries_} * entry_size_)
+      MOLDAU_CO_CHECK(co_await handle->truncate(full_size_bytes));
     is_preallocated_ = true;
     exists_ = true;
   }
   if (!pending_.empty()) {
     const ByteView parts[] = {pending_};
-    MOLDAU_CO_CHECK(co_await handle->write_at(uint64_t{written_} * entry_size_, parts));
-    written_ += static_cast<uint32_t>(pending_.size() / entry_size_);
+    MOLDAU_CO_CHECK(co_await handle->write_at(uint64_t{written_entries_} * entry_size_, parts));
+    written_entries_ += static_cast<uint32_t>(pending_.size() / entry_size_);
     pending_.clear();
   }
   co_return io_result<>{};
@@ -60,13 +61,13 @@ task<io_result<>> IndexFile::write_pending(std::string path, uint64_t full_size_
 task<io_result<>> IndexFile::read(std::string path, uint32_t from, uint32_t count, MutableByteView into) {
   MOLDAU_ASSERT(into.size() == size_t{count} * entry_size_);
   if (uint64_t{from} + count > entries()) co_return fail(runtime::IoError{EAGAIN, "read", std::move(path)});
-  const uint32_t in_file = from < written_ ? std::min(count, written_ - from) : 0;
-  const size_t file_bytes = size_t{in_file} * entry_size_;
-  if (in_file < count) {
-    const size_t pending_from = size_t{from + in_file - written_} * entry_size_;
+  const uint32_t entries_in_file = from < written_entries_ ? std::min(count, written_entries_ - from) : 0;
+  const size_t file_bytes = size_t{entries_in_file} * entry_size_;
+  if (entries_in_file < count) {
+    const size_t pending_from = size_t{from + entries_in_file - written_entries_} * entry_size_;
     std::memcpy(into.data() + file_bytes, pending_.data() + pending_from, into.size() - file_bytes);
   }
-  if (in_file == 0) co_return io_result<>{};
+  if (entries_in_file == 0) co_return io_result<>{};
   std::string name = path;
   MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::read_write));
   MOLDAU_CO_TRY(const size_t bytes_read,
@@ -77,15 +78,15 @@ task<io_result<>> IndexFile::read(std::string path, uint32_t from, uint32_t coun
 
 task<io_result<>> IndexFile::truncate(std::string path, uint32_t entries_kept) {
   MOLDAU_ASSERT(entries_kept <= entries());
-  if (entries_kept >= written_) {
-    pending_.resize(size_t{entries_kept - written_} * entry_size_);
+  if (entries_kept >= written_entries_) {
+    pending_.resize(size_t{entries_kept - written_entries_} * entry_size_);
     co_return io_result<>{};
   }
   pending_.clear();
-  written_ = entries_kept;
+  written_entries_ = entries_kept;
   // The removed entries must read as zeros again, so truncate now and let the next write preallocate.
   MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::read_write));
-  MOLDAU_CO_CHECK(co_await handle->truncate(uint64_t{written_} * entry_size_));
+  MOLDAU_CO_CHECK(co_await handle->truncate(uint64_t{written_entries_} * entry_size_));
   is_preallocated_ = false;
   co_return io_result<>{};
 }
@@ -96,11 +97,11 @@ task<io_result<>> IndexFile::trim(std::string path) {
   exists_ = true;
   if (!pending_.empty()) {
     const ByteView parts[] = {pending_};
-    MOLDAU_CO_CHECK(co_await handle->write_at(uint64_t{written_} * entry_size_, parts));
-    written_ += static_cast<uint32_t>(pending_.size() / entry_size_);
+    MOLDAU_CO_CHECK(co_await handle->write_at(uint64_t{written_entries_} * entry_size_, parts));
+    written_entries_ += static_cast<uint32_t>(pending_.size() / entry_size_);
     Bytes().swap(pending_);
   }
-  MOLDAU_CO_CHECK(co_await handle->truncate(uint64_t{written_} * entry_size_));
+  MOLDAU_CO_CHECK(co_await handle->truncate(uint64_t{written_entries_} * entry_size_));
   is_preallocated_ = false;
   has_partial_entry_ = false;
   co_return io_result<>{};
@@ -112,11 +113,11 @@ task<io_result<FilePtr>> IndexFile::prepare_flush(std::string path, uint64_t ful
   co_return co_await file(std::move(path), OpenMode::read_write);
 }
 
-task<io_result<>> IndexFile::keep_open(std::string path) {
+task<io_result<>> IndexFile::pin(std::string path) {
   MOLDAU_ASSERT(is_loaded_);
   if (!exists_) co_return io_result<>{};
   MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::read_write));
-  slot_.keep_open();
+  slot_.pin();
   co_return io_result<>{};
 }
 

@@ -31,10 +31,12 @@ class IndexFile {
   [[nodiscard]] bool is_loaded() const { return is_loaded_; }
   [[nodiscard]] bool has_partial_entry() const { return has_partial_entry_; }
 
-  [[nodiscard]] uint32_t entries() const { return written_ + static_cast<uint32_t>(pending_.size() / entry_size_); }
+  [[nodiscard]] uint32_t entries() const {
+    return written_entries_ + static_cast<uint32_t>(pending_.size() / entry_size_);
+  }
 
   void append(ByteView entry);
-  [[nodiscard]] bool should_write() const { return pending_.size() >= pending_limit; }
+  [[nodiscard]] bool should_write() const { return pending_.size() >= max_pending_bytes; }
   // Writes the buffered entries. The first write preallocates the file to `full_size_bytes`.
   runtime::task<runtime::io_result<>> write_pending(std::string path, uint64_t full_size_bytes);
 
@@ -45,7 +47,7 @@ class IndexFile {
   runtime::task<runtime::io_result<>> truncate(std::string path, uint32_t entries);
   // Declares that the file holds only zeros after the first `entries` entries. The next trim() removes the zeros.
   void set_entry_count(uint32_t entries) {
-    written_ = entries;
+    written_entries_ = entries;
     is_preallocated_ = true;
   }
   // Writes the buffered entries and truncates the file to its entries. Creates the file if it is missing.
@@ -53,17 +55,17 @@ class IndexFile {
   // Writes the buffered entries and returns the file for the caller to sync; null if the index was never loaded.
   runtime::task<runtime::io_result<runtime::FilePtr>> prepare_flush(std::string path, uint64_t full_size_bytes);
   // Opens the file, if it exists, and pins it in the file cache (CachedFile::pin).
-  runtime::task<runtime::io_result<>> keep_open(std::string path);
+  runtime::task<runtime::io_result<>> pin(std::string path);
   void close() { slot_.close(); }
 
  private:
-  static constexpr size_t pending_limit = 768;
+  static constexpr size_t max_pending_bytes = 768;
 
   runtime::task<runtime::io_result<runtime::FilePtr>> file(std::string path, runtime::OpenMode mode);
 
   CachedFile slot_;
   uint32_t entry_size_;
-  uint32_t written_ = 0;  // entries in the file
+  uint32_t written_entries_ = 0;  // entries in the file
   bool is_loaded_ = false;
   bool has_partial_entry_ = false;
   bool is_preallocated_ = false;  // the file may be longer than its entries

@@ -12,8 +12,8 @@ namespace moldau::storage {
 
 // Returns the number of entries before the first entry for which `is_past_target(const std::byte* entry)` is true. As
 // with std::partition_point, the entries must be partitioned: the predicate must also be true for all later entries.
-template <uint32_t entry_size, class Beyond>
-runtime::task<runtime::io_result<uint32_t>> count_before(IndexFile& index, std::string path, Beyond is_beyond) {
+template <uint32_t entry_size, class Predicate>
+runtime::task<runtime::io_result<uint32_t>> count_before(IndexFile& index, std::string path, Predicate is_past_target) {
   constexpr uint32_t block_entries = 128;
   uint32_t low = 0;                 // is_past_target is false below `low`
   uint32_t high = index.entries();  // is_past_target is true at and above `high`
@@ -22,12 +22,12 @@ runtime::task<runtime::io_result<uint32_t>> count_before(IndexFile& index, std::
   if (high > block_entries) {
     const uint32_t probe = high - block_entries;
     MOLDAU_CO_CHECK(co_await index.read(path, probe, 1, MutableByteView(block).first(entry_size)));
-    (is_beyond(block.data()) ? high : low) = probe;
+    (is_past_target(block.data()) ? high : low) = probe;
   }
   while (high - low > block_entries) {
     const uint32_t middle = low + (high - low) / 2;
     MOLDAU_CO_CHECK(co_await index.read(path, middle, 1, MutableByteView(block).first(entry_size)));
-    (is_beyond(block.data()) ? high : low) = middle;
+    (is_past_target(block.data()) ? high : low) = middle;
   }
   const uint32_t count = high - low;
   if (count == 0) co_return low;
@@ -36,7 +36,7 @@ runtime::task<runtime::io_result<uint32_t>> count_before(IndexFile& index, std::
   uint32_t right = count;
   while (left < right) {
     const uint32_t middle = left + (right - left) / 2;
-    if (is_beyond(block.data() + size_t{middle} * entry_size))
+    if (is_past_target(block.data() + size_t{middle} * entry_size))
       right = middle;
     else
       left = middle + 1;

@@ -24,8 +24,8 @@ task<io_result<OffsetPosition>> OffsetIndex::entry(std::string path, uint32_t n)
 }
 
 task<io_result<bool>> OffsetIndex::load(std::string path) {
-  MOLDAU_CO_TRY(const bool is_first, co_await file_.load(path));
-  if (!is_first) co_return true;
+  MOLDAU_CO_TRY(const bool is_first_loader, co_await file_.load(path));
+  if (!is_first_loader) co_return true;
   const uint32_t count = entries();
   OffsetPosition last{base_offset_, 0};
   if (count > 0) {
@@ -41,10 +41,10 @@ task<io_result<bool>> OffsetIndex::load(std::string path) {
 // index.interval.bytes of data.
 task<io_result<>> OffsetIndex::load_after_crash(std::string path) {
   MOLDAU_CO_CHECK(co_await file_.load(path));
-  MOLDAU_CO_TRY(const uint32_t kept, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {
+  MOLDAU_CO_TRY(const uint32_t kept_entries, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {
                   return load_be<uint32_t>(at + 4) == 0;
                 }));
-  file_.set_entry_count(kept);
+  file_.set_entry_count(kept_entries);
   MOLDAU_CO_TRY(const OffsetPosition last, co_await last_entry(std::move(path)));
   last_offset_ = last.offset;
   file_.mark_loaded();
@@ -72,33 +72,36 @@ void OffsetIndex::append(Offset offset, uint32_t position) {
 }
 
 task<io_result<OffsetPosition>> OffsetIndex::lookup(std::string path, Offset target) {
-  const int64_t relative = target - base_offset_;
-  MOLDAU_CO_TRY(const uint32_t before, co_await count_before<entry_size>(file_, path, [relative](const std::byte* at) {
-                  return relative_offset(at) > relative;
+  const int64_t relative_target = target - base_offset_;
+  MOLDAU_CO_TRY(const uint32_t entries_before,
+                co_await count_before<entry_size>(file_, path, [relative_target](const std::byte* at) {
+                  return relative_offset(at) > relative_target;
                 }));
-  if (MOLDAU_MUTANT("offset-index-off-by-one") && before < entries()) co_return co_await entry(std::move(path), before);
-  if (before == 0) co_return OffsetPosition{base_offset_, 0};
-  co_return co_await entry(std::move(path), before - 1);
+  if (MOLDAU_MUTANT("offset-index-off-by-one") && entries_before < entries())
+    co_return co_await entry(std::move(path), entries_before);
+  if (entries_before == 0) co_return OffsetPosition{base_offset_, 0};
+  co_return co_await entry(std::move(path), entries_before - 1);
 }
 
 task<io_result<std::optional<OffsetPosition>>> OffsetIndex::first_at_or_after(std::string path, uint64_t position) {
-  MOLDAU_CO_TRY(const uint32_t before, co_await count_before<entry_size>(file_, path, [position](const std::byte* at) {
-                  return load_be<uint32_t>(at + 4) >= position;
-                }));
-  if (before == entries()) co_return std::optional<OffsetPosition>{};
-  MOLDAU_CO_TRY(const OffsetPosition found, co_await entry(std::move(path), before));
+  MOLDAU_CO_TRY(const uint32_t entries_before,
+                co_await count_before<entry_size>(
+                    file_, path, [position](const std::byte* at) { return load_be<uint32_t>(at + 4) >= position; }));
+  if (entries_before == entries()) co_return std::optional<OffsetPosition>{};
+  MOLDAU_CO_TRY(const OffsetPosition found, co_await entry(std::move(path), entries_before));
   co_return std::optional<OffsetPosition>(found);
 }
 
 task<io_result<>> OffsetIndex::truncate_to(std::string path, Offset offset) {
-  const int64_t relative = offset - base_offset_;
-  MOLDAU_CO_TRY(const uint32_t kept, co_await count_before<entry_size>(file_, path, [relative](const std::byte* at) {
-                  return relative_offset(at) >= relative;
+  const int64_t relative_target = offset - base_offset_;
+  MOLDAU_CO_TRY(const uint32_t kept_entries,
+                co_await count_before<entry_size>(file_, path, [relative_target](const std::byte* at) {
+                  return relative_offset(at) >= relative_target;
                 }));
-  MOLDAU_CO_CHECK(co_await file_.truncate(path, kept));
+  MOLDAU_CO_CHECK(co_await file_.truncate(path, kept_entries));
   last_offset_ = base_offset_;
-  if (kept > 0) {
-    MOLDAU_CO_TRY(const OffsetPosition last, co_await entry(std::move(path), kept - 1));
+  if (kept_entries > 0) {
+    MOLDAU_CO_TRY(const OffsetPosition last, co_await entry(std::move(path), kept_entries - 1));
     last_offset_ = last.offset;
   }
   co_return io_result<>{};

@@ -79,7 +79,7 @@ class Segment {
   // For time-based retention: the largest timestamp, or the file's modification time if there is none.
   runtime::task<log_result<int64_t>> largest_timestamp_ms();
   // Returns a file position at or before the first batch that contains or follows `offset`.
-  runtime::task<log_result<uint32_t>> position_near(Offset offset);
+  runtime::task<log_result<uint32_t>> scan_start_position(Offset offset);
   struct IndexSizes {
     uint64_t offset_bytes = 0;
     uint64_t time_bytes = 0;
@@ -92,23 +92,23 @@ class Segment {
   runtime::task<log_result<uint32_t>> position_for_timestamp(int64_t timestamp_ms, Offset start);
 
   // Tracks which bytes of the file are verified or corrupt.
-  [[nodiscard]] SegmentTrust& trust() { return trust_; }
+  [[nodiscard]] SegmentIntegrity& integrity() { return integrity_; }
 
   // Invalidates verification results that are more than five minutes old or that predate a write by another process.
   // Calls stat at most every 20 ms, and only while the file is open. Returns false if the file size changed
   // unexpectedly.
-  [[nodiscard]] bool refresh_trust(int64_t now_ms);
+  [[nodiscard]] bool invalidate_stale_verification(int64_t now_ms);
   // Whether another process may have replaced batches in the file since it was last fully verified.
-  [[nodiscard]] bool was_replaced() const { return is_suspect_; }
-  void record_own_write(int64_t now_ms) { modified_until_ms_ = last_stat_ms_ = now_ms; }
+  [[nodiscard]] bool may_have_been_replaced() const { return may_have_been_replaced_; }
+  void record_own_write(int64_t now_ms) { expected_modified_ms_ = last_stat_ms_ = now_ms; }
   // Like record_own_write(), for an append at `position`.
   void record_own_append(uint32_t position, int64_t now_ms);
   // Whether this process has appended to the segment. If so, the modification time may not reveal an external write,
   // because a later append overwrites that time.
-  [[nodiscard]] bool was_appended_to() const { return newest_appends_ms_ >= 0; }
+  [[nodiscard]] bool was_appended_to() const { return append_period_start_ms_ >= 0; }
   // Whether the byte at `position` was appended within the last few hundred milliseconds, as is typical for reads by
   // caught-up followers and consumers.
-  [[nodiscard]] bool is_recent(uint32_t position, int64_t now_ms) const;
+  [[nodiscard]] bool was_recently_appended(uint32_t position, int64_t now_ms) const;
 
   // The expected batch layout, regardless of the actual file contents.
   [[nodiscard]] SegmentLayout& layout() { return layout_; }
@@ -117,7 +117,7 @@ class Segment {
   // Sets the expected largest timestamp. The time index is rebuilt if its last entry has a different timestamp.
   void expect_max_timestamp(int64_t timestamp_ms) { expected_max_timestamp_ms_ = timestamp_ms; }
 
-  [[nodiscard]] TransactionIndex& transactions() { return transaction_index_; }
+  [[nodiscard]] TransactionIndex& transaction_index() { return transaction_index_; }
   runtime::task<> append_aborted(AbortedTransaction aborted);
   // Removes transaction index entries whose marker is at or after `offset`. The records are not affected.
   runtime::task<log_result<>> truncate_transaction_index(Offset offset);
@@ -134,7 +134,7 @@ class Segment {
   runtime::task<log_result<>> truncate_file(uint32_t size_bytes);
 
   // Called when the segment becomes inactive. Indexes the largest timestamp and trims the index files.
-  runtime::task<log_result<>> finish();
+  runtime::task<log_result<>> on_become_inactive();
   // Does the work of on_become_inactive(), but only for indexes that are loaded or required by expect_indexes(). Then
   // closes the files.
   runtime::task<log_result<>> close();
@@ -151,8 +151,8 @@ class Segment {
   runtime::task<log_result<bool>> rebuild_indexes(LogConfig config);
   // For recovery: clear the indexes, then index the batches one at a time.
   runtime::task<log_result<>> reset_indexes();
-  runtime::task<log_result<>> index_recovered(const protocol::RecordBatchHeader& batch, uint32_t position,
-                                              const LogConfig& config);
+  runtime::task<log_result<>> index_recovered_batch(const protocol::RecordBatchHeader& batch, uint32_t position,
+                                                    const LogConfig& config);
   runtime::task<log_result<>> finish_recovery();
   // resume_indexes() loads the active segment's indexes after a process crash, keeping the entries that were written
   // and that match the log. It returns the batch at which recovery must resume, or position 0 if there is no usable
@@ -164,7 +164,7 @@ class Segment {
   runtime::task<log_result<ResumePoint>> resume_indexes();
   // Loads both indexes so that prepare_flush() includes them.
   runtime::task<log_result<>> load_indexes();
-  [[nodiscard]] bool can_hold(Offset offset) const {
+  [[nodiscard]] bool can_index_offset(Offset offset) const {
     return offset - base_offset_ >= 0 && offset - base_offset_ <= INT32_MAX;
   }
   // Whether `offset` overflows the relative index offset. Compaction in old Kafka versions created such segments
@@ -178,7 +178,7 @@ class Segment {
   [[nodiscard]] bool is_deleted() const { return is_deleted_; }
   // Call before replacing this segment. Keeps its files open for as long as the segment is referenced, so that
   // in-flight reads can finish.
-  runtime::task<log_result<>> keep_readable();
+  runtime::task<log_result<>> pin_files();
   // The file's modification time. Retention uses it if no record has a timestamp.
   runtime::task<log_result<int64_t>> modified_ms();
   runtime::task<log_result<>> set_modified_ms(int64_t modified_ms);
@@ -190,7 +190,7 @@ class Segment {
   runtime::task<log_result<>> ensure_time_index();
   // Returns null if no complete batch starts at `position`.
   runtime::task<log_result<std::optional<protocol::RecordBatchHeader>>> header_at(uint32_t position);
-  runtime::task<log_result<std::optional<BatchLocation>>> find_to_truncate(Offset offset);
+  runtime::task<log_result<std::optional<BatchLocation>>> find_truncation_point(Offset offset);
   runtime::task<log_result<std::optional<BatchLocation>>> find(Offset offset, bool is_strict);
   [[nodiscard]] log_result<uint32_t> scan_start_after_corruption(Offset offset, uint32_t position) const;
   runtime::task<log_result<bool>> index_range(uint32_t begin, uint32_t end, const LogConfig& config);
@@ -201,23 +201,23 @@ class Segment {
   Offset base_offset_;
   FileStage stage_;
   bool is_deleted_ = false;
-  bool is_kept_readable_ = false;
+  bool are_files_pinned_ = false;
   CachedFile log_;
   OffsetIndex offset_index_;
   TimeIndex time_index_;
   TransactionIndex transaction_index_;
-  SegmentTrust trust_;
+  SegmentIntegrity integrity_;
   SegmentLayout layout_;
   int64_t expected_max_timestamp_ms_ = SegmentSummary::unknown_timestamp;
-  int64_t modified_until_ms_;  // a later modification time indicates an external write
+  int64_t expected_modified_ms_;  // a later modification time indicates an external write
   int64_t last_stat_ms_ = -1;
-  int64_t newest_appends_ms_ = -1;                 // start time of the latest append period (100 ms)
-  uint32_t newest_appends_from_ = 0;               // file position at the start of that period
-  uint32_t recent_appends_from_ = 0;               // file position at the start of the previous period
+  int64_t append_period_start_ms_ = -1;            // start time of the latest append period (100 ms)
+  uint32_t append_period_position_ = 0;            // file position at the start of that period
+  uint32_t previous_period_position_ = 0;          // file position at the start of the previous period
   std::optional<uint64_t> unexpected_size_bytes_;  // last unexpected file size observed
-  bool is_suspect_ = false;
-  bool was_modified_ = false;  // may also be set by clock skew on a network file system
-  int64_t trusted_since_ms_;
+  bool may_have_been_replaced_ = false;
+  bool was_modified_externally_ = false;  // may also be set by clock skew on a network file system
+  int64_t verified_since_ms_;
   uint32_t size_bytes_ = 0;
   uint32_t bytes_since_index_entry_ = 0;
   int64_t created_ms_;

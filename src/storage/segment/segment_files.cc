@@ -10,7 +10,7 @@ using runtime::task;
 
 task<log_result<>> Segment::change_stage(FileStage stage) {
   is_deleted_ = stage == FileStage::deleted;
-  if (!is_kept_readable_) close_files();
+  if (!are_files_pinned_) close_files();
   for (const FileKind kind :
        {FileKind::log, FileKind::offset_index, FileKind::time_index, FileKind::transaction_index}) {
     if (kind == FileKind::transaction_index && !transaction_index_.may_exist()) continue;
@@ -21,16 +21,16 @@ task<log_result<>> Segment::change_stage(FileStage stage) {
   co_return log_result<>{};
 }
 
-task<log_result<>> Segment::keep_readable() {
+task<log_result<>> Segment::pin_files() {
   MOLDAU_CO_CHECK(co_await ensure_offset_index());
   MOLDAU_CO_CHECK(co_await ensure_time_index());
   MOLDAU_CO_CHECK(co_await max_timestamp());
   MOLDAU_CO_TRY(const FilePtr log, co_await log_file());
-  log_.keep_open();
-  MOLDAU_CO_CHECK(co_await offset_index_.file().keep_open(path(FileKind::offset_index)));
-  MOLDAU_CO_CHECK(co_await time_index_.file().keep_open(path(FileKind::time_index)));
-  MOLDAU_CO_CHECK(co_await transaction_index_.keep_open(path(FileKind::transaction_index)));
-  is_kept_readable_ = true;
+  log_.pin();
+  MOLDAU_CO_CHECK(co_await offset_index_.file().pin(path(FileKind::offset_index)));
+  MOLDAU_CO_CHECK(co_await time_index_.file().pin(path(FileKind::time_index)));
+  MOLDAU_CO_CHECK(co_await transaction_index_.pin(path(FileKind::transaction_index)));
+  are_files_pinned_ = true;
   co_return log_result<>{};
 }
 

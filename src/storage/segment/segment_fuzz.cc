@@ -13,7 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const bool is_clean = (data[0] & 1) != 0;
   const bool has_indexes = (data[0] & 2) != 0;
   const bool is_flushed = (data[0] & 4) != 0;
-  const size_t part = data[1] * (size - 8) / 1024;
+  const size_t part_bytes = data[1] * (size - 8) / 1024;
   storage::test::LogWorld world;
   auto& disk = world.environment.disk;
   disk.directories.insert("/data/t-0");
@@ -24,12 +24,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   };
   ByteView rest = input.subspan(8);
   if (has_indexes) {
-    put("00000000000000000000.index", rest.first(part));
-    put("00000000000000000000.timeindex", rest.first(part));
-    put("00000000000000000000.txnindex", rest.first(part));
-    put("00000000000000000003.snapshot", rest.first(part));
-    put("leader-epoch-checkpoint", rest.first(part));
-    rest = rest.subspan(part);
+    put("00000000000000000000.index", rest.first(part_bytes));
+    put("00000000000000000000.timeindex", rest.first(part_bytes));
+    put("00000000000000000000.txnindex", rest.first(part_bytes));
+    put("00000000000000000003.snapshot", rest.first(part_bytes));
+    put("leader-epoch-checkpoint", rest.first(part_bytes));
+    rest = rest.subspan(part_bytes);
   }
   put("00000000000000000000.log", rest);
   if ((data[0] & 8) != 0) put("00000000000000000009.log", rest);
@@ -40,11 +40,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!opened) return 0;
   world.log = std::move(*opened);
   world.log->update_high_watermark(world.log->log_end_offset());
-  Offset at = world.log->log_start_offset();
+  Offset fetch_offset = world.log->log_start_offset();
   for (int i = 0; i < 50; ++i) {
-    const auto read = now(world.log->read(at, 1000, true, ReadIsolation::committed));
+    const auto read = now(world.log->read(fetch_offset, 1000, true, ReadIsolation::committed));
     if (!read || read->size_bytes == 0) break;
-    at = std::max(at + 1, read->first_batch_offset + 1);
+    fetch_offset = std::max(fetch_offset + 1, read->first_batch_offset + 1);
   }
   (void)now(world.log->offset_for_timestamp(0));
   (void)now(world.log->offset_for_timestamp(max_timestamp));

@@ -30,9 +30,9 @@ task<log_result<bool>> Segment::rebuild_indexes(LogConfig config) {
   max_timestamp_ = TimestampOffset{-1, base_offset_};
   bool is_complete = true;
   for (uint32_t begin = 0; is_complete && begin < size_bytes_;) {
-    const uint32_t end = trust_.intact_end(begin, size_bytes_);
+    const uint32_t end = integrity_.intact_end(begin, size_bytes_);
     MOLDAU_CO_TRY(is_complete, co_await index_range(begin, end, config));
-    begin = trust_.corruption_end(end);
+    begin = integrity_.corruption_end(end);
   }
   time_index_.maybe_append(*max_timestamp_);
   bytes_since_index_entry_ = 0;
@@ -44,7 +44,7 @@ task<log_result<bool>> Segment::rebuild_indexes(LogConfig config) {
 task<log_result<bool>> Segment::index_range(uint32_t begin, uint32_t end, const LogConfig& config) {
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());
   BatchScanner scanner(std::move(file), begin, end);
-  uint64_t last_entry = begin;
+  uint64_t last_entry_position = begin;
   while (true) {
     const ScanStep step = scanner.next();
     if (step == ScanStep::need_bytes) {
@@ -56,14 +56,14 @@ task<log_result<bool>> Segment::index_range(uint32_t begin, uint32_t end, const 
     if (step != ScanStep::batch) co_return true;
     const RecordBatchHeader& batch = scanner.header();
     if (overflows_index(batch.last_offset())) co_return false;
-    if (!can_hold(batch.last_offset())) co_return true;
+    if (!can_index_offset(batch.last_offset())) co_return true;
     if (batch.last_offset() < std::max(max_timestamp_->offset, offset_index_.last_offset())) {
       log_error("{}: offset {} at position {} is out of order", path(FileKind::log), batch.last_offset(),
                 scanner.position());
       co_return true;
     }
-    bytes_since_index_entry_ = static_cast<uint32_t>(scanner.position() - last_entry);
-    if (bytes_since_index_entry_ > config.index_interval_bytes) last_entry = scanner.position();
+    bytes_since_index_entry_ = static_cast<uint32_t>(scanner.position() - last_entry_position);
+    if (bytes_since_index_entry_ > config.index_interval_bytes) last_entry_position = scanner.position();
     index_batch(batch, static_cast<uint32_t>(scanner.position()), config.index_interval_bytes);
   }
 }
@@ -108,8 +108,8 @@ task<log_result<>> Segment::reset_indexes() {
   co_return log_result<>{};
 }
 
-task<log_result<>> Segment::index_recovered(const RecordBatchHeader& batch, uint32_t position,
-                                            const LogConfig& config) {
+task<log_result<>> Segment::index_recovered_batch(const RecordBatchHeader& batch, uint32_t position,
+                                                  const LogConfig& config) {
   index_batch(batch, position, config.index_interval_bytes);
   if (offset_index_.file().should_write() || time_index_.file().should_write())
     MOLDAU_CO_CHECK(co_await write_indexes(0));

@@ -16,7 +16,7 @@ BatchLocation BatchLocation::of(const RecordBatchHeader& batch, uint32_t positio
 
 task<log_result<std::optional<BatchLocation>>> Segment::find(Offset offset, bool is_strict) {
   if (newest_batch_ && offset >= newest_batch_->base_offset && offset <= newest_batch_->last_offset &&
-      !trust_.has_corruption())
+      !integrity_.has_corruption())
     co_return newest_batch_;
   MOLDAU_CO_CHECK(co_await ensure_offset_index());
   MOLDAU_CO_TRY(const OffsetPosition index_entry, co_await offset_index_.lookup(path(FileKind::offset_index), offset));
@@ -28,11 +28,11 @@ task<log_result<std::optional<BatchLocation>>> Segment::find(Offset offset, bool
   uint32_t begin = index_entry.position;
   if (is_strict && begin > 0 && begin >= size_bytes_)
     co_return index_error("the position is past the end of the segment");
-  if (trust_.has_corruption()) {
+  if (integrity_.has_corruption()) {
     MOLDAU_CO_TRY(begin, scan_start_after_corruption(offset, begin));
   }
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());
-  const uint32_t end = trust_.intact_end(begin, size_bytes_);
+  const uint32_t end = integrity_.intact_end(begin, size_bytes_);
   BatchScanner scanner(std::move(file), begin, end);
   while (true) {
     switch (scanner.next()) {
@@ -62,11 +62,11 @@ task<log_result<std::optional<BatchLocation>>> Segment::find(Offset offset, bool
 
 // Returns the position from which to scan for `offset`, skipping earlier corrupt ranges.
 log_result<uint32_t> Segment::scan_start_after_corruption(Offset offset, uint32_t position) const {
-  if (const CorruptRange* range = trust_.corrupt_range_at(offset))
+  if (const CorruptRange* range = integrity_.corrupt_range_at(offset))
     return fail(Error(ErrorCode::corrupt_message,
                       fmt::format("offsets {} to {} are corrupt at position {} of {}: {}", range->first_offset,
                                   range->end_offset - 1, range->begin, path(FileKind::log), range->reason)));
-  for (const CorruptRange& range : trust_.corrupt_ranges())
+  for (const CorruptRange& range : integrity_.corrupt_ranges())
     if (range.end_offset <= offset) position = std::max(position, range.end);
   return position;
 }
@@ -98,7 +98,7 @@ task<log_result<Offset>> Segment::read_next_offset() {
     }
     // Fail on a batch in a newer format: records appended after it would reuse its offsets.
     if (const NewerBatch* newer = step == ScanStep::corrupt ? scanner.newer_batch(next) : nullptr;
-        newer != nullptr && can_hold(newer->offset))
+        newer != nullptr && can_index_offset(newer->offset))
       co_return fail(newer_format_error(path(FileKind::log), *newer));
     if (step != ScanStep::batch) co_return next;
     next = scanner.header().last_offset() + 1;
@@ -131,7 +131,7 @@ task<log_result<int64_t>> Segment::modified_ms() {
   co_return status.modified_ms;
 }
 
-task<log_result<uint32_t>> Segment::position_near(Offset offset) {
+task<log_result<uint32_t>> Segment::scan_start_position(Offset offset) {
   MOLDAU_CO_CHECK(co_await ensure_offset_index());
   MOLDAU_CO_TRY(const OffsetPosition index_entry, co_await offset_index_.lookup(path(FileKind::offset_index), offset));
   co_return std::min(index_entry.position, size_bytes_);
@@ -151,13 +151,13 @@ task<log_result<std::optional<Offset>>> Segment::upper_bound_offset(uint32_t pos
 task<log_result<uint32_t>> Segment::position_for_timestamp(int64_t timestamp_ms, Offset start) {
   MOLDAU_CO_CHECK(co_await ensure_time_index());
   MOLDAU_CO_CHECK(co_await ensure_offset_index());
-  MOLDAU_CO_TRY(TimestampOffset before, co_await time_index_.lookup(path(FileKind::time_index), timestamp_ms - 1));
-  if (before.offset > start) {  // use the time index entry only if its batch has the same timestamp
-    const auto batch = co_await find(before.offset);
-    if (!batch || !*batch || (*batch)->max_timestamp_ms != before.timestamp_ms) before.offset = base_offset_;
+  MOLDAU_CO_TRY(TimestampOffset time_entry, co_await time_index_.lookup(path(FileKind::time_index), timestamp_ms - 1));
+  if (time_entry.offset > start) {  // use the time index entry only if its batch has the same timestamp
+    const auto batch = co_await find(time_entry.offset);
+    if (!batch || !*batch || (*batch)->max_timestamp_ms != time_entry.timestamp_ms) time_entry.offset = base_offset_;
   }
   MOLDAU_CO_TRY(const OffsetPosition index_entry,
-                co_await offset_index_.lookup(path(FileKind::offset_index), std::max(before.offset, start)));
+                co_await offset_index_.lookup(path(FileKind::offset_index), std::max(time_entry.offset, start)));
   co_return index_entry.position;
 }
 

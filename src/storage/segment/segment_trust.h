@@ -25,7 +25,7 @@ struct CorruptRange {
   friend bool operator==(const CorruptRange&, const CorruptRange&) = default;
 };
 
-class SegmentTrust {
+class SegmentIntegrity {
  public:
   [[nodiscard]] bool is_verified(uint32_t begin, uint32_t end) const { return verified_.contains(begin, end); }
   // Whether every byte in [begin, end) is either verified or known to be corrupt.

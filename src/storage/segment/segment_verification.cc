@@ -24,69 +24,71 @@ class SegmentVerifier {
                   const SegmentVerificationOptions& options)
       : environment_(environment),
         segment_(std::move(segment)),
-        limit_(limit),
+        offset_limit_(limit),
         options_(options),
-        expected_(segment_->layout()),
-        next_(segment_->base_offset()) {
-    result_.layout = SegmentLayout::of_empty(next_);
+        expected_layout_(segment_->layout()),
+        next_offset_(segment_->base_offset()) {
+    result_.layout = SegmentLayout::for_empty_segment(next_offset_);
     result_.size_bytes = segment_->size_bytes();
   }
 
   task<log_result<SegmentVerificationResult>> run(bool is_active) {
     MOLDAU_CO_TRY(file_, co_await segment_->log_file());
-    Bytes offsets, times, transactions;
+    Bytes offset_index, time_index, transaction_index;
     if (!is_active) {
-      MOLDAU_CO_TRY(offsets, co_await index_bytes(FileKind::offset_index));
-      MOLDAU_CO_TRY(times, co_await index_bytes(FileKind::time_index));
-      MOLDAU_CO_TRY(transactions, co_await index_bytes(FileKind::transaction_index));
+      MOLDAU_CO_TRY(offset_index, co_await read_index_file(FileKind::offset_index));
+      MOLDAU_CO_TRY(time_index, co_await read_index_file(FileKind::time_index));
+      MOLDAU_CO_TRY(transaction_index, co_await read_index_file(FileKind::transaction_index));
     }
     if (options_.indexes_are_preallocated) {
-      offsets.resize(without_preallocation(offsets, OffsetIndex::entry_size).size());
-      times.resize(without_preallocation(times, TimeIndex::entry_size).size());
+      offset_index.resize(without_preallocation(offset_index, OffsetIndex::entry_size).size());
+      time_index.resize(without_preallocation(time_index, TimeIndex::entry_size).size());
     }
-    IndexCheck indexes(segment_->base_offset(), std::move(offsets), std::move(times));
+    IndexVerifier index_verifier(segment_->base_offset(), std::move(offset_index), std::move(time_index));
     uint64_t position = 0;
     if (MOLDAU_MUTANT("scrubber-skips-first-batch")) {
       if (auto first = co_await segment_->find(segment_->base_offset()); first && *first) {
         position = (*first)->size_bytes;
-        next_ = (*first)->last_offset + 1;
+        next_offset_ = (*first)->last_offset + 1;
       }
     }
     while (position < result_.size_bytes) {
-      BatchCheck check({.begin = position,
-                        .stop = result_.size_bytes,
-                        .size = result_.size_bytes,
-                        .min_offset = next_,
-                        .limit = limit_,
-                        .epochs = expected_.is_dense ? &options_.epochs : nullptr},
-                       [&](const RecordBatchHeader& batch, uint64_t at) {
-                         indexes.add_batch(batch, at);
-                         record_layout(batch, static_cast<uint32_t>(at));
-                       });
-      MOLDAU_CO_TRY(const bool should_continue, co_await feed(check));
+      BatchVerifier batch_verifier({.start_position = position,
+                                    .stop_position = result_.size_bytes,
+                                    .file_size = result_.size_bytes,
+                                    .min_offset = next_offset_,
+                                    .offset_limit = offset_limit_,
+                                    .epochs = expected_layout_.is_dense ? &options_.epochs : nullptr},
+                                   [&](const RecordBatchHeader& batch, uint64_t at) {
+                                     index_verifier.add_batch(batch, at);
+                                     record_layout(batch, static_cast<uint32_t>(at));
+                                   });
+      MOLDAU_CO_TRY(const bool should_continue, co_await feed(batch_verifier));
       if (!should_continue) co_return std::move(result_);
-      next_ = check.next_offset();
-      if (!check.is_corrupt()) break;
-      MOLDAU_CO_TRY(const std::optional<BatchStart> start, co_await find_next(check));
-      if (is_stopped_) co_return std::move(result_);
-      const BatchStart after = start.value_or(BatchStart{result_.size_bytes, limit_});
-      result_.corrupt_ranges.push_back({static_cast<uint32_t>(check.valid_end()), static_cast<uint32_t>(after.position),
-                                        next_, std::max(after.first_offset, next_), check.corruption()});
-      position = after.position;
-      next_ = std::max(after.first_offset, next_);
-    }
-    result_.end_offset = next_;
-    if (const auto lost = indexes.lost_offset(result_.size_bytes, next_, limit_))
+      next_offset_ = batch_verifier.next_offset();
+      if (!batch_verifier.is_corrupt()) break;
+      MOLDAU_CO_TRY(const std::optional<BatchStart> start, co_await find_next_intact_batch(batch_verifier));
+      if (is_canceled_) co_return std::move(result_);
+      const BatchStart resume_point = start.value_or(BatchStart{result_.size_bytes, offset_limit_});
       result_.corrupt_ranges.push_back(
-          {result_.size_bytes, result_.size_bytes, next_, limit_,
+          {static_cast<uint32_t>(batch_verifier.valid_end()), static_cast<uint32_t>(resume_point.position),
+           next_offset_, std::max(resume_point.first_offset, next_offset_), batch_verifier.corruption()});
+      position = resume_point.position;
+      next_offset_ = std::max(resume_point.first_offset, next_offset_);
+    }
+    result_.end_offset = next_offset_;
+    if (const auto lost = index_verifier.find_lost_offset(result_.size_bytes, next_offset_, offset_limit_))
+      result_.corrupt_ranges.push_back(
+          {result_.size_bytes, result_.size_bytes, next_offset_, offset_limit_,
            fmt::format("the end of the file is missing: an index refers to offset {}", *lost)});
     compare_layout(is_active);
     if (!is_active) {
-      indexes.finish(result_.corrupt_ranges, next_, limit_);
-      if (result_.offset_index_error.empty()) result_.offset_index_error = indexes.offset_index_error();
-      if (result_.time_index_error.empty()) result_.time_index_error = indexes.time_index_error();
+      index_verifier.finish(result_.corrupt_ranges, next_offset_, offset_limit_);
+      if (result_.offset_index_error.empty()) result_.offset_index_error = index_verifier.offset_index_error();
+      if (result_.time_index_error.empty()) result_.time_index_error = index_verifier.time_index_error();
       if (result_.transaction_index_error.empty())
-        result_.transaction_index_error = transaction_index_error(transactions, segment_->base_offset(), limit_);
+        result_.transaction_index_error =
+            transaction_index_error(transaction_index, segment_->base_offset(), offset_limit_);
     }
     result_.is_finished = true;
     co_return std::move(result_);
@@ -113,29 +115,30 @@ class SegmentVerifier {
 
   void compare_layout(bool is_active) {
     const uint32_t size = result_.size_bytes;
-    const bool reaches_expected_end =
-        next_ >= expected_.end_offset || (!result_.corrupt_ranges.empty() && result_.corrupt_ranges.back().end == size);
-    const bool has_header_mismatch = expected_.header_crc != 0 && expected_.header_crc != result_.layout.header_crc;
+    const bool reaches_expected_end = next_offset_ >= expected_layout_.end_offset ||
+                                      (!result_.corrupt_ranges.empty() && result_.corrupt_ranges.back().end == size);
+    const bool has_header_mismatch =
+        expected_layout_.header_crc != 0 && expected_layout_.header_crc != result_.layout.header_crc;
     // An externally resized file may have been replaced entirely, so even the batches before the corruption cannot be
     // trusted.
     const std::optional<runtime::FileStamp> stamp = file_->stamp();
-    if (segment_->was_replaced() && stamp && (stamp->size_bytes < size || (stamp->size_bytes > size && !is_active)) &&
-        has_header_mismatch)
+    if (segment_->may_have_been_replaced() && stamp &&
+        (stamp->size_bytes < size || (stamp->size_bytes > size && !is_active)) && has_header_mismatch)
       result_.corrupt_ranges.clear();
     // A single leader epoch mismatch indicates a corrupt batch. A wrong epoch history, as in a log copied from another
     // cluster, would cause many mismatches.
-    if (result_.corrupt_ranges.empty() && expected_.header_crc == 0 && epoch_mismatches_ == 1 &&
+    if (result_.corrupt_ranges.empty() && expected_layout_.header_crc == 0 && epoch_mismatches_ == 1 &&
         !MOLDAU_MUTANT("epochs-believed-without-manifest"))
       result_.corrupt_ranges.push_back(first_epoch_mismatch_);
     // The header CRC shows that some batch header changed. In a segment with offset gaps there is no way to tell which
     // header, so quarantine the whole segment.
-    if (result_.corrupt_ranges.empty() && (reaches_expected_end || !expected_.is_dense) && has_header_mismatch &&
+    if (result_.corrupt_ranges.empty() && (reaches_expected_end || !expected_layout_.is_dense) && has_header_mismatch &&
         !MOLDAU_MUTANT("compacted-headers-believed"))
       result_.corrupt_ranges.push_back(
-          {0, size, segment_->base_offset(), limit_, "the batch headers differ from those originally written"});
-    else if (!reaches_expected_end && next_ < limit_)
+          {0, size, segment_->base_offset(), offset_limit_, "the batch headers differ from those originally written"});
+    else if (!reaches_expected_end && next_offset_ < offset_limit_)
       result_.corrupt_ranges.push_back(
-          {size, size, next_, std::min(expected_.end_offset, limit_), "the records are missing"});
+          {size, size, next_offset_, std::min(expected_layout_.end_offset, offset_limit_), "the records are missing"});
   }
 
   std::string& index_error_of(FileKind kind) {
@@ -143,21 +146,21 @@ class SegmentVerifier {
     return kind == FileKind::time_index ? result_.time_index_error : result_.transaction_index_error;
   }
 
-  task<log_result<Bytes>> index_bytes(FileKind kind) {
+  task<log_result<Bytes>> read_index_file(FileKind kind) {
     auto bytes = co_await runtime::read_file(environment_.files(), segment_->path(kind));
     if (bytes) co_return std::move(*bytes);
-    const int number = bytes.error().error_number;
-    if (number != ENOENT && number != EIO) co_return fail(Error(bytes.error()));
+    const int error_number = bytes.error().error_number;
+    if (error_number != ENOENT && error_number != EIO) co_return fail(Error(bytes.error()));
     const bool is_needed = result_.size_bytes > 0 && kind != FileKind::transaction_index;
-    if (is_needed || number == EIO)
-      index_error_of(kind) = number == ENOENT ? "the index file is missing" : bytes.error().message();
+    if (is_needed || error_number == EIO)
+      index_error_of(kind) = error_number == ENOENT ? "the index file is missing" : bytes.error().message();
     co_return Bytes{};
   }
 
   // Applies the throttle. Returns false if verification was canceled.
-  task<bool> may_read(uint64_t bytes) {
-    is_stopped_ = options_.should_stop && options_.should_stop();
-    if (is_stopped_) co_return false;
+  task<bool> throttle_read(uint64_t bytes) {
+    is_canceled_ = options_.should_stop && options_.should_stop();
+    if (is_canceled_) co_return false;
     if (options_.throttle) co_await options_.throttle(bytes);
     result_.bytes_read += bytes;
     co_return true;
@@ -172,46 +175,49 @@ class SegmentVerifier {
         options_.drops_page_cache ? co_await file_->read_once_at(at, block_) : co_await file_->read_at(at, block_);
     if (bytes_read) co_return *bytes_read;
     if (bytes_read.error().error_number != EIO) co_return fail(Error(bytes_read.error()));
-    uint64_t done = 0;
-    while (done < read_size) {
-      const uint64_t part = std::min(read_size - done, page_bytes - (at + done) % page_bytes);
-      const auto piece = co_await file_->read_at(at + done, MutableByteView(block_).subspan(done, part));
-      if (!piece || *piece < part) break;
-      done += part;
+    uint64_t readable_bytes = 0;
+    while (readable_bytes < read_size) {
+      const uint64_t chunk_bytes =
+          std::min(read_size - readable_bytes, page_bytes - (at + readable_bytes) % page_bytes);
+      const auto page_read =
+          co_await file_->read_at(at + readable_bytes, MutableByteView(block_).subspan(readable_bytes, chunk_bytes));
+      if (!page_read || *page_read < chunk_bytes) break;
+      readable_bytes += chunk_bytes;
     }
     is_unreadable_ = true;
-    co_return done;
+    co_return readable_bytes;
   }
 
   // Feeds the file to `batch_verifier` until the verifier is done or detects corruption. Returns false if verification
   // was canceled.
-  task<log_result<bool>> feed(BatchCheck& check) {
+  task<log_result<bool>> feed(BatchVerifier& batch_verifier) {
     bool needs_more = true;
     while (needs_more) {
-      const uint64_t at = check.consumed_end();
+      const uint64_t at = batch_verifier.consumed_end();
       const uint64_t read_size = std::min<uint64_t>(options_.block_bytes, result_.size_bytes - at);
       if (read_size == 0) break;
-      if (!co_await may_read(read_size)) co_return false;
+      if (!co_await throttle_read(read_size)) co_return false;
       MOLDAU_CO_TRY(const size_t bytes_read, co_await read_block(at, read_size));
-      if (bytes_read == 0 && is_unreadable_) check.fail("disk read error");
+      if (bytes_read == 0 && is_unreadable_) batch_verifier.fail("disk read error");
       if (bytes_read == 0) break;
-      co_await environment_.run_off_shard([&] { needs_more = check.consume(ByteView(block_).first(bytes_read)); });
+      co_await environment_.run_off_shard(
+          [&] { needs_more = batch_verifier.consume(ByteView(block_).first(bytes_read)); });
     }
-    check.finish();
+    batch_verifier.finish();
     co_return true;
   }
 
   // Finds the first intact batch after the corruption. Returns null if the segment has none.
-  task<log_result<std::optional<BatchStart>>> find_next(const BatchCheck& check) {
+  task<log_result<std::optional<BatchStart>>> find_next_intact_batch(const BatchVerifier& batch_verifier) {
     if (MOLDAU_MUTANT("quarantine-forgets-end")) co_return std::optional<BatchStart>{};
-    const uint64_t begin = check.valid_end();
+    const uint64_t begin = batch_verifier.valid_end();
     // If only the payload is corrupt, the batch length still points to the next batch.
-    if (const auto& corrupt_header = check.corrupt_header();
+    if (const auto& corrupt_header = batch_verifier.corrupt_header();
         corrupt_header && begin + corrupt_header->size_bytes() < result_.size_bytes) {
       const uint64_t end = begin + corrupt_header->size_bytes();
-      MOLDAU_CO_TRY(const auto following, co_await batch_at(end, false));
-      if (following && (corrupt_header->magic < 2 || following->first_offset == corrupt_header->next_offset()))
-        co_return following;
+      MOLDAU_CO_TRY(const auto next_batch, co_await batch_at(end, false));
+      if (next_batch && (corrupt_header->magic < 2 || next_batch->first_offset == corrupt_header->next_offset()))
+        co_return next_batch;
     }
     // Bound the search, so that nested batch-like byte patterns cannot keep it running indefinitely.
     const uint64_t max_bytes = result_.bytes_read + 8 * uint64_t{result_.size_bytes} + (64U << 20);
@@ -220,7 +226,7 @@ class SegmentVerifier {
       if (!candidate) break;
       MOLDAU_CO_TRY(const auto start, co_await batch_at(*candidate, true));
       if (start) co_return start;
-      if (is_stopped_) break;
+      if (is_canceled_) break;
       from = *candidate + 1;
     }
     co_return std::optional<BatchStart>{};
@@ -228,7 +234,7 @@ class SegmentVerifier {
 
   [[nodiscard]] bool may_begin_batch(const std::byte* at, uint64_t position) const {
     const auto offset = load_be<int64_t>(at);
-    if (offset < next_.value() || offset >= limit_.value()) return false;
+    if (offset < next_offset_.value() || offset >= offset_limit_.value()) return false;
     const auto length = load_be<int32_t>(at + 8);
     const auto magic = load_be<int8_t>(at + 16);
     return length >= 14 && magic >= 0 && magic <= 2 &&
@@ -239,7 +245,7 @@ class SegmentVerifier {
   task<log_result<std::optional<uint64_t>>> find_header_candidate(uint64_t from) {
     while (from + protocol::batch_up_to_magic_bytes <= result_.size_bytes) {
       const uint64_t read_size = std::min<uint64_t>(options_.block_bytes, result_.size_bytes - from);
-      if (!co_await may_read(read_size)) co_return std::optional<uint64_t>{};
+      if (!co_await throttle_read(read_size)) co_return std::optional<uint64_t>{};
       MOLDAU_CO_TRY(const size_t bytes_read, co_await read_block(from, read_size));
       if (bytes_read < protocol::batch_up_to_magic_bytes && is_unreadable_) {
         from = ((from + bytes_read) / page_bytes + 1) * page_bytes;
@@ -262,30 +268,35 @@ class SegmentVerifier {
   // follow it.
   task<log_result<std::optional<BatchStart>>> batch_at(uint64_t position, bool needs_successor) {
     std::optional<RecordBatchHeader> batch;
-    BatchCheck check(
-        {.begin = position, .stop = position + 1, .size = result_.size_bytes, .min_offset = next_, .limit = limit_},
-        [&](const RecordBatchHeader& header, uint64_t) { batch = header; });
-    MOLDAU_CO_TRY(const bool should_continue, co_await feed(check));
-    if (!should_continue || !batch || (needs_successor && check.is_corrupt())) co_return std::optional<BatchStart>{};
+    BatchVerifier batch_verifier({.start_position = position,
+                                  .stop_position = position + 1,
+                                  .file_size = result_.size_bytes,
+                                  .min_offset = next_offset_,
+                                  .offset_limit = offset_limit_},
+                                 [&](const RecordBatchHeader& header, uint64_t) { batch = header; });
+    MOLDAU_CO_TRY(const bool should_continue, co_await feed(batch_verifier));
+    if (!should_continue || !batch || (needs_successor && batch_verifier.is_corrupt()))
+      co_return std::optional<BatchStart>{};
     BatchStart start{position, batch->base_offset};
     if (batch->magic < 2) {
       Bytes bytes(batch->size_bytes());
       MOLDAU_CO_TRY(const size_t bytes_read, co_await file_->read_at(position, bytes));
       if (bytes_read < bytes.size()) co_return std::optional<BatchStart>{};
-      if (const auto first = protocol::first_offset_any_magic(bytes)) start.first_offset = std::max(*first, next_);
+      if (const auto first = protocol::first_offset_any_magic(bytes))
+        start.first_offset = std::max(*first, next_offset_);
     }
     co_return start;
   }
 
   runtime::Environment& environment_;
   SegmentPtr segment_;
-  Offset limit_;
+  Offset offset_limit_;
   const SegmentVerificationOptions& options_;
   FilePtr file_;
-  SegmentLayout expected_;
-  Offset next_;
+  SegmentLayout expected_layout_;
+  Offset next_offset_;
   Bytes block_;
-  bool is_stopped_ = false;
+  bool is_canceled_ = false;
   bool is_unreadable_ = false;  // the last read_block() stopped at an unreadable page
   SegmentVerificationResult result_;
   size_t epoch_mismatches_ = 0;  // batches that do not match the leader epoch history

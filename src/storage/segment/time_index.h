@@ -28,7 +28,7 @@ class TimeIndex {
   [[nodiscard]] uint32_t entries() const { return file_.entries(); }
   [[nodiscard]] bool is_full(uint32_t index_bytes) const { return entries() + 1 >= index_bytes / entry_size; }
   // Returns (-1, base offset) if the index is empty.
-  [[nodiscard]] TimestampOffset last_entry() const { return last_; }
+  [[nodiscard]] TimestampOffset last_entry() const { return last_entry_; }
 
   // Loads the entry count and the last entry. Returns false if the file fails the sanity check.
   runtime::task<runtime::io_result<bool>> load(std::string path);
@@ -48,7 +48,7 @@ class TimeIndex {
 
   IndexFile file_;
   Offset base_offset_;
-  TimestampOffset last_{-1, base_offset_};
+  TimestampOffset last_entry_{-1, base_offset_};
 };
 
 }  // namespace moldau::storage

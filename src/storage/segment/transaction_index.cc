@@ -35,14 +35,16 @@ AbortedTransaction TransactionIndex::decode(const std::byte* entry) {
           Offset(load_be<int64_t>(entry + 18)), Offset(load_be<int64_t>(entry + 26))};
 }
 
-AbortedDigest TransactionIndex::digest_of(std::span<const AbortedTransaction> entries, AbortedDigest before) {
-  for (const AbortedTransaction& entry : entries) before = {before.count + 1, crc32c(encode(entry), before.crc)};
-  return before;
+TransactionIndexDigest TransactionIndex::digest_of(std::span<const AbortedTransaction> entries,
+                                                   TransactionIndexDigest running_digest) {
+  for (const AbortedTransaction& entry : entries)
+    running_digest = {running_digest.count + 1, crc32c(encode(entry), running_digest.crc)};
+  return running_digest;
 }
 
 task<io_result<FilePtr>> TransactionIndex::open_if_exists(std::string path) {
   if (!may_exist_) co_return FilePtr{};
-  if (FilePtr open = slot_.if_open()) co_return open;
+  if (FilePtr open = slot_.get_if_open()) co_return open;
   auto opened = co_await slot_.open(std::move(path), OpenMode::read_write);
   if (!opened && opened.error().error_number == ENOENT) {
     may_exist_ = false;
@@ -60,7 +62,7 @@ task<io_result<>> TransactionIndex::append(std::string path, AbortedTransaction 
 
 task<io_result<>> TransactionIndex::write_pending(std::string path) {
   if (unwritten_.empty()) co_return io_result<>{};
-  FilePtr file = slot_.if_open();
+  FilePtr file = slot_.get_if_open();
   if (file == nullptr) {
     MOLDAU_CO_TRY(file, co_await slot_.open(std::move(path), OpenMode::create));
   }
@@ -78,7 +80,7 @@ task<io_result<>> TransactionIndex::write_pending(std::string path) {
 }
 
 task<io_result<std::vector<AbortedTransaction>>> TransactionIndex::read_all(std::string path) {
-  std::vector<AbortedTransaction> all;
+  std::vector<AbortedTransaction> entries;
   MOLDAU_CO_TRY(const FilePtr file, co_await open_if_exists(std::move(path)));
   if (file == nullptr) co_return unwritten_;
   std::array<std::byte, size_t{entry_size} * 64> block;
@@ -86,35 +88,35 @@ task<io_result<std::vector<AbortedTransaction>>> TransactionIndex::read_all(std:
   while (true) {
     MOLDAU_CO_TRY(const size_t bytes_read, co_await file->read_at(position, block));
     for (size_t at = 0; at + entry_size <= bytes_read; at += entry_size) {
-      if (load_be<int16_t>(block.data() + at) > current_version) co_return all;
-      all.push_back(decode(block.data() + at));
+      if (load_be<int16_t>(block.data() + at) > current_version) co_return entries;
+      entries.push_back(decode(block.data() + at));
     }
     if (bytes_read < block.size()) break;
     position += bytes_read;
   }
-  all.insert(all.end(), unwritten_.begin(), unwritten_.end());
-  co_return all;
+  entries.insert(entries.end(), unwritten_.begin(), unwritten_.end());
+  co_return entries;
 }
 
-task<io_result<std::optional<std::vector<AbortedTransaction>>>> TransactionIndex::read_checked(std::string path) {
-  MOLDAU_CO_TRY(std::vector<AbortedTransaction> all, co_await read_all(path));
-  if (!digest_ || digest_of(all) == *digest_ || MOLDAU_MUTANT("transaction-index-believed")) co_return all;
+task<io_result<std::optional<std::vector<AbortedTransaction>>>> TransactionIndex::read_verified(std::string path) {
+  MOLDAU_CO_TRY(std::vector<AbortedTransaction> entries, co_await read_all(path));
+  if (!digest_ || digest_of(entries) == *digest_ || MOLDAU_MUTANT("transaction-index-believed")) co_return entries;
   const auto guard = co_await write_mutex_.lock();  // the first read may have raced with a write
-  MOLDAU_CO_TRY(all, co_await read_all(std::move(path)));
-  if (digest_of(all) != *digest_) co_return std::nullopt;
-  co_return all;
+  MOLDAU_CO_TRY(entries, co_await read_all(std::move(path)));
+  if (digest_of(entries) != *digest_) co_return std::nullopt;
+  co_return entries;
 }
 
 task<io_result<>> TransactionIndex::truncate_to(std::string path, Offset offset) {
   const auto guard = co_await write_mutex_.lock();
-  MOLDAU_CO_TRY(const std::vector<AbortedTransaction> all, co_await read_all(path));
-  const size_t written = all.size() - std::min(all.size(), unwritten_.size());
+  MOLDAU_CO_TRY(const std::vector<AbortedTransaction> entries, co_await read_all(path));
+  const size_t written = entries.size() - std::min(entries.size(), unwritten_.size());
   std::erase_if(unwritten_, [offset](const AbortedTransaction& aborted) { return aborted.last_offset >= offset; });
-  for (size_t kept = 0; kept < all.size(); ++kept) {
-    if (all[kept].last_offset < offset) continue;
+  for (size_t kept = 0; kept < entries.size(); ++kept) {
+    if (entries[kept].last_offset < offset) continue;
     // Update the digest only if it matched the entries before truncation. Otherwise truncation would make a corrupt
     // index look valid.
-    if (digest_ == digest_of(all)) digest_ = digest_of(std::span(all).first(kept));
+    if (digest_ == digest_of(entries)) digest_ = digest_of(std::span(entries).first(kept));
     if (kept >= written) break;
     MOLDAU_CO_TRY(const FilePtr file, co_await open_if_exists(std::move(path)));
     if (file == nullptr) co_return io_result<>{};
@@ -138,9 +140,9 @@ task<io_result<FilePtr>> TransactionIndex::prepare_flush(std::string path) {
   co_return co_await open_if_exists(std::move(path));
 }
 
-task<io_result<>> TransactionIndex::keep_open(std::string path) {
+task<io_result<>> TransactionIndex::pin(std::string path) {
   MOLDAU_CO_TRY(const FilePtr file, co_await open_if_exists(std::move(path)));
-  if (file != nullptr) slot_.keep_open();
+  if (file != nullptr) slot_.pin();
   co_return io_result<>{};
 }
 

@@ -36,11 +36,12 @@ class TransactionIndex {
 
   // Decodes one on-disk entry.
   [[nodiscard]] static AbortedTransaction decode(const std::byte* entry);
-  [[nodiscard]] static AbortedDigest digest_of(std::span<const AbortedTransaction> entries, AbortedDigest before = {});
+  [[nodiscard]] static TransactionIndexDigest digest_of(std::span<const AbortedTransaction> entries,
+                                                        TransactionIndexDigest running_digest = {});
 
   // The digest of the expected entries, or null for an existing file that has not been verified.
-  [[nodiscard]] const std::optional<AbortedDigest>& digest() const { return digest_; }
-  void set_digest(AbortedDigest digest) { digest_ = digest; }
+  [[nodiscard]] const std::optional<TransactionIndexDigest>& digest() const { return digest_; }
+  void set_digest(TransactionIndexDigest digest) { digest_ = digest; }
   [[nodiscard]] bool may_have_entries() const { return !digest_ || digest_->count > 0; }
 
   // False if the index file is known not to exist.
@@ -57,7 +58,7 @@ class TransactionIndex {
   // Returns all entries, stopping at the first entry that is torn or has an unknown version.
   runtime::task<runtime::io_result<std::vector<AbortedTransaction>>> read_all(std::string path);
   // Like read_all(), but returns null if the entries do not match the digest.
-  runtime::task<runtime::io_result<std::optional<std::vector<AbortedTransaction>>>> read_checked(std::string path);
+  runtime::task<runtime::io_result<std::optional<std::vector<AbortedTransaction>>>> read_verified(std::string path);
   // Removes transactions whose marker is at or after `offset`.
   runtime::task<runtime::io_result<>> truncate_to(std::string path, Offset offset);
   // Empties the file, if there is one.
@@ -65,7 +66,7 @@ class TransactionIndex {
   // Writes the buffered entries and returns the file for the caller to sync, or null if there is no file.
   runtime::task<runtime::io_result<runtime::FilePtr>> prepare_flush(std::string path);
   // Opens the file, if it exists, and pins it in the file cache (CachedFile::pin).
-  runtime::task<runtime::io_result<>> keep_open(std::string path);
+  runtime::task<runtime::io_result<>> pin(std::string path);
   void close() { slot_.close(); }
 
  private:
@@ -76,7 +77,7 @@ class TransactionIndex {
   CachedFile slot_;
   bool may_exist_;
   std::vector<AbortedTransaction> unwritten_;
-  std::optional<AbortedDigest> digest_;
+  std::optional<TransactionIndexDigest> digest_;
   runtime::Mutex write_mutex_;  // held while modifying the file
 };
 

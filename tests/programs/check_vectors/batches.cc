@@ -127,8 +127,9 @@ ParsedBatchRecords read_records(ByteView batch) {
 
 std::string compare_fields(const json::object& actual, const json::object& expected) {
   for (const auto& [name, value] : actual) {
-    const json::value* theirs = expected.if_contains(name);
-    if (std::string mismatch = difference(value, theirs == nullptr ? json::value(nullptr) : *theirs); !mismatch.empty())
+    const json::value* expected_value = expected.if_contains(name);
+    if (std::string mismatch = difference(value, expected_value == nullptr ? json::value(nullptr) : *expected_value);
+        !mismatch.empty())
       return std::string(name) + mismatch;
   }
   return {};
@@ -137,15 +138,15 @@ std::string compare_fields(const json::object& actual, const json::object& expec
 std::string compare_records(const ParsedBatchRecords& actual, const json::object& expected) {
   if (actual.is_complete == expected.contains("recordsError"))
     return actual.is_complete ? "expected a record error, but all records were parsed" : "cannot parse a record";
-  const json::array& theirs = expected.at("records").as_array();
-  if (theirs.size() != actual.records.size())
-    return fmt::format("got {} records, expected {}", actual.records.size(), theirs.size());
-  for (size_t i = 0; i < theirs.size(); ++i) {
-    json::object record = theirs[i].as_object();
+  const json::array& expected_records = expected.at("records").as_array();
+  if (expected_records.size() != actual.records.size())
+    return fmt::format("got {} records, expected {}", actual.records.size(), expected_records.size());
+  for (size_t i = 0; i < expected_records.size(); ++i) {
+    json::object record = expected_records[i].as_object();
     record.erase("controlError");  // the control record key is too short, so controlType is absent too
-    const json::object& ours = actual.records[i].as_object();
-    if (!ours.contains("sequence")) record.erase("sequence");  // undefined for a negative offset delta
-    if (std::string mismatch = difference(json::value(ours), json::value(record)); !mismatch.empty())
+    const json::object& actual_record = actual.records[i].as_object();
+    if (!actual_record.contains("sequence")) record.erase("sequence");  // undefined for a negative offset delta
+    if (std::string mismatch = difference(json::value(actual_record), json::value(record)); !mismatch.empty())
       return fmt::format("record {}: {}", i, mismatch);
   }
   return {};
@@ -181,8 +182,8 @@ std::string check_batch(ByteView batch, const json::object& expected) {
   if (expected.contains("offsetOfMaxTimestamp")) {
     const auto offset = offset_of_max_timestamp(batch);
     if (!offset) return expected.contains("recordsError") ? "" : "cannot find the offset of the max timestamp";
-    const json::value ours = *offset ? json::value((*offset)->value()) : json::value(nullptr);
-    if (std::string mismatch = difference(ours, expected.at("offsetOfMaxTimestamp")); !mismatch.empty())
+    const json::value actual_offset = *offset ? json::value((*offset)->value()) : json::value(nullptr);
+    if (std::string mismatch = difference(actual_offset, expected.at("offsetOfMaxTimestamp")); !mismatch.empty())
       return "offsetOfMaxTimestamp" + mismatch;
   }
   return {};
@@ -233,9 +234,9 @@ std::string check_reading(ByteView bytes, const json::object& line) {
       return {};
     }
     if (index == expected.size()) return "more batches than expected";
-    const json::object& theirs = expected[index].as_object();
-    const std::string mismatch =
-        legacy ? check_legacy_batch(*legacy, (*next)->bytes, theirs) : check_batch((*next)->bytes, theirs);
+    const json::object& expected_batch = expected[index].as_object();
+    const std::string mismatch = legacy ? check_legacy_batch(*legacy, (*next)->bytes, expected_batch)
+                                        : check_batch((*next)->bytes, expected_batch);
     if (!mismatch.empty()) return fmt::format("batch {}: {}", index, mismatch);
   }
 }
@@ -244,8 +245,8 @@ std::string compare_rejection(const BatchRejection& actual, const json::object& 
   const int64_t code = number_of(expected, "errorCode");
   if (code != -1 && static_cast<int64_t>(actual.code) != code)
     return fmt::format("got error {} ({}), expected {}", static_cast<int16_t>(actual.code), actual.message, code);
-  if (const json::value* theirs = find(expected, "recordErrors")) {
-    const json::array& errors = theirs->as_array();
+  if (const json::value* expected_errors = find(expected, "recordErrors")) {
+    const json::array& errors = expected_errors->as_array();
     if (errors.size() != actual.record_errors.size())
       return fmt::format("unexpected number of record errors: {}", actual.record_errors.size());
     for (size_t i = 0; i < errors.size(); ++i)
@@ -286,14 +287,14 @@ std::string check_produce(const Bytes& bytes, int64_t clock_ms, const json::obje
   constexpr int16_t produce_version = 13;
   const json::object& expected_request = object_of(line, "produceCheck");
   const json::object& expected_append = object_of(line, "append");
-  const auto single = single_produced_batch(bytes, produce_version);
+  const auto single_batch = extract_single_batch(bytes, produce_version);
   if (!bool_of(expected_request, "ok"))
-    return single ? "request unexpectedly accepted" : compare_rejection(single.error(), expected_request);
-  if (!single) {
-    if (bool_of(expected_append, "ok")) return "request unexpectedly rejected: " + single.error().message;
-    return compare_rejection(single.error(), expected_append);
+    return single_batch ? "request unexpectedly accepted" : compare_rejection(single_batch.error(), expected_request);
+  if (!single_batch) {
+    if (bool_of(expected_append, "ok")) return "request unexpectedly rejected: " + single_batch.error().message;
+    return compare_rejection(single_batch.error(), expected_append);
   }
-  return check_append(to_bytes(*single), AppendOrigin::client, clock_ms, expected_append);
+  return check_append(to_bytes(*single_batch), AppendOrigin::client, clock_ms, expected_append);
 }
 
 }  // namespace

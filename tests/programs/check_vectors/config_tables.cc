@@ -13,9 +13,9 @@
 namespace moldau::vectors {
 
 namespace json = boost::json;
-using metadata::Allowed;
 using metadata::ConfigKey;
 using metadata::ConfigTable;
+using metadata::Validator;
 
 namespace {
 
@@ -50,31 +50,31 @@ std::string_view unit_name(metadata::TimeUnit unit) {
 }
 
 // Describes the allowed values as Kafka's validators do; \N for a key without a validator.
-std::string describe_valid_values(const Allowed& allowed) {
+std::string describe_valid_values(const Validator& allowed) {
   switch (allowed.kind) {
-    case Allowed::Kind::any:
+    case Validator::Kind::any:
       return "\\N";
-    case Allowed::Kind::range: {
+    case Validator::Kind::range: {
       auto text = fmt::format("[{},...", allowed.minimum);
       text += std::isinf(allowed.maximum) ? "]" : fmt::format(",{}]", allowed.maximum);
       return allowed.sentinel ? fmt::format("{} or {}", text, *allowed.sentinel) : text;
     }
-    case Allowed::Kind::one_of:
+    case Validator::Kind::one_of:
       return fmt::format("[{}]", fmt::join(allowed.choices, ", "));
-    case Allowed::Kind::one_of_ignore_case:
+    case Validator::Kind::one_of_ignore_case:
       return fmt::format("(case insensitive) [{}]", fmt::join(allowed.choices, ", "));
-    case Allowed::Kind::list_of:
+    case Validator::Kind::list_of:
       return allowed.choices.empty() ? "" : fmt::format("[{}]", fmt::join(allowed.choices, ", "));
-    case Allowed::Kind::non_empty_string:
+    case Validator::Kind::non_empty_string:
       return "non-empty string";
-    case Allowed::Kind::non_null:
+    case Validator::Kind::non_null:
       return "non-null string";
-    case Allowed::Kind::quorum_voters:
-    case Allowed::Kind::bootstrap_servers:
+    case Validator::Kind::quorum_voters:
+    case Validator::Kind::bootstrap_servers:
       return "non-empty list";
-    case Allowed::Kind::throttled_replicas:
+    case Validator::Kind::throttled_replicas:
       return "[partitionId]:[brokerId],[partitionId]:[brokerId],...";
-    case Allowed::Kind::offset_reset:
+    case Validator::Kind::offset_reset:
       return "[latest, earliest, by_duration:PnDTnHnMn.nS]";
   }
   return {};

@@ -123,7 +123,7 @@ std::string check_coordinator_record(const json::object& line, const MessageType
 std::string check_versioned(const Bytes& bytes, const MessageType& type) {
   Reader in(bytes);
   const int16_t version = in.int16();
-  const auto recoded = type.recode(in, version);
+  const auto recoded = type.reencode(in, version);
   if (!recoded) return "cannot decode: " + recoded.error().to_string();
   if (in.remaining() != 0) return fmt::format("{} trailing bytes", in.remaining());
   Writer out;
@@ -148,7 +148,7 @@ std::string check_remote_log_metadata(const json::object& line, const MessageTyp
   Reader in(bytes);
   const auto frame = read_metadata_frame(in);
   if (!frame) return "cannot decode the frame: " + frame.error().to_string();
-  const auto recoded = type.recode(in, frame->version);
+  const auto recoded = type.reencode(in, frame->version);
   if (!recoded) return "cannot decode: " + recoded.error().to_string();
   if (in.remaining() != 0) return fmt::format("{} trailing bytes", in.remaining());
   Writer out;

@@ -66,14 +66,14 @@ AssignorInput input_of(const json::object& line) {
 }
 
 // Ranks assignments by balance, then by the number of partitions moved. Lower is better.
-struct Quality {
+struct AssignmentQuality {
   std::size_t sum_of_squares = 0;
   std::size_t moved = 0;
-  friend auto operator<=>(const Quality&, const Quality&) = default;
+  friend auto operator<=>(const AssignmentQuality&, const AssignmentQuality&) = default;
 };
 
-Quality quality_of(const AssignorInput& input, const std::vector<Partitions>& assignment) {
-  Quality quality;
+AssignmentQuality quality_of(const AssignorInput& input, const std::vector<Partitions>& assignment) {
+  AssignmentQuality quality;
   for (std::size_t i = 0; i < assignment.size(); ++i) {
     std::size_t load = 0;
     for (const auto& [topic, partitions] : assignment[i]) {
@@ -106,11 +106,11 @@ void check_assignor(Assign assign, const std::filesystem::path& path, std::strin
   });
 }
 
-std::vector<groups::PartitionsPtr> share_all(const AssignorInput& input) {
+std::vector<groups::PartitionsPtr> assign_share_group(const AssignorInput& input) {
   Partitions all;
   for (const auto& [topic, count] : input.partition_counts)
     for (int32_t index = 0; index < count; ++index) all[topic].push_back(index);
-  return groups::assign_shared(input.members, all);
+  return groups::assign_share_partitions(input.members, all);
 }
 
 std::set<std::pair<Uuid, int32_t>> assigned_partitions(const std::vector<Partitions>& assignment) {
@@ -159,17 +159,17 @@ void check_uniform_assignor(const std::filesystem::path& path, std::string_view 
   check_assignor(
       std::bind_front(groups::assign, groups::Assignor::uniform), path, file, report,
       [](const AssignorInput& input, const std::vector<Partitions>& actual, const std::vector<Partitions>& expected) {
-        const Quality ours = quality_of(input, actual);
-        const Quality kafkas = quality_of(input, expected);
-        if (ours.sum_of_squares > kafkas.sum_of_squares) return "less balanced than Kafka's";
-        return ours > kafkas ? "moves more partitions than Kafka" : "";
+        const AssignmentQuality actual_quality = quality_of(input, actual);
+        const AssignmentQuality expected_quality = quality_of(input, expected);
+        if (actual_quality.sum_of_squares > expected_quality.sum_of_squares) return "less balanced than Kafka's";
+        return actual_quality > expected_quality ? "moves more partitions than Kafka" : "";
       });
 }
 
 // Share group members may share partitions, so this only checks that every partition is assigned and that no member is
 // idle.
 void check_share_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
-  check_assignor(share_all, path, file, report,
+  check_assignor(assign_share_group, path, file, report,
                  [](const AssignorInput& input, const std::vector<Partitions>& actual,
                     const std::vector<Partitions>& expected) -> std::string {
                    if (assigned_partitions(actual) != assigned_partitions(expected))

@@ -57,9 +57,9 @@ std::string abbreviate(const json::value& value) {
 std::string difference_at(const std::string& json_path, const json::value& actual, const json::value& expected) {
   if (actual.is_object() && expected.is_object()) {
     for (const auto& [name, value] : expected.get_object()) {
-      const json::value* ours = actual.get_object().if_contains(name);
-      if (ours == nullptr) return fmt::format("{}.{} is missing", json_path, std::string_view(name));
-      std::string inner = difference_at(json_path + "." + std::string(name), *ours, value);
+      const json::value* actual_value = actual.get_object().if_contains(name);
+      if (actual_value == nullptr) return fmt::format("{}.{} is missing", json_path, std::string_view(name));
+      std::string inner = difference_at(json_path + "." + std::string(name), *actual_value, value);
       if (!inner.empty()) return inner;
     }
     for (const auto& [name, value] : actual.get_object())

@@ -24,7 +24,7 @@ namespace {
 
 struct Scenario {
   LogWorld world;
-  uint64_t guard = 0;
+  uint64_t verification_guard = 0;
   bool manual_high_watermark = false;
 };
 
@@ -90,7 +90,7 @@ json::object append(Scenario& scenario, const json::object& step) {
   LeaderAppend append;
   append.records = records;
   append.leader_epoch = LeaderEpoch(static_cast<int32_t>(number_of(step, "leaderEpoch")));
-  append.verification_guard = scenario.guard;
+  append.verification_guard = scenario.verification_guard;
   if (string_of(step, "origin") == "coordinator") {
     append.origin = AppendOrigin::coordinator;
     append.transaction_version = static_cast<int>(number_of(step, "transactionVersion"));
@@ -169,10 +169,10 @@ json::object run_step(Scenario& scenario, const json::object& step) {
     const auto cleaned = now(clean_log(log, found->range, CleaningOptions()));
     if (!cleaned) return error_result(cleaned.error());
     // Kafka's cleaner returns 0 if there was nothing to compact.
-    const bool is_empty = found->range.first_dirty == found->range.first_uncleanable;
+    const bool is_empty = found->range.first_dirty_offset == found->range.first_uncleanable_offset;
     return {{"ok", true},
             {"firstUncleanableOffset", stable_end.value()},
-            {"cleanedUpTo", is_empty ? 0 : cleaned->next_dirty.value()}};
+            {"cleanedUpTo", is_empty ? 0 : cleaned->next_dirty_offset.value()}};
   }
   if (operation == "take-producer-snapshot") {
     const auto status = now(log.take_producer_snapshot());
@@ -196,10 +196,10 @@ json::object run_step(Scenario& scenario, const json::object& step) {
     return {{"ok", true}, {"epoch", end ? end->epoch.value() : -1}, {"endOffset", end ? end->end_offset.value() : -1}};
   }
   if (operation == "start-verification") {
-    scenario.guard = log.start_verification(ProducerId(number_of(step, "producerId")),
-                                            static_cast<int32_t>(number_of(step, "sequence")),
-                                            ProducerEpoch(static_cast<int16_t>(number_of(step, "epoch"))), false);
-    return {{"ok", true}, {"guard", scenario.guard != 0}};
+    scenario.verification_guard = log.start_verification(
+        ProducerId(number_of(step, "producerId")), static_cast<int32_t>(number_of(step, "sequence")),
+        ProducerEpoch(static_cast<int16_t>(number_of(step, "epoch"))), false);
+    return {{"ok", true}, {"guard", scenario.verification_guard != 0}};
   }
   return {{"ok", false}, {"unknown step", operation}};
 }
@@ -265,16 +265,17 @@ std::string compare_files(LogWorld& world, const json::object& expected, bool co
     if (!name.ends_with(".deleted")) names.insert(name);
   }
   for (const std::string& name : names) {
-    const auto ours = world.environment.disk.files.find("/data/t-0/" + name);
-    if (ours == world.environment.disk.files.end()) return fmt::format("missing file {}", name);
-    const json::value* theirs = expected.if_contains(name);
-    if (theirs == nullptr) return fmt::format("unexpected file {}", name);
-    const Bytes bytes = from_hex(theirs->as_string());
+    const auto actual_file = world.environment.disk.files.find("/data/t-0/" + name);
+    if (actual_file == world.environment.disk.files.end()) return fmt::format("missing file {}", name);
+    const json::value* expected_file = expected.if_contains(name);
+    if (expected_file == nullptr) return fmt::format("unexpected file {}", name);
+    const Bytes bytes = from_hex(expected_file->as_string());
     if (compares_records && name.ends_with(".log")) {
-      if (records_of(ours->second->bytes) != records_of(bytes)) return fmt::format("record mismatch in {}", name);
+      if (records_of(actual_file->second->bytes) != records_of(bytes))
+        return fmt::format("record mismatch in {}", name);
       continue;
     }
-    if (std::string mismatch = difference(ours->second->bytes, bytes); !mismatch.empty())
+    if (std::string mismatch = difference(actual_file->second->bytes, bytes); !mismatch.empty())
       return fmt::format("{}: {}", name, mismatch);
   }
   return {};

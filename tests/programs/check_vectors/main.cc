@@ -44,5 +44,5 @@ int main(int argc, char** argv) {
       report.add(file, "*", "unknown kind of file");
     }
   }
-  return report.close() ? 0 : 1;
+  return report.print_summary() ? 0 : 1;
 }

@@ -25,7 +25,7 @@ bool contains_double(const boost::json::value& json) {
 
 std::string check_one(const MessageType& type, int16_t version, const boost::json::value& json, ByteView bytes) {
   Reader recode_reader(bytes);
-  const auto recoded = type.recode(recode_reader, version);
+  const auto recoded = type.reencode(recode_reader, version);
   if (!recoded) return "cannot decode: " + recoded.error().to_string();
   if (recode_reader.remaining() != 0) return fmt::format("{} trailing bytes", recode_reader.remaining());
   if (std::string mismatch = difference(*recoded, bytes); !mismatch.empty()) return "re-encoded: " + mismatch;

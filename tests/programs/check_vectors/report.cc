@@ -41,8 +41,8 @@ const SkipRule* Report::find_skip_rule(std::string_view file, std::string_view n
 }
 
 void Report::add(std::string_view file, std::string_view name, std::string_view failure) {
-  if (const SkipRule* skip_list = find_skip_rule(file, name)) {
-    ++skip_counts_[skip_list->reason];
+  if (const SkipRule* rule = find_skip_rule(file, name)) {
+    ++skip_counts_[rule->reason];
   } else if (failure.empty()) {
     ++passed_;
   } else {
@@ -52,13 +52,13 @@ void Report::add(std::string_view file, std::string_view name, std::string_view 
 }
 
 bool Report::skips_file(std::string_view file) {
-  const SkipRule* skip_list = find_skip_rule(file, "");
-  if (skip_list == nullptr) return false;
-  ++skip_counts_[skip_list->reason];
+  const SkipRule* rule = find_skip_rule(file, "");
+  if (rule == nullptr) return false;
+  ++skip_counts_[rule->reason];
   return true;
 }
 
-bool Report::close() const {
+bool Report::print_summary() const {
   for (const auto& [reason, count] : skip_counts_) fmt::print("skipped {}: {}\n", count, reason);
   fmt::print("{} passed, {} failed\n", passed_, failed_);
   return failed_ == 0;

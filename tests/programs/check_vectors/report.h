@@ -28,7 +28,7 @@ class Report {
   // True if the whole file is skipped.
   [[nodiscard]] bool skips_file(std::string_view file);
   // Prints the skipped cases and the totals. Returns true if no case failed.
-  bool close() const;
+  bool print_summary() const;
 
  private:
   [[nodiscard]] const SkipRule* find_skip_rule(std::string_view file, std::string_view name) const;

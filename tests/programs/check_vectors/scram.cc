@@ -51,9 +51,9 @@ static std::string check_client_first(const json::object& line) {
 void check_scram(const std::filesystem::path& path, std::string_view file, Report& report) {
   for_each_line(path, [&](const json::object& line) {
     if (line.contains("parseClientFinal")) return;  // only meaningful after a client-first message
-    const bool is_first = line.contains("parseClientFirst");
-    const std::string name(string_of(line, is_first ? "parseClientFirst" : "user"));
-    report.add(file, name, is_first ? check_client_first(line) : check_keys(line));
+    const bool is_client_first = line.contains("parseClientFirst");
+    const std::string name(string_of(line, is_client_first ? "parseClientFirst" : "user"));
+    report.add(file, name, is_client_first ? check_client_first(line) : check_keys(line));
   });
 }
 

@@ -129,7 +129,7 @@ std::string check_topic_name(const json::object& line) {
     return collide == bool_of(line, "collide") ? "" : "wrong collision check result";
   }
   const std::string name = string_of(line, "name");
-  const auto invalid = protocol::invalid_topic_name(name);
+  const auto invalid = protocol::topic_name_error(name);
   if (invalid.has_value() == bool_of(line, "valid"))
     return invalid ? "unexpectedly rejected: " + *invalid : "unexpectedly accepted";
   if (invalid && *invalid != string_of(line, "error")) return "wrong error message: " + *invalid;

@@ -34,13 +34,13 @@ task<log_result<>> LogLoader::check_gaps() {
     if (!end || *end >= next->base_offset()) continue;  // unreadable data is quarantined later
     const std::string message = fmt::format("offsets {} to {} are missing after {}", *end, next->base_offset() - 1,
                                             segment->path(FileKind::log));
-    if (is_torn_at(*segment, *end)) {
+    if (has_torn_tail(*segment, *end)) {
       log_warning("{}; they were never flushed", message);
       co_return co_await drop_segments_after(segment->base_offset(), false);
     }
     MOLDAU_CO_TRY(const bool is_corruption, co_await is_gap_corruption(segment, next->base_offset()));
     if (!is_corruption) continue;
-    report_corruption(message, {.from = segment->base_offset()});
+    report_corruption(message, {.truncation_offset = segment->base_offset()});
     // Consumers must not silently skip the missing offsets, even if this is the only replica.
     if (segment->layout().is_dense) segment->layout().end_offset = next->base_offset();
   }
@@ -48,8 +48,8 @@ task<log_result<>> LogLoader::check_gaps() {
 }
 
 // A power loss can drop whole batches from the end of a closed segment while later segments survive.
-bool LogLoader::is_torn_at(Segment& segment, Offset end) const {
-  if (all_writes_survived() || end < std::max(log_.options.recovery_point, written_end_)) return false;
+bool LogLoader::has_torn_tail(Segment& segment, Offset end) const {
+  if (all_writes_survived() || end < std::max(log_.options.recovery_point, min_written_end_offset_)) return false;
   if (MOLDAU_MUTANT("lost-end-of-segment-skipped")) return false;
   const SegmentSummary* summary = manifest_entry(segment.base_offset());
   if (summary != nullptr && summary->size_bytes > segment.size_bytes()) return true;
@@ -59,17 +59,17 @@ bool LogLoader::is_torn_at(Segment& segment, Offset end) const {
   // batches, the gap may predate the crash, so those segments are kept.
   const bool is_last_with_records = std::all_of(log_.segments.upper_bound(segment.base_offset()), log_.segments.end(),
                                                 [](const auto& later) { return later.second->size_bytes() == 0; });
-  return is_last_with_records && (!is_compacted || summary != nullptr || may_be_in_first_roll());
+  return is_last_with_records && (!is_compacted || summary != nullptr || may_have_crashed_in_first_roll());
 }
 
-bool LogLoader::may_be_in_first_roll() const {
+bool LogLoader::may_have_crashed_in_first_roll() const {
   return log_.options.seal && !log_.options.had_clean_shutdown && !manifest_ && log_.segments.size() == 2 &&
          log_.segments.rbegin()->second->size_bytes() == 0;
 }
 
 static task<log_result<bool>> is_dense(SegmentPtr segment) {
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
-  SegmentLayout layout = SegmentLayout::of_empty(segment->base_offset());
+  SegmentLayout layout = SegmentLayout::for_empty_segment(segment->base_offset());
   BatchScanner headers(std::move(file), 0, segment->size_bytes());
   for (ScanStep step = headers.next(); layout.is_dense && (step == ScanStep::batch || step == ScanStep::need_bytes);
        step = headers.next()) {
@@ -89,7 +89,7 @@ task<log_result<bool>> LogLoader::is_gap_corruption(SegmentPtr segment, Offset n
   // An empty manifest means that `moldau log salvage` left the offset gaps.
   if (manifest_ && manifest_->empty()) co_return false;
   if (!is_compacted) co_return true;  // a false positive if the log used to be compacted
-  const auto& manifest = manifest_ ? manifest_ : unsealed_manifest_;
+  const auto& manifest = manifest_ ? manifest_ : untrusted_manifest_;
   // Without a manifest, an offset gap is legitimate only if there is no seal either, which means that Apache Kafka
   // wrote this log.
   if (!manifest || manifest->empty()) co_return log_.options.seal.has_value();

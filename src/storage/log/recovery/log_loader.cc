@@ -29,7 +29,7 @@ task<log_result<Offset>> LogLoader::load() {
   options.crashed_without_reboot =
       options.crashed_without_reboot && !options.had_clean_shutdown && !options.had_failed_flush;
   MOLDAU_CO_CHECK(co_await read_manifest());
-  MOLDAU_CO_CHECK(co_await read_end_file());
+  MOLDAU_CO_CHECK(co_await read_end_offset_file());
   MOLDAU_CO_CHECK(co_await open_segments());
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_segments());
   if (!options.had_clean_shutdown && !log_.segments.empty())
@@ -40,10 +40,10 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_end(end)) log_.epochs_changed = true;
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
-  if (options.seal) check_end(end);
+  if (options.seal) check_log_end_offset(end);
   // Records were lost. The seal will track that loss from now on, so `moldau.end` is no longer needed.
-  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end_file(held_));
-  MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
+  if (end < persisted_end_offset_) MOLDAU_CO_CHECK(co_await log_.remove_end_offset_file(lock_));
+  MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(lock_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await refresh_manifest());
@@ -57,7 +57,7 @@ task<log_result<Offset>> LogLoader::find_log_end_offset() {
   const Offset log_start = log_.options.log_start_offset;
   Offset end = log_start;
   if (!log_.segments.empty()) {
-    end = found_end_;
+    end = cached_end_offset_;
     if (end == no_offset || !log_.options.had_clean_shutdown) {
       MOLDAU_CO_TRY(end, co_await log_.active().read_next_offset());
     }
@@ -70,7 +70,7 @@ task<log_result<Offset>> LogLoader::find_log_end_offset() {
         report_corruption(message + ": segments are missing", {.is_incomplete = true});
       else
         log_warning("{}: {}", log_.directory(), message);
-      MOLDAU_CO_CHECK(co_await drop(all_segments(log_.segments)));
+      MOLDAU_CO_CHECK(co_await drop_segments(all_segments(log_.segments)));
       log_.epochs.clear();
       log_.epochs_changed = true;
       end = log_start;
@@ -83,7 +83,7 @@ task<log_result<Offset>> LogLoader::find_log_end_offset() {
     log_.producers.clear(log_start);
   }
   log_.active().expect_indexes();
-  if (log_.active().size_bytes() == 0) log_.active().layout() = SegmentLayout::of_empty(end);
+  if (log_.active().size_bytes() == 0) log_.active().layout() = SegmentLayout::for_empty_segment(end);
   log_.active().layout().end_offset = end;
   co_return end;
 }
@@ -106,11 +106,11 @@ void LogLoader::set_offsets(Offset end) {
 // Reports corruption instead of failing, so that a corrupt old segment does not prevent serving the rest of the log.
 task<log_result<>> LogLoader::rebuild_producers(Offset end) {
   // Only Apache Kafka can shut down cleanly without leaving a producer snapshot.
-  auto rebuilt = co_await log_.producers.rebuild(held_, end, log_.options.had_clean_shutdown && !log_.options.seal);
+  auto rebuilt = co_await log_.producers.rebuild(lock_, end, log_.options.had_clean_shutdown && !log_.options.seal);
   if (rebuilt || rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
   report_corruption(
       fmt::format("cannot rebuild producer state because of corrupt records: {}", rebuilt.error().message),
-      {.from = log_.producers.end_offset()});
+      {.truncation_offset = log_.producers.end_offset()});
   log_.producers.set_end_offset(end);
   co_return log_result<>{};
 }
@@ -122,11 +122,11 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
   for (const Offset snapshot : log_.producers.snapshots())
     if (!log_.segments.contains(snapshot)) strays.push_back(snapshot);
   if (!strays.empty() && strays.back() >= log_.active().base_offset()) strays.pop_back();
-  for (const Offset stray : strays) MOLDAU_CO_CHECK(co_await log_.producers.remove_snapshot(held_, stray));
+  for (const Offset stray : strays) MOLDAU_CO_CHECK(co_await log_.producers.remove_snapshot(lock_, stray));
   if (!log_.options.crashed_without_reboot || log_.producers.end_offset() != end)
     MOLDAU_CO_CHECK(co_await rebuild_producers(end));
   else if (log_.producers.is_snapshot_due())
-    co_await log_.producers.write_interim_snapshot(held_);
+    co_await log_.producers.write_interim_snapshot(lock_);
   // Producers may retry recovered batches whose responses were lost in the crash, so those producers must not expire
   // yet.
   const int64_t now_ms = log_.options.expiry_now_ms();
@@ -137,14 +137,14 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
 }
 
 task<log_result<>> LogLoader::read_metadata_files() {
-  const auto has = [this](std::string_view name) {
+  const auto file_exists = [this](std::string_view name) {
     return std::ranges::find(other_files_, name) != other_files_.end();
   };
   const std::string epochs_path = fmt::format("{}/{}", log_.directory(), leader_epoch_file);
-  if (has(leader_epoch_file)) {
+  if (file_exists(leader_epoch_file)) {
     MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), epochs_path));
     auto epochs = decode_leader_epochs(text);
-    has_epochs_ = epochs && !text.empty();
+    has_epoch_checkpoint_ = epochs && !text.empty();
     if (epochs)
       log_.epochs = std::move(*epochs);
     else
@@ -156,7 +156,7 @@ task<log_result<>> LogLoader::read_metadata_files() {
 
   const std::string metadata_path = fmt::format("{}/{}", log_.directory(), partition_metadata_file);
   std::optional<Uuid>& topic_id = log_.options.topic_id;
-  if (!has(partition_metadata_file)) {
+  if (!file_exists(partition_metadata_file)) {
     if (topic_id)
       MOLDAU_CO_CHECK(
           co_await runtime::write_file_atomically(log_.files(), metadata_path, encode_partition_metadata(*topic_id)));
@@ -213,14 +213,14 @@ task<log_result<>> LogLoader::open_segments() {
 // range of a 32-bit relative offset.
 task<log_result<>> LogLoader::split_overflowed_segments() {
   std::vector<SegmentPtr> candidates;
-  for (auto at = log_.segments.begin(); log_.options.had_clean_shutdown && at != log_.segments.end(); ++at) {
-    const auto next = std::next(at);
-    if (next != log_.segments.end() && at->second->overflows_index(next->first - 1)) candidates.push_back(at->second);
+  for (auto it = log_.segments.begin(); log_.options.had_clean_shutdown && it != log_.segments.end(); ++it) {
+    const auto next = std::next(it);
+    if (next != log_.segments.end() && it->second->overflows_index(next->first - 1)) candidates.push_back(it->second);
   }
   for (const SegmentPtr& segment : candidates) {
-    MOLDAU_CO_TRY(const std::vector<Piece> pieces, co_await pieces_of(segment));
+    MOLDAU_CO_TRY(const std::vector<SplitRange> ranges, co_await find_split_ranges(segment));
     const bool has_overflow =
-        pieces.size() > 1 || (!pieces.empty() && pieces.front().base_offset != segment->base_offset());
+        ranges.size() > 1 || (!ranges.empty() && ranges.front().base_offset != segment->base_offset());
     if (has_overflow) MOLDAU_CO_CHECK(co_await split(segment));
   }
   co_return log_result<>{};

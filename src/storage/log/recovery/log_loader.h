@@ -16,10 +16,10 @@ namespace moldau::storage {
 
 class LogLoader {
  public:
-  using Held = runtime::Mutex::Guard;
+  using LockGuard = runtime::Mutex::Guard;
 
-  // `held` is the lock on the Log that owns `log`.
-  LogLoader(LogState& log, LoadReport& report, const Held& held) : log_(log), report_(report), held_(held) {}
+  // `lock` is the lock on the Log that owns `log`.
+  LogLoader(LogState& log, LoadReport& report, const LockGuard& lock) : log_(log), report_(report), lock_(lock) {}
   // Returns the log end offset.
   runtime::task<log_result<Offset>> load();
 
@@ -44,31 +44,32 @@ class LogLoader {
   runtime::task<log_result<RecoveryOutcome>> recover(SegmentPtr segment, Segment::ResumePoint from);
   // log_gaps.cc: offset gaps between segments. `end` is the offset after the last record of `segment`.
   runtime::task<log_result<>> check_gaps();
-  [[nodiscard]] bool is_torn_at(Segment& segment, Offset end) const;
+  [[nodiscard]] bool has_torn_tail(Segment& segment, Offset end) const;
   runtime::task<log_result<bool>> is_gap_corruption(SegmentPtr segment, Offset next_base);
   // Whether the crash may have interrupted the log's first roll. A missing manifest is then expected, because the first
   // manifest is written only after the second segment is created.
-  [[nodiscard]] bool may_be_in_first_roll() const;
+  [[nodiscard]] bool may_have_crashed_in_first_roll() const;
   // log_tail_recovery.cc: recovery after a process crash without a reboot. Reads only the tail of the last segment.
   runtime::task<log_result<>> recover_after_process_crash();
   runtime::task<log_result<RecoveryOutcome>> recover_tail(SegmentPtr last);
   runtime::task<log_result<Segment::ResumePoint>> scan_headers(SegmentPtr last, Segment::ResumePoint from);
   // log_seal_check.cc: validates the files against the manifest (segment list) and the seal (integrity checkpoint).
   runtime::task<log_result<>> read_manifest();
-  runtime::task<log_result<>> read_end_file();
+  runtime::task<log_result<>> read_end_offset_file();
   runtime::task<log_result<>> check_segments();
-  runtime::task<log_result<>> check_transaction_index(SegmentPtr segment, std::optional<AbortedDigest> expected,
+  runtime::task<log_result<>> check_transaction_index(SegmentPtr segment,
+                                                      std::optional<TransactionIndexDigest> expected,
                                                       bool may_have_more);
   void apply_layout(Segment& segment, const SegmentSummary* summary, bool may_have_grown);
   void report_missing_segments();
   void check_without_manifest();
-  runtime::task<log_result<>> check_sealed_end();
-  void recover_from(Offset offset, const std::string& reason);
+  runtime::task<log_result<>> check_active_segment_against_seal();
+  void require_recovery_from(Offset offset, const std::string& reason);
   runtime::task<log_result<>> check_epochs(Offset end);
   // Returns the offset from which the batches and the leader epoch history may diverge, or null if they agree.
   runtime::task<log_result<std::optional<Offset>>> find_epoch_mismatch(Offset end);
   runtime::task<log_result<>> rebuild_epochs_below(Offset offset);
-  void check_end(Offset end);
+  void check_log_end_offset(Offset end);
   runtime::task<log_result<>> refresh_manifest();
   [[nodiscard]] const SegmentSummary* manifest_entry(Offset base_offset) const;
   // Whether every write from before the restart survived, on disk or in the page cache.
@@ -82,19 +83,19 @@ class LogLoader {
   runtime::task<log_result<>> replay_recovered_batch(SegmentPtr segment, const protocol::RecordBatchHeader& batch,
                                                      ByteView bytes);
   void record_epoch(const protocol::RecordBatchHeader& batch);
-  runtime::task<log_result<>> set_aside(SegmentPtr segment, uint32_t from_position);
-  runtime::task<log_result<>> drop_segments_after(Offset base_offset, bool set_aside);
-  runtime::task<log_result<>> drop(const std::vector<SegmentPtr>& segments);
+  runtime::task<log_result<>> copy_to_damaged_file(SegmentPtr segment, uint32_t from_position);
+  runtime::task<log_result<>> drop_segments_after(Offset base_offset, bool keep_copies);
+  runtime::task<log_result<>> drop_segments(const std::vector<SegmentPtr>& segments);
   // log_split.cc: splits a segment with an index offset overflow.
-  struct Piece {
+  struct SplitRange {
     Offset base_offset;
     uint32_t begin = 0;  // position in the segment file
     uint32_t end = 0;
   };
   runtime::task<log_result<>> split(SegmentPtr segment);
   runtime::task<log_result<>> split_overflowed_segments();
-  runtime::task<log_result<std::vector<Piece>>> pieces_of(SegmentPtr segment);
-  runtime::task<log_result<>> write_piece(SegmentPtr from, Piece piece);
+  runtime::task<log_result<std::vector<SplitRange>>> find_split_ranges(SegmentPtr segment);
+  runtime::task<log_result<>> write_split_segment(SegmentPtr from, SplitRange range);
   [[nodiscard]] std::string path(const SegmentFileName& name) const {
     return file_path(log_.directory(), name.base_offset, name.kind, name.stage);
   }
@@ -103,17 +104,17 @@ class LogLoader {
 
   LogState& log_;
   LoadReport& report_;
-  const Held& held_;
-  std::vector<std::string> other_files_;                          // names of non-segment files
-  std::vector<SegmentFileName> files_;                            // live files, sorted by base offset
-  std::optional<std::vector<SegmentSummary>> manifest_;           // null if there is no trusted manifest
-  std::optional<std::vector<SegmentSummary>> unsealed_manifest_;  // a manifest found without a valid seal
-  Offset recorded_end_{0};                                        // log end offset read from `moldau.end`
-  Offset written_end_{0};                                         // minimum log end offset before the restart
+  const LockGuard& lock_;
+  std::vector<std::string> other_files_;                           // names of non-segment files
+  std::vector<SegmentFileName> files_;                             // live files, sorted by base offset
+  std::optional<std::vector<SegmentSummary>> manifest_;            // null if there is no trusted manifest
+  std::optional<std::vector<SegmentSummary>> untrusted_manifest_;  // a manifest found without a valid seal
+  Offset persisted_end_offset_{0};                                 // log end offset read from `moldau.end`
+  Offset min_written_end_offset_{0};                               // minimum log end offset before the restart
   // Where recovery must start because data derived from the records, such as an index, is corrupt.
-  std::optional<Offset> recover_from_;
-  Offset found_end_ = no_offset;  // cached log end offset after a clean shutdown
-  bool has_epochs_ = false;       // the leader epoch checkpoint was readable
+  std::optional<Offset> forced_recovery_offset_;
+  Offset cached_end_offset_ = no_offset;  // cached log end offset after a clean shutdown
+  bool has_epoch_checkpoint_ = false;     // the leader epoch checkpoint was readable
   bool is_manifest_stale_ = false;
   bool is_manifest_corrupt_ = false;
 };

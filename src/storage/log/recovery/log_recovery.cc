@@ -37,14 +37,14 @@ task<log_result<SegmentPtr>> LogLoader::recover_until_overflow() {
     MOLDAU_CO_CHECK(co_await segment->reset_indexes());
     MOLDAU_CO_TRY(const RecoveryOutcome outcome, co_await recover(segment, {segment->base_offset(), 0}));
     if (outcome == RecoveryOutcome::overflowed) co_return segment;
-    MOLDAU_CO_CHECK(co_await log_.producers.write_snapshot(held_, true));
+    MOLDAU_CO_CHECK(co_await log_.producers.write_snapshot(lock_, true));
     if (outcome == RecoveryOutcome::truncated) break;
   }
   co_return SegmentPtr();
 }
 
 task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segment, Segment::ResumePoint from) {
-  const Offset flushed_below = std::max(log_.options.recovery_point, written_end_);
+  const Offset flushed_below = std::max(log_.options.recovery_point, min_written_end_offset_);
   const Offset producer_state_end = log_.producers.end_offset();
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   const uint32_t size_bytes = segment->size_bytes();
@@ -64,7 +64,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
     if (step == ScanStep::corrupt) {
       reason = scanner.corruption();
       const NewerBatch* newer = scanner.newer_batch(next);
-      if (newer != nullptr && segment->can_hold(newer->offset))
+      if (newer != nullptr && segment->can_index_offset(newer->offset))
         co_return fail(newer_format_error(segment->path(FileKind::log), *newer));
     }
     if (step != ScanStep::batch) break;
@@ -76,7 +76,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
     const bool is_in_order =
         batch.last_offset_delta >= 0 && (is_dense ? batch.base_offset == next : batch.base_offset >= next);
     if (is_in_order && segment->overflows_index(batch.last_offset())) co_return RecoveryOutcome::overflowed;
-    if (!is_in_order || !segment->can_hold(batch.last_offset())) {
+    if (!is_in_order || !segment->can_index_offset(batch.last_offset())) {
       reason = fmt::format("batch has offsets {} to {}, expected next offset {}", batch.base_offset,
                            batch.last_offset(), next);
       break;
@@ -88,12 +88,12 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
       if (batch.last_offset() >= flushed_below && may_be_torn) break;
       report_corruption(fmt::format("{} in {}; keeping the corrupt batch because it is not a torn write", reason,
                                     segment->path(FileKind::log)),
-                        {.from = next});
+                        {.truncation_offset = next});
     } else if (batch.has_producer_id() && batch.base_offset >= producer_state_end) {
       MOLDAU_CO_CHECK(co_await replay_recovered_batch(segment, batch, scanner.bytes()));
     }
     record_epoch(batch);
-    MOLDAU_CO_CHECK(co_await segment->index_recovered(batch, valid_bytes, log_.config()));
+    MOLDAU_CO_CHECK(co_await segment->index_recovered_batch(batch, valid_bytes, log_.config()));
     next = batch.next_offset();
     log_.producers.set_end_offset(std::max(next, producer_state_end));
     log_.producers.add_replay_cost(batch);
@@ -103,7 +103,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   log_.producers.set_end_offset(std::max(log_.producers.end_offset(), next));
   segment->layout().end_offset = std::max(segment->layout().end_offset, next);
   if (valid_bytes == size_bytes || MOLDAU_MUTANT("torn-tail-kept")) co_return RecoveryOutcome::intact;
-  MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));
+  MOLDAU_CO_CHECK(co_await log_.remove_manifest(lock_));
 
   if (next < flushed_below) {
     report_corruption(
@@ -111,7 +111,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
                     "to offset {}; moving the unreadable bytes to a .damaged file",
                     size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, reason, flushed_below),
         {.is_incomplete = true});
-    MOLDAU_CO_CHECK(co_await set_aside(segment, valid_bytes));
+    MOLDAU_CO_CHECK(co_await copy_to_damaged_file(segment, valid_bytes));
     MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), true));
   } else {
     log_warning("{}: truncating {} unflushed bytes at offset {}: {}", segment->path(FileKind::log),
@@ -144,7 +144,7 @@ void LogLoader::record_epoch(const protocol::RecordBatchHeader& batch) {
   const auto latest = log_.epochs.latest();
   // Moldau checkpoints each leader epoch before writing its first batch. Prefer the checkpoint, because the batch CRC
   // does not cover the leader epoch field.
-  if (log_.options.seal && has_epochs_) return;
+  if (log_.options.seal && has_epoch_checkpoint_) return;
   if (batch.leader_epoch > log_.options.leader_epoch) return;
   if (batch.leader_epoch <= no_leader_epoch || (latest && batch.leader_epoch <= latest->epoch)) return;
   log_.epochs.assign(batch.leader_epoch, batch.base_offset);
@@ -152,7 +152,7 @@ void LogLoader::record_epoch(const protocol::RecordBatchHeader& batch) {
 }
 
 // Copies the unreadable remainder of a segment to a `.damaged` file, which both Moldau and Kafka ignore.
-task<log_result<>> LogLoader::set_aside(SegmentPtr segment, uint32_t from_position) {
+task<log_result<>> LogLoader::copy_to_damaged_file(SegmentPtr segment, uint32_t from_position) {
   MOLDAU_CO_TRY(FilePtr from, co_await segment->log_file());
   const std::string path = fmt::format("{}.{}.damaged", segment->path(FileKind::log), from_position);
   MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(path, runtime::OpenMode::truncate));
@@ -169,12 +169,12 @@ task<log_result<>> LogLoader::set_aside(SegmentPtr segment, uint32_t from_positi
 
 task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_copies) {
   std::vector<SegmentPtr> dropped;
-  for (auto at = log_.segments.upper_bound(base_offset); at != log_.segments.end(); ++at) dropped.push_back(at->second);
+  for (auto it = log_.segments.upper_bound(base_offset); it != log_.segments.end(); ++it) dropped.push_back(it->second);
   for (const SegmentPtr& segment : dropped) {
     if (keep_copies && segment->size_bytes() > 0) {
       report_corruption(fmt::format("{} follows unreadable records; moving its contents to a .damaged file",
                                     segment->path(FileKind::log)));
-      MOLDAU_CO_CHECK(co_await set_aside(segment, 0));
+      MOLDAU_CO_CHECK(co_await copy_to_damaged_file(segment, 0));
     } else if (segment->size_bytes() > 0) {
       log_warning("{}: deleting {} bytes that follow a torn segment", segment->path(FileKind::log),
                   segment->size_bytes());
@@ -182,15 +182,15 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
     report_.bytes_truncated += segment->size_bytes();
     ++report_.segments_dropped;
   }
-  co_return co_await drop(dropped);
+  co_return co_await drop_segments(dropped);
 }
 
 // The deletion must be durable. Otherwise a power loss could restore segments that follow or overlap new records.
-task<log_result<>> LogLoader::drop(const std::vector<SegmentPtr>& segments) {
+task<log_result<>> LogLoader::drop_segments(const std::vector<SegmentPtr>& segments) {
   if (segments.empty()) co_return log_result<>{};
-  MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));
-  MOLDAU_CO_CHECK(co_await log_.remove_segments(held_, segments));
-  MOLDAU_CO_CHECK(co_await log_.delete_snapshots_of(held_, segments));
+  MOLDAU_CO_CHECK(co_await log_.remove_manifest(lock_));
+  MOLDAU_CO_CHECK(co_await log_.remove_segments(lock_, segments));
+  MOLDAU_CO_CHECK(co_await log_.delete_snapshots_of(lock_, segments));
   MOLDAU_CO_CHECK(co_await log_.files().sync_directory(log_.directory()));
   co_return log_result<>{};
 }

@@ -17,7 +17,7 @@ using protocol::ErrorCode;
 
 // Three segments of four batches of two records each, at offsets 0, 8 and 16. Epoch 1 begins at offset 4, epoch 3
 // at 18.
-struct SealedLog {
+struct SealFixture {
   static constexpr int64_t first_ms = 1'750'000'000'000;
   static constexpr size_t base_offset_byte = 7, epoch_byte = 15;
 
@@ -25,7 +25,7 @@ struct SealedLog {
   LogSeal seal;
   size_t batch_bytes = batch_of(2).size();
 
-  SealedLog() {
+  SealFixture() {
     world.config.index_interval_bytes = 1;
     open(true);
     for (int i = 0; i < 12; ++i) {
@@ -42,7 +42,7 @@ struct SealedLog {
   [[nodiscard]] Bytes& file(int64_t base, FileKind kind = FileKind::log) {
     return world.environment.disk.bytes_of(path(base, kind));
   }
-  void flip(int64_t base, size_t batch, size_t byte, int bits) {
+  void flip_bits(int64_t base, size_t batch, size_t byte, int bits) {
     file(base).at(batch * batch_bytes + byte) ^= static_cast<std::byte>(bits);
   }
 
@@ -111,468 +111,473 @@ struct SealedLog {
 
 TEST(LogSeal, intact_log_reports_no_corruption_after_clean_or_unclean_shutdown) {
   for (const bool is_clean : {true, false}) {
-    SealedLog sealed;
-    sealed.abort_transaction();
-    sealed.append_as_follower(40);
-    is_clean ? sealed.stop() : sealed.kill();
-    sealed.open(is_clean);
-    EXPECT_TRUE(sealed.world.report.corruption.empty());
-    EXPECT_EQ(sealed.log().log_end_offset(), Offset(42));
-    for (int64_t offset = 0; offset < 42; ++offset) EXPECT_EQ(sealed.error_at(offset), ErrorCode::none) << offset;
+    SealFixture fixture;
+    fixture.abort_transaction();
+    fixture.append_as_follower(40);
+    is_clean ? fixture.stop() : fixture.kill();
+    fixture.open(is_clean);
+    EXPECT_TRUE(fixture.world.report.corruption.empty());
+    EXPECT_EQ(fixture.log().log_end_offset(), Offset(42));
+    for (int64_t offset = 0; offset < 42; ++offset) EXPECT_EQ(fixture.error_at(offset), ErrorCode::none) << offset;
   }
 }
 
 TEST(LogSeal, short_log_is_incomplete_until_caught_up) {
-  SealedLog sealed;
-  sealed.stop();
-  sealed.file(16).resize(2 * sealed.batch_bytes);
-  sealed.open(true);
-  EXPECT_TRUE(sealed.log().corruption().is_incomplete);
-  EXPECT_EQ(sealed.log().log_end_offset(), Offset(20));
+  SealFixture fixture;
+  fixture.stop();
+  fixture.file(16).resize(2 * fixture.batch_bytes);
+  fixture.open(true);
+  EXPECT_TRUE(fixture.log().corruption().is_incomplete);
+  EXPECT_EQ(fixture.log().log_end_offset(), Offset(20));
 
-  sealed.stop();
-  sealed.open(true);
-  EXPECT_TRUE(sealed.log().corruption().is_incomplete) << "a restart must not clear the incomplete flag";
+  fixture.stop();
+  fixture.open(true);
+  EXPECT_TRUE(fixture.log().corruption().is_incomplete) << "a restart must not clear the incomplete flag";
 }
 
 TEST(LogSeal, missing_or_short_segment_must_be_replicated_again) {
   for (const int64_t base : {0, 8}) {
     for (const bool is_missing : {true, false}) {
-      SealedLog sealed;
-      sealed.kill();
+      SealFixture fixture;
+      fixture.kill();
       if (is_missing)
-        sealed.world.environment.disk.files.erase(SealedLog::path(base));
+        fixture.world.environment.disk.files.erase(SealFixture::path(base));
       else
-        sealed.file(base).resize(sealed.batch_bytes);
-      sealed.open(false);
-      ASSERT_EQ(sealed.log().corruption().from, Offset(base));
-      EXPECT_NE(sealed.error_at(base + 4), ErrorCode::none) << "the read silently skipped missing records";
+        fixture.file(base).resize(fixture.batch_bytes);
+      fixture.open(false);
+      ASSERT_EQ(fixture.log().corruption().truncation_offset, Offset(base));
+      EXPECT_NE(fixture.error_at(base + 4), ErrorCode::none) << "the read silently skipped missing records";
 
-      ASSERT_TRUE(now(sealed.log().truncate_corruption(LeaderEpoch(4))));
-      EXPECT_LE(sealed.log().log_end_offset(), Offset(base));
-      EXPECT_EQ(sealed.log().corruption(), LogCorruption{.is_incomplete = true});
+      ASSERT_TRUE(now(fixture.log().truncate_corruption(LeaderEpoch(4))));
+      EXPECT_LE(fixture.log().log_end_offset(), Offset(base));
+      EXPECT_EQ(fixture.log().corruption(), LogCorruption{.is_incomplete = true});
     }
   }
 }
 
 TEST(LogSeal, detects_missing_segment_without_manifest_or_seal) {
   for (const int64_t base : {0, 8}) {
-    SealedLog sealed;
-    sealed.stop();
-    sealed.world.environment.disk.files.erase(SealedLog::path(base));
-    LogOptions options = sealed.options();
+    SealFixture fixture;
+    fixture.stop();
+    fixture.world.environment.disk.files.erase(SealFixture::path(base));
+    LogOptions options = fixture.options();
     options.had_clean_shutdown = true;
     options.seal.reset();
-    sealed.world.open(std::move(options));
-    EXPECT_EQ(sealed.log().corruption().from, Offset(0)) << base;
+    fixture.world.open(std::move(options));
+    EXPECT_EQ(fixture.log().corruption().truncation_offset, Offset(0)) << base;
   }
 }
 
 TEST(LogSeal, log_start_offset_reverted_by_crash_is_not_corruption) {
   for (const int64_t start : {3, 10, 24}) {
-    SealedLog sealed;
-    const LogSeal before = sealed.log().seal();
-    ASSERT_TRUE(now(sealed.log().delete_records_before(Offset(start))));
-    sealed.kill();
-    sealed.seal = before;
-    sealed.open(false);
-    EXPECT_TRUE(sealed.world.report.corruption.empty()) << start;
-    EXPECT_EQ(sealed.log().leader_epochs().epoch_of(Offset(5)), LeaderEpoch(1));
+    SealFixture fixture;
+    const LogSeal before = fixture.log().seal();
+    ASSERT_TRUE(now(fixture.log().delete_records_before(Offset(start))));
+    fixture.kill();
+    fixture.seal = before;
+    fixture.open(false);
+    EXPECT_TRUE(fixture.world.report.corruption.empty()) << start;
+    EXPECT_EQ(fixture.log().leader_epochs().epoch_of(Offset(5)), LeaderEpoch(1));
   }
 }
 
 TEST(LogSeal, compaction_does_not_mask_corrupt_leader_epoch) {
-  SealedLog sealed;
-  sealed.stop();
-  sealed.flip(8, 3, SealedLog::epoch_byte, 2);
-  sealed.world.config.is_compacted = true;
-  sealed.open(true);
-  const auto cleaned = now(clean_log(sealed.log(), {.first_dirty = Offset(0), .first_uncleanable = Offset(16)}, {}));
+  SealFixture fixture;
+  fixture.stop();
+  fixture.flip_bits(8, 3, SealFixture::epoch_byte, 2);
+  fixture.world.config.is_compacted = true;
+  fixture.open(true);
+  const auto cleaned =
+      now(clean_log(fixture.log(), {.first_dirty_offset = Offset(0), .first_uncleanable_offset = Offset(16)}, {}));
   ASSERT_FALSE(cleaned);
   EXPECT_EQ(cleaned.error().code, ErrorCode::corrupt_message);
 }
 
 TEST(LogSeal, compaction_verifies_segments_with_unknown_layout) {
-  SealedLog sealed;
-  sealed.stop();
-  sealed.flip(0, 3, SealedLog::base_offset_byte - 1, 1);
-  sealed.world.config.is_compacted = true;
-  LogOptions options = sealed.options();
+  SealFixture fixture;
+  fixture.stop();
+  fixture.flip_bits(0, 3, SealFixture::base_offset_byte - 1, 1);
+  fixture.world.config.is_compacted = true;
+  LogOptions options = fixture.options();
   options.had_clean_shutdown = true;
   options.keeps_manifest = false;
   options.seal.reset();
-  sealed.world.open(std::move(options));
-  sealed.log().update_high_watermark(Offset(24));
-  const auto cleaned = now(clean_log(sealed.log(), {.first_dirty = Offset(8), .first_uncleanable = Offset(16)}, {}));
+  fixture.world.open(std::move(options));
+  fixture.log().update_high_watermark(Offset(24));
+  const auto cleaned =
+      now(clean_log(fixture.log(), {.first_dirty_offset = Offset(8), .first_uncleanable_offset = Offset(16)}, {}));
   ASSERT_FALSE(cleaned);
-  EXPECT_EQ(sealed.log().quarantined().size(), 1U);
+  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
 }
 
 TEST(LogSeal, batch_with_corrupt_base_offset_or_leader_epoch_is_not_served) {
-  for (const size_t byte : {SealedLog::base_offset_byte, SealedLog::epoch_byte}) {
+  for (const size_t byte : {SealFixture::base_offset_byte, SealFixture::epoch_byte}) {
     for (size_t batch = 0; batch < 4; ++batch) {
-      SealedLog sealed;
-      sealed.stop();
-      sealed.flip(8, batch, byte, 1);
-      sealed.open(true);
-      EXPECT_EQ(sealed.error_at(8 + 2 * static_cast<int64_t>(batch)), ErrorCode::corrupt_message)
+      SealFixture fixture;
+      fixture.stop();
+      fixture.flip_bits(8, batch, byte, 1);
+      fixture.open(true);
+      EXPECT_EQ(fixture.error_at(8 + 2 * static_cast<int64_t>(batch)), ErrorCode::corrupt_message)
           << byte << " " << batch;
-      ASSERT_EQ(sealed.log().quarantined().size(), 1U);
-      EXPECT_EQ(sealed.log().quarantined()[0].size_bytes, sealed.batch_bytes);
+      ASSERT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+      EXPECT_EQ(fixture.log().quarantined_ranges()[0].size_bytes, fixture.batch_bytes);
     }
   }
 }
 
 TEST(LogSeal, detects_base_offset_shifted_within_gap) {
-  SealedLog sealed;
-  sealed.append_as_follower(40);
-  sealed.append_as_follower(60);
-  sealed.stop();
-  sealed.flip(16, 4, SealedLog::base_offset_byte, 4);
-  sealed.open(true);
-  EXPECT_EQ(sealed.error_at(24), ErrorCode::corrupt_message);
+  SealFixture fixture;
+  fixture.append_as_follower(40);
+  fixture.append_as_follower(60);
+  fixture.stop();
+  fixture.flip_bits(16, 4, SealFixture::base_offset_byte, 4);
+  fixture.open(true);
+  EXPECT_EQ(fixture.error_at(24), ErrorCode::corrupt_message);
 }
 
 TEST(LogSeal, recovery_does_not_turn_corrupt_base_offset_into_gap) {
-  SealedLog sealed;
-  sealed.kill();
-  sealed.flip(16, 2, SealedLog::base_offset_byte, 32);
-  sealed.world.environment.disk.files.erase(SealedLog::path(16, FileKind::offset_index));
-  sealed.open(false);
-  EXPECT_EQ(sealed.log().log_end_offset(), Offset(20));
+  SealFixture fixture;
+  fixture.kill();
+  fixture.flip_bits(16, 2, SealFixture::base_offset_byte, 32);
+  fixture.world.environment.disk.files.erase(SealFixture::path(16, FileKind::offset_index));
+  fixture.open(false);
+  EXPECT_EQ(fixture.log().log_end_offset(), Offset(20));
 }
 
 TEST(LogSeal, batches_lost_from_closed_segment_leave_no_gap_after_power_loss) {
   for (const int64_t flushed : {8, 16, 24}) {
-    SealedLog sealed;
-    sealed.kill();
-    sealed.file(8).resize(sealed.batch_bytes);
-    LogOptions options = sealed.options();
+    SealFixture fixture;
+    fixture.kill();
+    fixture.file(8).resize(fixture.batch_bytes);
+    LogOptions options = fixture.options();
     options.recovery_point = Offset(flushed);
-    sealed.world.open(std::move(options));
+    fixture.world.open(std::move(options));
     if (flushed == 8)
-      EXPECT_EQ(sealed.log().log_end_offset(), Offset(10));
+      EXPECT_EQ(fixture.log().log_end_offset(), Offset(10));
     else
-      EXPECT_EQ(sealed.error_at(12), ErrorCode::corrupt_message) << flushed;
+      EXPECT_EQ(fixture.error_at(12), ErrorCode::corrupt_message) << flushed;
   }
 }
 
 TEST(LogSeal, follower_truncating_into_gap_resumes_at_start_of_gap) {
-  SealedLog sealed;
-  sealed.append_as_follower(40);
-  ASSERT_TRUE(now(sealed.log().truncate_to(Offset(30), LeaderEpoch(3))));
-  EXPECT_EQ(sealed.log().log_end_offset(), Offset(24));
+  SealFixture fixture;
+  fixture.append_as_follower(40);
+  ASSERT_TRUE(now(fixture.log().truncate_to(Offset(30), LeaderEpoch(3))));
+  EXPECT_EQ(fixture.log().log_end_offset(), Offset(24));
 }
 
 TEST(LogSeal, rebuilds_corrupt_leader_epoch_checkpoint) {
   for (const char* text :
        {"", "0\n3\n0 0\n1 6\n3 18\n", "0\n3\n0 0\n1 4\n2 18\n", "0\n2\n0 0\n1 4\n", "0\n3\n0 0\n1"}) {
-    SealedLog sealed;
-    const auto entries = sealed.log().leader_epochs().entries();
+    SealFixture fixture;
+    const auto entries = fixture.log().leader_epochs().entries();
     const std::vector<EpochEntry> written(entries.begin(), entries.end());
-    sealed.stop();
-    put_file(sealed.world, "leader-epoch-checkpoint", to_bytes(std::string_view(text)));
-    sealed.open(true);
-    EXPECT_TRUE(std::ranges::equal(sealed.log().leader_epochs().entries(), written)) << text;
-    EXPECT_FALSE(sealed.log().corruption().is_corrupt()) << text;
+    fixture.stop();
+    put_file(fixture.world, "leader-epoch-checkpoint", to_bytes(std::string_view(text)));
+    fixture.open(true);
+    EXPECT_TRUE(std::ranges::equal(fixture.log().leader_epochs().entries(), written)) << text;
+    EXPECT_FALSE(fixture.log().corruption().is_corrupt()) << text;
   }
 }
 
 TEST(LogSeal, corrupt_transaction_index_never_exposes_aborted_records) {
-  SealedLog sealed;
-  sealed.abort_transaction();
-  sealed.file(16, FileKind::transaction_index).at(9) ^= std::byte{1};
-  EXPECT_FALSE(sealed.read_committed());
+  SealFixture fixture;
+  fixture.abort_transaction();
+  fixture.file(16, FileKind::transaction_index).at(9) ^= std::byte{1};
+  EXPECT_FALSE(fixture.read_committed());
 
-  sealed.stop();
-  sealed.open(true);
-  sealed.log().update_high_watermark(sealed.log().log_end_offset());
-  const auto read = sealed.read_committed();
+  fixture.stop();
+  fixture.open(true);
+  fixture.log().update_high_watermark(fixture.log().log_end_offset());
+  const auto read = fixture.read_committed();
   ASSERT_TRUE(read);
   EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(7), Offset(24)}}));
 }
 
 TEST(LogSeal, rebuilds_lost_transaction_index_after_snapshot_and_crash) {
-  SealedLog sealed;
-  sealed.abort_transaction();
-  ASSERT_TRUE(now(sealed.log().take_producer_snapshot()));
-  sealed.kill();
-  sealed.file(16, FileKind::transaction_index).clear();
-  sealed.open(false);
-  sealed.log().update_high_watermark(sealed.log().log_end_offset());
-  const auto read = sealed.read_committed();
+  SealFixture fixture;
+  fixture.abort_transaction();
+  ASSERT_TRUE(now(fixture.log().take_producer_snapshot()));
+  fixture.kill();
+  fixture.file(16, FileKind::transaction_index).clear();
+  fixture.open(false);
+  fixture.log().update_high_watermark(fixture.log().log_end_offset());
+  const auto read = fixture.read_committed();
   ASSERT_TRUE(read);
   EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(7), Offset(24)}}));
 }
 
 TEST(LogSeal, retention_does_not_trust_corrupt_time_index) {
-  SealedLog sealed;
-  sealed.stop();
-  sealed.file(0, FileKind::time_index).resize(12);
-  sealed.world.environment.clock_ms = SealedLog::first_ms + sealed.world.config.retention_ms + 2;
-  sealed.open(true);
-  EXPECT_EQ(now(sealed.log().delete_old_segments()).value(), 0);
+  SealFixture fixture;
+  fixture.stop();
+  fixture.file(0, FileKind::time_index).resize(12);
+  fixture.world.environment.clock_ms = SealFixture::first_ms + fixture.world.config.retention_ms + 2;
+  fixture.open(true);
+  EXPECT_EQ(now(fixture.log().delete_old_segments()).value(), 0);
 }
 
 TEST(LogSeal, verification_expires_after_several_minutes) {
-  SealedLog sealed;
-  sealed.stop();
-  sealed.open(true);
-  ASSERT_EQ(sealed.error_at(10), ErrorCode::none);
-  sealed.flip(8, 1, sealed.batch_bytes - 2, 1);
-  sealed.world.environment.clock_ms += 600'000;
-  EXPECT_EQ(sealed.error_at(10), ErrorCode::corrupt_message);
+  SealFixture fixture;
+  fixture.stop();
+  fixture.open(true);
+  ASSERT_EQ(fixture.error_at(10), ErrorCode::none);
+  fixture.flip_bits(8, 1, fixture.batch_bytes - 2, 1);
+  fixture.world.environment.clock_ms += 600'000;
+  EXPECT_EQ(fixture.error_at(10), ErrorCode::corrupt_message);
 }
 
 TEST(LogSeal, without_manifest_one_epoch_mismatch_is_corruption_but_many_are_tolerated) {
   for (const size_t mismatches : {1U, 3U}) {
-    SealedLog sealed;
-    sealed.stop();
-    for (size_t batch = 1; batch <= mismatches; ++batch) sealed.flip(8, batch, SealedLog::epoch_byte, 0x10);
-    LogOptions options = sealed.options();
+    SealFixture fixture;
+    fixture.stop();
+    for (size_t batch = 1; batch <= mismatches; ++batch) fixture.flip_bits(8, batch, SealFixture::epoch_byte, 0x10);
+    LogOptions options = fixture.options();
     options.had_clean_shutdown = true;
     options.seal.reset();
-    sealed.world.open(std::move(options));
-    EXPECT_EQ(sealed.error_at(10), mismatches == 1 ? ErrorCode::corrupt_message : ErrorCode::none);
-    EXPECT_EQ(sealed.error_at(12), ErrorCode::none);
+    fixture.world.open(std::move(options));
+    EXPECT_EQ(fixture.error_at(10), mismatches == 1 ? ErrorCode::corrupt_message : ErrorCode::none);
+    EXPECT_EQ(fixture.error_at(12), ErrorCode::none);
   }
 }
 
 TEST(LogSeal, without_manifest_missing_leader_epoch_is_not_corruption) {
-  SealedLog sealed;
-  sealed.stop();
-  store_be(sealed.file(8).data() + sealed.batch_bytes + SealedLog::epoch_byte - 3, no_leader_epoch.value());
-  LogOptions options = sealed.options();
+  SealFixture fixture;
+  fixture.stop();
+  store_be(fixture.file(8).data() + fixture.batch_bytes + SealFixture::epoch_byte - 3, no_leader_epoch.value());
+  LogOptions options = fixture.options();
   options.had_clean_shutdown = true;
   options.seal.reset();
-  sealed.world.open(std::move(options));
-  EXPECT_EQ(sealed.error_at(10), ErrorCode::none);
+  fixture.world.open(std::move(options));
+  EXPECT_EQ(fixture.error_at(10), ErrorCode::none);
 }
 
 TEST(LogSeal, truncation_does_not_trust_preceding_corrupt_header) {
   constexpr size_t last_offset_delta_byte = 23;
   for (const size_t byte : {last_offset_delta_byte, last_offset_delta_byte + 3}) {
     SCOPED_TRACE(byte);
-    SealedLog sealed;
-    sealed.stop();
-    sealed.open(true);
-    sealed.flip(16, 2, byte, 1);
-    ASSERT_EQ(sealed.error_at(20), ErrorCode::corrupt_message);
-    ASSERT_TRUE(now(sealed.log().truncate_to(Offset(22), LeaderEpoch(4))));
-    const Offset end = sealed.log().log_end_offset();
-    EXPECT_TRUE(end == Offset(20) || (end == Offset(22) && sealed.error_at(21) == ErrorCode::corrupt_message))
+    SealFixture fixture;
+    fixture.stop();
+    fixture.open(true);
+    fixture.flip_bits(16, 2, byte, 1);
+    ASSERT_EQ(fixture.error_at(20), ErrorCode::corrupt_message);
+    ASSERT_TRUE(now(fixture.log().truncate_to(Offset(22), LeaderEpoch(4))));
+    const Offset end = fixture.log().log_end_offset();
+    EXPECT_TRUE(end == Offset(20) || (end == Offset(22) && fixture.error_at(21) == ErrorCode::corrupt_message))
         << end.value();
-    EXPECT_EQ(sealed.error_at(19), ErrorCode::none);
+    EXPECT_EQ(fixture.error_at(19), ErrorCode::none);
   }
 }
 
 TEST(LogSeal, truncation_does_not_rebuild_producer_state_from_corrupt_batches) {
   constexpr size_t length_byte = 8, magic_byte = 16, attributes_byte = 22, producer_id_byte = 50;
-  for (const size_t byte : {SealedLog::base_offset_byte, length_byte, magic_byte, attributes_byte, producer_id_byte})
+  for (const size_t byte : {SealFixture::base_offset_byte, length_byte, magic_byte, attributes_byte, producer_id_byte})
     for (const bool is_quarantined : {true, false}) {
       SCOPED_TRACE(fmt::format("byte {}, quarantined: {}", byte, is_quarantined));
-      SealedLog sealed;
-      sealed.abort_transaction();  // records at offsets 24 and 25, abort marker at 26
-      sealed.log().update_high_watermark(Offset(26));
-      sealed.stop();
-      sealed.open(true);
-      sealed.flip(16, 4, byte, 0x10);
-      if (is_quarantined) ASSERT_EQ(sealed.error_at(24), ErrorCode::corrupt_message);
-      ASSERT_TRUE(now(sealed.log().truncate_to(Offset(26), LeaderEpoch(4))));
+      SealFixture fixture;
+      fixture.abort_transaction();  // records at offsets 24 and 25, abort marker at 26
+      fixture.log().update_high_watermark(Offset(26));
+      fixture.stop();
+      fixture.open(true);
+      fixture.flip_bits(16, 4, byte, 0x10);
+      if (is_quarantined) ASSERT_EQ(fixture.error_at(24), ErrorCode::corrupt_message);
+      ASSERT_TRUE(now(fixture.log().truncate_to(Offset(26), LeaderEpoch(4))));
       // The corrupt batch must be either truncated or reported. Otherwise the refetched marker would complete a
       // transaction that the producer state never saw begin.
-      if (sealed.log().log_end_offset() <= Offset(24)) continue;
-      EXPECT_EQ(sealed.log().corruption().from, Offset(16));
-      EXPECT_FALSE(sealed.world.environment.disk.files.contains(sealed.path(26, FileKind::producer_snapshot)));
+      if (fixture.log().log_end_offset() <= Offset(24)) continue;
+      EXPECT_EQ(fixture.log().corruption().truncation_offset, Offset(16));
+      EXPECT_FALSE(fixture.world.environment.disk.files.contains(fixture.path(26, FileKind::producer_snapshot)));
     }
 }
 
 TEST(LogSeal, corruption_does_not_hide_sole_producer_after_crash) {
   constexpr size_t magic_byte = 16, producer_id_sign_byte = 43;
   for (const size_t byte : {magic_byte, producer_id_sign_byte})
-    for (const bool is_before_start : {true, false}) {
-      SCOPED_TRACE(fmt::format("byte {}, before startup: {}", byte, is_before_start));
-      SealedLog sealed;
-      sealed.begin_transaction();  // at offset 24
-      for (int i = 0; i < 200; ++i) ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
-      sealed.kill();
-      if (is_before_start) sealed.flip(16, 4, byte, 0x80);
-      sealed.open(false);
-      if (!is_before_start) {
-        sealed.flip(16, 4, byte, 0x80);
+    for (const bool is_before_startup : {true, false}) {
+      SCOPED_TRACE(fmt::format("byte {}, before startup: {}", byte, is_before_startup));
+      SealFixture fixture;
+      fixture.begin_transaction();  // at offset 24
+      for (int i = 0; i < 200; ++i) ASSERT_TRUE(append(fixture.world, batch_of(2), 3));
+      fixture.kill();
+      if (is_before_startup) fixture.flip_bits(16, 4, byte, 0x80);
+      fixture.open(false);
+      if (!is_before_startup) {
+        fixture.flip_bits(16, 4, byte, 0x80);
         ASSERT_TRUE(
-            now(sealed.log().verify_segment(sealed.log().segments_between(Offset(16), Offset(17)).front(), {})));
-        EXPECT_EQ(sealed.log().quarantined().size(), 1U);
+            now(fixture.log().verify_segment(fixture.log().segments_between(Offset(16), Offset(17)).front(), {})));
+        EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
       }
-      EXPECT_EQ(sealed.log().corruption().needs_truncation(), is_before_start);
+      EXPECT_EQ(fixture.log().corruption().needs_truncation(), is_before_startup);
     }
 }
 
 TEST(LogSeal, stale_segment_does_not_resurrect_truncated_records) {
-  SealedLog sealed;
-  sealed.log().update_high_watermark(Offset(16));
-  const Bytes older = sealed.file(16);
-  ASSERT_TRUE(now(sealed.log().truncate_to(Offset(16))));
-  ASSERT_TRUE(append(sealed.world, batch_of(2), 4));
-  sealed.stop();
-  sealed.file(16) = older;
-  sealed.open(true);
-  EXPECT_LE(sealed.log().corruption().from, Offset(16));
-  EXPECT_TRUE(sealed.log().corruption().needs_truncation());
+  SealFixture fixture;
+  fixture.log().update_high_watermark(Offset(16));
+  const Bytes older = fixture.file(16);
+  ASSERT_TRUE(now(fixture.log().truncate_to(Offset(16))));
+  ASSERT_TRUE(append(fixture.world, batch_of(2), 4));
+  fixture.stop();
+  fixture.file(16) = older;
+  fixture.open(true);
+  EXPECT_LE(fixture.log().corruption().truncation_offset, Offset(16));
+  EXPECT_TRUE(fixture.log().corruption().needs_truncation());
 }
 
 TEST(LogSeal, detects_stale_segment_of_same_size_despite_matching_epoch_checkpoint) {
   for (const bool has_newer_segment : {true, false}) {
     SCOPED_TRACE(has_newer_segment);
-    SealedLog sealed;
-    sealed.log().update_high_watermark(Offset(22));
-    const Bytes older = sealed.file(16);
-    ASSERT_TRUE(now(sealed.log().truncate_to(Offset(22))));
-    ASSERT_TRUE(append(sealed.world, batch_of(2), 4));
+    SealFixture fixture;
+    fixture.log().update_high_watermark(Offset(22));
+    const Bytes older = fixture.file(16);
+    ASSERT_TRUE(now(fixture.log().truncate_to(Offset(22))));
+    ASSERT_TRUE(append(fixture.world, batch_of(2), 4));
     if (has_newer_segment) {
-      ASSERT_TRUE(now(sealed.log().roll()));
-      ASSERT_TRUE(append(sealed.world, batch_of(2), 4));
+      ASSERT_TRUE(now(fixture.log().roll()));
+      ASSERT_TRUE(append(fixture.world, batch_of(2), 4));
     }
-    sealed.stop();
-    ASSERT_EQ(sealed.file(16).size(), older.size());
-    sealed.file(16) = older;
-    put_file(sealed.world, "leader-epoch-checkpoint", to_bytes(std::string_view("0\n3\n0 0\n1 4\n3 18\n")));
-    sealed.open(true);
-    EXPECT_TRUE(sealed.log().corruption().needs_truncation());
+    fixture.stop();
+    ASSERT_EQ(fixture.file(16).size(), older.size());
+    fixture.file(16) = older;
+    put_file(fixture.world, "leader-epoch-checkpoint", to_bytes(std::string_view("0\n3\n0 0\n1 4\n3 18\n")));
+    fixture.open(true);
+    EXPECT_TRUE(fixture.log().corruption().needs_truncation());
   }
 }
 
 TEST(LogSeal, detects_emptied_segment_above_recovery_point_after_power_loss) {
-  SealedLog sealed;
-  sealed.kill();
-  sealed.file(8).clear();
-  LogOptions options = sealed.options();
+  SealFixture fixture;
+  fixture.kill();
+  fixture.file(8).clear();
+  LogOptions options = fixture.options();
   options.had_clean_shutdown = false;
   options.recovery_point = options.high_watermark = Offset(0);
   options.seal.reset();
-  sealed.world.open(std::move(options));
-  EXPECT_EQ(sealed.log().corruption().from, Offset(8));
+  fixture.world.open(std::move(options));
+  EXPECT_EQ(fixture.log().corruption().truncation_offset, Offset(8));
 }
 
 TEST(LogSeal, detects_gap_in_compacted_log_without_manifest_after_power_loss) {
   for (const bool is_deleted : {false, true}) {
-    SealedLog sealed;
-    sealed.kill();
-    sealed.file(8).clear();
-    if (is_deleted) ASSERT_TRUE(now(sealed.world.environment.disk.remove(SealedLog::path(8))));
-    sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest").clear();
-    sealed.world.config.is_compacted = true;
-    LogOptions options = sealed.options();
+    SealFixture fixture;
+    fixture.kill();
+    fixture.file(8).clear();
+    if (is_deleted) ASSERT_TRUE(now(fixture.world.environment.disk.remove(SealFixture::path(8))));
+    fixture.world.environment.disk.bytes_of("/data/t-0/moldau.manifest").clear();
+    fixture.world.config.is_compacted = true;
+    LogOptions options = fixture.options();
     options.had_clean_shutdown = false;
     options.recovery_point = Offset(0);
-    sealed.world.open(std::move(options));
-    EXPECT_EQ(sealed.log().corruption().from, Offset(is_deleted ? 0 : 8));
+    fixture.world.open(std::move(options));
+    EXPECT_EQ(fixture.log().corruption().truncation_offset, Offset(is_deleted ? 0 : 8));
   }
 }
 
 TEST(LogSeal, detects_missing_segment_listed_as_empty_in_stale_manifest) {
   for (const bool is_power_loss : {true, false}) {
     SCOPED_TRACE(is_power_loss);
-    SealedLog sealed;
-    const Bytes older = sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest");
-    ASSERT_TRUE(now(sealed.log().roll()));
-    ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
-    sealed.kill();
-    put_file(sealed.world, "moldau.manifest", older);
-    sealed.world.environment.disk.files.erase(sealed.path(16));
-    LogOptions options = sealed.options();
+    SealFixture fixture;
+    const Bytes older = fixture.world.environment.disk.bytes_of("/data/t-0/moldau.manifest");
+    ASSERT_TRUE(now(fixture.log().roll()));
+    ASSERT_TRUE(append(fixture.world, batch_of(2), 3));
+    fixture.kill();
+    put_file(fixture.world, "moldau.manifest", older);
+    fixture.world.environment.disk.files.erase(fixture.path(16));
+    LogOptions options = fixture.options();
     options.had_clean_shutdown = false;
     options.crashed_without_reboot = !is_power_loss;
-    sealed.world.open(std::move(options));
-    EXPECT_TRUE(sealed.log().corruption().is_corrupt());
-    EXPECT_TRUE(sealed.log().log_end_offset() == Offset(16) || sealed.error_at(16) == ErrorCode::corrupt_message);
+    fixture.world.open(std::move(options));
+    EXPECT_TRUE(fixture.log().corruption().is_corrupt());
+    EXPECT_TRUE(fixture.log().log_end_offset() == Offset(16) || fixture.error_at(16) == ErrorCode::corrupt_message);
   }
 }
 
 TEST(LogSeal, corruption_is_detected_again_after_crash_before_seal_update) {
-  SealedLog sealed;
-  sealed.stop();
-  ASSERT_TRUE(now(sealed.world.environment.disk.remove(SealedLog::path(8))));
-  sealed.open(true);
-  sealed.world.crash();
-  sealed.open(false);
-  EXPECT_EQ(sealed.log().corruption().from, Offset(8));
+  SealFixture fixture;
+  fixture.stop();
+  ASSERT_TRUE(now(fixture.world.environment.disk.remove(SealFixture::path(8))));
+  fixture.open(true);
+  fixture.world.crash();
+  fixture.open(false);
+  EXPECT_EQ(fixture.log().corruption().truncation_offset, Offset(8));
 
-  sealed.log().accept_data_loss();
-  sealed.stop();
-  sealed.open(true);
-  EXPECT_FALSE(sealed.log().corruption().is_corrupt());
+  fixture.log().accept_data_loss();
+  fixture.stop();
+  fixture.open(true);
+  EXPECT_FALSE(fixture.log().corruption().is_corrupt());
 }
 
 // A crash right after broker registration invalidates the seal, as does running Apache Kafka on the directory.
 TEST(LogSeal, manifest_detects_loss_in_compacted_log_without_seal) {
   for (const bool is_deleted : {false, true}) {
-    SealedLog sealed;
-    sealed.world.config.is_compacted = true;
-    sealed.stop();
-    sealed.file(8).erase(sealed.file(8).begin(), sealed.file(8).begin() + static_cast<ptrdiff_t>(sealed.batch_bytes));
-    sealed.file(8).resize(sealed.batch_bytes);  // leave offset gaps on both sides, as compaction might
-    if (is_deleted) ASSERT_TRUE(now(sealed.world.environment.disk.remove(SealedLog::path(8))));
+    SealFixture fixture;
+    fixture.world.config.is_compacted = true;
+    fixture.stop();
+    fixture.file(8).erase(fixture.file(8).begin(),
+                          fixture.file(8).begin() + static_cast<ptrdiff_t>(fixture.batch_bytes));
+    fixture.file(8).resize(fixture.batch_bytes);  // leave offset gaps on both sides, as compaction might
+    if (is_deleted) ASSERT_TRUE(now(fixture.world.environment.disk.remove(SealFixture::path(8))));
     for (int start = 0; start < 2; ++start) {
-      LogOptions options = sealed.options();
+      LogOptions options = fixture.options();
       options.seal.reset();
-      sealed.world.open(std::move(options));
-      EXPECT_EQ(sealed.log().corruption().from, Offset(is_deleted ? 0 : 8)) << "startup " << start;
-      sealed.world.crash();
+      fixture.world.open(std::move(options));
+      EXPECT_EQ(fixture.log().corruption().truncation_offset, Offset(is_deleted ? 0 : 8)) << "startup " << start;
+      fixture.world.crash();
     }
   }
 }
 
 TEST(LogSeal, compaction_does_not_mask_emptied_segment) {
-  SealedLog sealed;
-  sealed.stop();
-  sealed.file(0).clear();
-  sealed.world.config.is_compacted = true;
-  LogOptions options = sealed.options();
+  SealFixture fixture;
+  fixture.stop();
+  fixture.file(0).clear();
+  fixture.world.config.is_compacted = true;
+  LogOptions options = fixture.options();
   options.had_clean_shutdown = true;
   options.seal.reset();
-  sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest").clear();
-  sealed.world.open(std::move(options));
-  sealed.log().update_high_watermark(Offset(24));
-  EXPECT_FALSE(now(clean_log(sealed.log(), {.first_dirty = Offset(0), .first_uncleanable = Offset(16)}, {})));
-  EXPECT_EQ(sealed.log().quarantined().size(), 1U);
+  fixture.world.environment.disk.bytes_of("/data/t-0/moldau.manifest").clear();
+  fixture.world.open(std::move(options));
+  fixture.log().update_high_watermark(Offset(24));
+  EXPECT_FALSE(
+      now(clean_log(fixture.log(), {.first_dirty_offset = Offset(0), .first_uncleanable_offset = Offset(16)}, {})));
+  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
 }
 
 TEST(LogSeal, compaction_does_not_mask_concurrently_detected_corruption) {
-  SealedLog sealed;
-  sealed.world.config.is_compacted = true;
-  sealed.log().update_config(sealed.world.config);
-  const auto reads_between_turns = [&sealed](uint64_t) -> runtime::task<void> {
-    if (!now(sealed.log().environment().files().status(SealedLog::path(0) + ".cleaned"))) co_return;
-    if (sealed.log().has_corruption()) co_return;
-    sealed.flip(8, 1, SealedLog::epoch_byte, 1);
-    EXPECT_TRUE(co_await sealed.log().verify_segment(sealed.log().segments_between(Offset(8), Offset(9)).front(), {}));
+  SealFixture fixture;
+  fixture.world.config.is_compacted = true;
+  fixture.log().update_config(fixture.world.config);
+  const auto corrupt_during_compaction = [&fixture](uint64_t) -> runtime::task<void> {
+    if (!now(fixture.log().environment().files().status(SealFixture::path(0) + ".cleaned"))) co_return;
+    if (fixture.log().has_corruption()) co_return;
+    fixture.flip_bits(8, 1, SealFixture::epoch_byte, 1);
+    EXPECT_TRUE(
+        co_await fixture.log().verify_segment(fixture.log().segments_between(Offset(8), Offset(9)).front(), {}));
   };
-  EXPECT_FALSE(now(clean_log(sealed.log(), {.first_dirty = Offset(0), .first_uncleanable = Offset(16)},
-                             {.throttle = reads_between_turns})));
-  EXPECT_EQ(sealed.log().quarantined().size(), 1U);
+  EXPECT_FALSE(now(clean_log(fixture.log(), {.first_dirty_offset = Offset(0), .first_uncleanable_offset = Offset(16)},
+                             {.throttle = corrupt_during_compaction})));
+  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
 }
 
 TEST(LogSeal, detects_gap_left_by_backup_copied_over_log) {
-  enum Start { sealed_cleanly, without_seal, after_power_loss };
+  enum StartupMode { sealed_cleanly, without_seal, after_power_loss };
   for (const bool is_compacted : {false, true})
-    for (const Start start : {sealed_cleanly, without_seal, after_power_loss}) {
+    for (const StartupMode start : {sealed_cleanly, without_seal, after_power_loss}) {
       SCOPED_TRACE(fmt::format("compacted: {}, startup mode: {}", is_compacted, int{start}));
-      SealedLog sealed;
+      SealFixture fixture;
       const auto backup =
-          std::pair(sealed.file(16), sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest"));
-      sealed.append_as_follower(24);
-      ASSERT_TRUE(now(sealed.log().roll()));
-      sealed.append_as_follower(26);
-      sealed.stop();
-      std::tie(sealed.file(16), sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest")) = backup;
-      sealed.world.config.is_compacted = is_compacted;
-      LogOptions options = sealed.options();
+          std::pair(fixture.file(16), fixture.world.environment.disk.bytes_of("/data/t-0/moldau.manifest"));
+      fixture.append_as_follower(24);
+      ASSERT_TRUE(now(fixture.log().roll()));
+      fixture.append_as_follower(26);
+      fixture.stop();
+      std::tie(fixture.file(16), fixture.world.environment.disk.bytes_of("/data/t-0/moldau.manifest")) = backup;
+      fixture.world.config.is_compacted = is_compacted;
+      LogOptions options = fixture.options();
       options.had_clean_shutdown = start != after_power_loss;
       if (start == after_power_loss) options.recovery_point = Offset(0);
       if (start != sealed_cleanly) options.seal.reset();
-      sealed.world.open(std::move(options));
-      EXPECT_EQ(sealed.log().corruption().from, Offset(16));
+      fixture.world.open(std::move(options));
+      EXPECT_EQ(fixture.log().corruption().truncation_offset, Offset(16));
     }
 }
 
@@ -580,69 +585,69 @@ TEST(LogSeal, exact_log_end_offset_is_known_after_crash_with_small_isr) {
   enum Action { nothing, truncated, shortened };
   for (const Action action : {nothing, truncated, shortened}) {
     SCOPED_TRACE(action);
-    SealedLog sealed;
-    sealed.log().set_persist_end_offset(true);
-    sealed.append_as_follower(24);
-    if (action == truncated) ASSERT_TRUE(now(sealed.log().truncate_to(Offset(24))));
-    sealed.kill();
-    if (action == shortened) sealed.file(16).resize(4 * sealed.batch_bytes);
-    sealed.open(false);
-    EXPECT_EQ(sealed.log().corruption().is_incomplete, action == shortened);
+    SealFixture fixture;
+    fixture.log().set_persist_end_offset(true);
+    fixture.append_as_follower(24);
+    if (action == truncated) ASSERT_TRUE(now(fixture.log().truncate_to(Offset(24))));
+    fixture.kill();
+    if (action == shortened) fixture.file(16).resize(4 * fixture.batch_bytes);
+    fixture.open(false);
+    EXPECT_EQ(fixture.log().corruption().is_incomplete, action == shortened);
   }
 }
 
 TEST(LogSeal, snapshot_from_wrong_offset_does_not_close_open_transaction) {
-  SealedLog sealed;
-  ASSERT_TRUE(append(sealed.world,
-                     batch_of(2, SealedLog::first_ms,
+  SealFixture fixture;
+  ASSERT_TRUE(append(fixture.world,
+                     batch_of(2, SealFixture::first_ms,
                               {.producer_id = ProducerId(7),
                                .producer_epoch = ProducerEpoch(0),
                                .base_sequence = 0,
                                .is_transactional = true}),
                      3));
-  ASSERT_TRUE(now(sealed.log().take_producer_snapshot()));
-  sealed.log().update_high_watermark(Offset(26));
-  sealed.stop();
-  sealed.file(26, FileKind::producer_snapshot) = Bytes(sealed.file(8, FileKind::producer_snapshot));
-  sealed.open(true);
-  EXPECT_EQ(sealed.log().last_stable_offset(), Offset(24));
+  ASSERT_TRUE(now(fixture.log().take_producer_snapshot()));
+  fixture.log().update_high_watermark(Offset(26));
+  fixture.stop();
+  fixture.file(26, FileKind::producer_snapshot) = Bytes(fixture.file(8, FileKind::producer_snapshot));
+  fixture.open(true);
+  EXPECT_EQ(fixture.log().last_stable_offset(), Offset(24));
 }
 
 TEST(LogSeal, raising_delete_retention_does_not_extend_caught_up_window) {
-  SealedLog sealed;
-  sealed.world.config.is_compacted = true;
-  sealed.world.config.delete_retention_ms = 2 * 3'600'000;
-  sealed.log().update_config(sealed.world.config);
-  sealed.log().mark_caught_up();
-  sealed.stop();
-  sealed.world.config.delete_retention_ms = 24 * 3'600'000;
-  sealed.open(true);
-  EXPECT_TRUE(sealed.log().was_recently_caught_up());
-  sealed.world.environment.clock_ms += 3 * 3'600'000;
-  EXPECT_FALSE(sealed.log().was_recently_caught_up());
+  SealFixture fixture;
+  fixture.world.config.is_compacted = true;
+  fixture.world.config.delete_retention_ms = 2 * 3'600'000;
+  fixture.log().update_config(fixture.world.config);
+  fixture.log().mark_caught_up();
+  fixture.stop();
+  fixture.world.config.delete_retention_ms = 24 * 3'600'000;
+  fixture.open(true);
+  EXPECT_TRUE(fixture.log().was_recently_caught_up());
+  fixture.world.environment.clock_ms += 3 * 3'600'000;
+  EXPECT_FALSE(fixture.log().was_recently_caught_up());
 }
 
 TEST(LogSeal, rebuilds_time_index_pointing_past_log_end_offset) {
-  SealedLog sealed;
-  sealed.stop();
-  sealed.file(16, FileKind::time_index).back() ^= std::byte{0x80};
-  sealed.open(true);
-  for (int i = 0; i < 2; ++i) ASSERT_TRUE(append(sealed.world, batch_of(2, SealedLog::first_ms + 100 + i), 3));
-  sealed.stop();
-  EXPECT_EQ(sealed.file(16, FileKind::time_index).back(), std::byte{27 - 16});
+  SealFixture fixture;
+  fixture.stop();
+  fixture.file(16, FileKind::time_index).back() ^= std::byte{0x80};
+  fixture.open(true);
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(append(fixture.world, batch_of(2, SealFixture::first_ms + 100 + i), 3));
+  fixture.stop();
+  EXPECT_EQ(fixture.file(16, FileKind::time_index).back(), std::byte{27 - 16});
 }
 
 TEST(LogSeal, batch_corrupted_between_appends_is_not_served) {
-  for (const size_t byte : {SealedLog::base_offset_byte, SealedLog::epoch_byte, size_t{70}}) {
+  for (const size_t byte : {SealFixture::base_offset_byte, SealFixture::epoch_byte, size_t{70}}) {
     SCOPED_TRACE(byte);
-    SealedLog sealed;
+    SealFixture fixture;
     for (int i = 0; i < 100; ++i) {
-      if (i == 90) sealed.flip(16, 1, byte, 2);
-      sealed.world.environment.clock_ms += 5;
-      ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
+      if (i == 90) fixture.flip_bits(16, 1, byte, 2);
+      fixture.world.environment.clock_ms += 5;
+      ASSERT_TRUE(append(fixture.world, batch_of(2), 3));
     }
-    EXPECT_EQ(sealed.error_at(18), ErrorCode::corrupt_message);
-    EXPECT_EQ(sealed.error_at(100), ErrorCode::none);
+    EXPECT_EQ(fixture.error_at(18), ErrorCode::corrupt_message);
+    EXPECT_EQ(fixture.error_at(100), ErrorCode::none);
   }
 }
 
@@ -650,7 +655,7 @@ TEST(LogSeal, reverification_is_limited_by_budget) {
   DirectoryHealth health("/data");
   const auto megabytes_at = [&health](int64_t now_ms) {
     int granted = 0;
-    while (health.try_spend_verification_budget(1'000'000, SealedLog::first_ms + now_ms)) ++granted;
+    while (health.try_spend_verification_budget(1'000'000, SealFixture::first_ms + now_ms)) ++granted;
     return granted;
   };
   EXPECT_EQ(megabytes_at(0), 17);
@@ -659,10 +664,10 @@ TEST(LogSeal, reverification_is_limited_by_budget) {
 }
 
 TEST(LogSeal, file_shortened_during_read_is_not_mistaken_for_log_end) {
-  SealedLog sealed;
+  SealFixture fixture;
   Bytes bytes;
-  sealed.file(8).resize(sealed.batch_bytes * 3 / 2);
-  const auto read = now(read_log_bytes(sealed.log(), Offset(8), 1000, bytes));
+  fixture.file(8).resize(fixture.batch_bytes * 3 / 2);
+  const auto read = now(read_log_bytes(fixture.log(), Offset(8), 1000, bytes));
   ASSERT_FALSE(read);
   EXPECT_EQ(read.error().code, ErrorCode::corrupt_message);
 }
@@ -679,7 +684,7 @@ TEST(LogSeal, seal_overrides_checkpoints_unless_broker_epoch_changed) {
     directory = now(LogDirectory::open(world.environment, "/data")).value();
     ASSERT_TRUE(now(directory->begin_run(last_epoch, 11)));
     LogOptions options = world.options();
-    directory->fill(options);
+    directory->fill_log_options(options);
     EXPECT_EQ(options.log_start_offset, Offset(last_epoch == 7 ? 10 : 90));
   }
 }
@@ -687,15 +692,16 @@ TEST(LogSeal, seal_overrides_checkpoints_unless_broker_epoch_changed) {
 TEST(LogSeal, recorded_corruption_survives_broker_epoch_change) {
   LogWorld world;
   auto directory = now(LogDirectory::open(world.environment, "/data")).value();
-  ASSERT_TRUE(now(directory->write_seal({7, false, {{.topic = "t", .log = {.corruption = {.from = Offset(5)}}}}})));
+  ASSERT_TRUE(now(
+      directory->write_seal({7, false, {{.topic = "t", .log = {.corruption = {.truncation_offset = Offset(5)}}}}})));
   directory.reset();
 
   directory = now(LogDirectory::open(world.environment, "/data")).value();
   ASSERT_TRUE(now(directory->begin_run(9, 11)));
   LogOptions options = world.options();
-  directory->fill(options);
+  directory->fill_log_options(options);
   ASSERT_TRUE(options.seal);
-  EXPECT_EQ(options.seal->corruption.from, Offset(5));
+  EXPECT_EQ(options.seal->corruption.truncation_offset, Offset(5));
 }
 
 }  // namespace

@@ -32,8 +32,8 @@ log_result<Offset> first_offset(const BatchScanner& scanner) {
 
 }  // namespace
 
-task<log_result<std::vector<LogLoader::Piece>>> LogLoader::pieces_of(SegmentPtr segment) {
-  std::vector<Piece> pieces;
+task<log_result<std::vector<LogLoader::SplitRange>>> LogLoader::find_split_ranges(SegmentPtr segment) {
+  std::vector<SplitRange> ranges;
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   BatchScanner scanner(file, 0, segment->size_bytes(), ScanDepth::whole_batches);
   while (true) {
@@ -45,31 +45,31 @@ task<log_result<std::vector<LogLoader::Piece>>> LogLoader::pieces_of(SegmentPtr 
     }
     if (step != ScanStep::batch) break;
     const Offset last = scanner.header().last_offset();
-    if (pieces.empty() && segment->can_hold(last)) {
-      pieces.push_back({segment->base_offset(), 0, 0});
-    } else if (pieces.empty() || last - pieces.back().base_offset > INT32_MAX) {
+    if (ranges.empty() && segment->can_index_offset(last)) {
+      ranges.push_back({segment->base_offset(), 0, 0});
+    } else if (ranges.empty() || last - ranges.back().base_offset > INT32_MAX) {
       MOLDAU_CO_TRY(const Offset first, first_offset(scanner));
-      pieces.push_back({first, static_cast<uint32_t>(scanner.position()), 0});
+      ranges.push_back({first, static_cast<uint32_t>(scanner.position()), 0});
     }
-    pieces.back().end = static_cast<uint32_t>(scanner.next_position());
+    ranges.back().end = static_cast<uint32_t>(scanner.next_position());
   }
   // Unreadable trailing bytes stay in the last new segment, where recovery handles them.
-  if (!pieces.empty()) pieces.back().end = segment->size_bytes();
-  co_return pieces;
+  if (!ranges.empty()) ranges.back().end = segment->size_bytes();
+  co_return ranges;
 }
 
-task<log_result<>> LogLoader::write_piece(SegmentPtr from, Piece piece) {
+task<log_result<>> LogLoader::write_split_segment(SegmentPtr from, SplitRange range) {
   MOLDAU_CO_TRY(FilePtr source, co_await from->log_file());
-  const SegmentFileName name{piece.base_offset, FileKind::log, FileStage::cleaned};
+  const SegmentFileName name{range.base_offset, FileKind::log, FileStage::cleaned};
   MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(path(name), runtime::OpenMode::truncate));
   Bytes block(copy_block_bytes);
-  for (uint64_t at = piece.begin; at < piece.end;) {
-    const MutableByteView chunk = MutableByteView(block).first(std::min<uint64_t>(block.size(), piece.end - at));
-    MOLDAU_CO_TRY(const size_t bytes_read, co_await source->read_at(at, chunk));
+  for (uint64_t position = range.begin; position < range.end;) {
+    const MutableByteView chunk = MutableByteView(block).first(std::min<uint64_t>(block.size(), range.end - position));
+    MOLDAU_CO_TRY(const size_t bytes_read, co_await source->read_at(position, chunk));
     if (bytes_read < chunk.size()) co_return fail(Error(runtime::IoError{EIO, "read", source->path()}));
     const ByteView parts[] = {chunk};
-    MOLDAU_CO_CHECK(co_await to->write_at(at - piece.begin, parts));
-    at += bytes_read;
+    MOLDAU_CO_CHECK(co_await to->write_at(position - range.begin, parts));
+    position += bytes_read;
     if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
   }
   MOLDAU_CO_CHECK(co_await to->sync());
@@ -80,35 +80,35 @@ task<log_result<>> LogLoader::write_piece(SegmentPtr from, Piece piece) {
 
 task<log_result<>> LogLoader::split(SegmentPtr segment) {
   runtime::FileSystem& files = log_.files();
-  MOLDAU_CO_TRY(std::vector<Piece> pieces, co_await pieces_of(segment));
-  MOLDAU_ASSERT_MSG(!pieces.empty(), "a segment without batches cannot overflow");
+  MOLDAU_CO_TRY(std::vector<SplitRange> ranges, co_await find_split_ranges(segment));
+  MOLDAU_ASSERT_MSG(!ranges.empty(), "a segment without batches cannot overflow");
   // The batch CRC does not cover the base offset, so the overflow may really be corruption.
   const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
-  const auto is_outside = [&](const Piece& piece) {
-    return piece.base_offset < segment->base_offset() || (next != nullptr && piece.base_offset >= next->base_offset());
+  const auto is_outside = [&](const SplitRange& range) {
+    return range.base_offset < segment->base_offset() || (next != nullptr && range.base_offset >= next->base_offset());
   };
-  if (const auto invalid = std::ranges::find_if(pieces, is_outside); invalid != pieces.end())
+  if (const auto invalid = std::ranges::find_if(ranges, is_outside); invalid != ranges.end())
     co_return fail(Error(protocol::ErrorCode::corrupt_message,
                          fmt::format("{} is corrupt: offset {} at position {} belongs to another segment. Copy the "
                                      "readable records with `moldau log salvage`",
                                      segment->path(FileKind::log), invalid->base_offset, invalid->begin)));
-  log_warning("{}: index offset overflow; splitting into {} segments", segment->path(FileKind::log), pieces.size());
+  log_warning("{}: index offset overflow; splitting into {} segments", segment->path(FileKind::log), ranges.size());
   MOLDAU_CO_TRY(const std::vector<AbortedTransaction> aborted,
-                co_await segment->transactions().read_all(segment->path(FileKind::transaction_index)));
-  const auto file = [this](const Piece& piece, FileStage stage) {
-    return path({piece.base_offset, FileKind::log, stage});
+                co_await segment->transaction_index().read_all(segment->path(FileKind::transaction_index)));
+  const auto file = [this](const SplitRange& range, FileStage stage) {
+    return path({range.base_offset, FileKind::log, stage});
   };
-  for (const Piece& piece : pieces) MOLDAU_CO_CHECK(co_await write_piece(segment, piece));
-  std::ranges::reverse(pieces);
-  for (const Piece& piece : pieces)
-    MOLDAU_CO_CHECK(co_await files.rename(file(piece, FileStage::cleaned), file(piece, FileStage::swap)));
+  for (const SplitRange& range : ranges) MOLDAU_CO_CHECK(co_await write_split_segment(segment, range));
+  std::ranges::reverse(ranges);
+  for (const SplitRange& range : ranges)
+    MOLDAU_CO_CHECK(co_await files.rename(file(range, FileStage::cleaned), file(range, FileStage::swap)));
   MOLDAU_CO_CHECK(co_await files.sync_directory(log_.directory()));
 
   MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
   const Offset old_base = segment->base_offset();
   log_.segments.erase(old_base);
-  for (const Piece& piece : pieces)
-    MOLDAU_CO_CHECK(co_await files.rename(file(piece, FileStage::swap), file(piece, FileStage::live)));
+  for (const SplitRange& range : ranges)
+    MOLDAU_CO_CHECK(co_await files.rename(file(range, FileStage::swap), file(range, FileStage::live)));
   MOLDAU_CO_CHECK(co_await files.sync_directory(log_.directory()));
   for (const FileKind kind :
        {FileKind::log, FileKind::offset_index, FileKind::time_index, FileKind::transaction_index}) {
@@ -117,15 +117,15 @@ task<log_result<>> LogLoader::split(SegmentPtr segment) {
   }
 
   Offset end(INT64_MAX);  // base offset of the following new segment
-  for (const Piece& piece : pieces) {
-    SegmentPtr new_segment = log_.make_segment(piece.base_offset);
+  for (const SplitRange& range : ranges) {
+    SegmentPtr new_segment = log_.make_segment(range.base_offset);
     MOLDAU_CO_CHECK(co_await new_segment->open_existing());
     for (const AbortedTransaction& transaction : aborted)
-      if (transaction.last_offset >= piece.base_offset && transaction.last_offset < end)
+      if (transaction.last_offset >= range.base_offset && transaction.last_offset < end)
         co_await new_segment->append_aborted(transaction);
     MOLDAU_CO_CHECK(co_await new_segment->rebuild_indexes(log_.config()));
-    log_.segments.emplace(piece.base_offset, std::move(new_segment));
-    end = piece.base_offset;
+    log_.segments.emplace(range.base_offset, std::move(new_segment));
+    end = range.base_offset;
   }
   co_return log_result<>{};
 }

@@ -18,7 +18,7 @@ class SplitLog : public testing::Test {
  protected:
   void put(std::initializer_list<Bytes> batches) {
     bytes_.clear();
-    for (const Bytes& batch : batches) add(bytes_, batch);
+    for (const Bytes& batch : batches) append_bytes(bytes_, batch);
     put_file(world_, "00000000000000000000.log", bytes_);
   }
   [[nodiscard]] std::vector<int64_t> bases() {
@@ -29,7 +29,8 @@ class SplitLog : public testing::Test {
   [[nodiscard]] Bytes all_bytes() {
     Bytes all;
     for (const SegmentInfo& segment : world_.log->segments())
-      add(all, world_.environment.disk.bytes_of(world_.path(file_name(segment.base_offset, FileKind::log).c_str())));
+      append_bytes(
+          all, world_.environment.disk.bytes_of(world_.path(file_name(segment.base_offset, FileKind::log).c_str())));
     return all;
   }
   void expect_intact(std::vector<int64_t> expected_bases, int64_t end) {
@@ -73,7 +74,7 @@ TEST_F(SplitLog, splits_after_clean_shutdown_if_index_is_missing) {
 TEST_F(SplitLog, splits_after_clean_shutdown_if_next_base_offset_overflows) {
   put({batch_at_offset(0), batch_at_offset(overflow_offset)});
   put_file(world_, "00000000000000000000.index", Bytes(8));
-  add(bytes_, batch_at_offset(6 * overflow_offset));
+  append_bytes(bytes_, batch_at_offset(6 * overflow_offset));
   put_file(world_, file_name(Offset(6 * overflow_offset), FileKind::log).c_str(), batch_at_offset(6 * overflow_offset));
   world_.config.is_compacted = true;
   world_.reopen(true, Offset(6 * overflow_offset + 1));
@@ -92,7 +93,7 @@ TEST_F(SplitLog, splits_after_clean_shutdown_if_next_base_offset_overflows) {
 TEST_F(SplitLog, does_not_split_segment_without_overflow) {
   put({batch_at_offset(0), batch_at_offset(overflow_offset - 2)});
   put_file(world_, "00000000000000000000.index", Bytes(8));
-  add(bytes_, batch_at_offset(6 * overflow_offset));
+  append_bytes(bytes_, batch_at_offset(6 * overflow_offset));
   put_file(world_, file_name(Offset(6 * overflow_offset), FileKind::log).c_str(), batch_at_offset(6 * overflow_offset));
   world_.reopen(true, Offset(6 * overflow_offset + 1));
   expect_intact({0, 6 * overflow_offset}, 6 * overflow_offset + 1);

@@ -36,33 +36,33 @@ task<log_result<>> LogLoader::recover_after_process_crash() {
 }
 
 task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover_tail(SegmentPtr last) {
-  MOLDAU_CO_TRY(const Segment::ResumePoint indexed, co_await last->resume_indexes());
+  MOLDAU_CO_TRY(const Segment::ResumePoint indexed_end, co_await last->resume_indexes());
   const Offset first = log_.segments.begin()->first;
-  const std::vector<Offset> all = log_.producers.snapshots();
-  for (const Offset snapshot : all)
-    if (snapshot < first) MOLDAU_CO_CHECK(co_await log_.producers.remove_snapshot(held_, snapshot));
-  MOLDAU_CO_CHECK(co_await log_.producers.load_snapshot(held_, first));
+  const std::vector<Offset> snapshot_offsets = log_.producers.snapshots();
+  for (const Offset snapshot : snapshot_offsets)
+    if (snapshot < first) MOLDAU_CO_CHECK(co_await log_.producers.remove_snapshot(lock_, snapshot));
+  MOLDAU_CO_CHECK(co_await log_.producers.load_snapshot(lock_, first));
   log_.producers.mark_snapshot_interim();
   const Offset producer_state_end = log_.producers.end_offset();
   MOLDAU_CO_CHECK(co_await last->truncate_transaction_index(std::max(producer_state_end, last->base_offset())));
-  for (const SegmentPtr& segment : segments_between(log_.segments, producer_state_end, indexed.base_offset)) {
+  for (const SegmentPtr& segment : segments_between(log_.segments, producer_state_end, indexed_end.base_offset)) {
     if (MOLDAU_MUTANT("killed-producers-not-replayed")) break;
     const Offset from = std::max(segment->base_offset(), log_.producers.end_offset());
-    MOLDAU_CO_CHECK(co_await log_.producers.replay(held_, segment, from, indexed.base_offset, segment == last));
+    MOLDAU_CO_CHECK(co_await log_.producers.replay(lock_, segment, from, indexed_end.base_offset, segment == last));
     const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
-    log_.producers.set_end_offset(next != nullptr ? next->base_offset() : indexed.base_offset);
+    log_.producers.set_end_offset(next != nullptr ? next->base_offset() : indexed_end.base_offset);
   }
-  log_.producers.set_end_offset(std::max(producer_state_end, indexed.base_offset));
+  log_.producers.set_end_offset(std::max(producer_state_end, indexed_end.base_offset));
   ++report_.segments_recovered;
-  MOLDAU_CO_TRY(const Segment::ResumePoint scanned, co_await scan_headers(last, indexed));
-  report_.bytes_checked = last->size_bytes() - scanned.position;
+  MOLDAU_CO_TRY(const Segment::ResumePoint scanned_end, co_await scan_headers(last, indexed_end));
+  report_.bytes_checked = last->size_bytes() - scanned_end.position;
   // Record the unverified offset range even if no producer was found, because a corrupt header may hide the log's only
   // producer.
   if (log_.options.keeps_manifest && !(log_.producers.is_empty() && MOLDAU_MUTANT("damage-hides-the-only-producer"))) {
     log_.unverified_replay_start = producer_state_end;
-    log_.unverified_replay_end = scanned.base_offset;
+    log_.unverified_replay_end = scanned_end.base_offset;
   }
-  co_return co_await recover(last, scanned);
+  co_return co_await recover(last, scanned_end);
 }
 
 // Indexes the remaining batches from their headers alone. Stops at the first batch that is invalid or may be torn, and
@@ -83,7 +83,7 @@ task<log_result<Segment::ResumePoint>> LogLoader::scan_headers(SegmentPtr last, 
     const protocol::RecordBatchHeader& batch = headers.header();
     if (step != ScanStep::batch || headers.next_position() + verified_tail_bytes > last->size_bytes() ||
         batch.base_offset < next || (last->layout().is_dense && batch.base_offset != next) ||
-        batch.last_offset_delta < 0 || !last->can_hold(batch.last_offset()))
+        batch.last_offset_delta < 0 || !last->can_index_offset(batch.last_offset()))
       co_return Segment::ResumePoint{next, position};
     if (batch.has_producer_id() && batch.base_offset >= producer_state_end) {
       control.resize(batch.is_control() ? batch.size_bytes() : 0);
@@ -94,7 +94,7 @@ task<log_result<Segment::ResumePoint>> LogLoader::scan_headers(SegmentPtr last, 
       MOLDAU_CO_CHECK(co_await replay_recovered_batch(last, batch, control));
     }
     record_epoch(batch);
-    MOLDAU_CO_CHECK(co_await last->index_recovered(batch, position, log_.config()));
+    MOLDAU_CO_CHECK(co_await last->index_recovered_batch(batch, position, log_.config()));
     log_.producers.add_replay_cost(batch);
     next = batch.next_offset();
     log_.producers.set_end_offset(std::max(next, producer_state_end));

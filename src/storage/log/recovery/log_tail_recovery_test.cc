@@ -11,8 +11,8 @@ namespace {
 
 using runtime::task;
 
-struct KillScenario : SimulatedLogWorld {
-  explicit KillScenario(uint64_t seed) : SimulatedLogWorld(seed), history(seed) {
+struct ProcessCrashScenario : SimulatedLogWorld {
+  explicit ProcessCrashScenario(uint64_t seed) : SimulatedLogWorld(seed), history(seed) {
     options = compacted_log_options();
     options.config.segment_bytes = 24'000;
     options.config.segment_index_bytes = 8192;
@@ -21,14 +21,14 @@ struct KillScenario : SimulatedLogWorld {
     max_open_files = 64;
   }
   History history;
-  Offset acknowledged{0};
+  Offset acknowledged_offset{0};
   Offset recovery_point{0};
 };
 
-task<void> write(Log& log, KillScenario& scenario) {
+task<void> write(Log& log, ProcessCrashScenario& scenario) {
   for (int i = 0; i < 400; ++i) {
     co_await scenario.history.append_random(log, log.environment().wall_clock_ms());
-    scenario.acknowledged = log.log_end_offset();
+    scenario.acknowledged_offset = log.log_end_offset();
     if (i % 60 == 59) EXPECT_TRUE(co_await log.roll());
     if (i == 130) EXPECT_TRUE(co_await scenario.history.clean_all(log));
     if (i == 150) EXPECT_TRUE(co_await log.delete_records_before(Offset(40)));
@@ -81,12 +81,12 @@ struct RecoveredState {
   Offset end{0};
 };
 
-task<void> inspect_log(Log& log, KillScenario& scenario, bool should_continue, RecoveredState& found) {
+task<void> inspect_log(Log& log, ProcessCrashScenario& scenario, bool should_continue, RecoveredState& recovered) {
   // Snapshots do not record transactions that completed above the high watermark, even after a clean shutdown.
   log.update_high_watermark(log.log_end_offset());
-  found.description = co_await describe(log) + co_await describe_timestamp_lookups(log, scenario.history);
-  found.end = log.log_end_offset();
-  found.aborted = *co_await log.aborted_between(Offset(0), found.end);
+  recovered.description = co_await describe(log) + co_await describe_timestamp_lookups(log, scenario.history);
+  recovered.end = log.log_end_offset();
+  recovered.aborted = *co_await log.aborted_transactions_between(Offset(0), recovered.end);
   if (should_continue) {
     for (int i = 0; i < 20; ++i) {
       protocol::BatchBuilder builder(protocol::BatchOptions{});
@@ -98,24 +98,25 @@ task<void> inspect_log(Log& log, KillScenario& scenario, bool should_continue, R
     EXPECT_TRUE(co_await log.flush());
     scenario.recovery_point = log.recovery_point();
     EXPECT_EQ(log.recovery_point(), log.log_end_offset());
-    found.description = co_await describe_timestamp_lookups(log, scenario.history);
+    recovered.description = co_await describe_timestamp_lookups(log, scenario.history);
   }
 }
 
-RecoveredState recover_and_crash(KillScenario& scenario, bool crashed_without_reboot, bool should_continue = false) {
+RecoveredState recover_and_crash(ProcessCrashScenario& scenario, bool crashed_without_reboot,
+                                 bool should_continue = false) {
   scenario.options.recovery_point = scenario.recovery_point;
   scenario.options.crashed_without_reboot = crashed_without_reboot;
-  RecoveredState found;
-  scenario.run_until_idle([&](Log& log) { return inspect_log(log, scenario, should_continue, found); });
+  RecoveredState recovered;
+  scenario.run_until_idle([&](Log& log) { return inspect_log(log, scenario, should_continue, recovered); });
   if (should_continue)
-    scenario.cut_power();
+    scenario.simulate_power_loss();
   else
     scenario.kill();
-  return found;
+  return recovered;
 }
 
 // Kills the process after `changes` disk changes. Returns false if the scenario finished first.
-bool write_and_kill(KillScenario& scenario, int changes) {
+bool write_and_kill(ProcessCrashScenario& scenario, int changes) {
   scenario.node.disk_faults.slow = 0;
   scenario.start([&scenario](Log& log) { return write(log, scenario); });
   if (!run_until_changed(scenario.world, scenario.node, changes, scenario.is_finished)) return false;
@@ -125,19 +126,19 @@ bool write_and_kill(KillScenario& scenario, int changes) {
 }
 
 // Returns false if the scenario finished with fewer than `changes` disk changes.
-bool compare(uint64_t seed, int changes, int& tail_recoveries) {
+bool compare_recovery_modes(uint64_t seed, int changes, int& tail_recoveries) {
   RecoveredState fully_recovered;
   for (const bool crashed_without_reboot : {false, true}) {
-    KillScenario scenario(seed);
+    ProcessCrashScenario scenario(seed);
     if (!write_and_kill(scenario, changes)) return false;
-    const RecoveredState found = recover_and_crash(scenario, crashed_without_reboot);
+    const RecoveredState recovered = recover_and_crash(scenario, crashed_without_reboot);
     EXPECT_TRUE(scenario.report.corruption.empty()) << scenario.report.corruption.front();
-    EXPECT_GE(found.end, scenario.acknowledged);
+    EXPECT_GE(recovered.end, scenario.acknowledged_offset);
     if (!crashed_without_reboot) {
-      fully_recovered = found;
+      fully_recovered = recovered;
       continue;
     }
-    EXPECT_EQ(found.description, fully_recovered.description);
+    EXPECT_EQ(recovered.description, fully_recovered.description);
     // Compaction can keep index entries for aborted transactions whose records it removed. Full recovery either omits
     // such a transaction or reports its first remaining record as its first offset.
     for (const AbortedTransaction& transaction : fully_recovered.aborted) {
@@ -145,14 +146,14 @@ bool compare(uint64_t seed, int changes, int& tail_recoveries) {
         return other.producer_id == transaction.producer_id && other.last_offset == transaction.last_offset &&
                other.first_offset <= transaction.first_offset;
       };
-      EXPECT_EQ(std::ranges::count_if(found.aborted, is_same), 1) << fmt::format(
+      EXPECT_EQ(std::ranges::count_if(recovered.aborted, is_same), 1) << fmt::format(
           "{} from {} to {}", transaction.producer_id, transaction.first_offset, transaction.last_offset);
     }
     if (scenario.report.segments_recovered == 1) ++tail_recoveries;
     // Recover again, then once more after losing the page cache.
     const RecoveredState recovered_again = recover_and_crash(scenario, true);
     EXPECT_EQ(recovered_again.description, fully_recovered.description);
-    EXPECT_EQ(recovered_again.aborted, found.aborted);
+    EXPECT_EQ(recovered_again.aborted, recovered.aborted);
     const RecoveredState before = recover_and_crash(scenario, true, true);
     const RecoveredState after = recover_and_crash(scenario, false);
     EXPECT_EQ(after.end, scenario.recovery_point);
@@ -171,7 +172,7 @@ TEST(LogTailRecovery, tail_recovery_matches_full_recovery) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     for (int changes = static_cast<int>(seed); !testing::Test::HasFailure(); changes += changes_between_kills) {
       SCOPED_TRACE(fmt::format("kill after {} changes", changes));
-      if (!compare(seed, changes, tail_recoveries)) break;
+      if (!compare_recovery_modes(seed, changes, tail_recoveries)) break;
       ++kills;
     }
   }
