@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "bad_node.h"
 #include "crash_policy.h"
+#include "faulty_node.h"
 #include "plan.h"
 #include "runtime/simulated/world.h"
 #include "server.h"

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "cli/client_keys.h"
 #include "client/make_credentials.h"
 #include "metadata/config/properties.h"

@@ -1,4 +1,4 @@
-// Parses times, durations, sizes and addresses; base/readable.h formats them.
+// Parses times, durations, sizes and addresses; base/human_readable.h formats them.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 
 namespace moldau::cli {
 

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <memory>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "cli/commands.h"
 #include "cli/context.h"
 #include "cli/session.h"

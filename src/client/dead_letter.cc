@@ -6,7 +6,7 @@
 #include <map>
 #include <optional>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 
 namespace moldau::client {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "client/record_stream.h"
 #include "protocol/legacy_batch.h"
 

@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "security/oauth/access_tokens.h"
+#include "security/oauth/access_token_retriever.h"
 #include "security/sasl/gssapi.h"
 #include "security/sasl/oauthbearer.h"
 

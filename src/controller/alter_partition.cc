@@ -4,7 +4,7 @@
 
 #include "base/mutant.h"
 #include "controller/controller.h"
-#include "controller/partition_sweep.h"
+#include "controller/partition_updater.h"
 #include "metadata/delta.h"
 
 namespace moldau::controller {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "controller/controller.h"
-#include "controller/partition_sweep.h"
+#include "controller/partition_updater.h"
 
 namespace moldau::controller {
 

@@ -6,7 +6,7 @@
 
 #include "base/mutant.h"
 #include "controller/controller.h"
-#include "controller/partition_sweep.h"
+#include "controller/partition_updater.h"
 
 namespace moldau::controller {
 

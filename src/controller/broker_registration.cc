@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "controller/controller.h"
-#include "controller/partition_sweep.h"
+#include "controller/partition_updater.h"
 #include "metadata/snapshot_records.h"
 
 namespace moldau::controller {

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include "controller/controller.h"
-#include "controller/partition_sweep.h"
+#include "controller/partition_updater.h"
 
 namespace moldau::controller {
 

@@ -9,7 +9,7 @@
 
 #include "controller/broker_lists.h"
 #include "controller/controller.h"
-#include "controller/partition_sweep.h"
+#include "controller/partition_updater.h"
 #include "metadata/config/schedule_rules.h"
 
 namespace moldau::controller {

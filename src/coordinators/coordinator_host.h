@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/log.h"
-#include "coordinators/epoch_appends.h"
+#include "coordinators/coordinator_appender.h"
 #include "coordinators/log_replay.h"
 #include "runtime/environment.h"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "groups/group_kinds.h"
 #include "groups/operations.h"
 

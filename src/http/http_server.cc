@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "base/log.h"
 #include "http/connection_limits.h"
 #include "http/http_response.h"

@@ -5,7 +5,7 @@
 
 #include <limits>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 
 namespace moldau::http {
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "metadata/config/limited_setting.h"
+#include "metadata/config/bounded_setting.h"
 #include "metadata/image.h"
 
 namespace moldau::metadata {

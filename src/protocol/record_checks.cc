@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "protocol/decompressed_bytes.h"
-#include "protocol/skimmed_record.h"
+#include "protocol/partial_record.h"
 
 namespace moldau::protocol {
 

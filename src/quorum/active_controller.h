@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "quorum/broker_watch.h"
-#include "quorum/follower_fetches.h"
+#include "quorum/broker_monitor.h"
+#include "quorum/metadata_fetch_handler.h"
 #include "quorum/metadata_state.h"
 #include "quorum/raft/quorum.h"
 #include "runtime/periodic_work.h"

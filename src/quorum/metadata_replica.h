@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "quorum/controller_connection.h"
-#include "quorum/leader_watch.h"
+#include "quorum/fetch_listener.h"
 #include "quorum/metadata_state.h"
 #include "quorum/raft/observer.h"
 

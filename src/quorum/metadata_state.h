@@ -15,7 +15,7 @@
 #include "quorum/metadata_log.h"
 #include "quorum/metadata_publisher.h"
 #include "quorum/raft/log_history.h"
-#include "quorum/sealed_progress.h"
+#include "quorum/voter_seal_file.h"
 #include "runtime/signal.h"
 
 namespace moldau::quorum {

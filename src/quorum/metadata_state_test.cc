@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "quorum/follower_fetches.h"
+#include "quorum/metadata_fetch_handler.h"
 #include "quorum/raft/metadata_batch.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "runtime/simulated/world.h"

@@ -19,10 +19,10 @@
 #include "protocol/messages/vote_request.h"
 #include "protocol/messages/vote_response.h"
 #include "quorum/active_controller.h"
-#include "quorum/leader_watch.h"
+#include "quorum/fetch_listener.h"
 #include "quorum/membership.h"
 #include "quorum/raft/observer.h"
-#include "quorum/voter_changes.h"
+#include "quorum/voter_change_handler.h"
 #include "quorum/voter_peers.h"
 
 namespace moldau::quorum {

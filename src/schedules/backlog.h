@@ -9,7 +9,7 @@
 #include <map>
 
 #include "schedules/journal.h"
-#include "schedules/source.h"
+#include "schedules/source_partition.h"
 
 namespace moldau::schedules {
 

@@ -9,7 +9,7 @@
 
 #include "schedules/delivery/journal_entry.h"
 #include "schedules/partition_client.h"
-#include "schedules/source.h"
+#include "schedules/source_partition.h"
 
 namespace moldau::schedules {
 

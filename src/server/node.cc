@@ -6,7 +6,7 @@
 #include "broker/write_markers.h"
 #include "coordinators/coordinator_lookup.h"
 #include "metadata/config/retired_settings.h"
-#include "replicas/closing.h"
+#include "replicas/close_logs.h"
 #include "replicas/directories/directory_set.h"
 #include "server/startup/formatting.h"
 #include "server/startup/lockout.h"

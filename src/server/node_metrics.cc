@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "broker/metrics/broker_metrics.h"
-#include "http/shard_watch.h"
+#include "http/shard_watchdog.h"
 #include "http/sum_partitions.h"
 
 namespace moldau::server {

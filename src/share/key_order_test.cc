@@ -6,8 +6,8 @@
 #include <set>
 
 #include "base/rounds_for_test.h"
-#include "share/group_state.h"
 #include "share/share_partition.h"
+#include "share/share_partition_state.h"
 
 namespace moldau::share {
 namespace {

@@ -34,8 +34,8 @@
 #include "base/result.h"
 #include "protocol/error_code.h"
 #include "share/acquired_range.h"
-#include "share/holder.h"
 #include "share/key_order.h"
+#include "share/lock_holder.h"
 #include "share/record_state.h"
 
 namespace moldau::share {

@@ -4,7 +4,7 @@
 
 #include <random>
 
-#include "share/group_state.h"
+#include "share/share_partition_state.h"
 
 namespace moldau::share {
 namespace {

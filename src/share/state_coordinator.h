@@ -17,7 +17,7 @@
 #include "base/alarm_level.h"
 #include "base/persistent_map.h"
 #include "protocol/error_code.h"
-#include "share/group_state.h"
+#include "share/share_partition_state.h"
 
 namespace moldau::share {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "client/admin/configs.h"
 #include "client/groups/groups.h"
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "doctor/detectors/formatting.h"
 
 namespace moldau::tooling {

@@ -7,7 +7,7 @@
 #include <boost/json/array.hpp>
 #include <ranges>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "tooling/settings.h"
 #include "tooling/table.h"
 

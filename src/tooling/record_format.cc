@@ -6,7 +6,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/base64.h"
-#include "base/readable.h"
+#include "base/human_readable.h"
 
 namespace moldau::tooling {
 

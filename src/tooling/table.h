@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 
 namespace moldau::tooling {
 

@@ -3,7 +3,7 @@
 // the advertised APIs.
 #include <fmt/format.h>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/handlers/set_error.h"

@@ -1,6 +1,6 @@
 #include "broker/metrics/broker_metrics.h"
 
-#include "broker/metrics/log_families.h"
+#include "broker/metrics/log_metrics_builder.h"
 
 namespace moldau::broker {
 

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "cli/acl/options.h"
 #include "cli/acl/output.h"
 #include "cli/commands.h"

@@ -8,7 +8,7 @@
 #include "cli/doctor/metrics.h"
 #include "cli/session.h"
 #include "cli/units.h"
-#include "doctor/examination.h"
+#include "doctor/collect_snapshot.h"
 #include "tooling/doctor_report.h"
 
 namespace moldau::cli {

@@ -2,7 +2,7 @@
 #include <ranges>
 #include <utility>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "tooling/group_output.h"

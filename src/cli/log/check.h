@@ -12,7 +12,7 @@
 
 #include "base/bytes.h"
 #include "protocol/batch_error.h"
-#include "storage/segment/index_check.h"
+#include "storage/segment/index_verifier.h"
 
 namespace moldau::cli {
 

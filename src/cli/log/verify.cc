@@ -14,7 +14,7 @@
 #include "cli/units.h"
 #include "storage/checkpoints.h"
 #include "storage/producers/producer_snapshot.h"
-#include "storage/segment/index_check.h"
+#include "storage/segment/index_verifier.h"
 #include "storage/segment/offset_index.h"
 #include "storage/segment/time_index.h"
 

@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "base/log.h"
 #include "base/version.h"
 #include "console/api/console.h"

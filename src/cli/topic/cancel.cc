@@ -4,7 +4,7 @@
 #include <boost/json/object.hpp>
 #include <memory>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "client/admin/schedules.h"

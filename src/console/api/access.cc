@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "security/login/make_sasl_listener.h"
 #include "security/tls/settings.h"
 

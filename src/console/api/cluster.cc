@@ -5,7 +5,7 @@
 #include "client/admin/log_directories.h"
 #include "client/admin/nodes.h"
 #include "console/api/handlers.h"
-#include "doctor/examination.h"
+#include "doctor/collect_snapshot.h"
 #include "doctor/rebalances.h"
 #include "tooling/doctor_report.h"
 #include "tooling/settings.h"

@@ -7,7 +7,7 @@
 #include <set>
 #include <thread>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "base/version.h"
 #include "console/api/access.h"
 #include "console/api/handlers.h"

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "base/base64.h"
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "client/fetcher.h"
 #include "client/offsets.h"
 #include "client/producer.h"

@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "doctor/collectors/collectors.h"
 
 namespace moldau::doctor {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/fetcher.h"
-#include "doctor/examination.h"
+#include "doctor/collect_snapshot.h"
 
 namespace moldau::doctor {
 

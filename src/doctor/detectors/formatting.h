@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/readable.h"
+#include "base/human_readable.h"
 #include "client/offsets.h"
 
 namespace moldau::doctor {

@@ -9,8 +9,8 @@
 #include <cstdlib>
 #include <unordered_set>
 
+#include "base/ascii_case.h"
 #include "base/assert.h"
-#include "base/letter_case.h"
 #include "metadata/config/host_port.h"
 #include "metadata/config/iso_duration.h"
 

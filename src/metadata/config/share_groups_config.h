@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "metadata/config/limited_setting.h"
+#include "metadata/config/bounded_setting.h"
 
 namespace moldau::metadata {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "metadata/config/limited_setting.h"
+#include "metadata/config/bounded_setting.h"
 
 namespace moldau::metadata {
 

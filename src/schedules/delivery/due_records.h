@@ -8,7 +8,7 @@
 
 #include "protocol/batch_validation.h"
 #include "protocol/record_batch.h"
-#include "schedules/delivery/waiting_records.h"
+#include "schedules/delivery/pending_records.h"
 
 namespace moldau::delivery {
 

@@ -1,7 +1,7 @@
 #include "security/acl/denial_log.h"
 
+#include "base/human_readable.h"
 #include "base/log.h"
-#include "base/readable.h"
 #include "metadata/acl_codes.h"
 #include "protocol/api_table.h"
 

@@ -5,7 +5,7 @@
 
 #include <span>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 
 namespace moldau::security {
 namespace {

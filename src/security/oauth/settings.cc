@@ -4,7 +4,7 @@
 
 #include <charconv>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 
 namespace moldau::oauth {
 namespace {

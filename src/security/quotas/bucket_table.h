@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
-#include "security/quotas/bucket.h"
 #include "security/quotas/limits.h"
+#include "security/quotas/token_bucket.h"
 
 namespace moldau::quotas {
 

@@ -5,7 +5,7 @@
 
 #include "security/sasl/gssapi_library.h"
 #include "security/sasl/jaas.h"
-#include "security/sasl/kerberos_names.h"
+#include "security/sasl/kerberos_short_namer.h"
 
 namespace moldau::sasl {
 namespace {

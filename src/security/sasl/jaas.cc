@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 
 namespace moldau::sasl {
 namespace {

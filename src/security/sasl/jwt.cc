@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/base64.h"
-#include "base/readable.h"
+#include "base/human_readable.h"
 
 namespace moldau::sasl {
 namespace {

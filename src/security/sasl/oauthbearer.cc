@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 
 namespace moldau::sasl {
 namespace {

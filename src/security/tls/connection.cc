@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "security/tls/explain.h"
+#include "security/tls/error_messages.h"
 
 namespace moldau::tls {
 

@@ -19,22 +19,22 @@ using Configs = Settings::Map;
 constexpr int64_t second_us = 1'000'000;
 const runtime::Address server_address{"server", 9092};
 
-const TestCertificate root_ca = make_certificate({.name = {{"CN", "root"}}, .is_ca = true});
+const TestCertificate trusted_root = make_certificate({.name = {{"CN", "root"}}, .is_ca = true});
 const TestCertificate server_certificate =
-    make_certificate({.name = {{"CN", "node 1"}}, .alternative_names = "DNS:server"}, &root_ca);
-const TestCertificate client_certificate = make_certificate({.name = {{"CN", "alice"}}}, &root_ca);
+    make_certificate({.name = {{"CN", "node 1"}}, .alternative_names = "DNS:server"}, &trusted_root);
+const TestCertificate client_certificate = make_certificate({.name = {{"CN", "alice"}}}, &trusted_root);
 const TestCertificate untrusted = make_certificate({.name = {{"CN", "mallory"}}, .alternative_names = "DNS:server"});
 
 Configs settings_of(const TestCertificate& own_certificate) {
   return {{"ssl.keystore.key", own_certificate.key_pem()},
           {"ssl.keystore.certificate.chain", own_certificate.certificate_pem()},
-          {"ssl.truststore.certificates", root_ca.certificate_pem()}};
+          {"ssl.truststore.certificates", trusted_root.certificate_pem()}};
 }
 Configs with(Configs configs, std::string key, std::string value) {
   configs.insert_or_assign(std::move(key), std::move(value));
   return configs;
 }
-const Configs truststore_only{{"ssl.truststore.certificates", root_ca.certificate_pem()}};
+const Configs truststore_only{{"ssl.truststore.certificates", trusted_root.certificate_pem()}};
 
 struct Outcome {
   std::string echoed;        // the data echoed back to the client
@@ -254,7 +254,8 @@ TEST(TlsChain, two_trusted_cas_may_have_the_same_subject) {
 }
 
 TEST(TlsChain, an_intermediate_ca_may_come_from_the_truststore) {
-  const Chain intermediates{make_certificate(same_subject_ca, &root_ca), make_certificate(same_subject_ca, &root_ca)};
+  const Chain intermediates{make_certificate(same_subject_ca, &trusted_root),
+                            make_certificate(same_subject_ca, &trusted_root)};
   for (const TestCertificate& issuer : intermediates) {
     const Configs server = with(settings_of(make_certificate(same_subject_leaf, &issuer)),
                                 "ssl.truststore.certificates", pem_of(intermediates));
@@ -330,7 +331,8 @@ int count_advertised_cas(const Chain& trusted) {
 }
 
 TEST(TlsContext, certificate_request_lists_all_trusted_cas_or_none) {
-  EXPECT_EQ(count_advertised_cas({root_ca, make_certificate(same_subject_ca), make_certificate(same_subject_ca)}), 2);
+  EXPECT_EQ(count_advertised_cas({trusted_root, make_certificate(same_subject_ca), make_certificate(same_subject_ca)}),
+            2);
   // Each subject takes 516 bytes in the CertificateRequest, so 61 subjects just fit.
   Chain certificates;
   for (int i = 0; i < 61; ++i) {

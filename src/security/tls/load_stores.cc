@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "security/tls/store.h"
 
 namespace moldau::tls {

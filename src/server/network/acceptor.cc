@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "base/log.h"
 #include "metadata/config/config_map.h"
 #include "metadata/config/config_value.h"

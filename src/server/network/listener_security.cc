@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/java_classes.h"
 #include "security/login/make_sasl_listener.h"
@@ -41,8 +41,9 @@ metadata::ConfigMap authentication_settings(const metadata::ConfigMap& config, s
 }
 
 // Null if the listener does not offer OAUTHBEARER.
-static result<std::shared_ptr<oauth::JwksCache>, std::string> make_provider_keys(
-    runtime::Environment& environment, const metadata::EffectiveConfig& config, const std::string& listener_name) {
+static result<std::shared_ptr<oauth::JwksCache>, std::string> make_jwks_cache(runtime::Environment& environment,
+                                                                              const metadata::EffectiveConfig& config,
+                                                                              const std::string& listener_name) {
   const metadata::ConfigMap settings = security::sasl_settings(config, listener_name, sasl::oauthbearer_mechanism);
   const auto mechanisms = metadata::node_list(settings, "sasl.enabled.mechanisms");
   if (std::ranges::find(mechanisms, sasl::oauthbearer_mechanism) == mechanisms.end()) return nullptr;
@@ -74,11 +75,11 @@ result<ListenerSecurity, std::string> make_authentication(runtime::Environment& 
     built.principal_mapping = *std::move(mapping);
   }
   if (!uses_sasl(listener.protocol)) return built;
-  MOLDAU_TRY(built.provider_keys, make_provider_keys(environment, config, listener.name));
+  MOLDAU_TRY(built.jwks_cache, make_jwks_cache(environment, config, listener.name));
   security::SaslEnvironment node{.wall_clock_ms = [&environment] { return environment.wall_clock_ms(); },
                                  .begin_oauthbearer = {}};
-  if (built.provider_keys != nullptr)
-    node.begin_oauthbearer = [keys = built.provider_keys] {
+  if (built.jwks_cache != nullptr)
+    node.begin_oauthbearer = [keys = built.jwks_cache] {
       return sasl::make_oauthbearer_server(keys->validation_context());
     };
   MOLDAU_TRY(built.sasl, security::make_sasl_listener(config, listener.name, std::move(cluster_id), node));

@@ -12,7 +12,7 @@
 #include "metadata/config/node_config.h"
 #include "security/login/principal_mapping.h"
 #include "security/login/sasl_listener.h"
-#include "security/oauth/provider_keys.h"
+#include "security/oauth/jwks_cache.h"
 #include "security/tls/context.h"
 
 namespace moldau::server {
@@ -21,9 +21,9 @@ struct ListenerSecurity {
   metadata::SecurityProtocol protocol = metadata::SecurityProtocol::plaintext;
   std::shared_ptr<tls::Context> tls;  // null for plaintext
   security::PrincipalMapping principal_mapping;
-  security::SaslListenerPtr sasl;                   // null: no SASL
-  std::shared_ptr<oauth::JwksCache> provider_keys;  // null: no OAUTHBEARER
-  metadata::ConfigMap authentication;               // the authentication_settings() used to build this
+  security::SaslListenerPtr sasl;                // null: no SASL
+  std::shared_ptr<oauth::JwksCache> jwks_cache;  // null: no OAUTHBEARER
+  metadata::ConfigMap authentication;            // the authentication_settings() used to build this
 };
 using ListenerSecurityPtr = std::shared_ptr<const ListenerSecurity>;
 
@@ -36,7 +36,7 @@ using ListenerSecurityPtr = std::shared_ptr<const ListenerSecurity>;
                                                           std::string_view listener_name,
                                                           metadata::SecurityProtocol protocol);
 
-// Builds everything except `tls`; the caller must start `provider_keys`. `cluster_id` is called during client
+// Builds everything except `tls`; the caller must start `jwks_cache`. `cluster_id` is called during client
 // authentication. The error names the config key and includes advice for the operator.
 [[nodiscard]] result<ListenerSecurity, std::string> make_authentication(runtime::Environment& environment,
                                                                         const metadata::EffectiveConfig& config,

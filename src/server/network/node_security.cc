@@ -96,7 +96,7 @@ task<Status> NodeSecurity::set_listener(ListenerEndpoint listener, const metadat
     built.tls = std::make_shared<tls::Context>(tls::Side::server);
     MOLDAU_CO_CHECK(co_await built.tls->load(environment_, tls_settings(config, listener.name, listener.protocol)));
   }
-  if (built.provider_keys != nullptr) MOLDAU_CO_CHECK(co_await built.provider_keys->start());
+  if (built.jwks_cache != nullptr) MOLDAU_CO_CHECK(co_await built.jwks_cache->start());
   co_await replace(listener.name, std::make_shared<const ListenerSecurity>(std::move(built)));
   co_return Status{};
 }
@@ -109,7 +109,7 @@ task<void> NodeSecurity::replace(std::string listener_name, ListenerSecurityPtr 
   else
     next.insert_or_assign(listener_name, std::move(security));
   listeners_.store(std::make_shared<const ByName>(std::move(next)));
-  if (previous != nullptr && previous->provider_keys != nullptr) co_await previous->provider_keys->stop();
+  if (previous != nullptr && previous->jwks_cache != nullptr) co_await previous->jwks_cache->stop();
 }
 
 task<void> NodeSecurity::remove(std::string listener_name) { return replace(std::move(listener_name), nullptr); }
@@ -217,7 +217,7 @@ task<std::vector<std::string>> NodeSecurity::update(std::vector<ListenerEndpoint
 task<void> NodeSecurity::stop() {
   const auto listeners = listeners_.load();
   for (const auto& [name, listener] : *listeners)
-    if (listener->provider_keys != nullptr) co_await listener->provider_keys->stop();
+    if (listener->jwks_cache != nullptr) co_await listener->jwks_cache->stop();
 }
 
 // --- expiry ---

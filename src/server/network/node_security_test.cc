@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/letter_case.h"
+#include "base/ascii_case.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "runtime/simulated/world.h"
 #include "security/tls/certificates_for_test.h"

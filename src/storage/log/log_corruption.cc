@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
-#include "storage/batch_check.h"
+#include "storage/batch_verifier.h"
 #include "storage/log/log.h"
 #include "storage/segment/segment_verification.h"
 

@@ -13,7 +13,7 @@
 #include "runtime/signal.h"
 #include "storage/durability.h"
 #include "storage/log/log_types.h"
-#include "storage/log/producer_history.h"
+#include "storage/log/producer_state_manager.h"
 #include "storage/open_files.h"
 #include "storage/segment/segment_map.h"
 

@@ -17,7 +17,7 @@
 #include <string>
 
 #include "runtime/simulated/world.h"
-#include "storage/model/naive_log_for_test.h"
+#include "storage/model/model_log_for_test.h"
 #include "storage/open_files.h"
 
 namespace moldau::storage {

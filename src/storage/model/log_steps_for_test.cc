@@ -11,7 +11,7 @@
 
 namespace moldau::storage::test {
 
-static constexpr int64_t key_count = 12;
+static constexpr int64_t model_key_count = 12;
 static constexpr int64_t first_idempotent_id = 100;
 static constexpr int64_t first_transactional_id = 200;
 
@@ -100,7 +100,7 @@ task<void> LogScenario::append() {
   }
   protocol::BatchBuilder builder(options);
   for (int64_t count = 1 + pick(4); count > 0; --count) {
-    const std::string key = fmt::format("key-{}", pick(key_count));
+    const std::string key = fmt::format("key-{}", pick(model_key_count));
     const std::string value = fmt::format("{}-{}", ++value_counter_, std::string(static_cast<size_t>(pick(30)), 'x'));
     const bool has_key = config_.is_compacted || kind == 0 || pick(3) == 0;
     builder.append(now_ms() - pick(1'000), has_key ? std::optional(as_bytes(key)) : std::nullopt,

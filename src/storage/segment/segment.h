@@ -16,7 +16,7 @@
 #include "storage/log_config.h"
 #include "storage/seal.h"
 #include "storage/segment/offset_index.h"
-#include "storage/segment/segment_trust.h"
+#include "storage/segment/segment_integrity.h"
 #include "storage/segment/time_index.h"
 #include "storage/segment/transaction_index.h"
 

@@ -5,8 +5,8 @@
 
 #include "base/mutant.h"
 #include "protocol/legacy_batch.h"
-#include "storage/batch_check.h"
-#include "storage/segment/index_check.h"
+#include "storage/batch_verifier.h"
+#include "storage/segment/index_verifier.h"
 
 namespace moldau::storage {
 
