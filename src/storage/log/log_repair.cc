@@ -133,11 +133,14 @@ class SegmentRewriter {
       for (const AbortedRange& range : aborted)
         if (range.producer_id == header.producer_id && range.first_offset < header.base_offset)
           transaction_start = std::max(transaction_start.value_or(range.first_offset), range.first_offset);
-      // The true last stable offset is unknown, so use the transaction's first offset. The field only lets a
-      // transaction index scan stop early, so a value that is too low is slower but still correct.
-      if (transaction_start)
+      // The last stable offset at this marker is unknown, because an older transaction may have been open. An index
+      // scan stops early based on it: too high a value hides that transaction's abort, while 0 only lengthens the scan.
+      if (transaction_start) {
+        Offset last_stable(0);
+        if (MOLDAU_MUTANT("repaired-abort-ends-index-scan")) last_stable = *transaction_start;
         fetched_aborted_transactions_.push_back(
-            {header.producer_id, *transaction_start, header.base_offset, *transaction_start});
+            {header.producer_id, *transaction_start, header.base_offset, last_stable});
+      }
     }
     MOLDAU_CHECK(add_batch(batch, header));
     bytes_copied_ += batch.size();

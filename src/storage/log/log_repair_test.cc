@@ -278,5 +278,47 @@ TEST(LogRepair, restores_abort_marker_and_transaction_index_entry) {
   EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(9), Offset(0)}}));
 }
 
+// If the restored index entry of the inner transaction ended the scan, the outer one would be read as committed.
+TEST(LogRepair, restored_abort_marker_does_not_hide_an_enclosing_aborted_transaction) {
+  RepairWorld fixture;
+  LogWorld& world = fixture.world;
+  const auto begin_transaction = [&](ProducerId id) {
+    const AbortedRange range{id, world.log->log_end_offset()};
+    EXPECT_TRUE(append(
+        world,
+        batch_of(2, 1'750'000'000'000,
+                 {.producer_id = id, .producer_epoch = ProducerEpoch(0), .base_sequence = 0, .is_transactional = true}),
+        2));
+    return range;
+  };
+  const auto abort_and_roll = [&](ProducerId id) {
+    protocol::BatchBuilder marker(
+        {.producer_id = id, .producer_epoch = ProducerEpoch(0), .is_transactional = true, .is_control = true});
+    marker.append(1'750'000'000'000, from_hex("00000000"), from_hex("000000000001"));
+    Bytes bytes = marker.finish();
+    LeaderAppend marker_append{.records = bytes, .leader_epoch = LeaderEpoch(2), .origin = AppendOrigin::coordinator};
+    EXPECT_TRUE(now(world.log->append_as_leader(marker_append)));
+    EXPECT_TRUE(now(world.log->roll()));
+  };
+  const AbortedRange outer = begin_transaction(ProducerId(8));
+  const AbortedRange inner = begin_transaction(ProducerId(9));
+  abort_and_roll(inner.producer_id);
+  abort_and_roll(outer.producer_id);
+  world.log->update_high_watermark(world.log->log_end_offset());
+  fixture.source = {.batches = batches_of(*world.log), .aborted = {inner, outer}, .end = world.log->log_end_offset()};
+  fixture.corrupt([&] {
+    fixture.file(fixture.base_offsets.back()).back() ^= std::byte{1};  // in the inner transaction's marker
+    world.environment.disk.files.erase(
+        file_path("/data/t-0", fixture.base_offsets.back(), FileKind::transaction_index));
+  });
+  ASSERT_EQ(world.log->quarantined_ranges().size(), 1U);
+  ASSERT_TRUE(fixture.repair());
+
+  const auto aborted = now(world.log->aborted_transactions_between(outer.first_offset, inner.first_offset));
+  ASSERT_TRUE(aborted);
+  ASSERT_EQ(aborted->size(), 1U);
+  EXPECT_EQ(aborted->front().producer_id, outer.producer_id);
+}
+
 }  // namespace
 }  // namespace moldau::storage::test
