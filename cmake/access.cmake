@@ -1,4 +1,4 @@
-# The table of access: schema/access.table -> generated/security/access_table.h, for the security module.
+# The authorization table: schema/access.table -> generated/security/access_table.h, for the security module.
 set(access_generated ${CMAKE_BINARY_DIR}/generated/security/access_table.h)
 file(GLOB access_requests CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/schema/*/*_request.message)
 add_custom_command(

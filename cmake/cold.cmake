@@ -1,5 +1,5 @@
-# Cold sources: those that neither records nor offset commits pass through. The release build compiles them
-# without optimization, which takes less than half the time. Packages optimize everything.
+# Cold sources are outside the data path: they handle neither records nor offset commits. The release build compiles
+# them without optimization, which takes less than half the time. Packages optimize everything.
 option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 
 # Regular expressions for paths below src/ or generated/, without `.cc`. A source is cold if it matches the first list and not the second.
@@ -36,8 +36,9 @@ function(moldau_split_cold sources_name cold_name)
   set(${cold_name} ${cold} PARENT_SCOPE)
 endfunction()
 
-# moldau_link_hot_first(PROGRAM MODULES...): links the objects of a node's folders, and of MODULES, before all others. The linker takes
-# each inline function and template from the first object that has it, and hot code must not call the copy of a cold source.
+# moldau_link_hot_first(PROGRAM MODULES...): links the hot objects of the node's modules and of MODULES first. The
+# linker keeps the first definition of each inline function and template, so hot code could otherwise call an
+# unoptimized copy from a cold source.
 function(moldau_link_hot_first program)
   if(NOT CMAKE_BUILD_TYPE MATCHES "Rel" OR NOT TARGET ${program})
     return()

@@ -1,4 +1,4 @@
-# The tables of configuration keys: schema/configs -> generated/metadata/config/generated_tables.h, for the metadata module.
+# The config key tables: schema/configs -> generated/metadata/config/generated_tables.h, for the metadata module.
 set(configs_generated ${CMAKE_BINARY_DIR}/generated/metadata/config/generated_tables.h)
 file(GLOB configs_schema CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/schema/configs/*)
 add_custom_command(

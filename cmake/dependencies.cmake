@@ -27,7 +27,7 @@ if(NOT SPDLOG_FMT_EXTERNAL AND NOT SPDLOG_FMT_EXTERNAL_HO)
                       "Install one built with SPDLOG_FMT_EXTERNAL, such as Debian's, or conda-forge's 'spdlog>=1.15'.")
 endif()
 
-# Debian's packages of these have no CMake configuration.
+# The Debian packages of these libraries have no CMake configuration.
 function(moldau_system_library name header library)
   find_path(${name}_include ${header} REQUIRED)
   find_library(${name}_path ${library} REQUIRED)
@@ -49,8 +49,8 @@ else()
   moldau_system_library(moldau_re2 re2/re2.h re2)
 endif()
 
-# Only the headers of these are needed: protozero is header-only, and the others are loaded at run time. The links let a
-# toolchain with its own C library use the system's copy without seeing the rest of /usr/include.
+# Only the headers of these libraries are needed: protozero is header-only, and the others are loaded at run time. The
+# symlinks let a toolchain with its own C library use these headers without seeing the rest of /usr/include.
 file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/include)
 foreach(header protozero/pbf_reader.hpp curl/curl.h gssapi/gssapi_ext.h)
   get_filename_component(library ${header} DIRECTORY)

@@ -1,23 +1,24 @@
-# The targets of the folders of src/, and their tests. `unit_tests` and `fuzzers` build all of each.
+# Library and test targets for the directories of src/. `unit_tests` builds all unit tests, and `fuzzers` all fuzzers.
 include(GoogleTest)
 add_custom_target(unit_tests)
 add_custom_target(fuzzers)
 
-# moldau_compile(TARGET KIND SOURCES...): how TARGET compiles its sources. KIND is one of those in precompiled.cmake.
+# moldau_compile(TARGET KIND SOURCES...): sets up the unity build, precompiled header and optimization level of TARGET.
+# precompiled.cmake lists the values of KIND.
 function(moldau_compile target kind)
   moldau_join(${target} ${ARGN})
   moldau_precompile(${target} ${kind})
   target_compile_options(${target} PRIVATE ${moldau_options_of_${kind}})
 endfunction()
 
-# moldau_test_program(TARGET KIND SOURCES...): a program for tests. Only these can switch a mutant on (base/mutant.h).
+# moldau_test_program(TARGET KIND SOURCES...): adds a test program. Only test programs can enable a mutant (base/mutant.h).
 function(moldau_test_program target kind)
   add_executable(${target} ${ARGN})
   moldau_compile(${target} ${kind} ${ARGN})
   target_link_libraries(${target} PRIVATE moldau_select_mutant moldau_simulated)
 endfunction()
 
-# moldau_unit_tests(NAME): makes each test of the program NAME_test a test of CTest, named NAME.SUITE.TEST.
+# moldau_unit_tests(NAME): registers each test in the program NAME_test with CTest as NAME.SUITE.TEST.
 function(moldau_unit_tests name)
   target_link_libraries(${name}_test PRIVATE GTest::gmock GTest::gtest_main)
   add_dependencies(unit_tests ${name}_test)
@@ -25,7 +26,8 @@ function(moldau_unit_tests name)
                        DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120 PROPERTIES LABELS unit)
 endfunction()
 
-# moldau_library(NAME LIBRARIES SOURCES): the static library moldau_NAME, of moldau_NAME_hot and moldau_NAME_cold (cold.cmake).
+# moldau_library(NAME LIBRARIES SOURCES): adds the static library moldau_NAME, which combines the object libraries
+# moldau_NAME_hot and moldau_NAME_cold (cold.cmake).
 function(moldau_library name libraries hot)
   set(generated_headers ${hot})
   list(FILTER generated_headers INCLUDE REGEX "\\.h$")
@@ -77,7 +79,8 @@ function(moldau_module directory)
     endif()
     target_link_libraries(${name}_test PRIVATE moldau_${name} ${arg_TEST_LIBRARIES})
     moldau_unit_tests(${name})
-    # Only where it is used, so that the compiler cache serves every other test to a clone in another folder.
+    # Define MOLDAU_SOURCE_DIR only for tests that use it: the absolute path prevents clones from sharing cached
+    # objects.
     foreach(test ${test_sources})
       file(STRINGS ${test} uses REGEX MOLDAU_SOURCE_DIR LIMIT_COUNT 1)
       if(uses)

@@ -6,7 +6,7 @@ include(CheckLinkerFlag)
 option(BUILD_TESTING "Build the unit tests, the simulator and the fuzzers" OFF)
 option(CMAKE_UNITY_BUILD "Compile several sources as one translation unit (cmake/unity.cmake)" ON)
 option(MOLDAU_WERROR "Treat compiler warnings as errors" OFF)
-option(MOLDAU_LINE_TABLES "Emit line tables for debuggers and profilers; adds a tenth to the build time" OFF)
+option(MOLDAU_LINE_TABLES "Emit line tables for debuggers and profilers; adds 10% to the build time" OFF)
 option(MOLDAU_MUTANTS "Compile the injected bugs of base/mutant.h, which only test programs can enable" ${BUILD_TESTING})
 set(MOLDAU_SANITIZE "" CACHE STRING "Sanitizers: empty, 'address,undefined' or 'thread'")
 

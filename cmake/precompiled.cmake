@@ -1,26 +1,27 @@
-# The headers of other people that nearly every source includes, parsed once a build instead of once a source: a sixth of a
-# release build's time and half of a sanitizer build's. The debug build has none, and sees that every source includes what it uses.
+# Precompiles the third-party headers that nearly every source includes. Parsing them for each source takes a sixth of
+# the release build time and half of the sanitizer build time. The debug build does not precompile, so it catches
+# missing includes.
 option(MOLDAU_PRECOMPILED "Precompile the standard library's, fmt's and GoogleTest's headers (Clang only)" OFF)
 
 set(moldau_precompiled_headers
   <algorithm> <array> <atomic> <bit> <chrono> <coroutine> <deque> <expected> <functional> <map> <memory> <mutex>
   <optional> <set> <span> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector> <fmt/format.h>)
 
-# Without the header itself behind it, as CMake would have it: the compiler cache takes that path as it is, the clone's folder and all.
+# Omit the -include flag that CMake adds by default: ccache hashes its absolute path, which differs between clones.
 set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 
-# Packages that are installed again give the system's headers other dates, which clang would take for a change.
+# Reinstalling a package changes the timestamps of its headers, which Clang would treat as a modification.
 list(APPEND CMAKE_CXX_COMPILE_OPTIONS_CREATE_PCH -Xclang -fno-pch-timestamp)
 
-# Each kind of target needs headers of its own: libraries and test programs differ in -fPIC and -fPIE, and hot and cold ones
-# in their optimization.
+# Each kind of target needs its own precompiled header: libraries use -fPIC and test programs -fPIE, and hot and cold
+# targets have different optimization levels.
 set(moldau_test_headers <gmock/gmock.h> <gtest/gtest.h>)
 if(CMAKE_BUILD_TYPE MATCHES "Rel")
   set(moldau_options_of_cold -O0)
   set(moldau_options_of_cold_test -O0)
 endif()
 
-# moldau_precompile(TARGET KIND): TARGET uses the headers of its kind: hot, cold, hot_test or cold_test.
+# moldau_precompile(TARGET KIND): makes TARGET use the precompiled header for KIND: hot, cold, hot_test or cold_test.
 function(moldau_precompile target kind)
   if(NOT MOLDAU_PRECOMPILED OR NOT moldau_is_clang)
     return()
@@ -46,8 +47,8 @@ function(moldau_precompile target kind)
   target_precompile_headers(${target} REUSE_FROM ${owner})
 endfunction()
 
-# A precompiled header holds its folder's name, so that no two clones have the same one. What the compiler cache goes by instead
-# (CCACHE_PCH_EXTSUM) is the hash of the text it was made from, taken anew when the system gets other headers.
+# A precompiled header embeds its absolute path, so it differs between clones. ccache identifies it by a hash of the
+# preprocessed source instead (CCACHE_PCH_EXTSUM). CMake recomputes the hash when a system header changes.
 function(moldau_name_precompiled target)
   list(TRANSFORM ARGN PREPEND "#include " OUTPUT_VARIABLE includes)
   list(JOIN includes "\n" text)
@@ -55,7 +56,7 @@ function(moldau_name_precompiled target)
   file(WRITE ${source} "${text}\n")
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -E -P ${source} OUTPUT_VARIABLE parsed RESULT_VARIABLE failed)
   if(failed)
-    message(FATAL_ERROR "${CMAKE_CXX_COMPILER} cannot read the headers in ${source}")
+    message(FATAL_ERROR "${CMAKE_CXX_COMPILER} cannot preprocess the headers in ${source}")
   endif()
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -M ${source} OUTPUT_VARIABLE read_from)
   string(REGEX MATCHALL "/[^ \n]+" read_from "${read_from}")

@@ -1,7 +1,7 @@
-# The messages of the protocol, generated from schema/ while building.
+# Generates the protocol messages from schema/ at build time.
 
-# Sets moldau_message_sources, moldau_record_json_sources and moldau_message_json_sources. The generator leaves a file alone that would not change,
-# so a changed schema rebuilds what includes its header and no more.
+# Sets moldau_message_sources, moldau_record_json_sources and moldau_message_json_sources. The generator does not
+# rewrite unchanged files, so a schema change rebuilds only the sources that include the affected header.
 function(moldau_generated_messages)
   set(schema ${CMAKE_SOURCE_DIR}/schema)
   set(out ${CMAKE_BINARY_DIR}/generated/protocol)
@@ -25,7 +25,7 @@ function(moldau_generated_messages)
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/generate_protocol.py ${schema} ${out}
     DEPENDS ${schemas} ${generator} ${schema}/apis.table ${schema}/errors.table
             ${CMAKE_SOURCE_DIR}/tools/generate_protocol.py
-    COMMENT "Generating the protocol's messages"
+    COMMENT "Generating the protocol messages"
     VERBATIM)
   add_custom_target(moldau_messages DEPENDS ${headers} ${sources} ${record_json_sources} ${json_sources})
   set(moldau_message_sources ${sources} PARENT_SCOPE)
@@ -33,8 +33,8 @@ function(moldau_generated_messages)
   set(moldau_message_json_sources ${json_sources} PARENT_SCOPE)
 endfunction()
 
-# Messages as JSON, in libraries of their own: moldau_record_json has the messages that stand in logs, for `log dump`;
-# moldau_protocol_json has requests and responses too, for tests alone.
+# The JSON converters are separate libraries: moldau_record_json covers the records stored in logs, for `log dump`;
+# moldau_protocol_json adds requests and responses, for tests only.
 function(moldau_protocol_json)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/protocol/json/*.cc)
   list(FILTER sources EXCLUDE REGEX "_(test|fuzz|bench)\\.cc$")

@@ -1,12 +1,12 @@
-# Every build but `debug` compiles several sources as one unit (CMAKE_UNITY_BUILD in CMakePresets.json), because most of a
-# compiler's time goes to headers and to templates that every source instantiates again. The units depend only on the names
-# of the sources, so every clone compiles the same ones. When an error names a definition from another source of the same
-# unit, rename one of the two.
+# Every build except `debug` is a unity build (CMAKE_UNITY_BUILD in CMakePresets.json), because most compile time is
+# spent parsing the same headers and instantiating the same templates for each source. The grouping depends only on file
+# names, so all clones compile identical translation units. If definitions from two sources in a unit conflict, rename
+# one of them.
 
-# Larger units save little more time, and take longer to compile again after a change.
+# Larger units barely speed up a full build, and slow down incremental builds.
 set(moldau_max_unit_sources 64)
 
-# moldau_join(TARGET SOURCES...): compiles the sources, in the order of their names, in units of the same number of them.
+# moldau_join(TARGET SOURCES...): splits the sources, in order, evenly among unity translation units.
 function(moldau_join target)
   list(LENGTH ARGN count)
   if(NOT CMAKE_UNITY_BUILD OR count EQUAL 0)

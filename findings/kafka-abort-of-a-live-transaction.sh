@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Guess: if an administrator aborts a transaction that a producer is still working on, the producer's commit fails.
+# Expected: if an administrator aborts a transaction that is still in progress, the producer's commit fails.
 #
-# Seen with Apache Kafka 4.3.1: the commit succeeds, and consumers of committed records never get the record. The abort
-# (Admin.abortTransaction, which `kafka-transactions abort` uses) writes a marker to one partition without asking the
-# coordinator of the transaction. So make sure that a transaction hangs before you abort it: `kafka-transactions describe`
-# must not show the partition.
+# Observed with Apache Kafka 4.3.1: the commit succeeds, and read_committed consumers never receive the record. The
+# abort (Admin.abortTransaction, which `kafka-transactions abort` uses) writes a marker to one partition and bypasses
+# the transaction coordinator. Confirm that a transaction is hanging before you abort it: `kafka-transactions describe`
+# must not list the partition.
 #
-# Needs a JDK and Maven. Uses the ports 19092 and 19093 of 127.0.0.1. Fails if Kafka behaves differently.
+# Requires a JDK and Maven. Uses ports 19092 and 19093 on 127.0.0.1. Fails if Kafka behaves differently.
 set -euo pipefail
 version=4.3.1
 folder=$(mktemp -d)

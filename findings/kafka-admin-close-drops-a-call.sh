@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Guess: Admin.close() waits for every call that was made before it, as its documentation says. So
+# Expected: Admin.close() waits for all earlier calls, as documented. So
 # `try (Admin admin = ...) { admin.createTopics(topics); }` always attempts to create the topics.
 #
-# Seen with kafka-clients 4.4.0: now and then the call is never attempted, and its future fails with "The AdminClient
-# thread has exited". The client's thread collects new calls and only then checks for a close, so it overlooks a call
-# that arrives between the two. A caller that does not read the future gets no error. Kafka's own GetOffsetShellTest
-# is such a caller.
+# Observed with kafka-clients 4.4.0: occasionally the call is never attempted, and its future fails with "The
+# AdminClient thread has exited". The client thread drains new calls and then checks for shutdown, so it misses a call
+# that arrives between those two steps. A caller that ignores the future, such as Kafka's own GetOffsetShellTest, sees
+# no error.
 #
-# No broker is needed: a call that is attempted fails with "Timed out waiting" instead. Needs a JDK, Maven and two cores.
+# No broker is needed: a call that is attempted fails with "Timed out waiting" instead. Requires a JDK, Maven and two cores.
 # Fails if no call is dropped within five minutes.
 set -euo pipefail
 version=4.4.0

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Guess: a source connector that was built for Kafka Connect 4.3 runs on 4.4.
+# Expected: a source connector that was built for Kafka Connect 4.3 runs on 4.4.
 #
-# Seen with Apache Kafka 4.4.0: its own file connector of 4.3.1 does not. Kafka 4.4 has moved the class AppInfoParser, with
-# which many connectors tell their version, to an internal package. The worker starts, logs "Failed to get plugin version"
-# and answers requests for the connector with NoClassDefFoundError. A kafka-clients jar of 4.3 in the connector's own
-# plugin folder helps.
+# Observed with Apache Kafka 4.4.0: Kafka's own 4.3.1 file connector does not run. Kafka 4.4 moved AppInfoParser, which
+# many connectors use to report their version, to an internal package. The worker starts and logs "Failed to get plugin
+# version", and requests for the connector fail with NoClassDefFoundError. As a workaround, put a kafka-clients 4.3 jar
+# in the connector's plugin directory.
 #
-# Needs a JDK and Maven. Fails if Kafka behaves differently.
+# Requires a JDK and Maven. Fails if Kafka behaves differently.
 set -euo pipefail
 folder=$(mktemp -d)
 cd "$folder"

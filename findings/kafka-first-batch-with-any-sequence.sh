@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Guess: in a partition that has never had a record, the first batch of an idempotent producer must have sequence 0. So
-# when that batch is rejected and the second is in flight, the second is rejected too.
+# Expected: an idempotent producer's first batch in a new partition must have sequence 0. So if that batch is rejected
+# while the second batch is in flight, the second batch is rejected too.
 #
-# Seen with Apache Kafka 4.4.0: the batch with sequence 0 gets UNKNOWN_TOPIC_OR_PARTITION (3), because the topic is still
+# Observed with Apache Kafka 4.4.0: the batch with sequence 0 gets UNKNOWN_TOPIC_OR_PARTITION (3), because the topic is still
 # being created. The batch with sequence 1, on the same connection, is then appended at offset 0. The retry of the first
 # gets OUT_OF_ORDER_SEQUENCE_NUMBER (45) and can never be stored. A producer with several requests in flight should wait
 # for its first acknowledgement in each partition.
 #
-# Needs a JDK and Maven. Uses the ports 19092 and 19093 of 127.0.0.1. Fails if Kafka behaves differently.
+# Requires a JDK and Maven. Uses ports 19092 and 19093 on 127.0.0.1. Fails if Kafka behaves differently.
 set -euo pipefail
 version=4.4.0
 folder=$(mktemp -d)

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Guess: if an idempotent producer does not get the answer and sends a batch again, the broker recognizes it, whatever
-# timestamps the records have.
+# Expected: if an idempotent producer retries a batch after a lost response, the broker detects the duplicate regardless of
+# the record timestamps.
 #
-# Seen with Apache Kafka 4.4.0: not if the records are older than producer.id.expiration.ms (a day), as when a topic is
-# copied or filled from an archive. The broker takes the age of a producer from its records. So it forgets one that has
-# just written, at its next look every ten minutes, and appends the repeated batch a second time. Topics with
-# message.timestamp.type=LogAppendTime have no such gap.
+# Observed with Apache Kafka 4.4.0: deduplication fails if the records are older than producer.id.expiration.ms (one
+# day), as when a topic is mirrored or backfilled from an archive. The broker derives a producer's age from its record
+# timestamps. The next expiration check (every ten minutes) therefore removes a producer that has just written, and the
+# retried batch is appended again. Topics with message.timestamp.type=LogAppendTime are not affected.
 #
-# Needs a JDK and Maven. Uses the ports 19092 and 19093 of 127.0.0.1. Fails if Kafka behaves differently.
+# Requires a JDK and Maven. Uses ports 19092 and 19093 on 127.0.0.1. Fails if Kafka behaves differently.
 set -euo pipefail
 version=4.4.0
 folder=$(mktemp -d)
@@ -25,7 +25,7 @@ XML
 mvn -q dependency:copy-dependencies -DoutputDirectory=lib
 kafka() { java -Xmx400m -cp "lib/*:." "$@"; }
 
-# The interval between two looks is shortened; all else has its default.
+# Shorten the producer id expiration check interval; everything else uses the defaults.
 cat >server.properties <<TEXT
 process.roles=broker,controller
 node.id=1
@@ -38,7 +38,7 @@ offsets.topic.replication.factor=1
 producer.id.expiration.check.interval.ms=1000
 TEXT
 
-# Sends a batch, and after three seconds again, as a producer does that has lost the connection before the answer.
+# Sends a batch and retries it three seconds later, like a producer that was disconnected before the response arrived.
 cat >Repeat.java <<'JAVA'
 import java.io.DataInputStream;
 import java.net.Socket;
@@ -78,7 +78,7 @@ class Repeat {
             InitProducerIdResponseData self;
             do {
                 self = new InitProducerIdResponseData(ask(socket, ApiKeys.INIT_PRODUCER_ID, 5, init), (short) 5);
-            } while (self.errorCode() != 0);  // a new broker has no ids yet
+            } while (self.errorCode() != 0);  // a new broker has no producer ids yet
             for (int time = 0; time < 2; ++time) {
                 var records = MemoryRecords.withIdempotentRecords(Compression.NONE, self.producerId(), self.producerEpoch(), 0,
                     new SimpleRecord(timestamp, "value".getBytes()));

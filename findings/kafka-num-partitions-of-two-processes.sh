@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Guess: a broker's num.partitions is what every topic gets that is created without a number of partitions.
+# Expected: the broker's num.partitions applies to every topic created without a partition count.
 #
-# Seen with Apache Kafka 4.3.1, controller and broker in separate processes: only topics that the broker creates by itself,
-# when a client first asks for them, get its num.partitions. `kafka-topics --create` and the admin client get the
-# controller's, which is 1 unless the controller's file says otherwise. The same holds for default.replication.factor, so
-# a cluster whose brokers all say 3 creates topics with a single replica. Nothing warns of it.
+# Observed with Apache Kafka 4.3.1, with the controller and broker in separate processes: the broker's num.partitions
+# applies only to auto-created topics. `kafka-topics --create` and the admin client use the controller's value, which
+# defaults to 1. The same is true of default.replication.factor, so a cluster whose brokers all set it to 3 creates
+# topics with a single replica, without any warning.
 #
-# Needs a JDK and Maven. Uses the ports 19092 and 19093 of 127.0.0.1. Fails if Kafka behaves differently.
+# Requires a JDK and Maven. Uses ports 19092 and 19093 on 127.0.0.1. Fails if Kafka behaves differently.
 set -euo pipefail
 version=4.3.1
 folder=$(mktemp -d)

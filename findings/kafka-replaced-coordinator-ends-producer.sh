@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Guess: when the leader of a partition of __transaction_state moves in an orderly way, a transactional producer gets
-# NOT_COORDINATOR, finds the new coordinator, and goes on.
+# Expected: after a graceful leader change of a __transaction_state partition, a transactional producer gets
+# NOT_COORDINATOR, finds the new coordinator, and continues.
 #
-# Seen with Apache Kafka 4.4.0 and transaction.version 2: the producer can get a fatal error. A broker first becomes a
-# follower and only then resigns as the coordinator. In between, it answers from what it remembers. The leaders of the
-# producer's partitions begin the next transaction at the new coordinator (KIP-890), while the producer sends EndTxn to
-# the old one, which knows of no transaction and answers INVALID_TXN_STATE. The transaction stays open, and holds up
-# consumers of committed records. If the old coordinator was still writing the markers of the transaction before, the
-# answer is PRODUCER_FENCED instead; this script does not show that.
+# Observed with Apache Kafka 4.4.0 and transaction.version 2: the producer can get a fatal error. A broker becomes a
+# follower before it resigns as the coordinator, and in that window it responds from stale state. The partition leaders
+# start the producer's next transaction on the new coordinator (KIP-890), while the producer sends EndTxn to the old
+# coordinator, which has no ongoing transaction and returns INVALID_TXN_STATE. The transaction stays open and blocks
+# read_committed consumers. If the old coordinator was still writing the previous transaction's markers, it returns
+# PRODUCER_FENCED instead; this script does not reproduce that case.
 #
-# In the brokers' logs, the gap was mostly under 70 ms, but 150 to 190 ms the first time after a start. To show the result
-# every time, this script holds the old coordinator in the gap with a breakpoint.
+# In the broker logs, the window was usually under 70 ms, but 150 to 190 ms the first time after startup. To reproduce
+# the failure reliably, this script suspends the old coordinator in that window with a breakpoint.
 #
-# Needs a JDK and Maven. Uses the ports 19092 to 19095 of 127.0.0.1. Fails if Kafka behaves differently.
+# Requires a JDK and Maven. Uses ports 19092 to 19095 on 127.0.0.1. Fails if Kafka behaves differently.
 set -euo pipefail
 version=4.4.0
 folder=$(mktemp -d)
@@ -88,7 +88,7 @@ class Move {
             new StringSerializer(), new StringSerializer());
         producer.initTransactions();
         pay(producer);
-        Thread.sleep(2000); // for its markers
+        Thread.sleep(2000); // wait for the transaction markers
 
         var broker = holdBeforeResignation();
         admin.alterPartitionReassignments(Map.of(state, Optional.of(new NewPartitionReassignment(List.of(1, 2))))).all().get();

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Guess: if a member of a streams group (KIP-1071) repeats a heartbeat because the response was lost, the response to the
-# second one has its tasks, too.
+# Expected: if a streams group member (KIP-1071) retries a heartbeat after a lost response, the response to the retry also
+# contains the member's task assignment.
 #
-# Seen with Apache Kafka 4.4.0: it has only the new member epoch. The coordinator now believes that the member runs the
-# tasks, the member knows of none, and the partitions are read by nobody until the group rebalances.
+# Observed with Apache Kafka 4.4.0: the response contains only the new member epoch. The coordinator considers the tasks
+# assigned, but the member never receives them, so their partitions are not consumed until the group rebalances.
 #
-# Needs a JDK and Maven. Uses the ports 19092 and 19093 of 127.0.0.1. Fails if Kafka behaves differently.
+# Requires a JDK and Maven. Uses ports 19092 and 19093 on 127.0.0.1. Fails if Kafka behaves differently.
 set -euo pipefail
 version=4.4.0
 folder=$(mktemp -d)
@@ -66,7 +66,7 @@ class Member {
 
     static StreamsGroupHeartbeatResponseData beat(int epoch) throws Exception {
         var request = new StreamsGroupHeartbeatRequestData().setGroupId("counting").setMemberId("one").setMemberEpoch(epoch);
-        request.setActiveTasks(List.of()).setStandbyTasks(List.of()).setWarmupTasks(List.of()); // it has none yet
+        request.setActiveTasks(List.of()).setStandbyTasks(List.of()).setWarmupTasks(List.of()); // no tasks assigned yet
         if (epoch == 0) {
             request.setRebalanceTimeoutMs(60_000).setProcessId("process").setClientTags(List.of())
                 .setTopology(new StreamsGroupHeartbeatRequestData.Topology().setSubtopologies(List.of(

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Guess: after `kafka-features downgrade --feature transaction.version=0`, transactional producers restart as older
-# clients and go on.
+# Expected: after `kafka-features downgrade --feature transaction.version=0`, restarted transactional producers fall back
+# to the older protocol and keep working.
 #
-# Seen with Apache Kafka 4.3.1 (broker and Java client): a transactional id that was used at level 2 cannot be
-# initialized any more. initTransactions fails with "The version of API is not supported", and the broker logs "Attempted
-# to write a non-default clientTransactionVersion at version 0". The state of the id in __transaction_state keeps a field
-# that records of level 0 cannot hold. New ids work, and so do ids that only librdkafka 2.16 used, which leaves the field
-# at 0. Upgrade the feature again, or give the producers new ids.
+# Observed with Apache Kafka 4.3.1 (broker and Java client): a transactional id that was used at level 2 can no longer
+# be initialized. initTransactions fails with "The version of API is not supported", and the broker logs "Attempted to
+# write a non-default clientTransactionVersion at version 0". The id's state in __transaction_state retains a field that
+# level 0 records cannot represent. New ids work, as do ids used only by librdkafka 2.16, which leaves the field at 0.
+# Upgrade the feature again, or give the producers new transactional ids.
 #
-# Needs a JDK and Maven. Uses the ports 19092 and 19093 of 127.0.0.1. Fails if Kafka behaves differently.
+# Requires a JDK and Maven. Uses ports 19092 and 19093 on 127.0.0.1. Fails if Kafka behaves differently.
 set -euo pipefail
 version=4.3.1
 folder=$(mktemp -d)

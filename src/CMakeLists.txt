@@ -1,5 +1,5 @@
-# One library a folder, in the order of the layers: a folder links only what stands above it in this list.
-# tools/layers holds the same order for #include lines, and the check reads that.
+# One library per directory, from the lowest layer up: a library links only libraries listed before it.
+# tools/layers/check enforces the same layering for #include lines.
 moldau_module(base LIBRARIES fmt::fmt spdlog::spdlog moldau_isal)
 moldau_generated_messages()
 moldau_module(protocol LIBRARIES moldau_base ZLIB::ZLIB moldau_zstd moldau_lz4 moldau_snappy moldau_xxhash
@@ -30,7 +30,7 @@ moldau_module(schedules/delivery LIBRARIES moldau_protocol)
 include(access)
 moldau_module(security LIBRARIES moldau_metadata moldau_sasl SOURCES ${access_generated})
 moldau_module(telemetry LIBRARIES moldau_metadata)
-# These folders' tests have a whole node around their code (server/node_for_test.h).
+# The tests of these modules run a complete node (server/node_for_test.h).
 set(moldau_node_for_test moldau_server moldau_protocol_json)
 moldau_module(quorum LIBRARIES moldau_storage moldau_client moldau_raft moldau_controller moldau_security
                      TEST_LIBRARIES ${moldau_node_for_test})
@@ -44,7 +44,7 @@ moldau_module(server LIBRARIES moldau_broker moldau_http TEST_LIBRARIES moldau_p
 foreach(module quorum replicas coordinators queues schedules broker server)
   moldau_link_hot_first(${module}_test simulated)
 endforeach()
-# Sanitizer builds cover these inside a node (tests/programs/moldau_node), and skip the many sources of the other subcommands.
+# Sanitizer builds cover these modules inside a node (tests/programs/moldau_node), and skip the many sources of the other subcommands.
 moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_client moldau_groups moldau_delivery moldau_re2)
 moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor Boost::json)
 include(page)

@@ -1,5 +1,5 @@
-# The tests that CTest runs besides the unit tests and the fuzzers' corpus (cmake/modules.cmake), and the programs that tests need.
-# Those with the label `faults` belong to that suite, all others to the default one.
+# Test helper programs, and the CTest tests other than unit tests and fuzz corpus replays (cmake/modules.cmake). Tests
+# labeled `faults` belong to that suite; all others belong to the default suite.
 add_library(moldau_select_mutant OBJECT programs/select_mutant.cc)
 target_link_libraries(moldau_select_mutant PRIVATE moldau_options)
 add_subdirectory(programs/check_vectors)
@@ -16,7 +16,7 @@ add_custom_target(vectors DEPENDS vectors.stamp)
 add_test(NAME vectors COMMAND check_vectors ${vectors})
 
 file(GLOB_RECURSE corpus CONFIGURE_DEPENDS data/corpus/*)
-add_custom_command(OUTPUT seeds.stamp DEPENDS programs/fuzz_seeds vectors.stamp ${corpus} COMMENT "Collecting the fuzzers' corpus"
+add_custom_command(OUTPUT seeds.stamp DEPENDS programs/fuzz_seeds vectors.stamp ${corpus} COMMENT "Collecting the fuzz corpus"
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs/fuzz_seeds ${CMAKE_BINARY_DIR} && touch seeds.stamp)
 add_custom_target(fuzz_seeds DEPENDS seeds.stamp)
 add_dependencies(fuzz_seeds vectors moldau_messages)
@@ -47,8 +47,8 @@ moldau_check(configuration_readers tools/check_config_readers.py schema/configs 
 moldau_check(metrics_page tools/check_metrics_page.py src docs/metrics.md)
 moldau_check(upstream_counts tests/kafka/upstream/verdicts.py)
 
-# moldau_seeds(NAME FIRST COUNT FIRST_OF_FAULTS END COMMAND...): a test NAME.A-B for each COUNT seeds from FIRST until END.
-# The command has SEEDS in place of A..B.
+# moldau_seeds(NAME FIRST COUNT FIRST_OF_FAULTS END COMMAND...): adds a test NAME.A-B for each range of COUNT seeds in
+# [FIRST, END). SEEDS in COMMAND is replaced with A..B. Ranges from FIRST_OF_FAULTS onward belong to the faults suite.
 function(moldau_seeds name first count first_of_faults end)
   math(EXPR stop "${end} - 1")
   foreach(from RANGE ${first} ${stop} ${count})

@@ -1,4 +1,4 @@
-"""tools/cached_compile, as cmake/ccache.cmake calls it, in a small project whose header is edited during a build."""
+"""Tests tools/cached_compile, invoked through cmake/ccache.cmake, on a small project whose header is edited during a build."""
 import shutil
 import subprocess
 
