@@ -82,16 +82,16 @@ public final class InvalidTransactions {
                     new Producer(current.transactionalId, current.id + 1000, current.epoch),
                     fenced,
                     new Producer(current.transactionalId, current.id, current.epoch + 3))) {
-                String label = wrong == fenced ? "a fenced producer" : wrong.epoch > current.epoch ? "an epoch of the future"
-                    : wrong.id == current.id ? "an unknown transactional id" : "another producer id";
+                String label = wrong == fenced ? "a stale producer epoch" : wrong.epoch > current.epoch ? "a future producer epoch"
+                    : wrong.id == current.id ? "an unknown transactional id" : "a mismatched producer id";
                 everyRequest(label, wrong);
             }
             invalidTransitions();
             outsideTheTransaction();
-            System.out.println("the markers of three transactions and nothing else: " + endOffsets(admin) + ", offsets: "
+            System.out.println("end offsets (only three transaction markers): " + endOffsets(admin) + ", offsets: "
                 + admin.listConsumerGroupOffsets("g").partitionsToOffsetAndMetadata().get());
             markers();
-            System.out.println("one more marker: " + endOffsets(admin));
+            System.out.println("end offsets (one more marker): " + endOffsets(admin));
         }
     }
 
@@ -107,23 +107,23 @@ public final class InvalidTransactions {
     // ---- cases
 
     private static void newProducers() throws Exception {
-        sweep("InitProducerId without a timeout", ApiKeys.INIT_PRODUCER_ID, v -> init(topic + "-new", 0, -1, -1));
+        sweep("InitProducerId with a zero timeout", ApiKeys.INIT_PRODUCER_ID, v -> init(topic + "-new", 0, -1, -1));
         sweep("InitProducerId with a timeout above the limit", ApiKeys.INIT_PRODUCER_ID,
             v -> init(topic + "-new", 900_001, -1, -1));
-        sweep("InitProducerId of an empty transactional id", ApiKeys.INIT_PRODUCER_ID, v -> init("", 60_000, -1, -1));
-        sweep("InitProducerId with an epoch, but no id", ApiKeys.INIT_PRODUCER_ID,
+        sweep("InitProducerId with an empty transactional id", ApiKeys.INIT_PRODUCER_ID, v -> init("", 60_000, -1, -1));
+        sweep("InitProducerId with an epoch but no producer id", ApiKeys.INIT_PRODUCER_ID,
             v -> v < 3 ? null : init(topic + "-new", 60_000, -1, 3));
     }
 
     private static void everyRequest(String label, Producer p) throws Exception {
-        sweep("InitProducerId of " + label, ApiKeys.INIT_PRODUCER_ID,
+        sweep("InitProducerId with " + label, ApiKeys.INIT_PRODUCER_ID,
             v -> v < 3 || p.transactionalId.endsWith("unknown") ? null : init(p.transactionalId, 60_000, p.id, p.epoch));
-        sweep("AddPartitionsToTxn of " + label, ApiKeys.ADD_PARTITIONS_TO_TXN, v -> addPartitions(v, p, false, 0));
-        sweep("AddOffsetsToTxn of " + label, ApiKeys.ADD_OFFSETS_TO_TXN, v -> new AddOffsetsToTxnRequestData()
+        sweep("AddPartitionsToTxn with " + label, ApiKeys.ADD_PARTITIONS_TO_TXN, v -> addPartitions(v, p, false, 0));
+        sweep("AddOffsetsToTxn with " + label, ApiKeys.ADD_OFFSETS_TO_TXN, v -> new AddOffsetsToTxnRequestData()
             .setTransactionalId(p.transactionalId).setProducerId(p.id).setProducerEpoch((short) p.epoch).setGroupId("g"));
-        sweep("Produce of " + label, ApiKeys.PRODUCE, v -> produce(v, p, 0));
-        sweep("TxnOffsetCommit of " + label, ApiKeys.TXN_OFFSET_COMMIT, v -> commitOffset(p, -1, ""));
-        sweep("EndTxn of " + label, ApiKeys.END_TXN, v -> end(p, true));
+        sweep("Produce with " + label, ApiKeys.PRODUCE, v -> produce(v, p, 0));
+        sweep("TxnOffsetCommit with " + label, ApiKeys.TXN_OFFSET_COMMIT, v -> commitOffset(p, -1, ""));
+        sweep("EndTxn with " + label, ApiKeys.END_TXN, v -> end(p, true));
     }
 
     private static void invalidTransitions() throws Exception {
@@ -144,16 +144,16 @@ public final class InvalidTransactions {
         sweep("Produce to a partition outside the transaction", ApiKeys.PRODUCE, v -> v > 11 ? null : produce(v, open, 1));
         sweep("verification of a partition outside the transaction", ApiKeys.ADD_PARTITIONS_TO_TXN,
             v -> v < 4 ? null : addPartitions(v, open, true, 1));
-        sweep("AddPartitionsToTxn of a missing partition", ApiKeys.ADD_PARTITIONS_TO_TXN,
+        sweep("AddPartitionsToTxn for an unknown partition", ApiKeys.ADD_PARTITIONS_TO_TXN,
             v -> addPartitions(v, open, false, 0, 7));
-        sweep("TxnOffsetCommit of a group outside the transaction", ApiKeys.TXN_OFFSET_COMMIT,
+        sweep("TxnOffsetCommit for a group outside the transaction", ApiKeys.TXN_OFFSET_COMMIT,
             v -> v > 4 ? null : commitOffset(open, -1, ""));
         for (String group : List.of("g", "unknown"))
             send(ApiKeys.ADD_OFFSETS_TO_TXN, 3, new AddOffsetsToTxnRequestData().setTransactionalId(open.transactionalId)
                 .setProducerId(open.id).setProducerEpoch((short) open.epoch).setGroupId(group));
-        sweep("TxnOffsetCommit of an unknown member", ApiKeys.TXN_OFFSET_COMMIT,
+        sweep("TxnOffsetCommit from an unknown member", ApiKeys.TXN_OFFSET_COMMIT,
             v -> v < 3 ? null : commitOffset(open, 5, "nobody"));
-        sweep("TxnOffsetCommit of a member of an unknown group", ApiKeys.TXN_OFFSET_COMMIT, v -> v < 3 ? null
+        sweep("TxnOffsetCommit from a member of an unknown group", ApiKeys.TXN_OFFSET_COMMIT, v -> v < 3 ? null
             : ((TxnOffsetCommitRequestData) commitOffset(open, 5, "nobody")).setGroupId("unknown"));
         sweep("TxnOffsetCommit for an unknown topic", ApiKeys.TXN_OFFSET_COMMIT, v -> {
             TxnOffsetCommitRequestData request = (TxnOffsetCommitRequestData) commitOffset(open, -1, "");
@@ -167,11 +167,11 @@ public final class InvalidTransactions {
     /** Sends markers from fenced coordinators and producers. Only the first marker may be written. */
     private static void markers() throws Exception {
         Producer p = new Producer(null, 4_000_000, 5);
-        sweep("a marker", ApiKeys.WRITE_TXN_MARKERS, v -> v > 1 ? null : marker(p, 0, 0));
-        sweep("a marker of a deposed coordinator", ApiKeys.WRITE_TXN_MARKERS, v -> marker(p, -1, 0));
-        sweep("a marker of a fenced producer", ApiKeys.WRITE_TXN_MARKERS,
+        sweep("a valid marker", ApiKeys.WRITE_TXN_MARKERS, v -> v > 1 ? null : marker(p, 0, 0));
+        sweep("a marker with a stale coordinator epoch", ApiKeys.WRITE_TXN_MARKERS, v -> marker(p, -1, 0));
+        sweep("a marker with a stale producer epoch", ApiKeys.WRITE_TXN_MARKERS,
             v -> marker(new Producer(null, p.id, p.epoch - 1), 0, 0));
-        sweep("a marker for a missing partition", ApiKeys.WRITE_TXN_MARKERS, v -> marker(p, 0, 7));
+        sweep("a marker for an unknown partition", ApiKeys.WRITE_TXN_MARKERS, v -> marker(p, 0, 7));
     }
 
     // ---- requests

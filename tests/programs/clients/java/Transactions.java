@@ -110,22 +110,22 @@ public final class Transactions {
         try (var producer = producer("plain", 60_000)) {
             report("begin before init", () -> done(producer::beginTransaction));
             report("init", () -> done(producer::initTransactions));
-            report("described", () -> describe("plain"));
+            report("transaction state", () -> describe("plain"));
             for (String end : List.of("commit", "abort", "commit")) {
                 producer.beginTransaction();
                 report("send", () -> send(producer, 0, end));
                 report("send", () -> send(producer, 1, end));
-                report("described", () -> describe("plain"));
+                report("transaction state", () -> describe("plain"));
                 report(end, () -> done(end.equals("commit") ? producer::commitTransaction : producer::abortTransaction));
-                report("described", () -> describe("plain"));
+                report("transaction state", () -> describe("plain"));
             }
             producer.beginTransaction();
-            report("commit of nothing", () -> done(producer::commitTransaction));
+            report("commit an empty transaction", () -> done(producer::commitTransaction));
             producer.beginTransaction();
-            report("abort of nothing", () -> done(producer::abortTransaction));
-            report("described", () -> describe("plain"));
+            report("abort an empty transaction", () -> done(producer::abortTransaction));
+            report("transaction state", () -> describe("plain"));
         }
-        report("committed", Transactions::readCommitted);
+        report("committed records", Transactions::readCommitted);
     }
 
     private static void fencing() throws Exception {
@@ -133,18 +133,18 @@ public final class Transactions {
             old.initTransactions();
             old.beginTransaction();
             report("send", () -> send(old, 0, "old"));
-            report("init of the successor", () -> done(successor::initTransactions));
-            report("send of the old one", () -> send(old, 0, "old"));
-            report("commit of the old one", () -> done(old::commitTransaction));
+            report("init by the new producer", () -> done(successor::initTransactions));
+            report("send by the fenced producer", () -> send(old, 0, "old"));
+            report("commit by the fenced producer", () -> done(old::commitTransaction));
             successor.beginTransaction();
-            report("send of the successor", () -> send(successor, 0, "new"));
-            report("commit of the successor", () -> done(successor::commitTransaction));
+            report("send by the new producer", () -> send(successor, 0, "new"));
+            report("commit by the new producer", () -> done(successor::commitTransaction));
             successor.beginTransaction();
-            report("send of the successor", () -> send(successor, 0, "newer"));
+            report("send by the new producer", () -> send(successor, 0, "newer"));
             report("fence by an administrator", () -> admin.fenceProducers(List.of(topic + "-fenced")).all().get());
-            report("commit of the successor", () -> done(successor::commitTransaction));
+            report("commit by the new producer", () -> done(successor::commitTransaction));
         }
-        report("committed", Transactions::readCommitted);
+        report("committed records", Transactions::readCommitted);
     }
 
     @SuppressWarnings("removal")  // the only way to build the metadata of a member that has left
@@ -154,17 +154,17 @@ public final class Transactions {
         try (var producer = producer("offsets", 60_000)) {
             producer.initTransactions();
             producer.beginTransaction();
-            report("offsets", () -> done(() -> producer.sendOffsetsToTransaction(offsets, group)));
+            report("send offsets", () -> done(() -> producer.sendOffsetsToTransaction(offsets, group)));
             report("abort", () -> done(producer::abortTransaction));
-            report("the group", () -> admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get());
+            report("committed offsets", () -> admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get());
             producer.beginTransaction();
-            report("offsets", () -> done(() -> producer.sendOffsetsToTransaction(offsets, group)));
+            report("send offsets", () -> done(() -> producer.sendOffsetsToTransaction(offsets, group)));
             report("commit", () -> done(producer::commitTransaction));
-            report("described", () -> describe("offsets"));
-            report("the group", () -> admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get());
+            report("transaction state", () -> describe("offsets"));
+            report("committed offsets", () -> admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get());
             producer.beginTransaction();
             ConsumerGroupMetadata member = new ConsumerGroupMetadata(group.groupId(), 7, "nobody", java.util.Optional.empty());
-            report("offsets of a member that left", () -> done(() -> producer.sendOffsetsToTransaction(offsets, member)));
+            report("send offsets for an unknown member", () -> done(() -> producer.sendOffsetsToTransaction(offsets, member)));
             report("commit", () -> done(producer::commitTransaction));
             report("abort", () -> done(producer::abortTransaction));
         }
@@ -182,10 +182,10 @@ public final class Transactions {
                 report("abort by an administrator", () -> admin.abortTransaction(new AbortTransactionSpec(partition, state.producerId(),
                     (short) state.producerEpoch(), state.coordinatorEpoch().orElse(0))).all().get());
             }
-            report("committed", Transactions::readCommitted);
+            report("committed records", Transactions::readCommitted);
             report("abort", () -> done(producer::abortTransaction));
         }
-        report("committed", Transactions::readCommitted);
+        report("committed records", Transactions::readCommitted);
     }
 
     private static void badInput() {
@@ -196,7 +196,7 @@ public final class Transactions {
         });
         report("an unknown transactional id", () -> describe("unknown"));
         Map<String, String> states = new HashMap<>();
-        report("all", () -> {
+        report("all transactions", () -> {
             for (var t : admin.listTransactions().all().get()) {
                 if (t.transactionalId().startsWith(topic + "-")) states.put(t.transactionalId(), t.state().toString());
             }
