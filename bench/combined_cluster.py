@@ -16,7 +16,7 @@ DELETE_TOPICS = 20
 PROPERTIES = {"broker.session.timeout.ms": "60000", "replica.lag.time.max.ms": "60000", "log.segment.delete.delay.ms": "0"}
 # Only these harness properties are kept. The rest are tuned for tests, and benchmarks should use the defaults.
 RETAINED_PROPERTIES = ("process.roles", "node.id", "listeners", "log.dirs", "moldau.http.listener", "controller.quorum.voters",
-        "controller.listener.names", "auto.create.topics.enable")
+                       "controller.listener.names", "auto.create.topics.enable")
 
 
 class Tools:

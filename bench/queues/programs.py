@@ -25,7 +25,7 @@ def run(*command, timeout=600):
 def write(server, topic, records, *extra_args):
     """Produces at least `records` records of 100 bytes, in batches of 100. Returns the actual count."""
     result = json.loads(run(LOAD, "produce", "--server", server, "--topic", topic, "--connections", 1, "--records", 100, "--acks", -1,
-                          "--seconds", 600, "--limit-records", records, *extra_args))
+                            "--seconds", 600, "--limit-records", records, *extra_args))
     if result["errors"]:
         raise SystemExit(f"bench: {result['errors']} writes to {topic} failed")
     return result["records"]

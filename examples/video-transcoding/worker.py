@@ -29,7 +29,7 @@ def transcode(store, name, options):
             raise
         # setpriv ensures that ffmpeg is killed when this process dies.
         process = subprocess.run(["setpriv", "--pdeathsig", "KILL", "ffmpeg", "-v", "error", *options, "-i", f"{directory}/upload",
-                                "-vf", "scale=-2:240", f"{directory}/ready.mp4"], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
+                                  "-vf", "scale=-2:240", f"{directory}/ready.mp4"], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
         if process.returncode:
             store.put_object(Bucket="videos", Key=f"failed/{name}", Body=process.stderr)
             return "failed"

@@ -83,7 +83,7 @@ def check_pitfalls(world, target):
         with urllib.request.urlopen(f"http://{address}/metrics", timeout=TIMEOUT) as response:
             metrics = response.read().decode()
         expected = ['moldau_doctor_finding{severity="warning",pitfall="hot partition",topic="clicks",partition="',
-                  *(f'pitfall="{pitfall}"' for pitfall in PITFALLS)]
+                    *(f'pitfall="{pitfall}"' for pitfall in PITFALLS)]
         return [text for text in expected if text not in metrics]
 
     settle(missing_in_metrics)

@@ -31,7 +31,7 @@ def test_a_share_group_gets_every_record_and_its_dead_letter(world, order):
     records = [(offset, b"key", b"reject %02d" % offset) for offset in (0, 1, 2, 3, 7, 9, 10, 11)]
     replace_log(world.node, "old-0", wrapper(0, records[:3]) + message(0, *records[3]) + wrapper(1, records[4:7]) + message(1, *records[7]))
     start_from_earliest(world, "workers", f"moldau.share.order={order}", "errors.deadletterqueue.topic.name=dlq.old",
-                   "errors.deadletterqueue.copy.record.enable=true")
+                        "errors.deadletterqueue.copy.record.enable=true")
     with worker(world, "old", "workers") as member:
         for _, _, value in records:
             equal(member.stdout.readline(), f"1 {value.decode()}\n", "the next delivery")

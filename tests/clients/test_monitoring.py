@@ -41,7 +41,7 @@ class MonitoredWorld(World):
             self.enter_context(node).start()
         unread = "".join(f"{n}:plum\n" for n in range(UNREAD))
         for args, stdin in ((("topic", "create", "orders", "-p", "4", "-r", "2"), ""), (("produce", "orders"), "apple\npear\n"),
-                             (("consume", "orders", "-g", "billing", "--from-beginning", "-e"), ""), (("produce", "orders", "-K", ":"), unread)):
+                            (("consume", "orders", "-g", "billing", "--from-beginning", "-e"), ""), (("produce", "orders", "-K", ":"), unread)):
             subprocess.run([moldau_binary(), *args, "-b", first.bootstrap], input=stdin, stdout=subprocess.DEVNULL, text=True, check=True,
                            timeout=TIMEOUT)
         return first, second

@@ -51,7 +51,7 @@ def test_kcat(world):
 
     def run(*args, stdin=""):
         result = subprocess.run(["kcat", "-q", "-b", world.bootstrap, "-t", "kcat", *args], input=stdin, capture_output=True, text=True,
-                              timeout=TIMEOUT)
+                                timeout=TIMEOUT)
         equal(result.returncode, 0, f"kcat {args}: {result.stderr}")
         return result.stdout
 
@@ -69,7 +69,7 @@ def test_kcat_list(world):
     """kcat lists the node and its topics."""
     world.create("for-kcat", 2)
     output = json.loads(subprocess.run(["kcat", "-b", world.bootstrap, "-L", "-J", "-t", "for-kcat"], capture_output=True, text=True,
-                                     timeout=TIMEOUT, check=True).stdout)
+                                       timeout=TIMEOUT, check=True).stdout)
     check([(b["id"], b["name"]) for b in output["brokers"]] == [(1, world.bootstrap)], f"brokers: {output['brokers']}")
     partitions = [(p["partition"], p["leader"], p["replicas"], p["isrs"]) for p in output["topics"][0]["partitions"]]
     check(partitions == [(i, 1, [{"id": 1}], [{"id": 1}]) for i in (0, 1)], f"partitions: {partitions}")

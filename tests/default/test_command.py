@@ -40,7 +40,7 @@ def test_consume_to_closed_pipe(world):
     world.client("librdkafka").produce(world.bootstrap, "half-read", [Record(None, b"x" * 100) for _ in range(20000)])
     for extra_args in ("", "-g half-read-group"):
         result = subprocess.run(f"set -o pipefail; {moldau_binary()} consume half-read -b {world.bootstrap} --from-beginning -n 20000 {extra_args} | head -1",
-                              shell=True, executable="/bin/bash", capture_output=True, text=True, timeout=TIMEOUT)
+                                shell=True, executable="/bin/bash", capture_output=True, text=True, timeout=TIMEOUT)
         equal((result.returncode, result.stdout, result.stderr), (0, "x" * 100 + "\n", ""), f"with {extra_args or 'no group'}")
 
 
@@ -67,7 +67,7 @@ def test_consume_with_empty_assignment(world):
     consumer.subscribe(["one-partition"])
     eventually(lambda: consumer.poll(0.1) is None and consumer.assignment(), "the first member has the partition")
     second_member = subprocess.Popen([moldau_binary(), "consume", "one-partition", "-g", "crowded", "--idle", "1s", "--client-id", "z", "-b", world.bootstrap],
-                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                                     stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         eventually(lambda: consumer.poll(0.1) is None and second_member.poll() is not None, "the second member has exited")
         equal(second_member.returncode, 0, "exit code")

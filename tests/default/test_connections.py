@@ -170,9 +170,9 @@ def test_listeners(world):
     node = world.new_node()
     port = node.port
     node.properties |= {"listeners": f"PLAINTEXT://127.0.0.1:{port},INTERNAL://127.0.0.1:{port + 3},CONTROLLER://127.0.0.1:{port + 1}",
-                       "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port},INTERNAL://127.0.0.1:{port + 3},CONTROLLER://127.0.0.1:{port + 1}",
-                       "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
-                       "inter.broker.listener.name": "INTERNAL", "max.connections": 20, "listener.name.internal.max.connections": 3}
+                        "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port},INTERNAL://127.0.0.1:{port + 3},CONTROLLER://127.0.0.1:{port + 1}",
+                        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
+                        "inter.broker.listener.name": "INTERNAL", "max.connections": 20, "listener.name.internal.max.connections": 3}
     node.start()
     with node:
         eventually(lambda: node.metric("moldau_connections") == 0, "the harness's own connection is gone")

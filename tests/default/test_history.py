@@ -52,8 +52,8 @@ class HistoryTest(unittest.TestCase):
 
     def test_detects_reader_that_skips_repeats_or_stops_early(self):
         for read, violation in ((READ[:1] + READ[2:], "read [(2, ('a', 1))] where the log has [(1, ('b', 0))]"),
-                            (READ[:2] + READ[1:], "read [(1, ('b', 0))] where the log has [(2, ('a', 1))]"),
-                            (READ[:3], "read nothing more where the log has [(3, ('a', 3))]")):
+                                (READ[:2] + READ[1:], "read [(1, ('b', 0))] where the log has [(2, ('a', 1))]"),
+                                (READ[:3], "read nothing more where the log has [(3, ('a', 3))]")):
             self.assert_single(history.reader_violations(events(read), LOG), violation)
 
     def test_detects_record_replaced_after_being_read(self):

@@ -69,7 +69,7 @@ def test_certificates_without_key_identifiers(world):
 
     def advertised_cas():
         output = subprocess.run(["openssl", "s_client", "-connect", f"127.0.0.1:{port}", "-cert", store], input="", capture_output=True,
-                               text=True, timeout=TIMEOUT).stdout
+                                text=True, timeout=TIMEOUT).stdout
         return output.partition("Acceptable client certificate CA names\n")[2].partition("Requested Signature")[0].replace(" ", "").split()
 
     node, port = world.node, world.node.port + 3

@@ -24,7 +24,7 @@ def test_readme_commands_print_documented_output(world):
         command = command.replace("127.0.0.1:9092", world.bootstrap)
         command = command.replace("build/release/moldau", f"{shlex.quote(str(moldau_binary()))} -b {world.bootstrap}")
         result = subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                               stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
+                                stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
         equal((result.returncode, result.stdout), (0, expected), f"exit code and output of {command}")
 
 
@@ -36,7 +36,7 @@ def test_delivery_times_sessions(world):
     check(session, "the page shows no console session")
     for command, expected in session:
         result = subprocess.run(["bash", "-o", "pipefail", "-c", command], env=environment, stdin=subprocess.DEVNULL, capture_output=True,
-                               text=True, timeout=TIMEOUT)
+                                text=True, timeout=TIMEOUT)
         equal((result.returncode, expected and result.stdout), (0, expected), f"exit code and output of {command}\n{result.stderr}")
 
 

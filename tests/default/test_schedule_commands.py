@@ -95,7 +95,7 @@ def test_ignored_headers(world):
 
 
 @pytest.mark.parametrize("fault, remedy", [("topic delete orders", "topic create orders --partitions 2"),
-                                         ("topic alter later --unset moldau.schedule.target", "topic alter later --deliver-to TARGET")], ids=["deleted", "unset"])
+                                           ("topic alter later --unset moldau.schedule.target", "topic alter later --deliver-to TARGET")], ids=["deleted", "unset"])
 def test_stalled_delivery_is_diagnosed(world, fault, remedy):
     """`topic describe` shows a stall, and the doctor's advice resolves it."""
     create(world)

@@ -37,7 +37,7 @@ def commit(node, group, partitions, metadata=""):
     raw.round_trip(node.port, raw.request(10, 0, raw.string("group")))
     offsets = b"".join(struct.pack(">iq", index, 0) + raw.string(metadata) for index in partitions)
     response = raw.round_trip(node.port, raw.request(8, 2, raw.string(group) + struct.pack(">i", -1) + raw.string("") + struct.pack(">qi", -1, 1) +
-                                              raw.string("topic") + struct.pack(">i", len(partitions)) + offsets))
+                                                     raw.string("topic") + struct.pack(">i", len(partitions)) + offsets))
     return {error for _, error in struct.iter_unpack(">ih", response[-6 * len(partitions):])}
 
 
@@ -52,7 +52,7 @@ def test_combined_memory_pressure(world):
     world.shards = None
     node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT, moldau_request_receive_timeout_ms=3_600_000)
     decompressing_topics = {"compacted": {"cleanup_policy": "compact"}, "recompressed": {"compression_type": "lz4"},
-               "delayed": {"moldau_schedule_target": "target"}}
+                            "delayed": {"moldau_schedule_target": "target"}}
     world.create("target", 8)
     world.create("plain")
     world.create("idle")

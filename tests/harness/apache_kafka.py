@@ -98,6 +98,6 @@ def java_command(main, *args, classpath, jvm=SMALL_JVM, level="WARN"):
 def format_directory(properties_file, *more, version=VERSION):
     """Formats the log directories of a standalone combined-mode node."""
     result = subprocess.run(java(TOOLS["kafka-storage"], "format", "--standalone", "-t", CLUSTER_ID, "-c", properties_file, *more,
-                               version=version), capture_output=True, text=True)
+                                 version=version), capture_output=True, text=True)
     if result.returncode:
         raise RuntimeError(f"kafka-storage format failed:\n{result.stdout}{result.stderr}")

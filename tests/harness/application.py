@@ -79,4 +79,4 @@ class JavaApplication(Application):
             subprocess.run(["javac", "-parameters", "-d", directory, "-cp", f"{jars}/lib/*", main], check=True)
             main = main.stem
         super().__init__(directory, main, apache_kafka.java_command(main, classpath=[directory, jars / "lib" / "*"],
-                                                                 jvm=(*apache_kafka.SMALL_JVM, *OPEN_TO_REFLECTION)))
+                                                                    jvm=(*apache_kafka.SMALL_JVM, *OPEN_TO_REFLECTION)))

@@ -167,7 +167,7 @@ class Librdkafka:
             if message.error():
                 raise AssertionError(f"librdkafka consumer: {message.error()}")
             received.append(Record(message.key(), message.value(), message.headers() or [], message.partition(), message.timestamp()[1],
-                              message.offset()))
+                                   message.offset()))
         if group:
             consumer.commit(asynchronous=False)
         consumer.close()

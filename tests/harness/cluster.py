@@ -135,8 +135,8 @@ class Cluster:
             view = self.metadata(broker)
             problems |= {f"{b} is fenced" for b in self.brokers if b.number not in view.brokers}
             problems |= {f"{topic}-{p}: {state}" for topic, partitions in view.topics.items()
-                        for p, state in partitions.items()
-                        if state.leader < 0 or set(state.isr) != set(state.replicas)}
+                         for p, state in partitions.items()
+                         if state.leader < 0 or set(state.isr) != set(state.replicas)}
         return sorted(problems)
 
     def check_nodes(self):

@@ -46,7 +46,7 @@ class ClusterNode(Node):
         listeners = {"controller": f"CONTROLLER://{host}:{port}", "broker": f"PLAINTEXT://{host}:{port}",
                      "broker,controller": f"PLAINTEXT://{host}:{port},CONTROLLER://{host}:{port + 1}"}[role]
         role_properties = {**(CONTROLLERS if "controller" in role else {}),
-                   **({"broker.rack": f"rack-{number}", **BROKERS} if "broker" in role else {})}
+                           **({"broker.rack": f"rack-{number}", **BROKERS} if "broker" in role else {})}
         self.properties = {
             "process.roles": role, "node.id": str(number), "listeners": listeners,
             "log.dirs": str(self.data), "moldau.http.listener": f"{host}:{port + 2}",

@@ -45,7 +45,7 @@ def writer_violations(events, log, writer_of):
         found = offsets.get((partition, e.client, number))
         if not found or (offset >= 0 and offset not in found):
             violations.append(f"partition {partition}: record {number} of {e.client} was acknowledged at {offset}; "
-                          f"found at {found or 'no offset'}")
+                              f"found at {found or 'no offset'}")
     for e in of_kind(events, "aborted"):
         partition, number = e.details
         if (partition, e.client, number) in offsets:
@@ -64,7 +64,7 @@ def record_offsets(log, writer_of):
                 violations.append(f"partition {partition}: record {number} of {producer} is at {earlier} and at {offset}")
             elif not earlier and number < highest.get(producer, -1):
                 violations.append(f"partition {partition}: record {number} of {producer} at {offset} follows its record "
-                              f"{highest[producer]}")
+                                  f"{highest[producer]}")
             earlier.append(offset)
             highest[producer] = max(number, highest.get(producer, -1))
     return offsets, violations
@@ -83,7 +83,7 @@ def reader_violations(events, log):
             common_prefix = next((i for i, (a, b) in enumerate(zip(actual, records)) if a != b), min(len(actual), len(records)))
             if actual != records:
                 violations.append(f"partition {partition}: {client} read {actual[common_prefix:common_prefix + 1] or 'nothing more'} where the "
-                              f"log has {records[common_prefix:common_prefix + 1] or 'ended'}")
+                                  f"log has {records[common_prefix:common_prefix + 1] or 'ended'}")
     return violations
 
 
@@ -107,10 +107,10 @@ def group_violations(events, log):
             processed.add((partition, offset))
             if content.get((partition, offset)) != (producer, number):
                 violations.append(f"partition {partition}: {e.client} read record {number} of {producer} at {offset}, "
-                              f"where the log has {content.get((partition, offset))}")
+                                  f"where the log has {content.get((partition, offset))}")
             if offset < min_resume_offset.get((e.client, partition), 0):
                 violations.append(f"partition {partition}: {e.client} began at {offset} after "
-                              f"{min_resume_offset[e.client, partition]} was committed")
+                                  f"{min_resume_offset[e.client, partition]} was committed")
                 del min_resume_offset[e.client, partition]  # one report is enough
     if processed:
         violations += [f"partition {p}: no member of the group read {offset}" for p, offset in content.keys() - processed]

@@ -48,7 +48,7 @@ def move_leaders(cluster, topic, rounds):
     failures.
     """
     failures = [(stopped, cluster.broker_under_test), (killed, cluster.broker_under_test), (frozen, cluster.broker_under_test), (wiped, cluster.broker_under_test),
-            (killed, cluster.brokers[0])]
+                (killed, cluster.brokers[0])]
     for _ in range(rounds):
         for fail, leader in failures:
             other = next(b for b in cluster.brokers if b is not leader)

@@ -32,7 +32,7 @@ class Load:
         for thread in self.threads:
             thread.start()
         eventually(lambda: len(self.ledger.producers_acknowledged()) == len(self.threads) - 1 and self.commits,
-                          "every client has started")
+                   "every client has started")
 
     def produce(self, producer_number, codec):
         producer = Producer({"bootstrap.servers": self.bootstrap, "enable.idempotence": True, "acks": "all", "compression.type": codec,

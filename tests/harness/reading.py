@@ -61,7 +61,7 @@ def offset_violations(node, topic, group, partitions, before, load):
     """
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, "log_level": 0})
     committed = {t.partition: t.offset
-            for t in with_retries(lambda: consumer.committed([TopicPartition(topic, p) for p in range(partitions)], timeout=TIMEOUT))}
+                 for t in with_retries(lambda: consumer.committed([TopicPartition(topic, p) for p in range(partitions)], timeout=TIMEOUT))}
     consumer.close()
     return [f"partition {p}: the committed offset is {committed[p]}, but {offset} was acknowledged" for p, offset in before.items()
             if not offset <= committed[p] <= load.attempted[p]]

@@ -123,8 +123,8 @@ class Traffic:
     def check(self, log):
         events = self.events()
         violations = [*history.client_violations(events), *history.reader_violations(events, log),
-                  *history.writer_violations(events, log, writers(self.cluster, self.topic)),
-                  *history.group_violations(events, log)]
+                      *history.writer_violations(events, log, writers(self.cluster, self.topic)),
+                      *history.group_violations(events, log)]
         check(not violations, f"{len(violations)} violations:\n" + "\n".join(violations[:10]))
         check_replicas(self.cluster, self.topic)
         acknowledged = len(history.of_kind(events, "acknowledged"))

@@ -19,7 +19,7 @@ from tests.harness.reading import with_retries
 VECTORS = DATA / "vectors" / "kafka-4.4.0.tar.xz"
 # Cases of batches.jsonl that Kafka can read. Each goes to its own partition.
 VECTOR_CASES = ("v0-none", "v0-gzip", "v0-snappy", "v0-lz4", "v1-none", "v1-gzip", "v1-snappy", "v1-lz4", "v1-append", "v1-gzip-append", "v1-gap",
-         "mixed-magic", "v0-tail", "v0-gzip-wrapper", "v1-gzip-wrapper", "v1-inner-append-time")
+                "mixed-magic", "v0-tail", "v0-gzip-wrapper", "v1-gzip-wrapper", "v1-inner-append-time")
 FAR = 1 << 31
 SEGMENT = "00000000000000000000"
 

@@ -59,7 +59,7 @@ def read_body(message: Message, fields: list[Field]) -> list[str]:
     else_prefix = ""
     for field in tagged:
         versions = in_versions(field.versions, Versions(max(message.versions.low, message.first_flexible),
-                                                      message.versions.high))
+                                                        message.versions.high))
         test = f"tagged.tag == {field.tag}" + (f" && {versions}" if versions else "")
         block += [f"  {else_prefix}if ({test}) {{", *(f"    {line}" for line in read_field(message, field)), "  }"]
         else_prefix = "else "
@@ -130,7 +130,7 @@ def write_body(message: Message, fields: list[Field]) -> list[str]:
 def tagged_write_condition(message: Message, field: Field) -> str:
     """Returns the C++ condition for writing a tagged field, which is omitted if it has its default value."""
     versions = in_versions(field.versions, Versions(max(message.versions.low, message.first_flexible),
-                                                  message.versions.high))
+                                                    message.versions.high))
     value = f"message.{field.cpp_name}"
     if field.default == "null":
         differs = f"{value}.has_value()"

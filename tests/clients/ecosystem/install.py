@@ -17,7 +17,7 @@ GO = ROOT / "tools" / "go"
 def run(command, directory):
     """Runs an installation step."""
     result = subprocess.run(list(map(str, command)), cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True)
+                            stderr=subprocess.STDOUT, text=True)
     if result.returncode:
         raise AssertionError(f"cannot install: {' '.join(map(str, command))}\n{result.stdout[-2000:]}")
 

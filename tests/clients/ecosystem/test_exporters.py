@@ -56,7 +56,7 @@ def test_kafka_exporter(world):
         if node.target == "moldau":
             node_metrics = samples(node.http("/metrics"))
             differences = [f"{name} is {node_metrics.get(name)}, not {expected}" for name, expected in exporter_metrics.items()
-                      if name.startswith("kafka_") and name not in NOT_EXPORTED and node_metrics.get(name) != expected]
+                           if name.startswith("kafka_") and name not in NOT_EXPORTED and node_metrics.get(name) != expected]
             check(not differences, "\n".join(["the node's own metrics differ:", *differences]))
     return "does not count members of consumer protocol groups, as with Kafka 4"
 

@@ -16,8 +16,8 @@ APPLICATIONS = pathlib.Path(__file__).resolve().parent / "applications"
          "a listener with retry topics: a transient failure is retried, and a permanent failure is dead-lettered")
 def test_spring_kafka(world):
     with world.start_node() as node, JavaApplication(world.directory / "orders", APPLICATIONS / "SpringOrders.java",
-                                               "org.springframework.boot:spring-boot-starter-kafka:4.2.0",
-                                               logger=()) as shop:  # Spring bundles its own logger
+                                                     "org.springframework.boot:spring-boot-starter-kafka:4.2.0",
+                                                     logger=()) as shop:  # Spring bundles its own logger
         create_topics(node, "orders", "taken", "given-up")
         write(node, "orders", ["pear", "late plum", "never fig", "apple"])
         shop.start(f"--spring.kafka.bootstrap-servers={node.bootstrap}")

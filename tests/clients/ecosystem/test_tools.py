@@ -74,7 +74,7 @@ def test_topicctl(world):
         for expected in ({"partitions": 3, "retention_minutes": 100}, {"partitions": 6, "retention_minutes": 90}):
             topic.write_text(TOPIC.format(**expected))
             run_tool(program, "apply", "--no-spinner", "--skip-confirm", "--sleep-loop-duration", "100ms",
-                 "--cluster-config", cluster, topic)
+                     "--cluster-config", cluster, topic)
             partitions = admin.list_topics("fruit", 10).topics["fruit"].partitions
             equal(len(partitions), expected["partitions"], "the number of partitions")
             resource = ConfigResource(ConfigResource.Type.TOPIC, "fruit")

@@ -17,6 +17,6 @@ def test_streams(world):
 def test_streams_group(world):
     """Two instances of a streams group share the same work, and one takes over when the other is killed."""
     short_timeouts = {"group_streams_min_session_timeout_ms": 6000, "group_streams_session_timeout_ms": 6000,
-             "group_streams_min_heartbeat_interval_ms": 1000, "group_streams_heartbeat_interval_ms": 1000}
+                      "group_streams_min_heartbeat_interval_ms": 1000, "group_streams_heartbeat_interval_ms": 1000}
     with world.start_node(**short_timeouts) as node:
         run_shop(world.directory / "shops", node, kills(world, node), protocol="streams")

@@ -30,8 +30,8 @@ def test_group_tool(world):
         reset = ("--reset-offsets", *group, "--topic", "tool")
         t.run("kafka-consumer-groups", *reset, "--to-earliest", "--dry-run")
         for mode in (("--to-earliest",), ("--to-latest",), ("--shift-by", "-5"), ("--shift-by", "99"), ("--to-offset", "3"),
-                    ("--to-offset", "999"), ("--to-datetime", iso(START + 10_500)), ("--to-datetime", iso(START + 999_000)),
-                    ("--by-duration", "PT1S"), ("--to-current",)):
+                     ("--to-offset", "999"), ("--to-datetime", iso(START + 10_500)), ("--to-datetime", iso(START + 999_000)),
+                     ("--by-duration", "PT1S"), ("--to-current",)):
             t.run("kafka-consumer-groups", *reset, *mode, "--execute")
         t.run("kafka-consumer-groups", "--reset-offsets", *group, "--topic", "tool:1", "--to-offset", "2", "--execute")
         t.run("kafka-consumer-groups", "--reset-offsets", *group, "--all-topics", "--to-latest", "--export", "--dry-run")

@@ -30,7 +30,7 @@ def bad_batches():
 # Apache Kafka returns UNKNOWN_SERVER_ERROR (-1) here, because it does not handle the exception. Moldau returns a
 # specific code.
 UNHANDLED_BY_KAFKA = {"codec 5", "codec 7", "invalid gzip data", "invalid snappy data", "invalid lz4 data", "invalid zstd data", "truncated gzip data",
-                    "gzip, duplicate offsets"}
+                      "gzip, duplicate offsets"}
 
 
 def test_invalid_batch_error_codes(world):

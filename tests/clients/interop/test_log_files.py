@@ -38,14 +38,14 @@ def test_decoded_logs(world):
     consumer.close()
     partition = java_hash("decoded-group") % 50
     output = world.tools.run("kafka-dump-log", "--files", world.node.data / f"__consumer_offsets-{partition}" / f"{NAME}.log",
-                           "--offsets-decoder").ok()
+                             "--offsets-decoder").ok()
     payloads = [json.loads(line.split("payload: ", 1)[1]) for line in output.splitlines() if "payload: " in line and "decoded" in line]
     check(payloads, f"no committed offset for the group in partition {partition}:\n{output}")
     value = payloads[-1]["data"]
     equal((value["offset"], value["metadata"].rstrip("\0")), (42, "note"), f"the committed offset in {payloads[-1]}")
 
     output = world.tools.run("kafka-dump-log", "--files", world.node.data / "__cluster_metadata-0" / f"{NAME}.log",
-                           "--cluster-metadata-decoder").ok()
+                             "--cluster-metadata-decoder").ok()
     topics = [json.loads(line.split("payload: ", 1)[1]) for line in output.splitlines() if '"type":"TOPIC_RECORD"' in line]
     check("decoded" in [t["data"]["name"] for t in topics], "the topic's record is not in the metadata log")
 

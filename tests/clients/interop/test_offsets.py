@@ -20,7 +20,7 @@ def test_by_time(world):
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "unused"})
     python = KafkaConsumer(bootstrap_servers=world.bootstrap)
     for timestamp_ms, expected in ((0, 0), (START, 0), (START + 1, 1), (START + 123_000, 123), (START + 122_500, 123), (START + 599_000, 599),
-                       (START + 599_001, None)):
+                                   (START + 599_001, None)):
         actual = consumer.offsets_for_times([TopicPartition("by-time", 0, timestamp_ms)], timeout=TIMEOUT)[0].offset
         equal(None if actual < 0 else actual, expected, f"librdkafka: the offset at {timestamp_ms - START} ms")
         found = python.offsets_for_times({PythonPartition("by-time", 0): timestamp_ms})[PythonPartition("by-time", 0)]

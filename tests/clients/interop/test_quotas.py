@@ -46,7 +46,7 @@ def test_rates(world):
 
     def produce():
         output = world.tool("kafka-producer-perf-test", "--topic", "limited", "--num-records", count, "--record-size", RECORD,
-                          "--throughput", -1, "--command-property", "client.id=limited").ok()
+                            "--throughput", -1, "--command-property", "client.id=limited").ok()
         check(f"{count} records sent" in output, output)
 
     def consume():

@@ -9,7 +9,7 @@ from tests.harness.clients import ALL_CODECS, Record
 RECORDS = [Record(b"key", b"value", [("header", b"1"), ("none", None)], 0), Record(None, b"", [], 0), Record(b"", None, [], 0),
            *(Record(b"%d" % n, b"some text that compresses, number %d " % n * 400, [], 0) for n in range(40))]
 TOPIC_CODECS = {"uncompressed": {}, "gzip": {"compression_gzip_level": 9}, "snappy": {}, "lz4": {"compression_lz4_level": 17},
-        "zstd": {"compression_zstd_level": 6}}
+                "zstd": {"compression_zstd_level": 6}}
 
 
 def contents(records):

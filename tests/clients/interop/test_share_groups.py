@@ -183,7 +183,7 @@ def test_undeliverable(world):
 
     def resend(*extra_args):
         result = subprocess.run([moldau_binary(), "dead-letter", "resend", "dlq.small", "-b", world.bootstrap, "--json", *extra_args],
-                              capture_output=True, text=True, timeout=TIMEOUT)
+                                capture_output=True, text=True, timeout=TIMEOUT)
         check(result.returncode > 0, f"exit code {result.returncode}: {result.stderr}")
         return json.loads(result.stdout), result.stderr
 

@@ -56,7 +56,7 @@ def bare_node(world, root):
 
 def in_root(root, *args, **environment):
     result = subprocess.run(["chroot", root, "/moldau/moldau", *args], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                           stderr=subprocess.STDOUT, text=True, env={**os.environ, **environment}, timeout=TIMEOUT)
+                            stderr=subprocess.STDOUT, text=True, env={**os.environ, **environment}, timeout=TIMEOUT)
     return result.stdout
 
 
@@ -81,7 +81,7 @@ def test_runs_standalone(world):
         run(moldau_binary(), "-b", address, "topic", "create", "greetings")
         run("bash", "-c", f"echo hello | {moldau_binary()} -b {address} produce greetings")
         output = in_root(root, "-b", address, "consume", "greetings", "--from-beginning", "--until-end", "-f", "%v %I",
-                       LC_ALL="tr_TR.UTF-8", TZ="Europe/Prague")
+                         LC_ALL="tr_TR.UTF-8", TZ="Europe/Prague")
         check(re.match(r"hello 20\d\d-", output), output)
 
 

@@ -74,6 +74,6 @@ def test_service(world):
     actual = re.findall(r"^(\w+): (.*?)\r?$", output, re.M)
     serving = "active, serving clients"
     expected = [("started", serving), ("read", "hello"), ("restarted", serving), ("thawed", serving), ("read", "hello"),
-              ("purged", "inactive")]
+                ("purged", "inactive")]
     check("purged" in output, f"{output}\n{console[-2000:]}")
     equal([entry for entry in actual if entry[0] in dict(expected)], expected, "the VM's output")

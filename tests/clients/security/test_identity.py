@@ -175,9 +175,9 @@ def test_kerberos(identities):
     # librdkafka obtains the ticket directly from the keytab, without kinit.
     settings = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI", "sasl.kerberos.service.name": "kafka", "sasl.kerberos.kinit.cmd": "true"}
     kcat_result = subprocess.run(["kcat", "-L", "-b", identities.at("KERBEROS"), *(f"-X{key}={value}" for key, value in settings.items())],
-                          capture_output=True, text=True, timeout=TIMEOUT,
-                          env={**os.environ, "KRB5_CONFIG": str(identities.krb5_conf), "KRB5_CLIENT_KTNAME": str(identities.directory / "alice.keytab"),
-                               "KRB5CCNAME": str(identities.directory / "tickets")})
+                                 capture_output=True, text=True, timeout=TIMEOUT,
+                                 env={**os.environ, "KRB5_CONFIG": str(identities.krb5_conf), "KRB5_CLIENT_KTNAME": str(identities.directory / "alice.keytab"),
+                                      "KRB5CCNAME": str(identities.directory / "tickets")})
     check("by-kerberos" in kcat_result.stdout, f"kcat: {kcat_result.stdout}{kcat_result.stderr}")
     wrong = {**identities.kerberos(), "sasl.jaas.config": identities.krb5_login("alice", "kafka.localhost")}
     check(identities.moldau("topic", "list", listener="KERBEROS", settings=wrong).returncode != 0, "a client authenticated as alice without her key")
@@ -186,7 +186,7 @@ def test_kerberos(identities):
 def test_delegation_token(identities):
     """A delegation token authenticates its holder as the owner until it expires."""
     created = identities.java("kafka-delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob",
-                        listener="OAUTH", settings=identities.oauth("alice")).ok()
+                              listener="OAUTH", settings=identities.oauth("alice")).ok()
     row = created.strip().splitlines()[-1].split()
     token = identities.token(row[0], row[1])
     identities.java("kafka-topics", "--list", listener="OAUTH", settings=token).ok()

@@ -57,6 +57,6 @@ def table_text(cells, is_excerpt=False):
         for response, coordinates in responses.items():
             for block in blocks_of(coordinates):
                 labels = [label for dimension, chosen, all_labels in zip(DIMENSIONS, block, used) if chosen != all_labels
-                         for label in dimension if label in chosen]
+                          for label in dimension if label in chosen]
                 lines.append(f"  {' '.join(labels) or 'all'}: {response}")
     return "".join(line + "\n" for line in lines)

@@ -96,7 +96,7 @@ class Table:
             self.nodes["away"] = self.victim
             self.versions["away"] = self.versions["leader"]
             self.send_until_success(Row("IncrementalAlterConfigs", resourceType=rows.BROKER, resourceName=rows.OWN_ID, name="cordoned.log.dirs",
-                             value=value), "away")
+                                        value=value), "away")
             wide = rows.new_topic(assignments=[], replicationFactor=4, validateOnly=True)
             eventually(lambda: ("errorCode" in self.response(wide, "leader", "newest")) == bool(value), "the controller has applied the cordon change")
 

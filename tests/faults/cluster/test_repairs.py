@@ -17,7 +17,7 @@ def write(cluster, topic):
 def read(broker, topic):
     """Returns the consumed values. Fails on corrupt records."""
     result = subprocess.run(["kcat", "-C", "-b", broker.bootstrap, "-t", topic, "-p", "0", "-o", "beginning", "-e", "-q",
-                           "-X", "check.crcs=true"], capture_output=True, text=True, timeout=TIMEOUT)
+                             "-X", "check.crcs=true"], capture_output=True, text=True, timeout=TIMEOUT)
     equal(result.returncode, 0, f"kcat exit code; its output: {result.stderr}")
     return result.stdout.split()[::2]
 

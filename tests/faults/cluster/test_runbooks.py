@@ -69,7 +69,7 @@ class Drill:
 
     def result_of(self, *command):
         result = subprocess.run(command, cwd=self.cluster.directory, env=self.environment, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
         return result.returncode, result.stdout
 
     def on_host(self, node, program, *args):

@@ -57,7 +57,7 @@ def flip_bit(file, position, bit=1):
 def kcat(node, offset):
     """Reads from an offset to the end with kcat. Returns the offsets, kcat's exit code and its error output."""
     result = subprocess.run(["kcat", "-b", node.bootstrap, "-C", "-t", TOPIC, "-p", "0", "-o", str(offset), "-e", "-q", "-f", "%o\n",
-                           "-X", "check.crcs=true", "-X", "fetch.message.max.bytes=20000"], capture_output=True, text=True, timeout=TIMEOUT)
+                             "-X", "check.crcs=true", "-X", "fetch.message.max.bytes=20000"], capture_output=True, text=True, timeout=TIMEOUT)
     return [int(line) for line in result.stdout.split()], result.returncode, result.stderr
 
 

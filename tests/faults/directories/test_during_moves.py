@@ -124,7 +124,7 @@ def test_compaction_during_moves(world):
 def test_log_start_offset_advances_during_move(world):
     """Records removed by DeleteRecords or retention during a move stay deleted."""
     node = node_with_directories(world, "moldau", "shortened", log_retention_check_interval_ms=300, log_segment_delete_delay_ms=200, log_initial_task_delay_ms=100,
-                      log_flush_offset_checkpoint_interval_ms=500, log_flush_start_offset_checkpoint_interval_ms=500)
+                                 log_flush_offset_checkpoint_interval_ms=500, log_flush_start_offset_checkpoint_interval_ms=500)
     with node:
         node.start()
         create(world, node, "short", "segment.bytes=1048576")
@@ -189,5 +189,5 @@ def test_log_start_offset_advances_during_move(world):
         node.start()
         check_contents(start, 2150, "after the move back and a crash")
         equal(log_dirs(world, node)[target.name]["partitions"], {k: v for k, v in log_dirs(world, node)[target.name]["partitions"].items()
-                                                                   if not k.startswith("short-")}, "partitions in the old directory")
+                                                                 if not k.startswith("short-")}, "partitions in the old directory")
         check_files(world, node)

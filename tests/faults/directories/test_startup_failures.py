@@ -80,7 +80,7 @@ def test_node_id_mismatch(world):
     node = stopped_node(world, "other-node")
     node.properties["node.id"] = "7"
     expect_startup_failure(node, "all directories", f"{node.directories[0]} belongs to node 1, but node.id is 7: list this node's own directory in log.dirs, "
-                                        "or set node.id=1")
+                           "or set node.id=1")
     new = node.directories[0].parent / "new"
     set_directories(node, [new, node.directories[1]])
     expect_startup_failure(node, "listed after a new directory", f"{node.directories[1]} belongs to node 1, but node.id is 7")
@@ -96,7 +96,7 @@ def test_cluster_id_mismatch(world):
     cluster_id, foreign_cluster_id = cluster_of(node.directories[0]), cluster_of(foreign)
     set_directories(node, [*node.directories, foreign])
     expect_startup_failure(node, "a directory from another cluster", f"{foreign} belongs to cluster {foreign_cluster_id}, but {node.directories[0]} belongs to {cluster_id}: "
-                                                   "all log.dirs must have the same cluster.id")
+                           "all log.dirs must have the same cluster.id")
     set_directories(node, node.directories)
     expect_start(node)
 

@@ -8,7 +8,7 @@ NONE, TOPIC_ALREADY_EXISTS = 0, 36
 
 # API key, version and body for: all topics; all brokers, including fenced brokers; the first 2000 partitions.
 REQUESTS = {"Metadata": (3, 12, b"\0\0\0\0"), "DescribeCluster": (60, 2, b"\0\1\1\0"),
-             "DescribeTopicPartitions": (75, 0, b"\1\0\0\7\xd0\xff\0")}
+            "DescribeTopicPartitions": (75, 0, b"\1\0\0\7\xd0\xff\0")}
 
 
 def normalized(response):
@@ -49,7 +49,7 @@ def test_creates(cluster):
     equal(response, (NONE, ""), "the response")
     eventually(lambda: len(cluster.metadata(peer).topics.get("made-by-guest", {})) == 3, "the peer knows the topic")
     for invalid in (("made-by-guest",), ("many-replicas", 1, 9), ("no partitions", 0),
-                  ("strange", 1, 1, {"retention.ms": "soon"}), ("strange", 1, 1, {"no.such.key": "1"})):
+                    ("strange", 1, 1, {"retention.ms": "soon"}), ("strange", 1, 1, {"no.such.key": "1"})):
         equal(create_topic(broker_under_test.port, *invalid), create_topic(peer.port, *invalid), f"the response to {invalid}")
     check_views(cluster)
 

@@ -73,7 +73,7 @@ def test_encrypted(cluster):
 def test_authenticated(cluster):
     """A SASL controller listener without a JAAS config is rejected."""
     broker = cluster.new_broker({"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
-                               "sasl.mechanism.controller.protocol": "PLAIN"})
+                                 "sasl.mechanism.controller.protocol": "PLAIN"})
     check_rejected(cluster, broker, "listener.name.controller.plain.sasl.jaas.config: not set")
 
 

@@ -45,7 +45,7 @@ def test_transactions(world):
         producers = {}
         for partition in range(3):
             output = world.tools.run("kafka-transactions", "--bootstrap-server", node.bootstrap, "describe-producers", "--topic", "in-transactions",
-                                   "--partition", str(partition)).ok()
+                                     "--partition", str(partition)).ok()
             # Omit the last timestamp.
             producers[partition] = sorted(tuple(line.split()[i] for i in (0, 1, 2, 3, 5)) for line in output.splitlines()[1:])
         return producers
