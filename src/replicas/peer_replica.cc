@@ -1,5 +1,6 @@
 #include "replicas/peer_replica.h"
 
+#include "protocol/legacy_batch.h"
 #include "protocol/messages/fetch_request.h"
 #include "replicas/replicas.h"
 

@@ -86,7 +86,7 @@ class CleaningRound {
     const auto max_key_count =
         static_cast<uint64_t>(std::max<int64_t>(range.first_uncleanable_offset - range.first_dirty_offset, 0));
     runtime::Environment& environment = log.environment();
-    return OffsetMap(options.offset_map, max_key_count, KeyHasher(environment.random(), environment.random()));
+    return OffsetMap(options.offset_map, max_key_count, KeyHasher{environment.random(), environment.random()});
   }
 
   [[nodiscard]] CleaningRules make_rules() const {

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
+#include "protocol/legacy_batch.h"
 #include "storage/log/recovery/log_loader.h"
 
 namespace moldau::storage {
