@@ -38,6 +38,11 @@ TEST(IpAddress, leading_zeros_are_decimal) {
   EXPECT_TRUE(is_in_subnet("a00:a::", "0a00:000a::0000/128"));
 }
 
+TEST(IpAddress, ignores_a_trailing_separator) {
+  EXPECT_TRUE(is_in_subnet("10.0.0.1", "10.0.0.1./32"));
+  EXPECT_TRUE(is_in_subnet("::1", "::1:/128"));
+}
+
 TEST(IpAddress, rejects_embedded_nul_and_oversized_input) {
   EXPECT_FALSE(parse_ip_address(std::string("10.0.0.1") + '\0'));
   EXPECT_FALSE(parse_ip_address(std::string(100, '1')));
