@@ -90,8 +90,8 @@ void Node::on_fatal_error(const std::string& reason) {
 
 task<Outcome> Node::start() {
   started_ = true;
-  // All checks that can fail startup run before anything is written, so the directories remain unchanged for another
-  // attempt or for Apache Kafka.
+  // Local checks come first, so that a failure leaves the directories unchanged for another attempt or for Apache
+  // Kafka.
   MOLDAU_CO_CHECK(co_await security_.load(config_.static_config));
   MOLDAU_CO_CHECK(bind());
   MOLDAU_CO_CHECK(co_await open_directories());

@@ -105,7 +105,7 @@ ssize_t Socket::receive(MutableByteView buffer) {
 }
 
 task<io_result<size_t>> Socket::read(MutableByteView buffer) {
-  MOLDAU_ASSERT_MSG(!buffer.empty(), "a read into an empty buffer could not report the end of the stream");
+  MOLDAU_ASSERT_MSG(!buffer.empty(), "the read buffer must not be empty, because 0 bytes means EOF");
   if (closed_) return ready(io_result<size_t>(error(ECANCELED, "read from")));
   if (readable_ && !shard_.is_time_slice_expired()) {
     const ssize_t n = receive(buffer);

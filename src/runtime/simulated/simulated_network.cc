@@ -154,7 +154,7 @@ uint64_t SimulatedConnection::free_window_bytes() const {
 }
 
 task<io_result<size_t>> SimulatedConnection::read(MutableByteView buffer) {
-  MOLDAU_ASSERT_MSG(!buffer.empty(), "a read into an empty buffer could not report the end of the stream");
+  MOLDAU_ASSERT_MSG(!buffer.empty(), "the read buffer must not be empty, because 0 bytes means EOF");
   World& world = environment_.world();
   while (true) {
     Side& side = local_side();

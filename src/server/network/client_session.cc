@@ -141,8 +141,9 @@ void ClientSession::reject(broker::Rejection rejection) {
 void ClientSession::reject_slow() {
   if (awaits_authentication())
     return reject({broker::RejectionKind::slow, "authentication timed out (moldau.request.receive.timeout.ms)"});
-  reject({broker::RejectionKind::slow, fmt::format("the request arrived too slowly: {} of {} bytes received",
-                                                   buffer_.pending_bytes(), buffer_.next_frame_bytes())});
+  reject({broker::RejectionKind::slow,
+          fmt::format("the request arrived too slowly: {} of {} bytes received (moldau.request.receive.timeout.ms)",
+                      buffer_.pending_bytes(), buffer_.next_frame_bytes())});
 }
 
 // Waits until there is memory for a large block; false if the connection was closed meanwhile.
