@@ -37,8 +37,9 @@ TEST(RejectionLog, noisy_client_does_not_suppress_logs_about_others) {
     lines.clear();
     co_await runtime::sleep_ms(LogRateLimiter::interval_ms);
     rejections.record(admin, "INSIDE", "10.0.0.1");
-    EXPECT_THAT(lines, ElementsAre(HasSubstr("closed 2 more connections from 10.0.0.1 on listener INSIDE: frame_size"),
-                                   AllOf(HasSubstr("closed 99 more"), HasSubstr("user bob")), HasSubstr("user admin")));
+    EXPECT_THAT(lines, ElementsAre(AllOf(HasSubstr("closed 99 more"), HasSubstr("user bob")),
+                                   HasSubstr("closed 2 more connections from 10.0.0.1 on listener INSIDE: frame_size"),
+                                   HasSubstr("user admin")));
     done = true;
   });
   EXPECT_TRUE(world.run_until([&] { return done; }, 100'000'000));

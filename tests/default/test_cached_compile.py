@@ -85,7 +85,7 @@ def test_edit_during_cache_hit_takes_effect(clone, monkeypatch):
 
 @pytest.mark.parametrize("hooks, message", [
     ({"after_preprocessing": "echo 'int other;' >value.h"}, "undeclared identifier 'value'"),
-    ({"after_compiling": "touch value.h; cp hook after_compiling"}, "Build again when"),
+    ({"after_compiling": "touch value.h; cp hook after_compiling"}, "Rebuild once"),
 ], ids=["compiler_error", "endless_edits"])
 def test_build_fails(clone, capfd, hooks, message):
     assert subprocess.run(["ninja", "-C", clone("edited", **hooks) / "build"]).returncode != 0

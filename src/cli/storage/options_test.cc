@@ -93,7 +93,7 @@ TEST(StorageOptions, invalid_options_get_actionable_errors) {
     EXPECT_THAT(error_of({.cluster_id = "c", .features = {invalid_input}, .is_standalone = true}),
                 HasSubstr("NAME=LEVEL"));
   EXPECT_THAT(error_of({.cluster_id = "c", .features = {"rocket.version=1"}, .is_standalone = true}),
-              HasSubstr("no feature rocket.version"));
+              HasSubstr("unknown feature rocket.version"));
 }
 
 }  // namespace
