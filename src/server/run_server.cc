@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "base/human_readable.h"
 #include "base/log.h"
 #include "quorum/raft/format.h"
 #include "runtime/real/environment.h"
@@ -66,7 +67,8 @@ Outcome run_server(metadata::LoadedConfig config, RunOptions options) {
       moldau_config.memory_limit_bytes ? static_cast<size_t>(*moldau_config.memory_limit_bytes) : limits.memory_bytes;
   const int shards =
       moldau_config.shards.value_or(static_cast<int>(runtime::MemoryPlan::default_shards(memory_bytes, limits.cpus)));
-  log_info("using {} shards and a memory limit of {} MiB", shards, memory_bytes >> 20);
+  log_info("using {} and a memory limit of {} MiB", pluralize(static_cast<size_t>(shards), "shard"),
+           memory_bytes >> 20);
   const auto environment = runtime::make_real_environment({.shards = shards,
                                                            .shares_threads = moldau_config.shards_share_threads,
                                                            .memory_limit_bytes = memory_bytes,

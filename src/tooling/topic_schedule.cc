@@ -39,7 +39,7 @@ client::task<std::optional<TopicSchedule>> describe_schedule(client::Cluster& cl
 std::string schedule_text(const TopicSchedule& schedule) {
   using enum Table::Align;
   Table table({{"PARTITION", right},
-               {"WAITING", right},
+               {"PENDING", right},
                {"DUE", right},
                {"UNDELIVERABLE", right},
                {"EXPIRED", right},

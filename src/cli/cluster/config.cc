@@ -43,7 +43,7 @@ bool validate_config_names(const Context& context, const std::vector<client::Con
 }
 
 void show_settings(const Context& context, const ClusterConfigOptions& options, const client::ConfigEntries& entries) {
-  tooling::Table table({{"SETTING"}, {"VALUE"}, {"FROM"}});
+  tooling::Table table({{"SETTING"}, {"VALUE"}, {"SOURCE"}});
   boost::json::object json;
   for (const auto& [name, entry] : entries) {
     if (entry.source == client::ConfigEntry::Source::default_config && !options.with_defaults) continue;

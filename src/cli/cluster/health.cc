@@ -117,7 +117,7 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
   if (!report.unresponsive_voters.empty())
     text += fmt::format("  {:<18}{}: start or replace them; run moldau doctor for instructions\n", "silent voters",
                         fmt::join(report.unresponsive_voters, ", "));
-  text += broker_line(health) + fmt::format("  {:<18}{}\n", "content", topic_summary);
+  text += broker_line(health) + fmt::format("  {:<18}{}\n", "total", topic_summary);
   text += problem_line("no leader", health.leaderless, "offline for producers and consumers");
   text += problem_line("needs election", health.needs_unclean_election,
                        "the brokers are up, but may be missing records; see moldau cluster elect --unclean");

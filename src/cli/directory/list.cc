@@ -54,7 +54,7 @@ task<ExitCode> list_directories(const Context& context, client::Cluster& cluster
   tooling::Table table({{"DIRECTORY"},
                         {"STATE"},
                         {"PARTITIONS", Align::right},
-                        {"MOVING HERE", Align::right},
+                        {"FUTURE REPLICAS", Align::right},
                         {"SIZE", Align::right},
                         {"FREE", Align::right}});
   for (const auto& directory : *directories) table.add(row_of(directory));

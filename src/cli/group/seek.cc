@@ -64,7 +64,7 @@ void show_offset_changes(const Context& context, const GroupSeekOptions& options
     return;
   }
   using enum tooling::Table::Align;
-  tooling::Table table({{"TOPIC"}, {"PARTITION", right}, {"BEFORE", right}, {"AFTER", right}, {"STEP", right}});
+  tooling::Table table({{"TOPIC"}, {"PARTITION", right}, {"BEFORE", right}, {"AFTER", right}, {"SHIFT", right}});
   for (const tooling::OffsetChange& change : changes) {
     const int64_t delta = change.new_offset - change.old_offset;
     table.add({change.partition.topic, std::to_string(change.partition.partition),

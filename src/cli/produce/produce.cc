@@ -193,7 +193,7 @@ void add_produce(Command app, Context& context) {
       .non_negative();
   command
       .add_option("-a,--acks", options->acks,
-                  "Acknowledgements to wait for: all (in-sync replicas), 1 (the leader) or 0 (none)")
+                  "Acknowledgments to wait for: all (in-sync replicas), 1 (the leader) or 0 (none)")
       .show_default();
   command.add_flag("--no-idempotence", options->disable_idempotence,
                    "Disable idempotence, so that retries may write duplicates (implied by --acks 1 and 0)");

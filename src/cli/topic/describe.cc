@@ -79,7 +79,7 @@ void show_topic_text(const client::TopicMetadata& topic, const Settings& configs
   tooling::Table table({{"PARTITION", right},
                         {"LEADER", right},
                         {"REPLICAS"},
-                        {"IN SYNC"},
+                        {"ISR"},
                         {"START", right},
                         {"END", right},
                         {"OFFSETS", right}});
@@ -95,7 +95,7 @@ void show_topic_text(const client::TopicMetadata& topic, const Settings& configs
   if (schedule) print("\n" + tooling::schedule_text(*schedule));
   if (!with_all_settings || !configs) return;
   print("\n");
-  tooling::Table settings({{"SETTING"}, {"VALUE"}, {"FROM"}});
+  tooling::Table settings({{"SETTING"}, {"VALUE"}, {"SOURCE"}});
   for (const auto& entry : *configs)
     settings.add({entry.name, tooling::value_of(entry), std::string(tooling::source_name(entry.source))});
   print(settings.to_string());

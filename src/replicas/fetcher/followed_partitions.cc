@@ -306,7 +306,7 @@ task<void> FollowedPartitions::execute_step(PartitionKey key, std::shared_ptr<Pa
       !partition->log().health()->has_free_space();  // a full directory is reported once, not per partition
   if (follower != nullptr && !is_disk_full &&
       std::exchange(follower->last_error, outcome.error().message) != outcome.error().message)
-    log_error("cannot replicate {}-{} from node {}; retrying: {}", partition->topic(), partition->index(), leader_,
+    log_error("cannot replicate {}-{} from broker {}; retrying: {}", partition->topic(), partition->index(), leader_,
               outcome.error().message);
   back_off(key, epoch, outcome.error().code);
 }

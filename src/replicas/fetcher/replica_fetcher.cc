@@ -210,7 +210,7 @@ void ReplicaFetcher::disconnect(const client::Error& error) {
   wrong_peer_detector_ = {};
   const size_t count = sum_over_shards(&FetchExchange::followed_count);
   if (std::exchange(last_error_, error.message) != error.message && !stopping_ && count > 0)
-    log_warning("cannot replicate {} partitions from node {}; retrying: {}", count, leader_, error.message);
+    log_warning("cannot replicate {} partitions from broker {}; retrying: {}", count, leader_, error.message);
 }
 
 // --- requests and responses ---

@@ -78,7 +78,7 @@ def test_first_node(world):
         alice_config = secure_directory / "alice.properties"
         alice_config.write_text((secure_directory / "client.properties").read_text().replace('"admin"', '"alice"').replace(password, "secret of alice"))
         description = run("topic", "describe", "orders", "--command-config", alice_config)
-        check(description.returncode == 0 and "settings  not authorized" in description.stdout and "IN SYNC" in description.stdout, description.stdout)
+        check(description.returncode == 0 and "settings  not authorized" in description.stdout and "ISR" in description.stdout, description.stdout)
         status, alice_cookie, _ = call_console(page + "login", {"user": "alice", "password": "secret of alice"})
         topic = json.loads(call_console(page + "topics/orders", cookie=alice_cookie)[2])
         equal((topic.get("settings"), len(topic.get("partitions", []))), (None, 1), topic)
