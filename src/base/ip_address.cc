@@ -12,18 +12,17 @@ namespace {
 constexpr size_t ipv4_bytes = 4;
 constexpr size_t ipv6_bytes = 16;
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
-
 // Copies `text` into `out` as a C string, without leading zeros in its parts or a trailing separator. inet_pton rejects
 // "010.0.0.1", but a DENY ACL that is stored in such a form must still match. Returns false if `text` is not an
 // address.
 bool normalize_address(std::string_view text, std::span<char> out) {
-  if (text.ends_with('.') || (text.ends_with(':') && !text.ends_with("::") && !text.contains('.')))
+  if ((text.ends_with('.') && std::ranges::count(text, '.') == 4) ||
+      (text.ends_with(':') && !text.ends_with("::") && !text.contains('.')))
     text.remove_suffix(1);
   size_t size = 0;
   for (size_t i = 0; i < text.size(); ++i) {
     const bool starts_part = size == 0 || out[size - 1] == '.' || out[size - 1] == ':';
-    if (starts_part && text[i] == '0' && i + 1 < text.size() && is_digit(text[i + 1])) continue;
+    if (starts_part && text[i] == '0' && i + 1 < text.size() && text[i + 1] != '.' && text[i + 1] != ':') continue;
     if (text[i] == '\0' || size + 1 == out.size()) return false;
     out[size++] = text[i];
   }

@@ -35,7 +35,7 @@ TEST(IpAddress, unmaps_ipv4_mapped_addresses) {
 
 TEST(IpAddress, leading_zeros_are_decimal) {
   EXPECT_TRUE(is_in_subnet("10.0.100.9", "010.000.100.009/32"));
-  EXPECT_TRUE(is_in_subnet("a00:a::", "0a00:000a::0000/128"));
+  EXPECT_TRUE(is_in_subnet("a00:a::", "00a00:0000a::0000/128"));
 }
 
 TEST(IpAddress, ignores_a_trailing_separator) {
