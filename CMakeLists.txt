@@ -33,4 +33,5 @@ include(GNUInstallDirs)
 set_target_properties(moldau PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)  # for libraries outside the system's directories
 install(TARGETS moldau)
 install(FILES README.md CHANGELOG.md LICENSE SECURITY.md packaging/server.properties TYPE DOC)
+install(FILES /usr/share/common-licenses/Apache-2.0 TYPE DOC OPTIONAL)  # the full license text, on Debian and Ubuntu
 install(DIRECTORY docs TYPE DOC)
