@@ -180,11 +180,13 @@ class LogComparison {
 // Compares the pending logs with the replicas on `broker`, over a single connection.
 task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<LogComparison>& pending) {
   runtime::Scope scope;
-  if (const auto peer = co_await PeerReplica::connect(shard, scope, broker)) {
-    for (LogComparison& comparison : pending)
-      if (std::ranges::count(comparison.brokers_to_query(), broker) > 0 &&
-          !co_await comparison.compare_with(broker, *peer))
-        break;
+  const auto peer = co_await PeerReplica::connect(shard, scope, broker);
+  if (peer) {
+    for (LogComparison& comparison : pending) {
+      if (std::ranges::count(comparison.brokers_to_query(), broker) == 0) continue;
+      const bool can_continue = co_await comparison.compare_with(broker, *peer);
+      if (!can_continue) break;
+    }
     peer->close();
   }
   co_await scope.join();

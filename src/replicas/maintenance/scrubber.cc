@@ -72,7 +72,8 @@ task<void> Scrubber::broker_settings_changed(const metadata::MetadataImage& imag
 }
 
 task<std::vector<MetricFamily>> Scrubber::collect_metrics() {
-  const std::vector<ScrubStats> per_shard = co_await per_shard_.on_all(collect_scrub_stats);
+  const std::vector<ScrubStats> per_shard =
+      co_await per_shard_.on_all([](const ShardScrubber& scrubber) { return collect_scrub_stats(scrubber); });
   const auto gauge = [](std::string name, std::string help) {
     return MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}};
   };
