@@ -248,7 +248,8 @@ task<void> run_member(Run& run, int64_t number, GroupAssignments& members, const
     // Stagger the first interval to spread the members' heartbeats over time.
     const int64_t interval_us = response.heartbeat_interval_ms * 1'000;
     const int64_t member_count = run.settings.number("members", 1000);
-    co_await sleep_until(Shard::current().now_us() + (is_first ? interval_us * number / member_count : interval_us));
+    const int64_t delay_us = is_first ? interval_us * number / member_count : interval_us;
+    co_await sleep_until(Shard::current().now_us() + delay_us);
     is_first = false;
   }
 }
@@ -303,6 +304,9 @@ int main(int argc, char** argv) {
   const auto environment = runtime::make_real_environment({});
   environment->run([&]() -> runtime::task<void> {
     bench::Run run{.environment = *environment, .settings = settings};
-    co_await (subcommand == "group" ? bench::run_group(run) : bench::run_transactions(run));
+    if (subcommand == "group")
+      co_await bench::run_group(run);
+    else
+      co_await bench::run_transactions(run);
   });
 }

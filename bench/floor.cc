@@ -130,8 +130,8 @@ task<void> fetch(FloorLog& log, protocol::Reader& reader, int32_t correlation_id
   if (partition.fetch_offset >= log.end_offset) {
     co_await output.send(connection);
     const int64_t deadline_us = runtime::Shard::current().now_us() + request->max_wait_ms * 1000;
-    while (partition.fetch_offset >= log.end_offset && co_await log.appended.wait_until(deadline_us)) {
-    }
+    while (partition.fetch_offset >= log.end_offset)
+      if (!co_await log.appended.wait_until(deadline_us)) break;
   }
   uint64_t position = log.size_bytes;
   uint64_t size = 0;

@@ -192,10 +192,11 @@ task<void> read_state(runtime::Environment& environment, Workload& workload, std
   while (true) {
     Cluster cluster(environment, cluster_options(workload));
     State found;
-    const bool is_ok = co_await read_groups(cluster, workload, groups, found) &&
-                       co_await read_sizes(cluster, workload, found) &&
-                       co_await read_records(cluster, workload, found) && co_await read_producers(cluster, found) &&
-                       co_await read_topics(cluster, found);
+    bool is_ok = co_await read_groups(cluster, workload, groups, found);
+    if (is_ok) is_ok = co_await read_sizes(cluster, workload, found);
+    if (is_ok) is_ok = co_await read_records(cluster, workload, found);
+    if (is_ok) is_ok = co_await read_producers(cluster, found);
+    if (is_ok) is_ok = co_await read_topics(cluster, found);
     co_await cluster.close();
     if (is_ok) {
       state = std::move(found);

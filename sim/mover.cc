@@ -19,9 +19,9 @@ task<void> move_partitions(runtime::Environment& environment, Workload& workload
       const bool is_offsets_topic = random.chance(0.2);
       const auto partition = static_cast<int>(
           random.below(static_cast<uint64_t>(is_offsets_topic ? offsets_partitions : workload.partitions)));
-      const auto moved =
-          co_await client::move_replica(cluster, is_offsets_topic ? "__consumer_offsets" : topic_name, partition,
-                                        log_directories[random.below(std::size(log_directories))]);
+      const std::string topic = is_offsets_topic ? "__consumer_offsets" : topic_name;
+      const auto moved = co_await client::move_replica(cluster, topic, partition,
+                                                       log_directories[random.below(std::size(log_directories))]);
       if (moved)
         ++workload.moves;
       else

@@ -22,9 +22,10 @@ task<bool> process_polled(RecordedTransactions& transactions, Workload& workload
     const auto partition = static_cast<int32_t>(record.value % static_cast<Value>(workload.partitions));
     is_ok = co_await transactions.send({derived_topic_name, partition}, random.below(100), record.value);
   }
-  is_ok = is_ok && co_await transactions.commit_position(reader);
+  if (is_ok) is_ok = co_await transactions.commit_position(reader);
   if (random.chance(0.02)) co_await runtime::sleep_ms(transactions.timeout_ms() * 2);
-  co_return co_await transactions.end(is_ok && (workload.draining || random.chance(0.85)));
+  const bool should_commit = is_ok && (workload.draining || random.chance(0.85));
+  co_return co_await transactions.end(should_commit);
 }
 
 // Returns when the producer must be replaced, or the committed position cannot be read.
@@ -69,7 +70,8 @@ task<void> process(runtime::Environment& environment, Workload& workload, std::s
     if (co_await transactions.init()) co_await process_until_failure(cluster, transactions, workload, reader, random);
     co_await transactions.close();
     co_await cluster.close();
-    if (!workload.stopping) co_await runtime::sleep_ms(random.between(50, workload.draining ? 10'000 : 3000));
+    const int max_backoff_ms = workload.draining ? 10'000 : 3000;
+    if (!workload.stopping) co_await runtime::sleep_ms(random.between(50, max_backoff_ms));
   }
 }
 

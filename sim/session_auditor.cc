@@ -15,7 +15,9 @@ static task<bool> audit_fetch(SessionReader& reader, Workload& workload) {
   const std::vector<SessionReader::Position> previous_positions = reader.positions;
   SessionReader before = reader.sessionless();
   SessionReader after = reader.sessionless();
-  if (!co_await before.fetch(0) || !co_await reader.fetch(0) || !co_await after.fetch(0)) co_return false;
+  if (!co_await before.fetch(0)) co_return false;
+  if (!co_await reader.fetch(0)) co_return false;
+  if (!co_await after.fetch(0)) co_return false;
   for (size_t i = 0; i < previous_positions.size(); ++i) {
     const SessionReader::Position& actual = before.positions[i];
     if (actual.error != ErrorCode::none || previous_positions[i].error != ErrorCode::none) continue;
@@ -34,7 +36,9 @@ static task<void> audit_session(client::Cluster& cluster, Workload& workload, ru
   if (!topic || !broker) co_return;
   SessionReader reader(*broker, **topic);
   reader.request.isolation_level = static_cast<int8_t>(workload.isolation);
-  while (!workload.stopping && co_await (random.chance(0.3) ? audit_fetch(reader, workload) : reader.fetch(300))) {
+  while (!workload.stopping) {
+    const auto is_ok = random.chance(0.3) ? co_await audit_fetch(reader, workload) : co_await reader.fetch(300);
+    if (!is_ok) break;
     for (int i = 0; SessionReader::Position & position : reader.positions) {
       std::vector<client::OffsetQuery> start{{.partition = topic_partition(i++), .timestamp = client::earliest_offset}};
       if (position.error != ErrorCode::offset_out_of_range) continue;

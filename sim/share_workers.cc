@@ -203,8 +203,8 @@ task<std::string> find_lag(Cluster& cluster, const Workload& workload) {
 }  // namespace
 
 task<bool> prepare_share_group(Cluster& cluster, const Workload& workload) {
-  const auto altered = co_await client::alter_group_configs(
-      cluster, group_name, {{"moldau.share.order", workload.history.share_keys > 0 ? "key" : "none"}});
+  const char* order = workload.history.share_keys > 0 ? "key" : "none";
+  const auto altered = co_await client::alter_group_configs(cluster, group_name, {{"moldau.share.order", order}});
   if (!altered) co_return false;
   protocol::AlterShareGroupOffsetsRequest request;
   request.group_id = group_name;

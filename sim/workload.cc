@@ -105,21 +105,26 @@ std::optional<Bytes> key_for(Workload& workload, Value value) {
   return Bytes(1, static_cast<std::byte>(key));
 }
 
+static task<bool> try_prepare_cluster(Cluster& cluster, Workload& workload) {
+  bool is_ok = !workload.uses_legacy_transactions || co_await downgrade_transaction_version(cluster);
+  if (is_ok && workload.has_derived_topic)
+    is_ok = co_await ensure_topic(cluster, workload, derived_topic_name,
+                                  {{"message.timestamp.after.max.ms", "9223372036854775807"}});
+  if (is_ok && workload.has_delayed_topic)
+    is_ok = co_await ensure_topic(cluster, workload, target_topic_name, {{"segment.ms", "1000"}});
+  if (is_ok && workload.has_delayed_topic)
+    is_ok = co_await ensure_topic(
+        cluster, workload, delayed_topic_name,
+        {{"moldau.schedule.target", target_topic_name}, {"segment.ms", "1000"}, {"retention.ms", "2000"}});
+  if (is_ok) is_ok = co_await ensure_topic(cluster, workload, topic_name, workload.topic_configs);
+  if (is_ok && workload.history.has_share_group) is_ok = co_await prepare_share_group(cluster, workload);
+  co_return is_ok;
+}
+
 task<void> prepare_cluster(runtime::Environment& environment, Workload& workload) {
   while (!workload.topic_exists) {
     Cluster cluster(environment, cluster_options(workload));
-    workload.topic_exists =
-        (!workload.uses_legacy_transactions || co_await downgrade_transaction_version(cluster)) &&
-        (!workload.has_derived_topic ||
-         co_await ensure_topic(cluster, workload, derived_topic_name,
-                               {{"message.timestamp.after.max.ms", "9223372036854775807"}})) &&
-        (!workload.has_delayed_topic ||
-         (co_await ensure_topic(cluster, workload, target_topic_name, {{"segment.ms", "1000"}}) &&
-          co_await ensure_topic(
-              cluster, workload, delayed_topic_name,
-              {{"moldau.schedule.target", target_topic_name}, {"segment.ms", "1000"}, {"retention.ms", "2000"}}))) &&
-        co_await ensure_topic(cluster, workload, topic_name, workload.topic_configs) &&
-        (!workload.history.has_share_group || co_await prepare_share_group(cluster, workload));
+    workload.topic_exists = co_await try_prepare_cluster(cluster, workload);
     co_await cluster.close();
     co_await runtime::sleep_ms(200);
   }

@@ -22,7 +22,8 @@ task<bool> write_transaction(RecordedTransactions& transactions, Workload& workl
     if (random.chance(0.2)) co_await runtime::sleep_ms(random.between(0, 50));
   }
   if (random.chance(0.03)) co_await runtime::sleep_ms(transactions.timeout_ms() * 2);
-  co_return co_await transactions.end(is_ok && random.chance(0.8));
+  const bool should_commit = is_ok && random.chance(0.8);
+  co_return co_await transactions.end(should_commit);
 }
 
 }  // namespace

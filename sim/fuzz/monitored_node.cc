@@ -215,13 +215,14 @@ std::optional<Bytes> MonitoredNode::exchange(const Bytes& frame, Listener listen
   run_on_client([&]() -> task<void> {
     co_await send(connection, frame, listener);
     was_sent = true;
-    const bool has_size = co_await read_fully(*connection, response);
-    if (has_size) {
-      const auto size = load_be<uint32_t>(response.data());
-      client_bytes_ += size;
-      response.resize(size);
+    if (!co_await read_fully(*connection, response)) {
+      has_response = false;
+      co_return;
     }
-    has_response = has_size && co_await read_fully(*connection, response);
+    const auto size = load_be<uint32_t>(response.data());
+    client_bytes_ += size;
+    response.resize(size);
+    has_response = co_await read_fully(*connection, response);
   });
   if (!run_until([&] { return was_sent; }, 600'000)) fail_round("the node did not read the request");
   if (!run_until([&] { return has_response.has_value(); }, 15'000)) {

@@ -141,7 +141,7 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   // or fill memory with quota state for arbitrary client ids.
   const bool is_authenticated = connection.sasl == nullptr || connection.sasl->is_authenticated();
   const bool has_quotas = is_authenticated && !shard.image()->client_quotas.empty() && !api.is_cluster_action;
-  Reply reply = co_await (has_quotas ? serve_with_quotas(context, std::move(work)) : std::move(work));
+  auto reply = has_quotas ? co_await serve_with_quotas(context, std::move(work)) : co_await std::move(work);
   ApiMetrics& metrics = shard.api_metrics(context.api_key);
   metrics.latency->record_us(shard.shard.read_clock_us() - started_us);
   metrics.requests->add();

@@ -37,7 +37,7 @@ task<Reply> serve_with_quotas(RequestContext& context, task<Reply> work) {
                             context.client_id.substr(0, quotas::max_client_id_bytes));
   context.metered_client = client;
   const bool has_request_quota = client->request_time.bucket != nullptr;
-  Reply reply = co_await (has_request_quota ? charge_request_time(client, std::move(work)) : std::move(work));
+  auto reply = has_request_quota ? co_await charge_request_time(client, std::move(work)) : co_await std::move(work);
   if (context.metered_client == nullptr) co_return reply;  // the client is a broker, which is exempt from quotas
 
   std::byte* const throttle_field = find_throttle_time_field(reply, context.api_key, context.version);

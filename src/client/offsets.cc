@@ -89,7 +89,7 @@ task<client_result<std::vector<ListOffsetsResult>>> find_offsets(Cluster& cluste
             .message = fmt::format("the ListOffsets response has no entry for {}", name_of(queries[index].partition))};
       }
       auto broker = co_await cluster.broker(target.first);
-      result<DecodedResponse<protocol::ListOffsetsResponse>, Error> response =
+      auto response =
           broker ? co_await (*broker)->call<protocol::ListOffsetsResponse>(request_for(queries, indexes, isolation))
                  : fail(Error(broker.error()));
       if (!response) {

@@ -235,10 +235,10 @@ task<client_result<>> TransactionalProducer::end_transaction(bool is_commit) {
   request.producer_epoch = identity_.producer_epoch.value();
   request.committed = is_commit;
   const int16_t max_version = is_transaction_v2() ? int16_t{INT16_MAX} : max_end_txn_version_tv1;
+  const char* error_prefix = is_commit ? "cannot commit the transaction" : "cannot abort the transaction";
   MOLDAU_CO_TRY(const EndTxnResponse response,
-                co_await call_with_retries<EndTxnResponse>(
-                    txn_coordinator_key(), std::move(request), top_level_code<EndTxnResponse>, max_version,
-                    is_commit ? "cannot commit the transaction" : "cannot abort the transaction"));
+                co_await call_with_retries<EndTxnResponse>(txn_coordinator_key(), std::move(request),
+                                                           top_level_code<EndTxnResponse>, max_version, error_prefix));
   if (is_transaction_v2()) co_await set_identity(response.producer_id, response.producer_epoch);
   co_return client_result<>{};
 }

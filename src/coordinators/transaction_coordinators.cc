@@ -95,8 +95,9 @@ task<TransactionResponse> TransactionCoordinators::submit_local(int32_t index, t
   const auto partition = host->partition().shared_from_this();
   const LeaderEpoch epoch(partition->leader_epoch());
   TransactionResponse response = co_await hosts_.submit_local(index, call, std::move(request));
-  if (is_fatal(response) && !(co_await partition->confirm_leadership() && partition->is_leader_in(epoch)))
-    co_return fail(ErrorCode::not_coordinator);
+  if (!is_fatal(response)) co_return response;
+  const bool is_confirmed = co_await partition->confirm_leadership();
+  if (!is_confirmed || !partition->is_leader_in(epoch)) co_return fail(ErrorCode::not_coordinator);
   co_return response;
 }
 

@@ -94,7 +94,8 @@ struct TransactionalClient {
     auto& data = topic.partition_data.emplace_back();
     data.index = partition;
     data.records = Records(batch);
-    const auto response = co_await broker.send<ProduceResponse>(request, is_v2 ? 12 : 11);
+    const int16_t version = is_v2 ? 12 : 11;
+    const auto response = co_await broker.send<ProduceResponse>(request, version);
     const ErrorCode error = response.responses.at(0).partition_responses.at(0).error_code;
     if (error == ErrorCode::none) ++sequences[partition];
     co_return error;
@@ -105,7 +106,8 @@ struct TransactionalClient {
     request.producer_id = producer_id;
     request.producer_epoch = epoch;
     request.committed = is_commit;
-    const auto response = co_await broker.send<EndTxnResponse>(request, is_v2 ? 5 : 4);
+    const int16_t version = is_v2 ? 5 : 4;
+    const auto response = co_await broker.send<EndTxnResponse>(request, version);
     if (is_v2 && response.error_code == ErrorCode::none) {
       producer_id = response.producer_id;
       epoch = response.producer_epoch;
@@ -155,11 +157,12 @@ task<void> run_full_transactions(TestBroker& broker, bool is_v2) {
       EXPECT_EQ(co_await client.produce(partition), ErrorCode::none) << is_commit << " " << partition;
     }
     EXPECT_EQ(co_await state_of(broker, "tx"), "Ongoing");
-    EXPECT_EQ(co_await await_last_stable_offset(broker, 0, is_commit ? 0 : 2), is_commit ? 0 : 2);
+    const int64_t first_offset = is_commit ? 0 : 2;
+    EXPECT_EQ(co_await await_last_stable_offset(broker, 0, first_offset), first_offset);
     EXPECT_EQ(co_await client.end(is_commit), ErrorCode::none);
-    EXPECT_EQ(co_await await_last_stable_offset(broker, 0, is_commit ? 2 : 4), is_commit ? 2 : 4)
+    EXPECT_EQ(co_await await_last_stable_offset(broker, 0, first_offset + 2), first_offset + 2)
         << "each transaction has one record and one marker";
-    EXPECT_EQ(co_await await_last_stable_offset(broker, 1, is_commit ? 2 : 4), is_commit ? 2 : 4);
+    EXPECT_EQ(co_await await_last_stable_offset(broker, 1, first_offset + 2), first_offset + 2);
   }
   EXPECT_EQ(co_await state_of(broker, "tx"), "CompleteAbort");
   ListTransactionsRequest request;

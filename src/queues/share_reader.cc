@@ -214,12 +214,12 @@ task<ShareReadResult> ShareReader::read(share::LockHolderPtr holder, share::Acqu
     const bool needs_keys = state_->needs_keys(settings.limits);
     const std::optional<int64_t> from = state_->next_offset(settings.limits, min_offset);
     if (!from) co_return result;
-    const ShareLogSlice slice =
-        co_await read_share_log(*partition_, {.from = *from,
-                                              .max_bytes = needs_keys ? std::min(max_bytes, key_scan_bytes) : max_bytes,
-                                              .max_records = needs_keys ? INT64_MAX : options.max_records,
-                                              .read_committed = settings.read_committed,
-                                              .needs_keys = needs_keys});
+    const ShareReadOptions read{.from = *from,
+                                .max_bytes = needs_keys ? std::min(max_bytes, key_scan_bytes) : max_bytes,
+                                .max_records = needs_keys ? INT64_MAX : options.max_records,
+                                .read_committed = settings.read_committed,
+                                .needs_keys = needs_keys};
+    const ShareLogSlice slice = co_await read_share_log(*partition_, read);
     if (!state_ || is_stopped_) break;
     if (load != load_count_) {  // the state was reloaded during the read, which invalidates the acquired locks
       result = {};

@@ -78,7 +78,8 @@ task<void> ActiveController::step_down() {
 task<ErrorCode> ActiveController::write(const MakeBatch& make_batch) {
   const LeaderEpoch epoch = quorum_.epoch();
   const ErrorCode error = co_await append(epoch, make_batch);
-  co_return error == ErrorCode::none ? co_await await_commit(epoch, quorum_.history().end()) : error;
+  if (error != ErrorCode::none) co_return error;
+  co_return co_await await_commit(epoch, quorum_.history().end());
 }
 
 task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make_batch) {
@@ -283,10 +284,12 @@ task<void> ActiveController::fence_expired_brokers() {
     fenced = outcome.response;
     return std::move(outcome.records);
   };
-  while (co_await change(0, WaitUntil::committed, operation) == ErrorCode::none && fenced)
+  while (co_await change(0, WaitUntil::committed, operation) == ErrorCode::none) {
+    if (!fenced) break;
     log_warning(
         "fenced broker {}: its process has exited, or it has sent no heartbeat for {} ms (broker.session.timeout.ms)",
         *fenced, options_.broker_session_timeout_ms);
+  }
 }
 
 task<void> ActiveController::fence_isolated_broker() {

@@ -107,8 +107,9 @@ task<Status> MetadataState::check_against_seal(bool was_log_replaced) {
         "{} was copied or restored from a backup. Until this node has caught up with a leader, its vote counts only in "
         "unanimous elections",
         options_.log.health->path());
-  is_blank_ = co_await log_->has_marker(raft::blank_log_file_name) ||
-              (options_.has_peers && (was_log_replaced || has_lost_state || seal_file_->was_copied()));
+  const bool has_blank_marker = co_await log_->has_marker(raft::blank_log_file_name);
+  is_blank_ =
+      has_blank_marker || (options_.has_peers && (was_log_replaced || has_lost_state || seal_file_->was_copied()));
   co_return Status{};
 }
 

@@ -56,7 +56,8 @@ void AlterPartitionManager::propose(ReplicaShard& owner, PartitionKey key, repli
 task<void> AlterPartitionManager::send_all() {
   while (!stopping_ && !unsent_.empty()) {
     const Proposals proposals = std::exchange(unsent_, {});
-    if (co_await send(proposals) || stopping_) continue;
+    const bool was_sent = co_await send(proposals);
+    if (was_sent || stopping_) continue;
     (void)co_await stop_requested_.wait_until(runtime::Shard::current().now_us() + isr_update_retry_ms * 1000);
   }
   is_sending_ = false;

@@ -55,14 +55,15 @@ task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, cons
 task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, const metadata::Partition& registration,
                           const metadata::TopicConfig& config, bool is_new) {
   const PartitionKey key{topic.id, registration.index};
+  const bool has_other_leader =
+      registration.leader != metadata::no_leader && registration.leader != shard.replicas.config.node_id.value();
   auto opened_log = co_await shard.replicas.directories->open_log(
       shard, {.topic = topic.name,
               .topic_id = topic.id,
               .partition = registration.index,
               .directory = registration.directory_of(shard.replicas.config.node_id.value()),
               .is_new = is_new,
-              .has_leader = registration.leader != metadata::no_leader &&
-                            registration.leader != shard.replicas.config.node_id.value(),
+              .has_leader = has_other_leader,
               .leader_epoch = LeaderEpoch(registration.leader_epoch),
               .config = log_config(config)});
   if (!opened_log) {

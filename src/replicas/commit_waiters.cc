@@ -11,7 +11,8 @@ task<ErrorCode> CommitWaiters::wait(Offset end, int64_t deadline_us) {
   while (position != waiters_.begin() && (*std::prev(position))->end > end) --position;
   position = waiters_.insert(position, &waiter);
   while (!waiter.outcome) {
-    if (co_await waiter.done.wait_until(deadline_us) || waiter.outcome) continue;
+    const bool was_signaled = co_await waiter.done.wait_until(deadline_us);
+    if (was_signaled || waiter.outcome) continue;
     waiters_.erase(position);
     co_return ErrorCode::request_timed_out;
   }

@@ -218,8 +218,8 @@ task<bool> UncleanShutdown::has_all_acknowledged_records(const metadata::Metadat
   const bool was_process_crash = self != nullptr && replicas_.directories->was_process_crash(self->epoch) &&
                                  !MOLDAU_MUTANT("kill-taken-for-a-loss");
   if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return was_process_crash;
-  const bool has_all_records =
-      self != nullptr && co_await read_markers(self->incarnation_id) && are_logs_durable_and_present(replicas_, image);
+  const bool has_markers = self != nullptr && co_await read_markers(self->incarnation_id);
+  const bool has_all_records = has_markers && are_logs_durable_and_present(replicas_, image);
   // Keep the previous incarnation id: if this process exits before it registers, the metadata still has that id.
   const std::string last = has_all_records ? self->incarnation_id.to_string() + "\n" : "";
   co_await write_markers(last + incarnation.to_string() + "\n");

@@ -155,7 +155,10 @@ AsyncResult<> Journal::commit() {
   MOLDAU_CO_CHECK(co_await connect());
   if (parts_bytes_ > 2 * snapshot_bytes_ + 16 * max_head_bytes || head_.done_offsets.encoded().size() > max_part_bytes)
     needs_snapshot_ = true;
-  MOLDAU_CO_CHECK(co_await (needs_snapshot_ ? write_snapshot() : write_head()));
+  if (needs_snapshot_)
+    MOLDAU_CO_CHECK(co_await write_snapshot());
+  else
+    MOLDAU_CO_CHECK(co_await write_head());
   if (head_.done_offsets.encoded().size() > max_head_bytes) begin_part();
   has_changes_ = !obsolete_keys_.empty();
   co_return result<void, ScheduleError>();
@@ -178,9 +181,10 @@ void Journal::track_orphaned_entry(const JournalKey& key, const protocol::Record
 // previous leaders, which could otherwise append entries after we have finished reading.
 AsyncResult<> Journal::read(EntryCallback on_entry) {
   MOLDAU_CO_CHECK(co_await connect());
-  MOLDAU_CO_TRY(const int64_t end, co_await (MOLDAU_MUTANT("former-schedule-leader-not-fenced")
-                                                 ? client_->high_watermark()
-                                                 : append(make_batch(claim_part, std::nullopt))));
+  auto claimed = MOLDAU_MUTANT("former-schedule-leader-not-fenced")
+                     ? co_await client_->high_watermark()
+                     : co_await append(make_batch(claim_part, std::nullopt));
+  MOLDAU_CO_TRY(const int64_t end, claimed);
   bool is_supported = true;
   const auto on_batch = [&](ByteView batch, int32_t leader_epoch) {
     protocol::RecordIterator records(batch, 4 * max_part_bytes);

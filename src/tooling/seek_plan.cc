@@ -21,8 +21,8 @@ namespace {
 task<client_result<std::vector<OffsetChange>>> partitions_to_reset(client::Cluster& cluster, const std::string& group,
                                                                    std::vector<PartitionList> partition_lists) {
   const auto description = co_await client::describe_group(cluster, group);
-  MOLDAU_CO_TRY(const auto committed,
-                co_await client::offsets_of(cluster, group, description ? description->type : ""));
+  const std::string group_type = description ? description->type : "";
+  MOLDAU_CO_TRY(const auto committed, co_await client::offsets_of(cluster, group, group_type));
   std::map<TopicPartition, int64_t> old_offsets;
   for (const auto& offset : committed) old_offsets[offset.partition] = offset.offset;
   std::vector<OffsetChange> changes;

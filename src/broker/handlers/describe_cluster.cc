@@ -13,9 +13,9 @@ runtime::task<Reply> handle_describe_cluster(RequestContext& context, Gate<ApiKe
   const GatedAccess access(gate);
   const auto endpoint_type = context.connection.role == ListenerRole::broker ? metadata::EndpointType::broker
                                                                              : metadata::EndpointType::controller;
-  const int32_t active_controller = endpoint_type == metadata::EndpointType::controller
-                                        ? co_await context.broker.controller.active_controller_id()
-                                        : -1;
+  const auto active_controller = endpoint_type == metadata::EndpointType::controller
+                                     ? co_await context.broker.controller.active_controller_id()
+                                     : -1;
   co_return make_reply(context,
                        metadata::make_describe_cluster_response(request, *context.image(), client_view(context, access),
                                                                 endpoint_type, active_controller));

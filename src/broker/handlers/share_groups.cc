@@ -249,10 +249,10 @@ task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKe
       }
       const share::SharePartitionKey key{request.group_id, topic->topic->id, partition.partition_index};
       const share::StateResult summary = co_await context.broker.shares.send(share::ReadStateSummary{key});
-      const share::StateResult outcome = summary.error != ErrorCode::none
-                                             ? summary
-                                             : co_await context.broker.shares.send(share::InitializeState{
-                                                   key, summary.state.state_epoch + 1, partition.start_offset});
+      const auto outcome = summary.error != ErrorCode::none
+                               ? summary
+                               : co_await context.broker.shares.send(share::InitializeState{
+                                     key, summary.state.state_epoch + 1, partition.start_offset});
       if (outcome.error != ErrorCode::none) set_error(result, outcome.error);
     }
   }

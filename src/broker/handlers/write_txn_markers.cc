@@ -74,9 +74,9 @@ struct MarkerCall {
   // In __consumer_offsets, the group coordinator writes the marker, because it must also commit or abort the
   // transaction's pending offset commits.
   static task<void> write(const MarkerCall& call, Partition& partition) {
-    const ErrorCode error = partition.topic() == protocol::offsets_topic
-                                ? co_await call.broker->groups.end_transaction(partition.index(), call.marker)
-                                : co_await write_marker(partition, call.marker, call.deadline_us);
+    const auto error = partition.topic() == protocol::offsets_topic
+                           ? co_await call.broker->groups.end_transaction(partition.index(), call.marker)
+                           : co_await write_marker(partition, call.marker, call.deadline_us);
     *call.result = to_marker_error(error);
   }
 };

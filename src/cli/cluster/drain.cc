@@ -112,8 +112,8 @@ task<ExitCode> drain(const Context& context, DrainOptions& options, client::Clus
   const auto quorum = co_await client::describe_quorum(cluster);
   if (!quorum) co_return fail_with(context, quorum.error());
   print_drained(context, options.broker, quorum->is_voter(options.broker), broker->is_fenced);
-  co_return options.should_unregister ? co_await unregister_when_stopped(context, options, cluster, stop)
-                                      : ExitCode::ok;
+  if (!options.should_unregister) co_return ExitCode::ok;
+  co_return co_await unregister_when_stopped(context, options, cluster, stop);
 }
 
 }  // namespace

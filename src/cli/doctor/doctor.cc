@@ -46,8 +46,8 @@ task<ExitCode> diagnose_until_stopped(const Context& context, doctor::CollectorO
     const ExitCode code = co_await diagnose_once(context, options, cluster, metrics);
     std::fflush(stdout);
     const int64_t next_run_us = runtime::Shard::current().now_us() + interval_ms * 1000;
-    while (!stop.is_requested && co_await stop.changed.wait_until(next_run_us)) {
-    }
+    while (!stop.is_requested)
+      if (!co_await stop.changed.wait_until(next_run_us)) break;
     if (stop.is_requested) co_return code;
   }
 }

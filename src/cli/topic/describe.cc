@@ -132,7 +132,8 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
       auto& target = offsets[static_cast<size_t>(entry.partition.partition)];
       (queries[i].timestamp == client::earliest_offset ? target.start : target.end) = entry.offset;
     }
-    const auto schedule = co_await tooling::describe_schedule(cluster, topic, configs ? &*configs : nullptr);
+    const auto* known_configs = configs ? &*configs : nullptr;
+    const auto schedule = co_await tooling::describe_schedule(cluster, topic, known_configs);
     if (context.is_json) {
       show_topic_json(topic, configs, offsets, schedule);
     } else {

@@ -49,7 +49,8 @@ task<client_result<>> GroupConsumer::ensure_active() {
   const int64_t now_us = runtime::Shard::current().now_us();
   if (now_us - last_commit_us_ >= options_.commit_interval_ms * 1000) {
     const auto committed = co_await commit(cluster_);
-    if (!committed) co_return is_generation_error(committed.error()) ? co_await join() : committed;
+    if (!committed && is_generation_error(committed.error())) co_return co_await join();
+    if (!committed) co_return committed;
   }
   if (membership_.is_leader() && now_us - last_partition_check_us_ >= options_.partition_check_interval_ms * 1000) {
     MOLDAU_CO_TRY(const bool has_new, co_await has_new_partitions());

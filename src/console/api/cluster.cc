@@ -71,14 +71,15 @@ task<ApiResult> show_cluster(client::Cluster& cluster, const ApiRequest&) {
   MOLDAU_CO_TRY(const auto description, co_await client::describe_cluster(cluster));
   const auto quorum = co_await client::describe_quorum(cluster);  // requires a cluster ACL
   boost::json::array brokers;
-  for (const client::BrokerDescription& broker : description.brokers)
-    brokers.push_back(boost::json::object{
-        {"broker", broker.id},
-        {"host", broker.host},
-        {"port", broker.port},
-        {"rack", broker.rack ? boost::json::value(*broker.rack) : nullptr},
-        {"fenced", broker.is_fenced},
-        {"directories", broker.is_fenced ? boost::json::array() : co_await directories_of(cluster, broker.id)}});
+  for (const client::BrokerDescription& broker : description.brokers) {
+    auto directories = broker.is_fenced ? boost::json::array() : co_await directories_of(cluster, broker.id);
+    brokers.push_back(boost::json::object{{"broker", broker.id},
+                                          {"host", broker.host},
+                                          {"port", broker.port},
+                                          {"rack", broker.rack ? boost::json::value(*broker.rack) : nullptr},
+                                          {"fenced", broker.is_fenced},
+                                          {"directories", std::move(directories)}});
+  }
   co_return boost::json::value(boost::json::object{{"cluster", description.id},
                                                    {"controller", quorum ? number_or_null(quorum->leader_id) : nullptr},
                                                    {"brokers", std::move(brokers)}});

@@ -410,7 +410,8 @@ task<ApiResult> read_records(client::Cluster& cluster, const ApiRequest& request
     if (text.empty()) continue;
     const auto positions = parse_positions(text);
     if (!positions) co_return fail(bad_request(fmt::format("'{}' must have the form 0:120,1:7", direction)));
-    co_return co_await (direction == "next" ? scanner.read_forward(*positions) : scanner.read_backward(*positions));
+    if (direction == "next") co_return co_await scanner.read_forward(*positions);
+    co_return co_await scanner.read_backward(*positions);
   }
   const std::string_view from = request.query_parameter("from");
   if (from.empty()) {

@@ -120,7 +120,8 @@ task<ApiResult> show_topic(client::Cluster& cluster, const ApiRequest& request) 
   co_await add_log_sizes(cluster, topics, sizes);
   boost::json::object json = topic_json(*topic, sizes);
   const auto configs = co_await client::topic_configs(cluster, name);
-  const auto schedule = co_await tooling::describe_schedule(cluster, *topic, configs ? &*configs : nullptr);
+  const auto* known_configs = configs ? &*configs : nullptr;
+  const auto schedule = co_await tooling::describe_schedule(cluster, *topic, known_configs);
   if (schedule) json["schedule"] = tooling::schedule_json(*schedule);
   if (!configs) {
     // A user with READ on a topic may still lack DESCRIBE_CONFIGS.

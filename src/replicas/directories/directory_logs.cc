@@ -22,9 +22,11 @@ task<std::vector<LogDir*>> DirectorySet::directories_containing(const std::strin
   const bool loading = loading_.load(std::memory_order_acquire);
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    if (loading ? directory->load_states.contains(name)
-                : (co_await environment_.files().status(directory->path() + "/" + name)).has_value())
+    if (loading) {
+      if (directory->load_states.contains(name)) candidates.push_back(directory.get());
+    } else if (co_await environment_.files().status(directory->path() + "/" + name)) {
       candidates.push_back(directory.get());
+    }
   }
   co_return candidates;
 }
@@ -127,8 +129,10 @@ task<log_result<LogPtr>> DirectorySet::open_existing_log(ReplicaShard& shard, co
       if (selected) co_await selected->abandon();
       co_return log;
     }
-    selected =
-        selected ? co_await resolve_duplicate(shard, spec, std::move(selected), std::move(*log)) : std::move(*log);
+    if (selected)
+      selected = co_await resolve_duplicate(shard, spec, std::move(selected), std::move(*log));
+    else
+      selected = std::move(*log);
   }
   co_return selected;
 }

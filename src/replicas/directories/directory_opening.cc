@@ -115,7 +115,8 @@ task<Outcome> DirectorySet::open_all() {
     for (size_t i = 0; i < paths.size(); ++i) {
       const std::string path = without_trailing_slash(paths[i]);
       if (directories_[i] || (co_await environment_.files().status(path)).has_value() != exists) continue;
-      auto opened = co_await open_directory(path, path != metadata_path && paths.size() > 1);
+      const bool may_be_offline = path != metadata_path && paths.size() > 1;
+      auto opened = co_await open_directory(path, may_be_offline);
       if (!opened) co_return startup_error("log.dirs", opened.error());
       directories_[i] = std::move(*opened);
     }
@@ -300,7 +301,8 @@ task<Outcome> DirectorySet::format() {
 
 task<void> DirectorySet::track_created_path(std::string path) {
   std::vector<std::string> missing;
-  while (!path.empty() && !co_await environment_.files().status(path)) {
+  while (!path.empty()) {
+    if (co_await environment_.files().status(path)) break;
     missing.push_back(path);
     const size_t parent = path.rfind('/');
     path.resize(parent == std::string::npos ? 0 : parent);

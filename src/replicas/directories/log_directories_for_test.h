@@ -123,7 +123,7 @@ inline task<void> produce_idempotent(TestBroker& broker, int32_t sequence, int& 
   Bytes batch = single_record_batch(
       std::nullopt, as_bytes("value"),
       {.producer_id = ProducerId(5), .producer_epoch = ProducerEpoch(0), .base_sequence = sequence});
-  errors += co_await produce_batch(broker, "t", 0, std::move(batch)) == ErrorCode::none ? 0 : 1;
+  if (co_await produce_batch(broker, "t", 0, std::move(batch)) != ErrorCode::none) ++errors;
 }
 
 inline task<void> delete_records(TestBroker& broker, std::string topic, int32_t partition, int64_t before) {

@@ -41,8 +41,8 @@ TEST(LogDirectories, failed_directory_takes_only_its_partitions_offline_and_is_r
     for (int32_t i = 0; i < 4; ++i) {
       const bool is_in_failed_directory = directory_of(broker, "t", i) == "/b";
       offline += is_in_failed_directory ? 1 : 0;
-      EXPECT_EQ(co_await produce(broker, "t", i, "x"),
-                is_in_failed_directory ? ErrorCode::kafka_storage_error : ErrorCode::none);
+      const ErrorCode expected = is_in_failed_directory ? ErrorCode::kafka_storage_error : ErrorCode::none;
+      EXPECT_EQ(co_await produce(broker, "t", i, "x"), expected);
       const metadata::Topic* topic = broker.broker().replicas.first_shard().image->find_topic("t");
       EXPECT_EQ(topic->find(i)->leader, is_in_failed_directory ? -1 : 1) << i;
     }

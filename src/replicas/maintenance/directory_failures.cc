@@ -73,7 +73,8 @@ task<void> DirectoryFailures::handle_failure(LogDir& directory) {
 }
 
 task<bool> DirectoryFailures::notify_controller() {
-  co_return co_await assignments_.send() && (co_await lifecycle_.report_directories()).has_value();
+  if (!co_await assignments_.send()) co_return false;
+  co_return (co_await lifecycle_.report_directories()).has_value();
 }
 
 }  // namespace moldau::replicas

@@ -178,7 +178,7 @@ TEST(ReplicaMoves, power_loss_during_move_loses_no_records) {
         co_await runtime::sleep_ms(10);
         log_count = 0;
         for (const char* path : {"/a/t-0", "/b/t-0"})
-          log_count += (co_await broker.broker().replicas.environment.files().status(path)).has_value() ? 1 : 0;
+          if (co_await broker.broker().replicas.environment.files().status(path)) ++log_count;
       }
       EXPECT_EQ(log_count, 1) << "seed " << seed;
       EXPECT_EQ(co_await produce(broker, "t", 0, "z"), ErrorCode::none);

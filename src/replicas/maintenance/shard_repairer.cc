@@ -41,8 +41,8 @@ task<void> ShardRepairer::run() {
   while (!stopping_) {
     // Poll while any partition has retry state. That state must be cleared once the corruption is gone, and there is no
     // signal for that event.
-    (void)co_await shard_.corruption_found.wait_until(
-        retry_states_.empty() ? INT64_MAX : shard_.shard.now_us() + repair_check_interval_us);
+    const int64_t deadline_us = retry_states_.empty() ? INT64_MAX : shard_.shard.now_us() + repair_check_interval_us;
+    (void)co_await shard_.corruption_found.wait_until(deadline_us);
     std::vector<PartitionKey> corrupt_partitions;
     for (const auto& [key, partition] : shard_.partitions)
       if (partition->log().has_corruption() || partition->log().corruption().needs_truncation())
@@ -76,8 +76,10 @@ task<void> ShardRepairer::repair(PartitionKey key) {
     cleaner.reset_checkpoint(key);
     if (log->config().is_compacted || should_truncate)
       co_await runtime::call_on(shard_.replicas.first_shard().shard, [this] { return cleaner_.write_checkpoints(); });
-    problem =
-        co_await (should_truncate ? truncate_corruption(key, partition) : repair_from_any_replica(key, partition));
+    if (should_truncate)
+      problem = co_await truncate_corruption(key, partition);
+    else
+      problem = co_await repair_from_any_replica(key, partition);
   }
   cleaner.end_repair(key, !log->has_corruption());
   RetryState& retry_state = retry_states_[key];

@@ -107,7 +107,8 @@ task<void> echo_client(Environment& environment, EchoStats& stats, int rounds, s
       continue;
     }
     const std::string text(size, static_cast<char>('a' + i % 26));
-    if (!co_await write_text(**connection, text) || co_await read_some(**connection, size) != text)
+    const auto written = co_await write_text(**connection, text);
+    if (!written || co_await read_some(**connection, size) != text)
       ++stats.errors;
     else
       ++stats.done;

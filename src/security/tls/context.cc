@@ -75,7 +75,8 @@ std::shared_ptr<Context> Context::make_client_context() const {
 }
 
 task<bool> Context::is_up_to_date(runtime::FileSystem& files, const Settings& settings) const {
-  co_return settings == settings_&& co_await compute_store_checksums(files, settings) == checksums_;
+  if (settings != settings_) co_return false;
+  co_return co_await compute_store_checksums(files, settings) == checksums_;
 }
 
 task<result<void, std::string>> Context::load(runtime::Environment& environment, Settings settings) {

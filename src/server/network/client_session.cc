@@ -342,8 +342,8 @@ task<void> ClientSession::write_responses() {
     if (!parts.empty()) {
       const broker::MeteredClientPtr metered_client = slots_.front().response.metered_client;
       auto write = connection_->write(parts);
-      const auto written = co_await (metered_client == nullptr ? std::move(write)
-                                                               : charge_request_time(metered_client, std::move(write)));
+      const auto written = metered_client == nullptr ? co_await std::move(write)
+                                                     : co_await charge_request_time(metered_client, std::move(write));
       if (!written) {
         close("write failed");
         break;

@@ -78,7 +78,8 @@ class ListenerClient {
     }
     const runtime::Address broker{"10.0.0.1", 9092};
     const runtime::Address controller{"10.0.0.100", 9093};
-    const Connection connection = co_await open(at_controller ? controller : broker);
+    const runtime::Address target = at_controller ? controller : broker;
+    const Connection connection = co_await open(target);
     if (connection == nullptr) co_return "no connection";
     const auto response = co_await connection->call<protocol::IncrementalAlterConfigsResponse>(std::move(request));
     if (!response) co_return response.error().to_string();

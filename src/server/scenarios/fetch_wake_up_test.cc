@@ -40,9 +40,10 @@ class FetchWakeUp : public testing::Test {
   }
   task<void> keep_fetching(Cluster& cluster, int32_t max_wait_ms) {
     SessionReader reader = co_await idle_reader(cluster);
-    do {
+    while (true) {
       positions = reader.positions;
-    } while (positions[0].error == ErrorCode::none && co_await reader.fetch(max_wait_ms));
+      if (positions[0].error != ErrorCode::none || !co_await reader.fetch(max_wait_ms)) break;
+    }
   }
   void create(int16_t replicas, int32_t partitions = 1) {
     nodes->run_client([=](Cluster& cluster) { return create_orders_topic(cluster, replicas, partitions); });
@@ -176,7 +177,11 @@ TEST_F(FetchWakeUp, sessionless_follower_fetches_rotate_partitions) {
   });
   nodes->start(2);
   nodes->run_client([](Cluster& cluster) -> task<void> {
-    while (!co_await cluster.metadata(std::nullopt) || !co_await cluster.broker(2)) co_await runtime::sleep_ms(1);
+    while (true) {
+      const auto metadata = co_await cluster.metadata(std::nullopt);
+      if (metadata && co_await cluster.broker(2)) break;
+      co_await runtime::sleep_ms(1);
+    }
     SessionReader reader(*co_await cluster.broker(2), **co_await cluster.topic(topic));
     constexpr auto offset = &SessionReader::Position::offset;
     while (std::ranges::max(reader.positions, {}, offset).offset < 150) EXPECT_TRUE(co_await reader.fetch(0));

@@ -46,7 +46,8 @@ TEST(GroupsInCluster, are_listed_although_a_dead_broker_is_not_fenced_yet) {
   int other = 0;
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await commit(client, 1);
-    other = co_await coordinator(client) == 3 ? 2 : 3;
+    const int32_t current = co_await coordinator(client);
+    other = current == 3 ? 2 : 3;
   });
   cluster.world.wire().faults.powered_off = 0;  // the machine refuses connections
   cluster.world.wire().block_both(cluster.machine(other).host, cluster.machine(TestCluster::controller_id).host);

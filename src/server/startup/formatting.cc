@@ -33,8 +33,10 @@ task<result<void, std::string>> load_and_format(replicas::DirectorySet& director
   const std::string cluster_id = directories.cluster_id();
   // Loading an existing metadata log can still fail startup, so read the log before formatting the other directories.
   const bool is_new = directories.is_metadata_new();
-  result<void, std::string> prepared = is_new ? co_await directories.format() : co_await quorum.read(cluster_id);
-  if (prepared) prepared = is_new ? co_await quorum.read(cluster_id) : co_await directories.format();
+  result<void, std::string> prepared;
+  if (is_new) prepared = co_await directories.format();
+  if (prepared) prepared = co_await quorum.read(cluster_id);
+  if (prepared && !is_new) prepared = co_await directories.format();
   if (!prepared) co_await directories.roll_back();
   co_return prepared;
 }

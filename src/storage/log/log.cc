@@ -36,7 +36,8 @@ task<log_result<std::unique_ptr<Log>>> Log::open(LogOptions options, LoadReport*
   if (options.health->is_offline()) co_return fail(options.health->offline_error());
   std::unique_ptr<Log> log(new Log(std::move(options)));
   LoadReport local_report;
-  auto opened = co_await log->load(report != nullptr ? *report : local_report);
+  if (report == nullptr) report = &local_report;
+  auto opened = co_await log->load(*report);
   if (opened) opened = co_await log->verify_replayed_batches();
   if (!opened) {
     log->state_.options.health->handle_error(opened.error());

@@ -22,8 +22,8 @@ task<void> LogScenario::open() {
   if (last_shutdown_ != Shutdown::clean || is_first_run)
     for (const char* directory : directories) EXPECT_TRUE(co_await environment_->files().sync_directory(directory));
   for (int i = 0; i < 2; ++i) {
-    if (is_first_run ? i != current_dir_ : !co_await environment_->files().status(std::string(directories[i]) + "/t-0"))
-      continue;
+    if (is_first_run && i != current_dir_) continue;
+    if (!is_first_run && !co_await environment_->files().status(std::string(directories[i]) + "/t-0")) continue;
     LoadReport report;
     auto opened = co_await Log::open(log_options_for(i, "t-0"), &report);
     EXPECT_TRUE(opened) << opened.error().message;

@@ -67,7 +67,8 @@ task<void> LogScenario::step() {
     case clean_step:
       co_return co_await clean();
     case move_step:
-      co_return co_await (future_log_ ? copy_to_future_log() : begin_move());
+      if (future_log_) co_return co_await copy_to_future_log();
+      co_return co_await begin_move();
     case promote_step:
       co_return co_await promote();
     case clock_step:

@@ -32,8 +32,12 @@ task<log_result<Offset>> LogLoader::load() {
   MOLDAU_CO_CHECK(co_await read_end_offset_file());
   MOLDAU_CO_CHECK(co_await open_segments());
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_segments());
-  if (!options.had_clean_shutdown && !log_.segments.empty())
-    MOLDAU_CO_CHECK(co_await (options.crashed_without_reboot ? recover_after_process_crash() : recover_unflushed()));
+  if (!options.had_clean_shutdown && !log_.segments.empty()) {
+    if (options.crashed_without_reboot)
+      MOLDAU_CO_CHECK(co_await recover_after_process_crash());
+    else
+      MOLDAU_CO_CHECK(co_await recover_unflushed());
+  }
   MOLDAU_CO_CHECK(co_await check_gaps());
   MOLDAU_CO_TRY(const Offset end, co_await find_log_end_offset());
   set_offsets(end);
@@ -106,7 +110,8 @@ void LogLoader::set_offsets(Offset end) {
 // Reports corruption instead of failing, so that a corrupt old segment does not prevent serving the rest of the log.
 task<log_result<>> LogLoader::rebuild_producers(Offset end) {
   // Only Apache Kafka can shut down cleanly without leaving a producer snapshot.
-  auto rebuilt = co_await log_.producers.rebuild(lock_, end, log_.options.had_clean_shutdown && !log_.options.seal);
+  const bool was_closed_by_kafka = log_.options.had_clean_shutdown && !log_.options.seal;
+  auto rebuilt = co_await log_.producers.rebuild(lock_, end, was_closed_by_kafka);
   if (rebuilt || rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
   report_corruption(
       fmt::format("cannot rebuild producer state because of corrupt records: {}", rebuilt.error().message),

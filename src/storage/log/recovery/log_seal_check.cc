@@ -85,8 +85,8 @@ task<log_result<>> LogLoader::check_segments() {
                                     segment->size_bytes(), summary->size_bytes),
                         {.truncation_offset = segment->base_offset()});
     if (!all_writes_survived() && limit >= options.recovery_point) continue;
-    MOLDAU_CO_CHECK(co_await check_transaction_index(
-        segment, summary != nullptr ? std::optional(summary->transaction_index) : std::nullopt, may_have_grown));
+    const auto sealed_index = summary != nullptr ? std::optional(summary->transaction_index) : std::nullopt;
+    MOLDAU_CO_CHECK(co_await check_transaction_index(segment, sealed_index, may_have_grown));
   }
   report_missing_segments();
   if (!manifest_ || is_manifest_corrupt_) check_without_manifest();
