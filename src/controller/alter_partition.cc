@@ -48,7 +48,7 @@ ErrorCode check_epochs(const Partition& partition, int32_t sender,
   if (sender != partition.leader) return ErrorCode::invalid_request;
   // The partition epoch makes the ISR update a compare-and-set. Without this check, a proposal based on older state
   // could undo a concurrent change, such as the removal of a fenced broker from the ISR (KIP-497).
-  if (partition_request.partition_epoch < partition.partition_epoch && !MOLDAU_MUTANT("stale-isr-taken"))
+  if (partition_request.partition_epoch < partition.partition_epoch && !MOLDAU_MUTANT("stale-isr-accepted"))
     return ErrorCode::invalid_update_version;
   return ErrorCode::none;
 }

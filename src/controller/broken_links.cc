@@ -17,7 +17,7 @@ void BrokenLinks::report(const MetadataImage& image, int32_t broker, std::span<c
 
 std::vector<int32_t> BrokenLinks::unreachable_peers(const MetadataImage& image, int32_t broker, int64_t now_ms) const {
   const auto is_recent = [&](const Report& report) {
-    return now_ms - report.time_ms <= report_interval_ms_ || MOLDAU_MUTANT("silent-broker-has-broken-links");
+    return now_ms - report.time_ms <= report_interval_ms_ || MOLDAU_MUTANT("offline-broker-has-broken-links");
   };
   std::vector<int32_t> peers;
   const auto own_report = reports_.find(broker);

@@ -88,7 +88,7 @@ void Controller::add_offline_directory_records(const metadata::Broker& broker, c
 // clients would wait for a leader that is gone.
 bool Controller::can_shut_down(const metadata::Broker& broker, const RequestContext& context) {
   if (!broker_topics_.led_by(broker.id).empty()) return false;
-  if (!broker.in_controlled_shutdown || MOLDAU_MUTANT("leader-stops-before-others-know")) return true;
+  if (!broker.in_controlled_shutdown || MOLDAU_MUTANT("controlled-shutdown-completes-early")) return true;
   // No shutdown offset is recorded if a previous controller started this controlled shutdown, so use the last offset in
   // the metadata log.
   if (!sessions_.shutdown_offset(broker.id)) sessions_.set_shutdown_offset(broker.id, context.next_offset - 1);

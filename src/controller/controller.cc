@@ -116,7 +116,7 @@ ControllerResult<protocol::AllocateProducerIdsResponse> Controller::handle(
   protocol::ProducerIdsRecord record;
   record.broker_id = request.broker_id;
   record.broker_epoch = request.broker_epoch;
-  record.next_producer_id = first + (MOLDAU_MUTANT("producer-ids-given-again") ? 0 : producer_id_block_size);
+  record.next_producer_id = first + (MOLDAU_MUTANT("producer-ids-reallocated") ? 0 : producer_id_block_size);
   outcome.records.push_back({std::move(record), 0});
   outcome.response.producer_id_start = first;
   outcome.response.producer_id_len = producer_id_block_size;

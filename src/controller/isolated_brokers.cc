@@ -46,10 +46,10 @@ bool Controller::can_fence_safely(int32_t broker, const Brokers& peers) const {
     const int32_t min_isr = effective_min_insync_replicas(current, topic.name, options_.default_min_insync_replicas);
     for (const Partition& partition : topic.partitions) {
       if (!partition.has_replica(broker)) continue;
-      if (is_only_possible_leader(current, partition, broker) && !MOLDAU_MUTANT("cut-fences-last-replica"))
+      if (is_only_possible_leader(current, partition, broker) && !MOLDAU_MUTANT("broken-link-fences-last-replica"))
         return false;
       if (is_needed_for_min_isr(current, partition, broker, peers, min_isr) &&
-          !MOLDAU_MUTANT("cut-fences-below-min-isr"))
+          !MOLDAU_MUTANT("broken-link-fences-below-min-isr"))
         return false;
     }
   }
@@ -90,7 +90,7 @@ void Controller::on_broker_exited(int32_t id) {
 Brokers Controller::peers_blocking_unfence(const metadata::Broker& broker, int64_t now_ms) {
   const auto isolated = isolated_epochs_.find(broker.id);
   if (isolated == isolated_epochs_.end() || isolated->second != broker.epoch ||
-      MOLDAU_MUTANT("cut-off-broker-unfenced"))
+      MOLDAU_MUTANT("isolated-broker-unfenced"))
     return {};
   Brokers peers = broken_links_.unreachable_peers(*image(), broker.id, now_ms);
   if (!peers.empty() && can_fence_safely(broker.id, peers)) return peers;

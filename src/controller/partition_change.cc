@@ -110,7 +110,7 @@ void elect(const Partition& partition, const PartitionEvent& event, const Partit
     target.is_unclean = true;
     return;
   }
-  if (!rules.unclean_leader_election && !MOLDAU_MUTANT("unclean-leader-unasked")) return;
+  if (!rules.unclean_leader_election && !MOLDAU_MUTANT("unclean-election-while-disabled")) return;
   auto found = std::ranges::find_if(replicas, may_lead);
   if (found == replicas.end() && event.accepts_lost_log) {
     found = std::ranges::find_if(replicas, rules.is_active);

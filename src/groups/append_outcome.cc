@@ -62,7 +62,7 @@ void drop_group(EventContext& context, const std::string& id, AppendId creating_
 void undo(EventContext& context, InFlightAppend& failed, ErrorCode error) {
   ShardState& shard = context.shard;
   for (const OffsetKey& key : failed.offsets)
-    if (!MOLDAU_MUTANT("failed-commit-stays")) shard.offsets.revert(key, failed.id);
+    if (!MOLDAU_MUTANT("failed-commit-not-rolled-back")) shard.offsets.revert(key, failed.id);
   for (PendingOffsetUndo& undo_entry : std::views::reverse(failed.pending_offset_undos))
     if (!MOLDAU_MUTANT("failed-marker-ends-transaction")) shard.offsets.restore(std::move(undo_entry));
   for (const std::string& group_id : failed.created_groups) drop_group(context, group_id, failed.id, error);

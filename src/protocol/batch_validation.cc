@@ -150,7 +150,7 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
   const RecordBatchHeader header = read_batch_header(batch);
   // Recompression and compaction hold all decompressed records in memory, and a small batch can expand enormously.
   const bool is_buffered =
-      (plan.needs_recompression || settings.is_compacted) && !MOLDAU_MUTANT("held-batch-unbounded");
+      (plan.needs_recompression || settings.is_compacted) && !MOLDAU_MUTANT("decompressed-batch-unbounded");
   if (is_buffered)
     decompressed_limit_bytes =
         std::min(decompressed_limit_bytes, max_decompressed_bytes(header, settings.batch_memory_bytes));

@@ -22,7 +22,7 @@ task<result<std::unique_ptr<MetadataLog>, std::string>> MetadataLog::open(storag
                                                                           bool verify_epochs) {
   std::unique_ptr<MetadataLog> opened(new MetadataLog(std::move(options)));
   LeaderEpochs epochs;
-  if (verify_epochs && !MOLDAU_MUTANT("metadata-epochs-believed")) {
+  if (verify_epochs && !MOLDAU_MUTANT("metadata-epochs-trusted")) {
     const auto text = co_await runtime::read_file(
         opened->files_, fmt::format("{}/{}", opened->directory(), storage::leader_epoch_file));
     if (text) epochs = storage::decode_leader_epochs(*text).value_or(LeaderEpochs());

@@ -169,7 +169,7 @@ task<result<void, AppendFailure>> MetadataState::append(ByteView batches, Leader
   const auto parsed = raft::read_batches(batches);
   if (!parsed)
     co_return fail(AppendFailure{"the leader's records are corrupt: " + parsed.error(),
-                                 !MOLDAU_MUTANT("damaged-leader-ends-followers")});
+                                 !MOLDAU_MUTANT("corrupt-leader-crashes-followers")});
   MOLDAU_CO_CHECK(validate_offsets_and_epochs(parsed->batches, epoch));
   const ByteView complete_batches = batches.first(parsed->valid_bytes);
   if (const auto appended = flush ? co_await log_->append(complete_batches, epoch)
@@ -269,7 +269,7 @@ task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Trunca
   while (!pending_.empty() && pending_.back().batch.base_offset >= end) pending_.pop_back();
   // A former leader has replayed uncommitted records into its controller. If any of those records were truncated,
   // rebuild the controller's state.
-  if (replayed_count_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) reset_loader();
+  if (replayed_count_ > pending_.size() && !MOLDAU_MUTANT("uncommitted-controller-state-kept")) reset_loader();
   co_return result<void, AppendFailure>{};
 }
 

@@ -442,7 +442,7 @@ task<EndQuorumEpochResponse> Voter::serve(EndQuorumEpochRequest request, std::st
   if (LeaderEpoch(partition_request.leader_epoch) < elections().epoch()) {
     error = ErrorCode::fenced_leader_epoch;
   } else if (!is_plausible_epoch(partition_request.leader_epoch, elections().epoch()) &&
-             !MOLDAU_MUTANT("last-epoch-taken")) {
+             !MOLDAU_MUTANT("max-epoch-accepted")) {
     error = ErrorCode::invalid_request;
   } else if (co_await observe_epoch(LeaderEpoch(partition_request.leader_epoch), partition_request.leader_id)) {
     const auto rank = std::ranges::find(successors, quorum_.node_id()) - successors.begin();

@@ -44,11 +44,11 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
   // With three or more in-sync replicas the log end offset need not be persisted: any two of them that restart after a
   // crash can detect a lost log tail by comparing their logs (unclean_shutdown.h).
   log_->set_persist_end_offset(registration.replicas.size() > 1 && registration.isr.size() < 3);
-  if (!MOLDAU_MUTANT("new-state-not-announced")) fire_watches();
+  if (!MOLDAU_MUTANT("new-state-not-signaled")) fire_watches();
   if (leader_id_ != context_.options.broker) {
     if (!is_new_epoch) return RoleChange::none;
     log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
-    if (MOLDAU_MUTANT("follower-notes-epoch")) log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
+    if (MOLDAU_MUTANT("follower-assigns-epoch-early")) log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
     end_leadership();
     return RoleChange::became_follower;
   }
@@ -75,7 +75,7 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
 
 task<void> Partition::fence_earlier_epochs(const metadata::Partition& registration) {
   const bool begins_epoch = registration.leader == context_.options.broker && registration.leader_epoch > leader_epoch_;
-  if (!begins_epoch || MOLDAU_MUTANT("term-begins-during-last-write")) co_return;
+  if (!begins_epoch || MOLDAU_MUTANT("epoch-begins-during-last-write")) co_return;
   const auto self = shared_from_this();
   std::shared_ptr<storage::Log> log;
   while (log != log_) {  // a replica move may swap the log while we wait
@@ -145,7 +145,7 @@ void Partition::retire() {
   is_retired_ = true;
   group_commit_done_.notify_all();
   end_leadership();
-  if (!MOLDAU_MUTANT("removal-not-announced")) fire_watches();
+  if (!MOLDAU_MUTANT("removal-not-signaled")) fire_watches();
 }
 
 void Partition::directory_failed() {
@@ -253,7 +253,7 @@ task<void> Partition::make_durable() {
 
 task<storage::log_result<storage::AppendInfo>> Partition::append_to_log(storage::LeaderAppend append) {
   std::optional<runtime::Mutex::Guard> lock;
-  if (append_mutex_.is_locked() && !MOLDAU_MUTANT("appends-not-held-in-a-move"))
+  if (append_mutex_.is_locked() && !MOLDAU_MUTANT("appends-not-paused-during-move"))
     lock.emplace(co_await append_mutex_.lock());
   const std::shared_ptr<storage::Log> log = log_;
   co_return co_await log->append_as_leader(append);
@@ -383,7 +383,7 @@ bool Partition::should_throttle(int32_t follower) const {
 
 task<bool> Partition::confirm_leadership() {
   constexpr int64_t poll_interval_ms = 20;
-  if (context_.metadata_caught_up_us == nullptr || MOLDAU_MUTANT("cut-off-leader-resets-readers")) co_return true;
+  if (context_.metadata_caught_up_us == nullptr || MOLDAU_MUTANT("zombie-leader-resets-consumers")) co_return true;
   const int64_t start_us = Shard::current().now_us();
   while (leader_state_ && *context_.metadata_caught_up_us < start_us) {
     if (Shard::current().now_us() - start_us > context_.session_timeout_ms * 1000) co_return false;
@@ -510,13 +510,13 @@ void Partition::publish_changes() {
                        .end = log_->log_end_offset(),
                        .needs_truncation = log_->corruption().needs_truncation()};
   const VisibleLog before = std::exchange(published_, now);
-  const bool has_log_start_changed = now.start != before.start && !MOLDAU_MUTANT("log-start-not-announced");
+  const bool has_log_start_changed = now.start != before.start && !MOLDAU_MUTANT("log-start-not-signaled");
   if (has_log_start_changed || now.end < before.end || now.needs_truncation != before.needs_truncation)
     return fire_watches();
   const bool has_committed = now.high_watermark != before.high_watermark || now.last_stable != before.last_stable;
-  const bool has_grown = now.end != before.end && !MOLDAU_MUTANT("append-not-announced");
+  const bool has_grown = now.end != before.end && !MOLDAU_MUTANT("append-not-signaled");
   if (has_grown || (has_committed && has_redirected_consumers_)) follower_watches_.fire();
-  if (has_committed && !MOLDAU_MUTANT("commit-not-announced")) consumer_watches_.fire();
+  if (has_committed && !MOLDAU_MUTANT("commit-not-signaled")) consumer_watches_.fire();
 }
 
 void Partition::add_watch(std::shared_ptr<PartitionWatch> watch, bool is_follower) {

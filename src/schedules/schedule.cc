@@ -196,7 +196,7 @@ AsyncResult<> Schedule::deliver_due() {
   if (outcome) co_return outcome;
   // Release our transfer budget first. The holder of the read mutex may be waiting for that budget, in which case
   // catch_up() would deadlock.
-  if (!MOLDAU_MUTANT("failed-batches-keep-their-room")) (void)Backlog::DueBatches(std::move(batches));
+  if (!MOLDAU_MUTANT("failed-batches-keep-their-memory")) (void)Backlog::DueBatches(std::move(batches));
   MOLDAU_CO_CHECK(co_await backlog_->catch_up());
   co_return is_record_error(outcome.error().code) ? result<void, ScheduleError>() : outcome;
 }
@@ -209,7 +209,7 @@ AsyncResult<> Schedule::deliver(delivery::DueBatch& batch) {
   // (KIP-98).
   journal_.mutable_target_progress().intent_offsets = batch.offsets;
   journal_.mutable_target_progress().intent_leader_epoch = source_.leader_epoch();
-  if (!MOLDAU_MUTANT("delivery-not-announced"))
+  if (!MOLDAU_MUTANT("delivery-intent-not-written"))
     if (const auto committed = co_await journal_.commit(); !committed) {
       drop_intent_record();
       co_return fail(ScheduleError{committed.error().message});

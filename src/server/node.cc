@@ -349,11 +349,11 @@ task<void> Node::stop() {
   co_await background_.join();
   if (!replicas_.directories) co_return;
   co_await quorum_.stop();  // before closing logs, since metadata changes open and remove partitions
-  if (!logs_are_open_ && !MOLDAU_MUTANT("clean-stop-after-failed-start")) {
+  if (!logs_are_open_ && !MOLDAU_MUTANT("clean-marker-after-failed-startup")) {
     // Startup did not finish loading the logs, so they are unchanged since the previous shutdown. If that shutdown was
     // clean, rewrite the clean shutdown marker with the new broker epoch. Otherwise the controller would treat the next
     // startup as following an unclean shutdown and remove this broker from the ELR (KIP-966).
-    if (replicas_.broker_epoch >= 0 && !MOLDAU_MUTANT("stop-during-start-is-unclean"))
+    if (replicas_.broker_epoch >= 0 && !MOLDAU_MUTANT("shutdown-during-startup-is-unclean"))
       co_await replicas_.directories->renew_clean_shutdown(replicas_.broker_epoch);
     co_return;
   }

@@ -86,7 +86,7 @@ SharePartition::RecordRuns::iterator SharePartition::scan_record(const ReadRecor
   if (offset >= end_offset_) {
     MOLDAU_ASSERT(offset == end_offset_);
     const bool is_unordered = key == 0 || !limits.is_key_ordered;
-    if (!is_unordered && !keys_.enqueue(key, offset) && !MOLDAU_MUTANT("key-goes-to-two")) {
+    if (!is_unordered && !keys_.enqueue(key, offset) && !MOLDAU_MUTANT("key-acquired-twice")) {
       append_complete_or_blocked(offset, offset);
       return runs_.end();
     }

@@ -288,7 +288,7 @@ result<WriteId, ShareError> SharePartition::acknowledge(std::string_view member,
     for (auto run = run_of(std::max(batch.first_offset, start_offset_));
          run != runs_.end() && run->first <= batch.last_offset; ++run) {
       const bool is_locked = run->second.state == RecordState::acquired && run->second.pending_write == 0;
-      if (!is_locked || (run->second.holder->member != member && !MOLDAU_MUTANT("strangers-acknowledge")))
+      if (!is_locked || (run->second.holder->member != member && !MOLDAU_MUTANT("non-owner-acknowledges")))
         return share_error(
             ErrorCode::invalid_record_state,
             fmt::format("The acquisition lock on the record at offset {} has expired or belongs to another "

@@ -106,7 +106,7 @@ bool BatchVerifier::parse_header() {
   if (header_.last_offset_delta < 0 || last_offset < header_.base_offset || last_offset >= bounds_.offset_limit)
     return mark_corrupt(fmt::format("a batch with invalid offsets {} to {} (must be below {})", header_.base_offset,
                                     last_offset, bounds_.offset_limit));
-  if (bounds_.epochs != nullptr && !MOLDAU_MUTANT("header-fields-believed")) {
+  if (bounds_.epochs != nullptr && !MOLDAU_MUTANT("header-fields-trusted")) {
     if ((previous_header_ || bounds_.is_min_offset_exact) && header_.base_offset != next_offset_)
       return mark_corrupt(
           fmt::format("a batch with offset {} instead of expected offset {}", header_.base_offset, next_offset_));

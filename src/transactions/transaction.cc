@@ -20,7 +20,7 @@ bool has_completed(const Transaction& current) {
 bool is_retry(const Transaction& current, const ProducerIdAndEpoch& producer) {
   // Without per-transaction epoch bumps, the previous epoch belongs to a producer that is now fenced.
   const bool bumped_epoch =
-      current.version >= version_with_epoch_bump || MOLDAU_MUTANT("epoch-of-old-client-given-away");
+      current.version >= version_with_epoch_bump || MOLDAU_MUTANT("fenced-producer-gets-new-epoch");
   if (!has_completed(current) || !bumped_epoch) return false;
   if (producer.id == current.producer.id) return current.producer.epoch == producer.epoch + 1;
   return producer.id == current.previous_producer_id && producer.epoch == max_client_epoch &&
@@ -117,7 +117,7 @@ result<std::optional<Transaction>, ErrorCode> end_transaction(const Transaction&
   const bool bumps_epoch = request.version >= version_with_epoch_bump;
   const bool is_retried = bumps_epoch && is_retry(current, request.producer);
   const ErrorCode error = is_retried ? ErrorCode::none : check_producer(current, request.producer);
-  const bool ignores_epoch = MOLDAU_MUTANT("late-end-taken") && error == ErrorCode::producer_fenced;
+  const bool ignores_epoch = MOLDAU_MUTANT("late-end-txn-accepted") && error == ErrorCode::producer_fenced;
   if (error != ErrorCode::none && !ignores_epoch) return fail(error);
 
   if (current.state != TransactionState::ongoing) {

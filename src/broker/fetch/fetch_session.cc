@@ -44,7 +44,7 @@ void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTo
   update(item, requested);
   if (has_caught_up)
     item.is_idle = true;
-  else if (!item.is_idle || !MOLDAU_MUTANT("named-partition-stays-idle"))
+  else if (!item.is_idle || !MOLDAU_MUTANT("updated-partition-stays-idle"))
     session.queue.add(item);
 }
 
@@ -109,7 +109,7 @@ bool FetchContext::update_and_should_include(FetchItem& item, const protocol::Fe
                        item.sent_log_start_offset != data.log_start_offset;
   // After an error, the next response must include the partition even if nothing else has changed. The same applies
   // after a diverging epoch, because a truncating follower ignores the high watermark in that response.
-  const bool truncates = data.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-told-again");
+  const bool truncates = data.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-resent");
   const bool is_applied = data.error_code == ErrorCode::none && !truncates;
   item.sent_high_watermark = is_applied ? data.high_watermark : -1;
   item.sent_log_start_offset = data.log_start_offset;

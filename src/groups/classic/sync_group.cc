@@ -35,7 +35,7 @@ void store_assignment(EventContext& context, const ClassicRef& ref, const protoc
     if (pending.assignments.insert_or_assign(entry.member_id, entry.assignment).second) --missing;
   }
   if (missing > 0) log_warning("group {}: the leader provided no assignment for {} members", ref.id, missing);
-  if (MOLDAU_MUTANT("assignment-told-before-append")) {
+  if (MOLDAU_MUTANT("assignment-sent-before-append")) {
     append(context, {group_record(ref.id, ref.group, pending.assignments)});
     return propagate_assignment(context, ref, pending.assignments);
   }

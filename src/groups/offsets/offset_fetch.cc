@@ -41,7 +41,7 @@ OffsetFetchPartitionResponse offset_response(int32_t partition, const CommittedO
 // waits. If replication times out, later fetches get the latest offset without waiting. This is safe because the
 // consumer that sent the offset has already processed all earlier records.
 bool reads_latest(const ShardState& shard, const OffsetFetchGroup& request) {
-  return request.require_stable || (shard.uncommitted_tail != 0 && !MOLDAU_MUTANT("unconfirmed-offsets-taken-back"));
+  return request.require_stable || (shard.uncommitted_tail != 0 && !MOLDAU_MUTANT("committed-offsets-regress"));
 }
 bool waits_for_latest(const ShardState& shard, const OffsetFetchGroup& request) {
   return request.require_stable || (shard.uncommitted_tail != 0 && !shard.is_tail_timed_out);

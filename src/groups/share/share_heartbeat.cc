@@ -286,7 +286,8 @@ void on_share_state_initialized(EventContext& context, const std::string& group_
     const ShareGroupTopic* existing = topics.find(topic_id);
     // Record a new topic only when all its partitions are initialized. Otherwise the remaining partitions would be
     // mistaken for partitions added later, and would start at offset 0 instead of following share.auto.offset.reset.
-    if (existing == nullptr && added.size() < topic->partitions.size() && !MOLDAU_MUTANT("half-a-share-topic-is-known"))
+    if (existing == nullptr && added.size() < topic->partitions.size() &&
+        !MOLDAU_MUTANT("share-topic-partially-initialized"))
       continue;
     ShareGroupTopic next = existing == nullptr ? ShareGroupTopic{topic->name, {}} : *existing;
     std::vector<int32_t> merged;

@@ -50,7 +50,7 @@ void Elections::set_voters(std::vector<ReplicaKey> voters, int64_t now_ms) {
 void Elections::set_removal_pending(bool is_removal_pending, int64_t now_ms) {
   if (is_removal_pending && !is_removal_pending_)
     deadline_ms_ = std::max(deadline_ms_, now_ms + with_jitter(options_.election_timeout_ms));
-  is_removal_pending_ = is_removal_pending && !MOLDAU_MUTANT("removed-voter-never-stands");
+  is_removal_pending_ = is_removal_pending && !MOLDAU_MUTANT("removed-voter-never-a-candidate");
 }
 
 // --- campaigning ---

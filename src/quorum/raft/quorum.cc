@@ -218,7 +218,7 @@ bool Quorum::is_majority_active(const std::vector<Voter>& voters, int64_t now_ms
 
 std::vector<int32_t> Quorum::missing_voters(int64_t leader_since_ms, int64_t now_ms) const {
   constexpr int64_t max_fetch_age_ms = 10'000;
-  const int64_t fallback_ms = MOLDAU_MUTANT("unheard-voter-not-missed") ? now_ms : leader_since_ms;
+  const int64_t fallback_ms = MOLDAU_MUTANT("offline-voter-not-reported") ? now_ms : leader_since_ms;
   std::vector<int32_t> missing;
   for (const ReplicaKey& voter : elections_.voters())
     if (voter.id != node_id() && now_ms - followers_.last_contact_ms(voter).value_or(fallback_ms) > max_fetch_age_ms)

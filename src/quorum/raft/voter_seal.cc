@@ -35,7 +35,7 @@ std::optional<VoterSeal> read_voter_seal(std::string_view file) {
 
 std::optional<QuorumState> newer_state(const std::optional<QuorumState>& sealed,
                                        const std::optional<QuorumState>& file_state) {
-  if (!sealed || MOLDAU_MUTANT("quorum-state-believed")) return file_state;
+  if (!sealed || MOLDAU_MUTANT("quorum-state-trusted")) return file_state;
   if (!file_state) return sealed;
   if (file_state->leader_epoch != sealed->leader_epoch)
     return file_state->leader_epoch > sealed->leader_epoch ? file_state : sealed;

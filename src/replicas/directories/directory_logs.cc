@@ -192,7 +192,7 @@ void DirectorySet::mark_incomplete_if_lost(Log& created) const {
   for (const auto& directory : directories_) {
     const storage::SealEntry* seal_entry = directory->files->seal().find(created.topic(), created.partition());
     if (seal_entry == nullptr || seal_entry->topic_id != created.topic_id() ||
-        MOLDAU_MUTANT("missing-log-taken-for-new"))
+        MOLDAU_MUTANT("missing-log-treated-as-new"))
       continue;
     if (seal_entry->log.high_watermark > Offset(0) || seal_entry->log.corruption.is_corrupt())
       created.record_corruption({.is_incomplete = true}, fmt::format("the log is missing; its high watermark was {}",

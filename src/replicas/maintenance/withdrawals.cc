@@ -16,7 +16,7 @@ namespace moldau::replicas {
 using runtime::task;
 
 bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition) {
-  if (partition.replicas.size() == 1 || MOLDAU_MUTANT("damaged-replica-stays-eligible")) return false;
+  if (partition.replicas.size() == 1 || MOLDAU_MUTANT("corrupt-replica-stays-eligible")) return false;
   const bool is_eligible_or_withdrawn = partition.is_eligible(broker) || partition.is_lost(broker);
   // A replica that has lost committed records must not lead, even if no other replica can. Only an unclean leader
   // election may accept that loss.

@@ -37,7 +37,7 @@ Step FollowerReplica::on_response(const FetchResult& response, const LogView& lo
   consecutive_failures_ = 0;
   if (response.diverging_epoch) {
     const Offset to = truncation_offset(*response.diverging_epoch, log);
-    if (to == log.end && MOLDAU_MUTANT("epoch-led-without-writing-kept")) return Ignore{};
+    if (to == log.end && MOLDAU_MUTANT("empty-leader-epoch-kept")) return Ignore{};
     return truncate(to, log);
   }
   Append step{.leader_high_watermark = response.high_watermark, .leader_log_start = response.log_start};

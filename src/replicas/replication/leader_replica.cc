@@ -22,7 +22,7 @@ static bool contains(std::span<const int32_t> brokers, int32_t broker) {
 // Whether the controller would admit the follower to the ISR now (KIP-841). A restarted broker may have lost the
 // records that it fetched before, so the broker epoch in the fetch must match the registration (KIP-903).
 static bool is_eligible(const Follower& follower, const Brokers& brokers) {
-  if (follower.log_end == no_offset || (follower.is_lost && !MOLDAU_MUTANT("damaged-replica-joins-isr"))) return false;
+  if (follower.log_end == no_offset || (follower.is_lost && !MOLDAU_MUTANT("corrupt-replica-joins-isr"))) return false;
   const auto registration = brokers.find(follower.broker);
   if (!registration || registration->is_fenced || registration->is_shutting_down) return false;
   return follower.broker_epoch == -1 || follower.broker_epoch == registration->epoch;
@@ -34,7 +34,7 @@ LeaderReplica::LeaderReplica(LeaderOptions options, const PartitionState& state,
 }
 
 void LeaderReplica::update(const PartitionState& state, int64_t now_ms) {
-  if (state.partition_epoch < partition_epoch_ && !MOLDAU_MUTANT("older-partition-state-taken")) return;
+  if (state.partition_epoch < partition_epoch_ && !MOLDAU_MUTANT("older-partition-state-accepted")) return;
   MOLDAU_ASSERT_MSG(state.leader_epoch == leader_epoch_, "a new leader epoch needs a new LeaderReplica");
   // A higher partition epoch resolves the pending proposal: either the controller applied the proposal, or it made
   // another change and will reject the proposal as stale.

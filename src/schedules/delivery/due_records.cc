@@ -120,8 +120,8 @@ result<void, BatchRejection> check_deliverable(ByteView batch, const DeliveryOpt
   constexpr size_t max_errors = 1000;
   const RecordBatchHeader header = protocol::read_batch_header(batch);
   const BatchSlice whole{{header.base_offset.value(), header.next_offset().value()}, batch};
-  SliceReader reader(MOLDAU_MUTANT("held-batch-unbounded") ? protocol::decompressed_max_bytes
-                                                           : options.batch_memory_bytes);
+  SliceReader reader(MOLDAU_MUTANT("decompressed-batch-unbounded") ? protocol::decompressed_max_bytes
+                                                                   : options.batch_memory_bytes);
   std::vector<protocol::RecordError> errors;
   for (int32_t index = 0; errors.size() < max_errors; ++index) {
     const auto record = reader.seek(whole, whole.offsets.first + index);

@@ -190,7 +190,7 @@ log_result<> BatchFilter::filter(ByteView batch, FilteredBatches& output) {
     // KIP-534: the first pass that sees a tombstone or removable marker sets the delete horizon. Later passes must not
     // reset the horizon; otherwise the tombstone or marker would never expire.
     const bool sets_horizon = (has_tombstones || retention.is_removable_marker) &&
-                              (!header.delete_horizon_ms() || MOLDAU_MUTANT("delete-horizon-set-anew"));
+                              (!header.delete_horizon_ms() || MOLDAU_MUTANT("delete-horizon-reset"));
     if (std::ssize(retained_) == header.count && !sets_horizon) {
       output.bytes.insert(output.bytes.end(), batch.begin(), batch.end());
       output.headers.push_back(header);

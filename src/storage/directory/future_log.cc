@@ -142,7 +142,7 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::func
   MOLDAU_CO_CHECK(co_await future.rename_directory(partition_directory_name(current.topic(), current.partition())));
   if (!MOLDAU_MUTANT("future-replica-name-unsynced")) MOLDAU_CO_CHECK(co_await future.sync_parent_directory());
   future.update_config(current.config());
-  if (!MOLDAU_MUTANT("move-voids-verifications")) future.adopt_verifications(current);
+  if (!MOLDAU_MUTANT("move-invalidates-verifications")) future.adopt_verifications(current);
   current.close_for_writes();
   swap();
   co_return true;

@@ -238,7 +238,7 @@ void LogDirectory::fill_log_options(LogOptions& options) const {
   const SealEntry* entry = seal_.find(options.topic, options.partition);
   // The seal entry of a log that has never been opened successfully has a zero topic id.
   const bool has_seal_entry = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
-  if (has_seal_entry && !MOLDAU_MUTANT("void-seal-forgets-damage")) options.seal = entry->log;
+  if (has_seal_entry && !MOLDAU_MUTANT("invalidated-seal-loses-corruption")) options.seal = entry->log;
   if (seal_state_ != SealState::current) return;
   // Prefer the seal's offsets, because the checkpoints have no checksums and are never newer than the seal. A log
   // without a seal entry was created after the seal was written.

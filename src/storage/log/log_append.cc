@@ -247,7 +247,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
     const Error error = handle_error(std::move(written.error()));
     // The failed append has truncated its partial write; sync that truncation. If the partial write reappeared after a
     // power loss, recovery would treat it as a torn tail and drop all later segments.
-    if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced"))
+    if (!is_offline() && !MOLDAU_MUTANT("failed-append-truncation-unsynced"))
       MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
     co_return fail(error);
   }
@@ -289,8 +289,8 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
     if (origin == AppendOrigin::replication && MOLDAU_MUTANT("producers-unknown-to-followers")) continue;
     const ProducerEntry* entry = state_.producers.find(batch.producer_id);
     // KIP-98: a retry of a recent batch is not appended again; the producer receives the original offsets.
-    if (origin == AppendOrigin::client && entry != nullptr && !MOLDAU_MUTANT("repeat-not-recognised") &&
-        !MOLDAU_MUTANT("repeat-appended")) {
+    if (origin == AppendOrigin::client && entry != nullptr && !MOLDAU_MUTANT("duplicate-batch-rejected") &&
+        !MOLDAU_MUTANT("duplicate-batch-appended")) {
       const BatchMetadata* duplicate =
           entry->find_duplicate(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
       if (duplicate != nullptr) {

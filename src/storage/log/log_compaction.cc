@@ -54,7 +54,7 @@ task<log_result<>> Log::flush_cleaned_segment(SegmentPtr cleaned, SegmentPtr las
   for (const FilePtr& file : unsynced)
     if (!MOLDAU_MUTANT("cleaned-segment-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
   MOLDAU_CO_TRY(const int64_t modified_ms, co_await last_replaced->modified_ms());
-  if (MOLDAU_MUTANT("cleaned-segment-is-young-again")) co_return log_result<>{};
+  if (MOLDAU_MUTANT("compaction-resets-mtime")) co_return log_result<>{};
   co_return co_await cleaned->set_modified_ms(modified_ms);
 }
 

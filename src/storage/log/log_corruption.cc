@@ -37,7 +37,7 @@ void Log::reverify_if_needed(const SegmentPtr& segment) {
 // reveal it. Verifying on every read would double the cost of reads, so reads of all but the newest records are
 // reverified only up to a rate limit. Returns true if the range being read was marked unverified.
 bool Log::maybe_mark_unverified(Segment& segment, const BatchLocation& first, uint32_t max_bytes) {
-  if (!segment.was_appended_to() || MOLDAU_MUTANT("appends-hide-a-foreign-write")) return false;
+  if (!segment.was_appended_to() || MOLDAU_MUTANT("appends-hide-external-write")) return false;
   const int64_t now = now_ms();
   if (segment.was_recently_appended(first.position, now) || first.position >= segment.size_bytes()) return false;
   const uint32_t end =

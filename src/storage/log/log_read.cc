@@ -13,7 +13,7 @@ using runtime::FilePtr;
 using runtime::task;
 
 bool Log::is_removed(const SegmentPtr& segment) const {
-  if (MOLDAU_MUTANT("removed-segment-taken-for-damage")) return false;
+  if (MOLDAU_MUTANT("removed-segment-treated-as-corruption")) return false;
   return segment->is_deleted() || !contains_segment(state_.segments, segment);
 }
 

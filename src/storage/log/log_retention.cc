@@ -30,7 +30,7 @@ task<log_result<>> Log::advance_log_start(const LockGuard& lock, Offset to) {
   if (to <= state_.log_start) co_return log_result<>{};
   MOLDAU_ASSERT_MSG(to <= high_watermark_.offset, "the log start offset must not exceed the high watermark");
   state_.log_start = to;
-  if (MOLDAU_MUTANT("log-start-taken-for-flushed"))
+  if (MOLDAU_MUTANT("log-start-treated-as-flushed"))
     state_.durability.open_at(std::max(recovery_point(), to), std::max(durable_end_offset(), to), 0);
   // Do not advance the recovery point. The deleted records must still be flushed: if a power loss leaves an older log
   // start offset in the checkpoint, recovery would find them torn and truncate the log there.
@@ -167,7 +167,7 @@ task<log_result<int>> Log::delete_by_age(const LockGuard& lock) {
   for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_expire(it); ++it, ++count) {
     const SegmentPtr segment = it->second;
     MOLDAU_CO_TRY(int64_t largest_ms, co_await segment->largest_timestamp_ms());
-    if (MOLDAU_MUTANT("retention-by-time-of-file")) {
+    if (MOLDAU_MUTANT("retention-uses-mtime")) {
       MOLDAU_CO_TRY(largest_ms, co_await segment->modified_ms());
     }
     if (now - largest_ms <= retention_ms) break;

@@ -87,7 +87,7 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::verify_and_search(Segme
     // A concurrent read may have marked the start of this chunk unverified while the rest was being verified. If so,
     // retry.
     if (!trust.is_checked(position, position + 1) && !is_removed(segment) &&
-        !MOLDAU_MUTANT("distrusted-bytes-not-searched")) {
+        !MOLDAU_MUTANT("unverified-bytes-not-searched")) {
       if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
       continue;
     }

@@ -19,9 +19,8 @@ task<log_result<bool>> Log::truncate_to(Offset offset, std::optional<LeaderEpoch
   auto outcome = co_await truncate_to(lock, offset);
   // If `offset` was inside a batch or an offset gap, the log end offset is now past the last record. Truncate a
   // follower further, to the end of that record; otherwise it would never fetch the offsets in between.
-  if (const Offset records_end = active().layout().end_offset; outcome && *outcome && leader_epoch &&
-                                                               records_end < log_end_.offset &&
-                                                               !MOLDAU_MUTANT("truncation-leaves-a-hole"))
+  if (const Offset records_end = active().layout().end_offset;
+      outcome && *outcome && leader_epoch && records_end < log_end_.offset && !MOLDAU_MUTANT("truncation-leaves-a-gap"))
     outcome = co_await truncate_to(lock, records_end);
   if (!outcome) co_return fail(handle_error(std::move(outcome.error())));
   co_return *outcome;
@@ -64,7 +63,7 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
   MOLDAU_CO_TRY(Offset records_end, co_await active().read_next_offset());
   // The last remaining batch may be corrupt, in which case the end offset in its header cannot be trusted.
   const bool is_suspect = records_end > offset || active().integrity().corrupt_range_at(offset - 1) != nullptr;
-  if (is_suspect && !MOLDAU_MUTANT("truncation-believes-damaged-header")) records_end = offset;
+  if (is_suspect && !MOLDAU_MUTANT("truncation-trusts-corrupt-header")) records_end = offset;
   rewind_offsets(offset, records_end);
   active().layout().end_offset = records_end;
   is_truncation_unfinished_ = true;

@@ -193,7 +193,7 @@ task<log_result<>> ProducerStateManager::load_snapshot(const LockGuard& lock, Of
     } else if (const auto decoded = decode_snapshot(*contents); !decoded) {
       problem = decoded.error();
     } else if (was_replaced || (expected_digest.offset == newest && expected_digest.crc != crc32c(*contents) &&
-                                !MOLDAU_MUTANT("foreign-snapshot-believed"))) {
+                                !MOLDAU_MUTANT("foreign-snapshot-trusted"))) {
       was_replaced = true;
       problem = "the file may have been replaced since it was written";
     } else {
@@ -319,7 +319,7 @@ task<log_result<>> ProducerStateManager::rebuild(const LockGuard& lock, Offset e
       set_end_offset(from);
       if (verified && std::ranges::find(offsets_to_snapshot, segment->base_offset()) != offsets_to_snapshot.end())
         MOLDAU_CO_CHECK(co_await write_snapshot(lock, true));
-      if (verified && !MOLDAU_MUTANT("producers-rebuilt-from-damaged-batches")) {
+      if (verified && !MOLDAU_MUTANT("producers-rebuilt-from-corrupt-batches")) {
         verified = co_await verify_from(segment, from, end);
         verified_end = from;
       }

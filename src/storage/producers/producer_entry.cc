@@ -54,7 +54,7 @@ log_result<> ProducerAppend::check_epoch(ProducerEpoch epoch, Offset offset, int
   // Transaction version 2 bumps the producer epoch with every marker, so a marker without an epoch bump is a delayed
   // marker from an earlier transaction. Accepting it would wrongly end the current transaction (KIP-1228).
   const bool requires_bump = transaction_version >= 2 && updated.transaction_first_offset != no_offset &&
-                             !MOLDAU_MUTANT("marker-with-equal-epoch-taken");
+                             !MOLDAU_MUTANT("marker-with-equal-epoch-accepted");
   const bool is_stale = requires_bump ? epoch <= updated.epoch : epoch < updated.epoch;
   if (!is_stale) return {};
   // The leader has already accepted this batch. Rejecting it here would stall replication or recovery.
@@ -104,7 +104,7 @@ log_result<> ProducerAppend::append_data(ProducerEpoch epoch, int32_t first_sequ
                                          int64_t max_timestamp_ms, Offset first_offset, Offset last_offset,
                                          bool is_transactional) {
   MOLDAU_CHECK(check_epoch(epoch, first_offset, -1));
-  if (origin == AppendOrigin::client && !MOLDAU_MUTANT("repeat-appended"))
+  if (origin == AppendOrigin::client && !MOLDAU_MUTANT("duplicate-batch-appended"))
     MOLDAU_CHECK(check_sequence(epoch, first_sequence, first_offset));
   updated.set_epoch(epoch);
   updated.add_batch({last_sequence, static_cast<int32_t>(last_offset - first_offset), last_offset, max_timestamp_ms});

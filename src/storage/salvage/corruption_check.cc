@@ -121,7 +121,7 @@ task<log_result<>> check_for_corruption(runtime::FileSystem& files, std::string 
       segments.push_back(*name);
   std::ranges::sort(segments, {}, &SegmentFileName::base_offset);
   Offset next_offset = segments.empty() ? Offset(0) : segments.front().base_offset;
-  for (size_t i = 0; i < segments.size() && !MOLDAU_MUTANT("metadata-damage-cut"); ++i) {
+  for (size_t i = 0; i < segments.size() && !MOLDAU_MUTANT("corrupt-metadata-truncated"); ++i) {
     const std::string path = file_path(directory, segments[i].base_offset, FileKind::log);
     MOLDAU_CO_TRY(const runtime::FilePtr file, co_await files.open(path, runtime::OpenMode::read));
     MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());

@@ -64,7 +64,7 @@ task<log_result<>> Segment::open_existing() {
 bool Segment::invalidate_stale_verification(int64_t now_ms) {
   constexpr int64_t stat_interval_ms = 20;
   constexpr int64_t verification_ttl_ms = 300'000;  // by then the pages may have been evicted and reread from disk
-  if (MOLDAU_MUTANT("verified-once-trusted-for-ever")) return true;
+  if (MOLDAU_MUTANT("verification-never-expires")) return true;
   if (std::abs(now_ms - verified_since_ms_) > verification_ttl_ms) {
     integrity_.clear_verified();
     verified_since_ms_ = now_ms;

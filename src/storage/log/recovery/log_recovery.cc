@@ -51,7 +51,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   BatchScanner scanner(file, from.position, size_bytes, ScanDepth::whole_batches);
   Offset next = from.base_offset;
   uint32_t valid_bytes = from.position;
-  bool is_dense = segment->layout().is_dense && !MOLDAU_MUTANT("recovery-believes-base-offsets");
+  bool is_dense = segment->layout().is_dense && !MOLDAU_MUTANT("recovery-trusts-base-offsets");
   std::string reason = "the file ends inside a batch";
   while (true) {
     const ScanStep step = scanner.next();
@@ -123,7 +123,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   MOLDAU_CO_CHECK(co_await segment->truncate_file(valid_bytes));
   // Without a sync, the torn tail could reappear after the next power loss, and recovery would then drop all segments
   // rolled since.
-  if (!MOLDAU_MUTANT("torn-tail-cut-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
+  if (!MOLDAU_MUTANT("torn-tail-truncation-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
   co_return RecoveryOutcome::truncated;
 }
 

@@ -127,7 +127,7 @@ task<log_result<>> LogLoader::check_transaction_index(SegmentPtr segment,
   const std::string name = segment->path(FileKind::transaction_index);
   MOLDAU_CO_TRY(const std::vector<AbortedTransaction> found, co_await segment->transaction_index().read_all(name));
   segment->transaction_index().set_digest(TransactionIndex::digest_of(found));
-  if (!expected || MOLDAU_MUTANT("transaction-index-believed")) co_return log_result<>{};
+  if (!expected || MOLDAU_MUTANT("transaction-index-trusted")) co_return log_result<>{};
   const size_t compared = may_have_more ? std::min<size_t>(expected->count, found.size()) : found.size();
   if (TransactionIndex::digest_of(std::span(found).first(compared)) != *expected)
     require_recovery_from(segment->base_offset(), name + " is corrupt");
@@ -191,7 +191,7 @@ void LogLoader::require_recovery_from(Offset offset, const std::string& reason) 
 
 task<log_result<>> LogLoader::check_epochs(Offset end) {
   const std::optional<LogSeal>& seal = log_.options.seal;
-  if (log_.log_start == end || MOLDAU_MUTANT("epoch-history-believed")) co_return log_result<>{};
+  if (log_.log_start == end || MOLDAU_MUTANT("epoch-history-trusted")) co_return log_result<>{};
   const bool epochs_match_seal = seal && seal->epochs_crc == log_.epochs_crc(end);
   // Compaction removes batches, so the leader epoch history cannot always be rebuilt exactly.
   const bool can_match_seal = has_epoch_checkpoint_ || std::ranges::all_of(log_.segments, [](const auto& at) {
@@ -199,10 +199,10 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
                               });
   // Also compare the epochs with the batches after a forced recovery: a segment may have been replaced by an older copy
   // that holds records that were later truncated.
-  if (!epochs_match_seal || (forced_recovery_offset_ && !MOLDAU_MUTANT("epochs-of-older-segment-believed"))) {
+  if (!epochs_match_seal || (forced_recovery_offset_ && !MOLDAU_MUTANT("epochs-of-older-segment-trusted"))) {
     // The epoch history is truncated as soon as the log start offset advances, but a crash can revert that offset.
     const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
-    if (covered_from > log_.log_start && !MOLDAU_MUTANT("trimmed-history-taken-for-damage"))
+    if (covered_from > log_.log_start && !MOLDAU_MUTANT("trimmed-history-treated-as-corruption"))
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
     MOLDAU_CO_TRY(const std::optional<Offset> mismatch, co_await find_epoch_mismatch(end));
     if (mismatch) {
@@ -275,7 +275,7 @@ void LogLoader::check_log_end_offset(Offset end) {
   const LogSeal& seal = *log_.options.seal;
   if (seal.corruption.is_corrupt())
     report_corruption("corruption detected before the restart has not been repaired yet", seal.corruption);
-  if (MOLDAU_MUTANT("short-log-taken-for-clean")) return;
+  if (MOLDAU_MUTANT("short-log-treated-as-clean")) return;
   const LeaderEpoch epoch = log_.epochs.epoch_of(std::min(end, seal.high_watermark) - 1).value_or(no_leader_epoch);
   if (seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch) {
     log_.options.high_watermark = Offset(0);  // an unclean leader election has replaced the committed records
@@ -297,7 +297,7 @@ task<log_result<>> LogLoader::refresh_manifest() {
   log_.manifest_aborted_digest = log_.active().summary().transaction_index;
   // Do not rewrite the manifest yet. Until the seal records the corruption, the old manifest (or its absence) is the
   // only evidence from which the next startup can detect the corruption again.
-  if (log_.corruption.needs_truncation() && !MOLDAU_MUTANT("new-manifest-hides-damage")) {
+  if (log_.corruption.needs_truncation() && !MOLDAU_MUTANT("new-manifest-hides-corruption")) {
     // The next seal would make this untrusted manifest look trusted. Empty the file so that it cannot make any offset
     // gap appear legitimate.
     if (untrusted_manifest_)
