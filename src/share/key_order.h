@@ -1,6 +1,7 @@
-// KeyOrder: a per-key queue of incomplete records, for a share group with key-ordered delivery.
+// KeyOrder: for a share group with key-ordered delivery, queues each key's records until they are acknowledged or
+// archived.
 //
-// Keys are identified by hash, so colliding keys block each other. A key without incomplete records uses no memory.
+// Keys are identified by hash, so colliding keys share a queue. A key with an empty queue uses no memory.
 #pragma once
 
 #include <cstdint>

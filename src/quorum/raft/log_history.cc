@@ -71,7 +71,7 @@ void LogHistory::truncate(Offset end) {
   while (changes_.size() > 1 && changes_.back().offset >= end) changes_.pop_back();
 }
 
-const LogHistory::Quorum& LogHistory::quorum_below(Offset end) const {
+const LogHistory::Quorum& LogHistory::quorum_before(Offset end) const {
   const Quorum* found = &changes_.front().quorum;
   for (const Change& change : changes_)
     if (change.offset < end) found = &change.quorum;
@@ -84,7 +84,7 @@ bool LogHistory::may_be_voter(const ReplicaKey& replica, Offset committed) const
       return ReplicaKey{voter.id, voter.directory_id}.matches(replica);
     });
   };
-  return contains_replica(quorum_below(committed)) || std::ranges::any_of(changes_, [&](const Change& change) {
+  return contains_replica(quorum_before(committed)) || std::ranges::any_of(changes_, [&](const Change& change) {
            return change.offset >= committed && contains_replica(change.quorum);
          });
 }
@@ -105,7 +105,7 @@ SnapshotId LogHistory::snapshot_id(Offset end) const {
 
 Bytes LogHistory::encode_snapshot(SnapshotId id, std::vector<Bytes> records, int64_t last_timestamp_ms,
                                   int64_t now_ms) const {
-  const Quorum& quorum = quorum_below(id.end_offset);
+  const Quorum& quorum = quorum_before(id.end_offset);
   Snapshot snapshot;
   snapshot.last_contained_log_timestamp_ms = last_timestamp_ms;
   snapshot.kraft_version = quorum.kraft_version;

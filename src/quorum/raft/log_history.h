@@ -81,7 +81,8 @@ class LogHistory {
   };
 
   explicit LogHistory(SnapshotPolicy policy) : policy_(policy) {}
-  [[nodiscard]] const Quorum& quorum_below(Offset end) const;
+  // Returns the voter set that results from the records before `end`.
+  [[nodiscard]] const Quorum& quorum_before(Offset end) const;
 
   SnapshotPolicy policy_;
   Offset end_{0};

@@ -81,7 +81,8 @@ log_result<> ProducerAppend::check_sequence(ProducerEpoch epoch, int32_t first_s
     // A batch with a lower sequence is awaiting verification or a retry. Accepting the current batch first would
     // reorder the producer's records (KIP-890).
     if (first_sequence > verification->lowest_sequence)
-      return out_of_order(fmt::format("sequence {} was received earlier", verification->lowest_sequence));
+      return out_of_order(
+          fmt::format("the batch with sequence {} must be appended first", verification->lowest_sequence));
   }
   if (epoch != updated.epoch) {
     if (first_sequence != 0 && updated.epoch != no_producer_epoch)
