@@ -42,7 +42,8 @@ else()
   # Without this flag, which only -O2 implies, GCC does not compile symmetric transfer between coroutines to a tail call,
   # and a loop that awaits tasks overflows the stack.
   target_compile_options(moldau_options INTERFACE -foptimize-sibling-calls)
-  target_compile_options(moldau_options INTERFACE -Wno-attributes=clang:: -Wno-subobject-linkage -Wno-dangling-else -Wno-dangling-reference)
+  target_compile_options(moldau_options INTERFACE -Wno-attributes=clang:: -Wno-subobject-linkage -Wno-dangling-else -Wno-dangling-reference
+    -Wno-cpp)  # glibc warns that _FORTIFY_SOURCE has no effect on the unoptimized tests
 endif()
 
 if(MOLDAU_SANITIZE)

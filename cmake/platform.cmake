@@ -3,12 +3,11 @@ if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux" OR NOT CMAKE_SIZEOF_VOID_P EQUAL 8)
   message(FATAL_ERROR "Moldau requires 64-bit Linux. On other systems, build it in a container: see docs/building.md.")
 endif()
 
-# GCC miscompiles some of Moldau's coroutines (docs/building.md). Clang before 19 cannot use libstdc++'s std::expected.
-option(MOLDAU_EXPERIMENTAL_GCC "Allow GCC, for porting work only: the program does not work correctly" OFF)
+# GCC 12 destroys some temporaries of a co_await expression twice. Clang before 19 cannot use libstdc++'s std::expected.
 string(COMPARE EQUAL "${CMAKE_CXX_COMPILER_ID}" Clang moldau_is_clang)
 if(NOT (moldau_is_clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19) AND
-   NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND MOLDAU_EXPERIMENTAL_GCC))
-  message(FATAL_ERROR "Moldau requires Clang 19 or later, but ${CMAKE_CXX_COMPILER} is "
-                      "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. Install it (docs/building.md), and run: "
+   NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15))
+  message(FATAL_ERROR "Moldau requires at least Clang 19 or GCC 15, but ${CMAKE_CXX_COMPILER} is "
+                      "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. Install one (docs/building.md), and run: "
                       "CXX=clang++-19 cmake --fresh -B ${CMAKE_BINARY_DIR}")
 endif()
