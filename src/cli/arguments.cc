@@ -9,6 +9,26 @@
 
 namespace moldau::cli {
 
+namespace {
+
+// Replaces the error message of a range check. CLI11's own differs between releases, and prints DBL_MAX as a bound.
+CLI::Validator with_message(const CLI::Validator& range, const std::string& problem) {
+  return {[range, problem](const std::string& input) {
+            if (range(input).empty()) return std::string();
+            double number = 0;
+            if (!CLI::detail::lexical_cast(input, number)) return fmt::format("'{}' is not a number", input);
+            return fmt::format("{} is {}", input, problem);
+          },
+          range.get_description()};
+}
+
+// Newer releases of CLI11 reflow the footer, which removes the indentation of its examples.
+void keep_footer_layout(auto& formatter) {
+  if constexpr (requires { formatter.enable_footer_formatting(false); }) formatter.enable_footer_formatting(false);
+}
+
+}  // namespace
+
 Argument Argument::required() {
   option_->required();
   return *this;
@@ -25,17 +45,17 @@ Argument Argument::from_environment(std::string_view variable) {
 }
 
 Argument Argument::non_negative() {
-  option_->check(CLI::NonNegativeNumber);
+  option_->check(with_message(CLI::NonNegativeNumber, "too small"));
   return *this;
 }
 
 Argument Argument::positive() {
-  option_->check(CLI::PositiveNumber);
+  option_->check(with_message(CLI::PositiveNumber, "too small"));
   return *this;
 }
 
 Argument Argument::between(int min, int max) {
-  option_->check(CLI::Range(min, max));
+  option_->check(with_message(CLI::Range(min, max), fmt::format("out of range ({} to {})", min, max)));
   return *this;
 }
 
@@ -90,7 +110,8 @@ Argument Command::add_option(std::string_view names, double& value, std::string_
 }
 
 void Command::add_flag(std::string_view names, bool& is_set, std::string_view description) {
-  app_->add_flag(std::string(names), is_set, std::string(description));
+  // Set the flag as soon as it is parsed, so that --json also applies to a usage error.
+  app_->add_flag(std::string(names), is_set, std::string(description))->trigger_on_parse();
 }
 
 void Command::set_handler(CommandHandler handler) {
@@ -100,6 +121,7 @@ void Command::set_handler(CommandHandler handler) {
 CommandLine::CommandLine(const Program& program)
     : app_(std::make_unique<CLI::App>(program.description, program.name)), footer_(program.footer) {
   if (!program.version.empty()) app_->set_version_flag("--version", program.version);
+  keep_footer_layout(*app_->get_formatter());
   app_->footer(program.command_footer);  // subcommands inherit the footer that is set at the time they are added
 }
 

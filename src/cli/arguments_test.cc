@@ -13,8 +13,8 @@
 namespace moldau::cli {
 namespace {
 
+using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 // A program `p` with one option and the commands `copy` and `list all`.
@@ -44,8 +44,11 @@ class Arguments : public ::testing::Test {
     return command_line.parse(static_cast<int>(args.size()), args.data());
   }
 
-  CommandLine command_line{
-      {.name = "p", .description = "A program.", .version = "p 1.2", .footer = "The end.", .command_footer = "See p."}};
+  CommandLine command_line{{.name = "p",
+                            .description = "A program.",
+                            .version = "p 1.2",
+                            .footer = "  The end.",
+                            .command_footer = "See p."}};
   std::string at = "here";
   std::vector<std::string> from;
   int64_t limit_bytes = -1;
@@ -113,13 +116,13 @@ TEST_F(Arguments, an_error_names_the_command_and_the_argument) {
 
 TEST_F(Arguments, help_and_version_do_not_run_a_command) {
   for (const auto& [args, expected] :
-       {std::pair{std::vector<const char*>{"--help"}, "-a,--at TEXT=here (Env:MOLDAU_TEST_AT)"},
-        {{"--help"}, "The end."},
+       {std::pair{std::vector<const char*>{"--help"}, "-a, *--at TEXT(=here| .here.) +.Env:MOLDAU_TEST_AT."},
+        {{"--help"}, "\n  The end."},
         {{"copy", "--help"}, "See p."},
         {{"--version"}, "p 1.2\n"}}) {
     testing::internal::CaptureStdout();
     const auto handler = parse(args);
-    EXPECT_THAT(testing::internal::GetCapturedStdout(), HasSubstr(expected));
+    EXPECT_THAT(testing::internal::GetCapturedStdout(), ContainsRegex(expected));
     ASSERT_TRUE(handler);
     EXPECT_FALSE(*handler);
   }

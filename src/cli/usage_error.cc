@@ -59,22 +59,6 @@ std::string unexpected_argument_message(const CLI::App& command, const std::vect
   return fmt::format("{}unexpected argument '{}'", prefix_of(command), arg);
 }
 
-// Rewrites CLI11's "--count: Value -1 not in range 0.000000 to 17976..." so that it does not print DBL_MAX as a bound.
-std::string out_of_range_message(const std::string& raw_message) {
-  constexpr std::string_view before_value = ": Value ";
-  constexpr std::string_view before_range = " not in range ";
-  const size_t value = raw_message.find(before_value);
-  const size_t range = raw_message.find(before_range);
-  if (value == std::string::npos || range == std::string::npos) return raw_message;
-  const std::string name = raw_message.substr(0, value);
-  const std::string input = raw_message.substr(value + before_value.size(), range - value - before_value.size());
-  const std::string bounds = raw_message.substr(range + before_range.size());
-  double number = 0;
-  if (!CLI::detail::lexical_cast(input, number)) return fmt::format("{}: '{}' is not a number", name, input);
-  if (bounds.size() > 40) return fmt::format("{}: {} is too small", name, input);
-  return fmt::format("{}: {} is out of range ({})", name, input, bounds);
-}
-
 std::string missing_argument_message(const CLI::App& command, const std::string& name) {
   return name.starts_with('-') ? fmt::format("{}missing option {}", prefix_of(command), name)
                                : fmt::format("{}missing argument '{}'", prefix_of(command), name);
@@ -90,8 +74,9 @@ std::string message_of(const CLI::ParseError& error, const CLI::App& command, co
     case CLI::ExitCodes::ExtrasError:
       return unexpected_argument_message(command, args);
     case CLI::ExitCodes::ArgumentMismatch:
-      return raw_message.find("At Most") == std::string::npos ? fmt::format("{} needs a value", name)
-                                                              : fmt::format("{} was given more than once", name);
+      if (raw_message.contains("At Most") || raw_message.contains("At most"))  // depends on the release of CLI11
+        return fmt::format("{} was given more than once", name);
+      return fmt::format("{} needs a value", name);
     case CLI::ExitCodes::ConversionError:
       if (constexpr std::string_view start = "Could not convert: "; raw_message.starts_with(start)) {
         const size_t equals = raw_message.find(" = ");
@@ -99,8 +84,6 @@ std::string message_of(const CLI::ParseError& error, const CLI::App& command, co
                            raw_message.substr(equals + 3));
       }
       return raw_message;
-    case CLI::ExitCodes::ValidationError:
-      return out_of_range_message(raw_message);
     default:
       return raw_message;
   }
