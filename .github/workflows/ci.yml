@@ -31,6 +31,7 @@ jobs:
           - test sanitizers
           - lint
           - portability clang
+          - portability gcc
           - portability arm64
     env:
       CCACHE_DIR: /var/cache/ccache
@@ -41,6 +42,8 @@ jobs:
           apt-get install -y --no-install-recommends ca-certificates curl git procps
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v5
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.command == 'portability gcc'
       - uses: actions/cache@v4
         if: startsWith(matrix.command, 'test')
         with:
