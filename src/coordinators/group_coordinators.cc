@@ -167,10 +167,10 @@ task<void> GroupCoordinators::delete_share_state(groups::DeleteShareState comman
   ShareStateOperations& operations = operations_.of(runtime::Shard::current());
   const auto entry = operations.deleting_groups.insert(command.group);
   // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
-  co_await for_each_share_partition(command.group, command.partitions,
-                                    [this](share::SharePartitionKey key) -> task<void> {
-                                      (void)co_await share_coordinators_.send(share::DeleteState{std::move(key)});
-                                    });
+  const auto delete_one = [this](share::SharePartitionKey key) -> task<void> {
+    (void)co_await share_coordinators_.send(share::DeleteState{std::move(key)});
+  };
+  co_await for_each_share_partition(command.group, command.partitions, delete_one);
   operations.deleting_groups.erase(entry);
   operations.deletion_completed.notify_all();
 }
