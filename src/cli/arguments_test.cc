@@ -115,11 +115,12 @@ TEST_F(Arguments, an_error_names_the_command_and_the_argument) {
 }
 
 TEST_F(Arguments, help_and_version_do_not_run_a_command) {
-  for (const auto& [args, expected] :
-       {std::pair{std::vector<const char*>{"--help"}, "-a, *--at TEXT(=here| .here.) +.Env:MOLDAU_TEST_AT."},
-        {{"--help"}, "\n  The end."},
-        {{"copy", "--help"}, "See p."},
-        {{"--version"}, "p 1.2\n"}}) {
+  // The layouts of CLI11 2.1 and 2.7.
+  const char* const option_line = R"(-a,(--at TEXT=here| {5}--at TEXT \[here\] ) \(Env:MOLDAU_TEST_AT\))";
+  for (const auto& [args, expected] : {std::pair{std::vector<const char*>{"--help"}, option_line},
+                                       {{"--help"}, "\n  The end[.]"},
+                                       {{"copy", "--help"}, "See p[.]"},
+                                       {{"--version"}, "p 1[.]2\n"}}) {
     testing::internal::CaptureStdout();
     const auto handler = parse(args);
     EXPECT_THAT(testing::internal::GetCapturedStdout(), ContainsRegex(expected));
