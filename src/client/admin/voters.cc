@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "base/ascii_case.h"
+#include "client/admin/configs.h"
+#include "client/admin/nodes.h"
 #include "protocol/messages/add_raft_voter_request.h"
 #include "protocol/messages/add_raft_voter_response.h"
 #include "protocol/messages/describe_cluster_request.h"
@@ -71,29 +74,44 @@ task<client_result<protocol::DescribeClusterResponse>> request_controllers(runti
   co_return std::move(controllers->message);
 }
 
+// Returns the listener's security protocol according to a broker, or an empty string if no broker discloses it.
+task<std::string> describe_security_protocol(Cluster& cluster, std::string listener) {
+  const auto description = co_await describe_cluster(cluster);
+  if (!description) co_return "";
+  const std::vector<std::string> keys{"listener.security.protocol.map"};
+  const std::string prefix = "," + upper_case(listener) + ":";
+  for (const BrokerDescription& broker : description->brokers) {
+    if (broker.is_fenced) continue;
+    auto configs = co_await describe_broker_configs(cluster, broker.id, keys);
+    if (!configs) continue;
+    std::string entries = "," + upper_case((*configs)[keys.front()].value.value_or(""));
+    std::erase(entries, ' ');
+    if (!entries.contains(prefix)) continue;
+    entries.erase(0, entries.find(prefix) + prefix.size());
+    co_return entries.substr(0, entries.find(','));
+  }
+  co_return "";
+}
+
 // Only a controller listener lists the controllers. It often requires less than the broker listener that the client is
-// configured for, so retry without SASL, and then also without TLS. The retries send no SASL credentials.
-task<client_result<protocol::DescribeClusterResponse>> describe_controllers(Cluster& cluster,
+// configured for. The authenticated broker must confirm that: after a failed handshake, the peer may be an impostor.
+task<client_result<protocol::DescribeClusterResponse>> describe_controllers(Cluster& cluster, std::string listener,
                                                                             runtime::Address address) {
   ConnectionOptions options = cluster.options().connection;
-  auto as_configured = co_await request_controllers(cluster.environment(), address, options);
-  if (as_configured) co_return as_configured;
-  options.probe_security_protocol = false;
-  Security security = options.security == nullptr ? Security{} : *options.security;
-  while (security.credentials != nullptr || security.tls != nullptr) {
-    if (security.credentials != nullptr)
-      security.credentials = nullptr;
-    else
-      security.tls = nullptr;
-    options.security = std::make_shared<const Security>(security);
-    auto retried = co_await request_controllers(cluster.environment(), address, options);
-    if (retried) co_return retried;
+  if (options.security != nullptr) {
+    const std::string security_protocol = co_await describe_security_protocol(cluster, std::move(listener));
+    Security security = *options.security;
+    if (security_protocol == "SSL" || security_protocol == "PLAINTEXT") security.credentials = nullptr;
+    if (security_protocol == "PLAINTEXT") security.tls = nullptr;
+    options.security = std::make_shared<const Security>(std::move(security));
   }
-  Error error = std::move(as_configured).error();
-  error.advice =
-      "This command must also reach the active controller's listener. Use a --command-config file that both listeners "
-      "accept, or kafka-metadata-quorum add-controller";
-  co_return fail(std::move(error));
+  auto controllers = co_await request_controllers(cluster.environment(), std::move(address), std::move(options));
+  if (!controllers)
+    controllers.error().advice =
+        "This command must also reach the active controller's listener, and needs DESCRIBE_CONFIGS on the cluster to "
+        "look up its security protocol. Use a --command-config file that both listeners accept, or "
+        "kafka-metadata-quorum add-controller";
+  co_return controllers;
 }
 
 // Builds the AddRaftVoter request. Queries the quorum leader, which knows all controllers.
@@ -120,7 +138,7 @@ task<client_result<AnyRequest>> build_add_voter_request(Cluster& cluster, int32_
 
   const auto& listener = leader->listeners.front();
   const runtime::Address address{listener.host, static_cast<uint16_t>(listener.port)};
-  MOLDAU_CO_TRY(const auto controllers, co_await describe_controllers(cluster, address));
+  MOLDAU_CO_TRY(const auto controllers, co_await describe_controllers(cluster, listener.name, address));
   if (controllers.error_code != ErrorCode::none)
     co_return fail(server_error(controllers.error_code,
                                 fmt::format("cannot list the controllers at {}", address.to_string()),

@@ -4,14 +4,14 @@ import subprocess
 import pytest
 
 from tests.harness.certificates import Authority
-from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.checks import TIMEOUT, check, equal, settle
 
 pytestmark = pytest.mark.moldau_only("the nodes rely on automatic formatting")
 
 LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret"'
 
 
-def add_second_voter(world, controller_protocol):
+def add_second_voter(world, controller_protocol, only_operation=None):
     """Starts a voter and an observer, and runs the command with the settings of the broker listener."""
     cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=2)
     first = cluster.broker(1)
@@ -26,7 +26,14 @@ def add_second_voter(world, controller_protocol):
             "listener.security.protocol.map": f"PLAINTEXT:PLAINTEXT,CLIENTS:SASL_SSL,CONTROLLER:{controller_protocol}",
             "sasl.enabled.mechanisms": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN", "ssl.client.auth": "required", **tls,
             **{f"listener.name.{name}.plain.sasl.jaas.config": f'{LOGIN} user_admin="secret";' for name in ("clients", "controller")}}
+        if only_operation:
+            node.properties |= {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                                "super.users": "User:ANONYMOUS"}
     cluster.start()
+    if only_operation:
+        subprocess.run([first.program, "acl", "add", "admin", only_operation, "--cluster", "-b", first.bootstrap], check=True, timeout=TIMEOUT)
+        settle(lambda: [node for node in cluster.brokers
+                        if b"admin" not in subprocess.check_output([node.program, "acl", "list", "-b", node.bootstrap], timeout=TIMEOUT)])
     settings = {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": f"{LOGIN};", **tls}
     config = cluster.directory / "client.properties"
     config.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
@@ -45,3 +52,8 @@ def test_password_is_not_sent_without_tls(world):
     added = add_second_voter(world, "SASL_PLAINTEXT")
     check(added.returncode != 0, added)
     check("expects security.protocol=SASL_PLAINTEXT" in added.stderr and "both listeners accept" in added.stderr, added.stderr)
+
+
+def test_a_failed_handshake_does_not_disable_tls(world):
+    added = add_second_voter(world, "PLAINTEXT", only_operation="alter")
+    check(added.returncode != 0 and "DESCRIBE_CONFIGS" in added.stderr, added)
