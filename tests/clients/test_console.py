@@ -281,7 +281,7 @@ def test_accessible(world):
 
 
 def test_brokers_page_shows_imbalance_moves_and_a_forgotten_throttle(world):
-    cluster = with_empty_broker(world.new_cluster(controller=None, peers=0, brokers_under_test=3))
+    cluster = with_empty_broker(world, controller=None)
     world.node = cluster.broker(1)
 
     def expect(text):

@@ -84,6 +84,10 @@ task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, 
     auto moves = co_await plan_drain(context, options, cluster);
     if (!moves) co_return fail_with(context, moves.error());
     if (moves->empty() && !hosts_replicas(*placement, options.broker)) co_return ExitCode::ok;
+    if (moves->empty() && options.move_options.is_dry_run) {
+      warn(context, fmt::format("the replicas of broker {} are already being moved", options.broker));
+      co_return ExitCode::ok;
+    }
     if (moves->empty()) {  // reassignments from an earlier command are still in progress
       co_await stop.changed.wait_until(runtime::Shard::current().now_us() + drain_poll_interval_us);
       if (stop.is_requested) co_return ExitCode::interrupted;

@@ -18,15 +18,18 @@ from tests.harness.volume import Volume
 BALANCE = ("balance", "--sample", "0", "--max-disk-percent", "100")  # however full this machine's disk is
 STALLED = (*BALANCE, "--throttle", "1", "--max-moves", "2")
 SMALL_FETCHES = {"replica.fetch.max.bytes": "1000"}  # a throttle cannot split a fetch
-BALANCER = {"moldau.balancer.enable": "true", "moldau.balancer.interval.ms": "500",
-            "moldau.balancer.max.disk.percent": "100"}
+BALANCER = {"moldau.balancer.enable": "true", "moldau.balancer.interval.ms": "500"}
 
 
-def add_brokers(cluster, count, properties=None):
-    for _ in range(count):
-        target = cluster.broker_under_test.target
-        cluster.brokers_under_test.append(ClusterNode(cluster, target, len(cluster.brokers) + 1, "broker", properties))
-    cluster.ensure_healthy()
+def move_data(node, volume):
+    (volume.path / node.directory.name).mkdir()
+    node.data.symlink_to(volume.path / node.directory.name)
+
+
+def add_broker(cluster, properties=None):
+    broker = ClusterNode(cluster, cluster.broker_under_test.target, len(cluster.brokers) + 1, "broker", properties)
+    cluster.brokers_under_test.append(broker)
+    return broker
 
 
 def uneven(cluster, brokers):
@@ -67,19 +70,26 @@ def check_error(outcome, text):
     check(outcome[0] == 1 and text in outcome[1]["error"]["message"], outcome)
 
 
-def with_empty_broker(cluster):
-    """Fills brokers 1 to 3, and adds broker 4."""
+def with_empty_broker(world, properties=None, **options):
+    """Returns a cluster with data on brokers 1 to 3, and an empty broker 4. `options` are those of Cluster."""
+    volume = Volume(world.directory, "disk", 256)  # plans and findings depend on the free space
+    world.callback(volume.close)
+    cluster = world.new_cluster(peers=0, brokers_under_test=3, **options)
+    for node in (*cluster.controllers, *cluster.brokers):
+        node.properties |= properties or {}
+        move_data(node, volume)
     cluster.ensure_healthy()
     cluster.create_topic("orders", replicas_on(cluster.brokers, 8))
     for _ in range(10):  # ten batches or more in each partition
         produce(cluster.bootstrap, "orders", 800, 8)
-    add_brokers(cluster, 1, SMALL_FETCHES)
+    move_data(add_broker(cluster, SMALL_FETCHES), volume)
+    cluster.ensure_healthy()
     return cluster
 
 
 @pytest.fixture
 def grown(world):
-    return with_empty_broker(world.new_cluster(controller=None, peers=0, brokers_under_test=3))
+    return with_empty_broker(world, controller=None)
 
 
 def start_stalled(cluster, *args):
@@ -93,7 +103,9 @@ def grow_and_shrink(cluster):
     cluster.ensure_healthy()
     cluster.create_topic("orders", replicas_on(cluster.brokers, 12), {"min.insync.replicas": "2"})
     with Traffic(cluster, "orders", librdkafka=(*LIBRDKAFKA, {"kind": "member", "name": "member", "group": "billing"})) as traffic:
-        add_brokers(cluster, 3)
+        for _ in range(3):
+            add_broker(cluster)
+        cluster.ensure_healthy()
         plan = balance(cluster, "balance", "--sample", "1s", "--max-disk-percent", "100")
         check(sum(broker["before"]["bytes_per_second"] for broker in plan["brokers"]) > 0, "no traffic was measured")
         settle(lambda: uneven(cluster, range(1, 7)))
@@ -180,10 +192,7 @@ def test_a_standing_throttle_is_preserved(grown):
 
 
 def test_dedicated_controller_fills_a_new_broker_and_replaces_a_lost_one(world):
-    cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=3)
-    for node in (cluster.controller, *cluster.brokers):
-        node.properties |= BALANCER
-    with_empty_broker(cluster)
+    cluster = with_empty_broker(world, BALANCER, controller="moldau")
     settle(lambda: uneven(cluster, range(1, 5)) or throttles(cluster))
     check_error(cluster_command(cluster, *BALANCE), "the controller is already balancing")
     check_error(cluster_command(cluster, "drain", "1"), "would refill broker 1")
@@ -266,6 +275,7 @@ def test_a_resumed_drain_removes_the_throttle_of_the_killed_one(grown):
     eventually(lambda: moving(grown), "a partition is moving")
     killed.kill()
     killed.communicate()
+    equal(cluster_command(grown, "drain", "3", "--dry-run")[0], 0, "the exit code of a dry run, which must not wait for the moves")
     for broker in grown.brokers:
         rates = [f"{side}.replication.throttled.rate=50000000" for side in ("leader", "follower")]
         cluster_command(grown, "config", "--broker", str(broker.number), "--set", *rates)

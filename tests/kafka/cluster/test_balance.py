@@ -7,4 +7,4 @@ def test_three_to_six_kafka_brokers_and_back_under_load(world):
 
 
 def test_interrupt_resume_and_second_balancer_on_kafka(world):
-    interrupt_and_resume(with_empty_broker(world.new_cluster(target="kafka", peers=0, brokers_under_test=3)))
+    interrupt_and_resume(with_empty_broker(world, target="kafka"))
