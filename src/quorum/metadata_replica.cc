@@ -3,6 +3,9 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "protocol/messages/describe_quorum_request.h"
+#include "protocol/messages/describe_quorum_response.h"
+#include "protocol/topic_name.h"
 
 namespace moldau::quorum {
 
@@ -51,7 +54,7 @@ task<void> MetadataReplica::fetch_until_stopped() {
       co_await back_off(connection.error().message);
       continue;
     }
-    if (const Status fetched = co_await fetch_once(**connection); !fetched) {
+    if (const Status fetched = co_await fetch_once(*connection); !fetched) {
       if (stopping_) break;
       log_error("this node can no longer replicate the metadata log: {}", fetched.error());
       options_.on_fatal_error(fetched.error());
@@ -59,6 +62,37 @@ task<void> MetadataReplica::fetch_until_stopped() {
     }
     if (options_.fetch_listener == nullptr) co_await persist_epoch();
   }
+}
+
+// A voter that has lost its disk and was formatted as a standalone controller leads a second quorum with the same
+// cluster ID. Fetch cannot tell the two logs apart, because they reuse the same epochs and offsets.
+task<Status> MetadataReplica::verify_quorum(std::shared_ptr<BrokerConnection> connection) {
+  if (state_.history().quorum().voters.empty() || verified_connection_.lock() == connection) co_return Status{};
+  protocol::DescribeQuorumRequest request;
+  request.topics = {
+      {.topic_name = std::string(protocol::cluster_metadata_topic), .partitions = {{.partition_index = 0}}}};
+  const auto response = co_await connection->call<protocol::DescribeQuorumResponse>(std::move(request));
+  if (!response) co_return fail(response.error().message);
+  const auto& topics = response->message.topics;
+  // Without DESCRIBE on the cluster, the response has no partition, and the controller must be trusted.
+  const auto* quorum = topics.empty() || topics[0].partitions.empty() ? nullptr : &topics[0].partitions.front();
+  if (quorum != nullptr && quorum->error_code != protocol::ErrorCode::none) co_return Status{};  // not the leader
+  if (quorum != nullptr && quorum->current_voters.size() == 1) {
+    const auto& sole_voter = quorum->current_voters.front();
+    const auto is_known = [&](Uuid directory_id) {
+      return state_.history().may_be_voter({sole_voter.replica_id, directory_id}, Offset(0));
+    };
+    if (is_known({}) && !is_known(sole_voter.replica_directory_id))
+      co_return fail(
+          fmt::format("controller {} has a new directory ID and is the only voter of its quorum, so it seems to have "
+                      "been formatted again. "
+                      "Stop it, and restore its disk or let it rejoin the other controllers. If it does have the "
+                      "cluster's metadata, "
+                      "stop this node and move its __cluster_metadata-0 directory aside",
+                      sole_voter.replica_id));
+  }
+  verified_connection_ = connection;
+  co_return Status{};
 }
 
 // Includes the voters from the log, because the configured controllers may no longer exist.
@@ -80,11 +114,11 @@ task<bool> MetadataReplica::confirm_epoch() {
 }
 
 // Returns only fatal errors; all other failures are retried.
-task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
+task<Status> MetadataReplica::fetch_once(std::shared_ptr<BrokerConnection> connection) {
   const raft::LogEnd end{
       .offset = state_.history().end(), .epoch = state_.history().last_epoch(), .high_watermark = high_watermark_};
   const int64_t request_time_us = runtime::Shard::current().now_us();
-  const auto response = co_await connection.call<protocol::FetchResponse>(observer_.make_fetch_request(end));
+  const auto response = co_await connection->call<protocol::FetchResponse>(observer_.make_fetch_request(end));
   if (!response) {
     // The leader may have crashed, so report it as lost without waiting for the fetch timeout. Retry the same node
     // once, in case only the connection failed.
@@ -98,6 +132,15 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
     co_return Status{};
   }
   was_disconnected_ = false;
+  // Verify after the fetch: before it, the controller may not have been elected yet.
+  if (response->message.error_code == protocol::ErrorCode::none) {
+    if (const Status verified = co_await verify_quorum(connection); !verified) {
+      on_leader_lost();
+      connection_.disconnect();
+      co_await back_off(verified.error());
+      co_return Status{};
+    }
+  }
   const std::optional<raft::Server> previous_leader = observer_.leader();
   const raft::Observer::Step step = observer_.on_fetch_response(response->message);
   const bool is_epoch_current = co_await confirm_epoch();
@@ -107,7 +150,7 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
     if (previous_leader && !observer_.leader() && options_.fetch_listener != nullptr)
       options_.fetch_listener->on_leader_lost(previous_leader->id);
     if (retry->is_immediate) co_return Status{};
-    std::string reason = fmt::format("{}: {}", connection.address(), retry->reason);
+    std::string reason = fmt::format("{}: {}", connection->address(), retry->reason);
     connection_.disconnect();
     co_await back_off(std::move(reason));
     co_return Status{};
@@ -126,7 +169,7 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
   }
   if (!is_epoch_current) co_return Status{};
   if (const auto* download_step = std::get_if<raft::Observer::Download>(&step))
-    co_return co_await download_snapshot(connection, download_step->id);
+    co_return co_await download_snapshot(*connection, download_step->id);
   const runtime::Mutex::Guard guard = co_await state_.log_mutex().lock();
   // Check again: the epoch may have changed while this task waited for the lock, and a response from a deposed leader
   // must not modify the log.

@@ -54,7 +54,8 @@ class MetadataReplica {
   using Status = result<void, std::string>;
 
   runtime::task<void> fetch_until_stopped();
-  [[nodiscard]] runtime::task<Status> fetch_once(client::BrokerConnection& connection);
+  [[nodiscard]] runtime::task<Status> verify_quorum(std::shared_ptr<client::BrokerConnection> connection);
+  [[nodiscard]] runtime::task<Status> fetch_once(std::shared_ptr<client::BrokerConnection> connection);
   [[nodiscard]] runtime::task<Status> append(raft::Observer::Append append, int64_t request_time_us);
   [[nodiscard]] runtime::task<Status> download_snapshot(client::BrokerConnection& connection, raft::SnapshotId id);
   [[nodiscard]] std::vector<raft::Server> known_servers() const;
@@ -69,6 +70,7 @@ class MetadataReplica {
   MetadataReplicaOptions options_;
   raft::Observer observer_;
   ControllerConnection connection_;
+  std::weak_ptr<client::BrokerConnection> verified_connection_;  // has passed verify_quorum()
   Offset high_watermark_{-1};        // the leader's high watermark, capped at the local log end offset; -1 if unknown
   bool has_caught_up_ = false;       // has caught up with the leader at least once since startup
   bool was_disconnected_ = false;    // the last fetch failed because the connection closed

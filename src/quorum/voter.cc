@@ -275,6 +275,8 @@ task<std::optional<Response>> Voter::call(int32_t voter, client::AnyRequest requ
   const bool is_wrong_voter = !response->topics.empty() && !response->topics[0].partitions.empty() &&
                               response->topics[0].partitions[0].error_code == ErrorCode::invalid_voter_key;
   if (is_wrong_voter || response->error_code == ErrorCode::inconsistent_cluster_id) peers_.disconnect(voter);
+  // The node may lead a quorum of its own, so ignore its epoch and leader.
+  if (is_wrong_voter) response->topics[0].partitions[0].leader_epoch = -1;
   co_return response;
 }
 
@@ -418,6 +420,17 @@ task<BeginQuorumEpochResponse> Voter::serve(BeginQuorumEpochRequest request, std
   auto response = make_response<BeginQuorumEpochResponse>(request, listener_name);
   if (response.error_code != ErrorCode::none) co_return response;
   const auto& partition_request = request.topics[0].partitions[0];
+  const bool is_for_former_disk =
+      request.voter_id == quorum_.node_id() && !is_addressed_to(elections().self(), request);
+  if (is_for_former_disk && quorum_.is_only_voter() &&
+      !quorum_.history().may_be_voter({partition_request.leader_id, {}}, Offset(0)))
+    options_.on_fatal_error(
+        fmt::format("this node was formatted as a standalone controller, but cluster {} already has a metadata quorum, "
+                    "led by node {}. "
+                    "To rejoin it, list all controllers in controller.quorum.bootstrap.servers, move this node's log "
+                    "directories aside, "
+                    "and start it without --standalone",
+                    options_.cluster_id, partition_request.leader_id));
   ErrorCode error = ErrorCode::none;
   if (!is_addressed_to(elections().self(), request))
     error = ErrorCode::invalid_voter_key;

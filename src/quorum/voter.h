@@ -39,6 +39,7 @@ struct VoterOptions {
   // Called periodically while this node is the leader and a majority of voters is fetching. The argument is the latest
   // time (shard clock, in ms) at or after which a majority of voters has fetched.
   std::function<void(int64_t)> on_up_to_date;
+  std::function<void(const std::string&)> on_fatal_error;  // called with a message if the node must stop
 };
 
 class Voter final : public FetchListener {

@@ -209,10 +209,8 @@ task<Status> NodeQuorum::read_on_shard(std::string cluster_id) {
   set_problem("");
   state_->log().on_corruption = [this](const std::string& detail) {
     if (quorum_ == nullptr || quorum_->is_only_voter()) return;
-    replicas_.first_shard().shard.post([this, detail] {
-      on_fatal_(fmt::format(
-          "the metadata log is corrupt: {}. Restart the node to replicate the log from the other controllers", detail));
-    });
+    report_fatal_error(fmt::format(
+        "the metadata log is corrupt: {}. Restart the node to replicate the log from the other controllers", detail));
   };
   if (config_.node.is_controller) MOLDAU_CO_CHECK(co_await open_controller(cluster_id));
   if (quorum_ == nullptr || !quorum_->is_only_voter() || config_.node.may_have_peers()) open_replica(cluster_id);
@@ -272,6 +270,10 @@ task<Status> NodeQuorum::move_corrupt_log_aside(std::string cluster_id, std::str
   co_return Status{};
 }
 
+void NodeQuorum::report_fatal_error(const std::string& reason) {
+  replicas_.first_shard().shard.post([this, reason] { on_fatal_(reason); });
+}
+
 void NodeQuorum::update_problem() {
   const quorum::MetadataLog::AppendLatency times = state_->log().append_latency();
   const int64_t write_ms =
@@ -323,7 +325,8 @@ task<Status> NodeQuorum::open_controller(const std::string& cluster_id) {
           .security = to_controllers_,
           .auto_join = config.auto_join_enable,
           .servers = other_controllers(config_.node),
-          .on_up_to_date = [this](int64_t contact_ms) { replicas_.metadata_caught_up_us = contact_ms * 1000; }});
+          .on_up_to_date = [this](int64_t contact_ms) { replicas_.metadata_caught_up_us = contact_ms * 1000; },
+          .on_fatal_error = [this](const std::string& reason) { report_fatal_error(reason); }});
   channel_.connect(*controller_, *voter_);
   co_return Status{};
 }
@@ -358,9 +361,7 @@ void NodeQuorum::open_replica(const std::string& cluster_id) {
   options.fetch_timeout_ms = config.fetch_timeout_ms;
   options.retry_backoff_ms = std::max(config.retry_backoff_ms, 1);
   options.on_up_to_date = [this](int64_t request_time_us) { replicas_.metadata_caught_up_us = request_time_us; };
-  options.on_fatal_error = [this](const std::string& reason) {
-    replicas_.first_shard().shard.post([this, reason] { on_fatal_(reason); });
-  };
+  options.on_fatal_error = [this](const std::string& reason) { report_fatal_error(reason); };
   options.fetch_listener = voter_.get();
   replica_ = std::make_unique<quorum::MetadataReplica>(environment_, *state_, std::move(options));
   remote_ = std::make_unique<quorum::RemoteController>(

@@ -79,6 +79,7 @@ class NodeQuorum {
   void refresh_peer_names();
   [[nodiscard]] runtime::task<Status> open_controller(const std::string& cluster_id);
   [[nodiscard]] Status check_sole_voter_log() const;
+  void report_fatal_error(const std::string& reason);
   void open_replica(const std::string& cluster_id);
   [[nodiscard]] runtime::task<Status> start_on_shard();
   [[nodiscard]] runtime::task<Status> take_over_if_requested();

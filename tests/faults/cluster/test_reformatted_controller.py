@@ -1,0 +1,49 @@
+"""The first controller of a dynamic quorum loses its disk, and is formatted again with --standalone and the same
+cluster id, as a container's startup script does.
+"""
+import subprocess
+
+from tests.faults.cluster.test_commands import cluster_command
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+
+
+def start_standalone(node):
+    node.command()  # writes the configuration
+    subprocess.run([node.program, "storage", "format", "--standalone", "--cluster-id", node.cluster.cluster_id,
+                    "--config", node.properties_file], check=True, timeout=TIMEOUT)
+    node.start()
+
+
+def create_topic(node, name, partitions):
+    subprocess.run([node.program, "topic", "create", name, "--partitions", str(partitions), "-b", node.bootstrap],
+                   check=True, timeout=TIMEOUT)
+
+
+def test_the_quorum_refuses_its_log_and_it_exits(world):
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
+    first, *others = cluster.brokers
+    for node in cluster.brokers:
+        del node.properties["controller.quorum.voters"]
+        node.properties |= {"controller.quorum.bootstrap.servers": f"127.0.0.1:{first.port + 1}",
+                            "controller.quorum.auto.join.enable": "true"}
+    start_standalone(first)
+    cluster.ensure_healthy()
+    eventually(lambda: len(cluster_command(cluster, "quorum")[1]["voters"]) == 3, "all nodes are voters")
+    create_topic(first, "orders", 1)
+    eventually(lambda: all("orders" in cluster.metadata(node).topics for node in others), "all nodes know the topic")
+    for node in (*others, first):
+        node.kill()
+
+    first.wipe()
+    start_standalone(first)
+    create_topic(first, "foreign", 200)  # a longer log, in the same epoch
+    others[0].launch()
+    eventually(lambda: "formatted again" in others[0].log_file.read_text(), "node 2 refuses the log")
+    others[1].start()
+    check(first.process.wait(TIMEOUT) != 0 and "already has a metadata quorum" in first.log_file.read_text(), "node 1 says why it exits")
+
+    first.kill()
+    first.wipe()
+    first.properties["controller.quorum.bootstrap.servers"] = ",".join(f"127.0.0.1:{node.port + 1}" for node in cluster.brokers)
+    cluster.ensure_healthy()
+    equal([set(cluster.metadata(node).topics) & {"orders", "foreign"} for node in cluster.brokers], [{"orders"}] * 3, "the topics")
