@@ -62,7 +62,8 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
       .adding_replicas = registration.adding_replicas,
       .isr = registration.isr,
       .is_recovering = registration.leader_recovery_state == metadata::LeaderRecoveryState::recovering,
-      .lost_replicas = lost_replicas};
+      .lost_replicas = lost_replicas,
+      .has_eligible_leader_replicas = !registration.eligible_leader_replicas.empty()};
   if (!is_new_epoch) {
     leader_state_->update(state, Shard::current().now_ms());
     check_isr();

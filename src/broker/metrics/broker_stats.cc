@@ -52,9 +52,7 @@ LogStats collect_log_stats(const metadata::Topic& topic, const metadata::Partiti
     stats.is_leader = true;
     stats.is_under_replicated = leader->is_under_replicated();
     stats.is_under_min_isr = partition.is_under_min_isr();
-    // The effective min ISR is capped at the replication factor.
-    const int32_t min_isr = std::min(partition.min_insync_replicas(), static_cast<int32_t>(state.replicas.size()));
-    stats.is_at_min_isr = leader->isr_size() == min_isr;
+    stats.is_at_min_isr = leader->isr_size() == leader->effective_min_isr(partition.min_insync_replicas());
   }
   return stats;
 }

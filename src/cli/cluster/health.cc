@@ -37,8 +37,8 @@ ClusterHealth health_of(const ClusterReport& report) {
           ongoing_reassignments.empty() ? 0 : ongoing_reassignments.front().adding_replicas.size();
       ++health.partition_count;
       if (partition.leader_id < 0) health.leaderless.push_back(topic_partition);
-      // Min ISR is capped at the replica count.
-      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))
+      // Min ISR is capped at the replication factor.
+      else if (partition.isr.size() < min_isr && partition.isr.size() + adding_count < partition.replicas.size())
         health.under_min_isr.push_back(topic_partition);
       if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running))
         health.needs_unclean_election.push_back(topic_partition);

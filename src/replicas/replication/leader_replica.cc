@@ -62,6 +62,7 @@ void LeaderReplica::apply_state(const PartitionState& state, int64_t now_ms) {
   followers_ = std::move(followers);
   partition_epoch_ = state.partition_epoch;
   is_recovering_ = state.is_recovering;
+  may_have_elr_ = state.has_eligible_leader_replicas;
   set_isr(state.isr);
 }
 
@@ -133,9 +134,13 @@ bool LeaderReplica::is_caught_up(const Follower& follower, int64_t now_ms) const
 
 // --- high watermark ---
 
-bool LeaderReplica::is_under_min_isr(int32_t min_insync_replicas) const {
-  // Cap min.insync.replicas at the number of assigned replicas, as the controller does when it maintains the ELR.
-  return isr_size_ < std::min(min_insync_replicas, static_cast<int32_t>(followers_.size()) + 1);
+// Unlike in Apache Kafka, replicas that a reassignment is adding do not raise the cap, or a partition with one replica
+// would reject writes for as long as it moves. The controller does count them when it maintains the ELR, so they must
+// count here too unless the ELR is known to be empty.
+int32_t LeaderReplica::effective_min_isr(int32_t min_insync_replicas) const {
+  const bool counts_adding = may_have_elr_ || MOLDAU_MUTANT("adding-replica-raises-min-isr");
+  return std::min(min_insync_replicas,
+                  counts_adding ? static_cast<int32_t>(followers_.size()) + 1 : replication_factor_);
 }
 
 // The controller may or may not have accepted the in-flight proposal, so committed records must be on every member of
@@ -251,6 +256,7 @@ ProposalOutcome LeaderReplica::on_proposal_result(const IsrProposal& proposal, c
   end_proposal();
   partition_epoch_ = response.partition_epoch;
   is_recovering_ = response.is_recovering;
+  if (proposal.removed_count > 0) may_have_elr_ = true;  // the response does not include the ELR
   set_isr(response.isr);
   return ProposalOutcome::accepted;
 }

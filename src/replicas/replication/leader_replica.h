@@ -23,10 +23,11 @@ struct PartitionState {
   LeaderEpoch leader_epoch{0};
   int32_t partition_epoch = 0;  // bumped on every partition change
   std::span<const int32_t> replicas;
-  std::span<const int32_t> adding_replicas;  // the subset of `replicas` being added by a reassignment
-  std::span<const int32_t> isr;              // includes the leader
-  bool is_recovering = false;                // LeaderRecoveryState 1: this leader was elected uncleanly
-  std::span<const int32_t> lost_replicas;    // replicas withdrawn (taken offline) because of corruption
+  std::span<const int32_t> adding_replicas;   // the subset of `replicas` being added by a reassignment
+  std::span<const int32_t> isr;               // includes the leader
+  bool is_recovering = false;                 // LeaderRecoveryState 1: this leader was elected uncleanly
+  std::span<const int32_t> lost_replicas;     // replicas withdrawn (taken offline) because of corruption
+  bool has_eligible_leader_replicas = false;  // the ELR is not empty (KIP-966)
 };
 
 // A broker's registration in the latest metadata.
@@ -153,9 +154,12 @@ class LeaderReplica {
   // The committed ISR; this broker comes first.
   [[nodiscard]] std::vector<int32_t> isr() const;
   [[nodiscard]] int32_t isr_size() const { return isr_size_; }
-  // Whether the ISR is smaller than min.insync.replicas, capped at the replica count. If so, acks=all writes fail with
-  // NOT_ENOUGH_REPLICAS.
-  [[nodiscard]] bool is_under_min_isr(int32_t min_insync_replicas) const;
+  // min.insync.replicas, capped at the replica count.
+  [[nodiscard]] int32_t effective_min_isr(int32_t min_insync_replicas) const;
+  // If true, acks=all writes fail with NOT_ENOUGH_REPLICAS.
+  [[nodiscard]] bool is_under_min_isr(int32_t min_insync_replicas) const {
+    return isr_size_ < effective_min_isr(min_insync_replicas);
+  }
   // Whether every ISR member is at the log end offset. If not, the ISR may have to shrink merely because time passes.
   [[nodiscard]] bool is_isr_at_log_end() const;
   // Whether this fetch would move the follower's recorded state backward. The follower may have truncated, or the fetch
@@ -185,6 +189,7 @@ class LeaderReplica {
   int32_t isr_size_ = 1;
   int32_t replication_factor_ = 1;
   bool is_recovering_ = false;
+  bool may_have_elr_ = false;
   ProposalState proposal_state_ = ProposalState::none;
   IsrProposal proposal_;  // the in-flight proposal
 };

@@ -285,6 +285,25 @@ TEST_F(LeaderReplicaTest, keeps_follower_state_across_reassignment) {
   EXPECT_EQ(leader.followers().size(), 2U);
 }
 
+TEST_F(LeaderReplicaTest, adding_replicas_raise_min_isr_only_if_there_may_be_an_elr) {
+  auto leader = make_leader({1}, {1});
+  const Ids replicas{1, 2, 3};
+  const Ids adding{2, 3};
+  const auto update = [&](int32_t partition_epoch, const Ids& isr, bool has_elr) {
+    leader.update({LeaderEpoch(5), partition_epoch, replicas, adding, isr, false, {}, has_elr}, now_ms_);
+  };
+  update(21, {1}, false);
+  EXPECT_EQ(high_watermark(leader, 10, 2), 10);
+  update(22, {1, 2}, false);
+  now_ms_ += 10 * max_lag_ms;
+  ASSERT_EQ(leader.on_proposal_result(propose(leader, 10).value(), accepted({1}, 23)), ProposalOutcome::accepted);
+  EXPECT_EQ(high_watermark(leader, 10, 2), -1) << "broker 2 may have joined the ELR";
+  update(23, {1}, true);
+  EXPECT_EQ(high_watermark(leader, 10, 2), -1);
+  update(24, {1}, false);
+  EXPECT_EQ(high_watermark(leader, 10, 2), 10);
+}
+
 TEST_F(LeaderReplicaTest, finds_the_low_watermark_among_live_replicas) {
   auto leader = make_leader({1, 2, 3}, {1, 2, 3});
   EXPECT_EQ(leader.on_fetch({2, 70, Offset(10), Offset(4)}, now_ms_, brokers_), ErrorCode::none);

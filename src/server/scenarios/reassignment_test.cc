@@ -1,0 +1,51 @@
+// What a partition reassignment means for producers, and for a broker that misses it.
+#include "client/admin/reassignments.h"
+#include "server/orders_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+struct Reassignment : ::testing::Test {
+  void create_on(std::vector<int32_t> replicas, std::vector<std::pair<std::string, std::string>> configs) {
+    ASSERT_TRUE(nodes.run_until_ready());
+    nodes.run_client([&](Cluster& cluster) { return create_orders_topic(cluster, 1, 1, configs); });
+    move_to(std::move(replicas));
+    append(10);
+  }
+  void move_to(std::vector<int32_t> replicas) {
+    const std::vector<client::NewPartitionReassignment> targets{{{topic, 0}, std::move(replicas)}};
+    nodes.run_client([&](Cluster& cluster) -> task<void> { EXPECT_TRUE(co_await client::reassign(cluster, targets)); });
+    settle();
+  }
+  void append(int count) {
+    nodes.run_client([&](Cluster& cluster) { return produce(cluster, 0, count, sent); });
+    settle();
+  }
+  void kill(int id) {
+    nodes.kill(id);
+    settle();
+  }
+  void start(int id) {
+    nodes.start(id);
+    settle();
+  }
+  void settle() { nodes.world.run_for(20 * TestCluster::second_us); }
+  [[nodiscard]] bool has_stray_log(int id) {
+    return std::ranges::any_of(nodes.machine(id).disk.files("/data"),
+                               [](const std::string& path) { return path.contains("-stray/"); });
+  }
+
+  TestCluster nodes{3};
+  ProduceResults sent;
+};
+
+TEST_F(Reassignment, a_sole_replica_accepts_writes_while_it_moves) {
+  create_on({1}, {{"min.insync.replicas", "2"}});
+  kill(2);
+  move_to({2});
+  append(1);
+  EXPECT_EQ(sent.failures, 0);
+}
+
+}  // namespace
+}  // namespace moldau::server
