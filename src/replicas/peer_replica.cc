@@ -2,6 +2,8 @@
 
 #include "protocol/legacy_batch.h"
 #include "protocol/messages/fetch_request.h"
+#include "protocol/messages/offset_for_leader_epoch_request.h"
+#include "protocol/messages/offset_for_leader_epoch_response.h"
 #include "replicas/replicas.h"
 
 namespace moldau::replicas {
@@ -64,6 +66,21 @@ task<log_result<PeerReplica::FetchResult>> PeerReplica::fetch(const Partition& p
     co_return fail(storage::Error(
         error, fmt::format("the broker returned \"{}\" for offset {}", protocol::error_message(error), options.from)));
   co_return FetchResult(std::move(*call_result));
+}
+
+task<std::optional<EpochEnd>> PeerReplica::end_offset_for_epoch(std::string topic, const metadata::Partition& partition,
+                                                                LeaderEpoch epoch) const {
+  protocol::OffsetForLeaderEpochRequest request;
+  request.topics.push_back({.topic = std::move(topic),
+                            .partitions = {{.partition = partition.index,
+                                            .current_leader_epoch = partition.leader_epoch,
+                                            .leader_epoch = epoch.value()}}});
+  const auto response = co_await connection_->call<protocol::OffsetForLeaderEpochResponse>(std::move(request));
+  if (!response || response->message.topics.empty() || response->message.topics[0].partitions.empty())
+    co_return std::nullopt;
+  const auto& end = response->message.topics[0].partitions[0];
+  if (end.error_code != ErrorCode::none) co_return std::nullopt;
+  co_return EpochEnd{LeaderEpoch(end.leader_epoch), Offset(end.end_offset)};
 }
 
 bool has_offset_gaps(ByteView records, Offset from) {

@@ -45,6 +45,11 @@ class PeerReplica {
   // partition error code.
   runtime::task<storage::log_result<FetchResult>> fetch(const Partition& partition, FetchOptions options) const;
 
+  // Sends OffsetForLeaderEpoch (KIP-101), which only the leader serves. Returns null on any error, and -1 in both
+  // fields if the epoch is unknown.
+  runtime::task<std::optional<EpochEnd>> end_offset_for_epoch(std::string topic, const metadata::Partition& partition,
+                                                              LeaderEpoch epoch) const;
+
   void close() const { connection_->close(); }
 
  private:

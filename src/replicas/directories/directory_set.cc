@@ -150,19 +150,20 @@ task<void> DirectorySet::remove_deleted_partitions() {
   }
 }
 
-task<void> DirectorySet::rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
-                                         int32_t partition) {
+task<std::string> DirectorySet::rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
+                                                int32_t partition) {
   const std::string stray = directory.files->deletion_name(topic, partition, PartitionDirectoryKind::stray);
   const auto renamed =
       co_await environment_.files().rename(directory.path() + "/" + name, directory.path() + "/" + stray);
   if (renamed)
-    log_warning("stray log {}/{} belongs to no topic of this cluster, or cannot be read: renamed to {}",
-                directory.path(), name, stray);
+    log_warning("stray log {}/{} is not assigned to this broker, or cannot be read: renamed to {}", directory.path(),
+                name, stray);
   else
     log_error("{}", renamed.error().message());
+  co_return stray;
 }
 
-// As in Kafka, logs unknown to the metadata are renamed to NAME.ID-stray and kept. Pending deletions are completed.
+// As in Kafka, logs unknown to the metadata are renamed to NAME.ID-stray. Pending deletions are completed.
 task<void> DirectorySet::finish_loading() {
   loading_.store(false, std::memory_order_release);
   for (const auto& directory : directories_) {
@@ -175,7 +176,8 @@ task<void> DirectorySet::finish_loading() {
       if (kind == PartitionDirectoryKind::deleted || kind == PartitionDirectoryKind::stray) continue;
       if (directory->load_states.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
       --directory->partition_count;
-      co_await rename_to_stray(*directory, found.name, topic, partition);
+      std::string stray = co_await rename_to_stray(*directory, found.name, topic, partition);
+      directory->pending_strays.push_back({std::move(stray), found.partition});
       directory->load_states.at(found.name).store(LogDir::LoadState::opened);  // lets its checkpoint entries be dropped
     }
   }

@@ -35,6 +35,7 @@ struct LogDir {
   enum class LoadState : uint8_t { unclaimed, claimed, opened };
   std::unordered_map<std::string, std::atomic<LoadState>> load_states;
   std::unordered_map<std::string, std::string> future_log_names;  // partition directory name -> future log's name
+  std::vector<storage::DiscoveredPartition> pending_strays;  // renamed at this startup (stray_logs.h); shard 0 only
 
   // The current on-disk contents of the checkpoint files and the seal (integrity checkpoint).
   std::vector<storage::PartitionOffset> written_recovery_points;
@@ -190,8 +191,9 @@ class DirectorySet {
                                                                                              const std::string& name);
   // Marks a log created at startup as incomplete if a seal shows that this replica previously had records.
   void mark_incomplete_if_lost(storage::Log& created) const;
-  [[nodiscard]] runtime::task<void> rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
-                                                    int32_t partition);
+  // Returns the new name.
+  runtime::task<std::string> rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
+                                             int32_t partition);
 
   // Chooses the directory for a new log, and removes the checkpoint entries of any earlier log with the same name;
   // otherwise the new log would inherit the old log start offset after a crash. Returns null if every directory is

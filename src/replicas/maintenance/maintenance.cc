@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "replicas/apply_metadata.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/maintenance/stray_logs.h"
 #include "replicas/partition.h"
 
 namespace moldau::replicas {
@@ -93,6 +94,10 @@ void Maintenance::start_directory_jobs() {
              [this, &directories] { return directories.checkpoint_recovery_points(replicas_); });
   work.every(deleted_files_interval_ms, [&directories] { return directories.remove_deleted_partitions(); });
   work.every(clock_interval_ms, [this] { return clock_monitor_.check(); });
+  for (const auto& directory : directories.directories())
+    if (!directory->pending_strays.empty())
+      work.every(maintenance_retry_interval_ms,
+                 [this, &directory] { return resolve_stray_logs(replicas_.first_shard(), *directory); });
 }
 
 task<void> Maintenance::start() {

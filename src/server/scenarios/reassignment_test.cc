@@ -47,5 +47,28 @@ TEST_F(Reassignment, a_sole_replica_accepts_writes_while_it_moves) {
   EXPECT_EQ(sent.failures, 0);
 }
 
+TEST_F(Reassignment, a_replaced_log_is_deleted_once_the_partition_is_fully_replicated) {
+  create_on({1, 2}, {});
+  kill(1);
+  move_to({2, 3});
+  kill(3);
+  start(1);
+  EXPECT_TRUE(has_stray_log(1));
+  start(3);
+  EXPECT_FALSE(has_stray_log(1));
+}
+
+TEST_F(Reassignment, a_replaced_log_is_kept_if_the_leader_lacks_its_records) {
+  create_on({1, 2}, {{"unclean.leader.election.enable", "true"}, {"min.insync.replicas", "1"}});
+  kill(2);
+  append(5);
+  kill(1);
+  start(2);
+  append(20);
+  move_to({2, 3});
+  start(1);
+  EXPECT_TRUE(has_stray_log(1));
+}
+
 }  // namespace
 }  // namespace moldau::server
