@@ -21,6 +21,10 @@ const ReplicaLog* Partition::find_log(int32_t broker, bool is_future) const {
   return nullptr;
 }
 
+bool Partition::is_leaving(const ReplicaLog& log) const {
+  return !log.is_future && (contains(removing, log.broker) || find_log(log.broker, true) != nullptr);
+}
+
 int64_t Partition::missing_bytes(int32_t broker, bool is_future) const {
   const ReplicaLog* log = find_log(broker, is_future);
   return std::max<int64_t>(0, size_bytes - (log == nullptr ? 0 : log->size_bytes));

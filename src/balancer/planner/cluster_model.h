@@ -71,6 +71,8 @@ struct Partition {
   // Whether a replica is moving to another broker or log directory.
   [[nodiscard]] bool is_moving() const { return is_reassigning() || std::ranges::any_of(logs, &ReplicaLog::is_future); }
   [[nodiscard]] const ReplicaLog* find_log(int32_t broker, bool is_future = false) const;
+  // Whether the move in progress will delete this log.
+  [[nodiscard]] bool is_leaving(const ReplicaLog& log) const;
   // The bytes that a replica on `broker` has yet to fetch.
   [[nodiscard]] int64_t missing_bytes(int32_t broker, bool is_future = false) const;
   // How far the move in progress is, from 0 to 100.

@@ -4,6 +4,10 @@
 
 namespace moldau::balancer {
 
+static DiskIds::key_type disk_of(const ClusterModel& model, const ReplicaLog& log) {
+  return {log.broker, model.find(log.broker)->disks[log.disk].path};
+}
+
 bool Policy::observe(ClusterModel& model, const PolicyOptions& options, int64_t now_ms) {
   traffic_.measure(model, now_ms);
   Goals goals{.tolerance = {.min_efficiency = drift_tolerance.min_efficiency},
@@ -28,6 +32,10 @@ bool Policy::observe(ClusterModel& model, const PolicyOptions& options, int64_t 
       if (!relieved_ms_.contains({broker.id, disk.path}) && disk.headroom_bytes(options.max_disk_percent) < 0)
         full_disks.emplace(broker.id, disk.path);
   }
+  for (const Partition& partition : model.partitions)  // the moves may be a predecessor's
+    for (const ReplicaLog& log : partition.logs)
+      if (partition.is_leaving(log) && full_disks.contains(disk_of(model, log)))
+        relieving_[partition.id].insert(disk_of(model, log));
   const bool have_brokers_changed = eligible != eligible_brokers_ || goals.drained_brokers != goals_.drained_brokers;
   const bool has_disk_filled = !std::ranges::includes(full_disks_, full_disks);
   if (have_brokers_changed) needs_full_plan_ = true;
@@ -54,15 +62,29 @@ Plan Policy::plan(const ClusterModel& model) {
     if (Plan plan = plan_with(drift_tolerance); plan.moves.empty()) return plan;
   Plan plan = plan_with(goals_.tolerance);
   needs_full_plan_ = false;
-  unfinished_moves_ = plan.moves.size();
-  planned_disks_ = plan.relieved_disks;
+  unfinished_moves_ = 0;
+  relieving_.clear();
+  expect(model, plan);
   return plan;
+}
+
+void Policy::expect(const ClusterModel& model, const Plan& plan) {
+  unfinished_moves_ += plan.moves.size();
+  if (plan.relieved_disks.empty()) return;
+  for (const Move& move : plan.moves)
+    for (const ReplicaLog& log : model.find(move.partition)->logs) {
+      const bool leaves = !contains(move.to, log.broker) ||
+                          std::ranges::count(move.directories, log.broker, &Move::Directory::broker) > 0;
+      if (leaves && plan.relieved_disks.contains(disk_of(model, log)))
+        relieving_[move.partition].insert(disk_of(model, log));
+    }
 }
 
 void Policy::record_move(const PartitionId& partition, int64_t now_ms) {
   moved_ms_[partition] = now_ms;
   if (unfinished_moves_ > 0) --unfinished_moves_;
-  for (const auto& disk : planned_disks_) relieved_ms_[disk] = now_ms;
+  for (const auto& disk : relieving_[partition]) relieved_ms_[disk] = now_ms;
+  relieving_.erase(partition);
 }
 
 }  // namespace moldau::balancer

@@ -28,13 +28,15 @@ class Policy {
   void record_move(const PartitionId& partition, int64_t now_ms);
 
  private:
+  void expect(const ClusterModel& model, const Plan& plan);
+
   TrafficMeter traffic_{3'600'000};
   Goals goals_;
   std::map<int32_t, int64_t> down_since_ms_;
   std::map<PartitionId, int64_t> moved_ms_;
   BrokerIds eligible_brokers_;  // includes those that are down only briefly
   DiskIds full_disks_;
-  DiskIds planned_disks_;  // those that the last plan relieves
+  std::map<PartitionId, DiskIds> relieving_;  // the full disks that a planned or running move takes a replica off
   std::map<DiskIds::key_type, int64_t> relieved_ms_;
   size_t unfinished_moves_ = 0;  // of the last plan
   bool needs_full_plan_ = true;

@@ -90,6 +90,18 @@ TEST_F(BalancerPolicy, waits_for_the_deletion_of_replicas_that_left_a_full_disk)
   for (int minute = 0; minute < 100; ++minute) EXPECT_EQ(tick(), 0U) << "nothing returns to the relieved disk";
 }
 
+TEST_F(BalancerPolicy, also_waits_for_the_deletion_after_a_predecessors_move) {
+  model.broker(1).disks = {{.total_bytes = 100 * gigabyte, .free_bytes = 9 * gigabyte}};
+  ModelForTest moving = model;
+  moving.partitions[0].removing = {1};
+  policy.observe(moving, {}, now_ms);
+  policy.record_move(moving.partitions[0].id, now_ms);
+  EXPECT_EQ(tick(), 0U);
+  policy.record_move(model.partitions.back().id, now_ms);
+  EXPECT_EQ(tick(), 0U);
+  EXPECT_EQ(tick(), 6U) << "an unrelated move does not prolong the wait";
+}
+
 TEST(TrafficMeter, measures_growth_and_ignores_retention) {
   ModelForTest model(1);
   model.add(1, {1});

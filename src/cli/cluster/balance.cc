@@ -144,7 +144,11 @@ class BalanceCommand {
     if (!context_.is_json)
       print(
           fmt::format("Resuming {} of an earlier run.\n", pluralize(executor_.scheduler().remaining_moves(), "move")));
-    co_return co_await execute();
+    MOLDAU_CO_CHECK(co_await execute());
+    balancer::DiskIds disks;  // the earlier run may have relieved any of them
+    for (const balancer::Broker& broker : model_.brokers)
+      for (const balancer::Disk& disk : broker.disks) disks.emplace(broker.id, disk.path);
+    co_return co_await await_deletions(std::move(disks));
   }
 
   task<void> warn_about_standing_rates() {

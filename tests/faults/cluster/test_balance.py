@@ -250,6 +250,25 @@ def test_a_second_run_does_not_relieve_a_disk_again(world):
     equal(balance(cluster, *arguments, "--dry-run")["bytes"], 0, "the bytes of the next plan")
 
 
+def test_a_resumed_run_does_not_relieve_a_disk_again(world):
+    cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=1)
+    volumes = full, spacious = [Volume(world.directory, name, 64) for name in ("full", "spacious")]
+    for volume in volumes:
+        world.callback(volume.close)
+    cluster.broker(1).properties |= SMALL_FETCHES | {
+        "log.dirs": f"{full.path}/data,{spacious.path}/data", "metadata.log.dir": str(cluster.broker(1).data),
+        "log.segment.delete.delay.ms": "3000", "offsets.topic.replication.factor": "1"}
+    cluster.ensure_healthy()
+    cluster.create_topic("orders", [[1]] * 6)
+    produce(cluster.bootstrap, "orders", 15000, 6)
+    full.fill(leave_bytes=5 << 20)
+    killed = start_command(cluster, "cluster", "balance", "--sample", "0", "--throttle", "1")
+    eventually(lambda: list(spacious.path.glob("data/orders-*-future")), "a replica is moving")
+    killed.kill()
+    killed.communicate()
+    equal(balance(cluster, "balance", "--sample", "0")["bytes"], 0, "the bytes of the next plan")
+
+
 def test_drain_avoids_a_full_disk(world):
     cluster, volumes = with_small_disks(world)
     volumes[2].fill(leave_bytes=8 << 20)
