@@ -18,7 +18,7 @@ task<client_result<std::optional<Problem>>> ContinuousBalancer::poll(BalancerOpt
   bool is_plan_obsolete = false;
   co_await cluster_.environment().run_off_shard(
       [&] { is_plan_obsolete = policy_.observe(model, options.policy, now_ms); });
-  if (is_plan_obsolete) executor_.set_pending({});
+  if (is_plan_obsolete) discard_plan();
   if (executor_.is_idle() && !find_health_problem(model, policy_.goals()) &&
       std::ranges::none_of(model.partitions, &Partition::is_moving))
     co_await plan(model);
@@ -27,9 +27,10 @@ task<client_result<std::optional<Problem>>> ContinuousBalancer::poll(BalancerOpt
   record(actions);
   if (!stepped) co_return fail(client::Error(stepped.error()));
   if (actions.pause) {
-    executor_.set_pending({});  // the plan may be hours old when the pause ends
+    discard_plan();  // the plan may be hours old when the pause ends
     co_return actions.pause;
   }
+  if (!has_plan_ && !executor_.is_idle()) co_await preempt(model);
   co_return actions.stall ? actions.stall : unmet_goal_;
 }
 
@@ -38,12 +39,31 @@ task<void> ContinuousBalancer::plan(const ClusterModel& model) {
   co_await cluster_.environment().run_off_shard([&] { next = policy_.plan(model); });
   unmet_goal_ = next.undrained;
   if (!unmet_goal_ && !next.warnings.empty()) unmet_goal_ = next.warnings.front();
-  if (next.moves.empty()) co_return;
-  const BrokerIds& lost = policy_.goals().drained_brokers;
-  log_info("balancer: planned {}, copying {}{}", pluralize(next.moves.size(), "move"),
-           format_size(static_cast<uint64_t>(next.bytes())),
-           lost.empty() ? "" : fmt::format("; brokers {} have been down for moldau.balancer.broker.timeout.ms", lost));
+  log_plan(next);
   executor_.set_pending(next.moves);
+  has_plan_ = true;
+}
+
+// The next full plan waits for the moves in progress, which may never finish. A lost broker or a full disk cannot wait.
+task<void> ContinuousBalancer::preempt(const ClusterModel& model) {
+  Plan next;
+  co_await cluster_.environment().run_off_shard([&] { next = policy_.plan_urgent(model); });
+  log_plan(next);
+  executor_.preempt(model, policy_.goals(), next.moves);
+  has_plan_ = true;
+}
+
+void ContinuousBalancer::discard_plan() {
+  executor_.set_pending({});
+  has_plan_ = false;
+}
+
+void ContinuousBalancer::log_plan(const Plan& plan) const {
+  if (plan.moves.empty()) return;
+  const BrokerIds& lost = policy_.goals().drained_brokers;
+  log_info("balancer: planned {}, copying {}{}", pluralize(plan.moves.size(), "move"),
+           format_size(static_cast<uint64_t>(plan.bytes())),
+           lost.empty() ? "" : fmt::format("; brokers {} have been down for moldau.balancer.broker.timeout.ms", lost));
 }
 
 void ContinuousBalancer::record(const Actions& actions) {
@@ -55,8 +75,10 @@ void ContinuousBalancer::record(const Actions& actions) {
     log_info("balancer: moving {} from {} to {}{}", move.partition.name(), move.from, move.to, copies);
   }
   for (const PartitionId& partition : actions.cancellations)
-    log_warning("balancer: canceling the reassignment of {}, because its destination is down or full",
-                partition.name());
+    log_warning(
+        "balancer: canceling the reassignment of {}, because its destination is down or full, or other moves are "
+        "urgent",
+        partition.name());
   for (const PartitionId& partition : actions.completed) policy_.record_move(partition, now_ms);
   for (const auto& [partition, problem] : actions.abandoned) {
     log_warning("balancer: skipping a move: {}", problem.message);

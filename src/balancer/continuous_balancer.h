@@ -25,12 +25,16 @@ class ContinuousBalancer {
 
  private:
   [[nodiscard]] task<void> plan(const ClusterModel& model);
+  [[nodiscard]] task<void> preempt(const ClusterModel& model);
+  void discard_plan();
+  void log_plan(const Plan& plan) const;
   void record(const Actions& actions);
 
   client::Cluster& cluster_;
   Policy policy_;
   Executor executor_;
   std::optional<Problem> unmet_goal_;  // of the last plan
+  bool has_plan_ = false;
 };
 
 }  // namespace moldau::balancer

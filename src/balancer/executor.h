@@ -26,6 +26,10 @@ class Executor {
   [[nodiscard]] task<client_result<>> recover(const ClusterModel& model);
   // Replaces the moves that have not started.
   void set_pending(const std::vector<Move>& moves) { scheduler_.set_pending(moves); }
+  // See Scheduler::preempt().
+  void preempt(const ClusterModel& model, const Goals& goals, const std::vector<Move>& urgent_moves) {
+    scheduler_.preempt(model, goals, urgent_moves);
+  }
   // Starts, cancels and finishes moves, and removes the throttle after the last one. Sets `actions` even on an error.
   [[nodiscard]] task<client_result<>> step(const ClusterModel& model, const Goals& goals, Limits limits,
                                            Actions& actions);

@@ -69,7 +69,7 @@ class Planner {
     drain_brokers();
     for (size_t broker = 0; broker < model_.brokers.size() && !goals_.only_drains; ++broker)
       for (size_t disk = 0; disk < model_.brokers[broker].disks.size(); ++disk) relieve_disk(broker, disk);
-    if (!plan_.undrained && !goals_.only_drains) {
+    if (!plan_.undrained && !goals_.only_drains && !goals_.only_urgent) {
       separate_racks();
       const bool are_replicas_even = even_out_replicas();
       plan_.is_even = even_out_leaders() && are_replicas_even;
@@ -124,13 +124,16 @@ class Planner {
         goals_.relieved_disks.contains({id, disk.path}))
       return;
     std::vector<Item> items;
+    int64_t freed_bytes = 0;
     for (const size_t index : largest_first_) {
       const Partition& partition = model_.partitions[index];
       const ReplicaLog* log = partition.find_log(id);
-      if (log != nullptr && log->disk == disk_index && log->size_bytes > 0 && is_movable(partition))
+      if (log == nullptr || log->disk != disk_index) continue;
+      if (partition.is_leaving(*log))
+        freed_bytes += log->size_bytes;
+      else if (log->size_bytes > 0 && is_movable(partition))
         items.push_back(placement_.item(index, broker));
     }
-    int64_t freed_bytes = 0;
     const int64_t excess_bytes = -disk.headroom_bytes(goals_.target_disk_percent());
     while (freed_bytes < excess_bytes && !items.empty()) {
       // The smallest replica that frees enough, or else the largest.
@@ -193,7 +196,7 @@ class Planner {
 
   void add_to_plan(size_t index) {
     const Partition& partition = model_.partitions[index];
-    Move move{.partition = partition.id, .from = partition.replicas};
+    Move move{.partition = partition.id, .from = partition.replicas, .is_urgent = is_urgent_[index]};
     for (const Placement::Replica& replica : placement_.replicas(index)) {
       const Broker& broker = model_.brokers[replica.broker];
       plan_.loads[replica.broker].add(partition, move.to.empty());
@@ -241,6 +244,14 @@ int64_t Plan::bytes() const {
 }
 
 Plan plan_balance(const ClusterModel& model, const Goals& goals) { return Planner(model, goals).plan(); }
+
+bool is_moving_urgently(const ClusterModel& model, const Goals& goals, const Partition& partition) {
+  return without(partition.removing, goals.drained_brokers) != partition.removing ||
+         std::ranges::any_of(partition.logs, [&](const ReplicaLog& log) {
+           return partition.is_leaving(log) &&
+                  model.find(log.broker)->disks[log.disk].headroom_bytes(goals.max_disk_percent) < 0;
+         });
+}
 
 std::optional<Problem> find_health_problem(const ClusterModel& model, const Goals& goals) {
   for (const Broker& broker : model.brokers)

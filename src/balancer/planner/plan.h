@@ -26,6 +26,7 @@ struct Goals {
   BrokerIds drained_brokers;      // must end without replicas; may be down
   std::set<PartitionId> pinned;   // not moved merely to even out the load
   bool only_drains = false;
+  bool only_urgent = false;  // drains and full disks
 
   // No move fills a disk beyond this, and a relieved disk ends below it. The gap prevents oscillation.
   [[nodiscard]] int32_t target_disk_percent() const { return max_disk_percent - std::min(5, 100 - max_disk_percent); }
@@ -43,6 +44,7 @@ struct Move {
   BrokerIds to;                        // the preferred leader first
   std::vector<Directory> directories;  // the destinations of new replicas, and of those that only change directories
   int64_t bytes = 0;                   // to copy
+  bool is_urgent = false;              // leaves a drained broker or a full disk
 
   [[nodiscard]] bool copies_data() const { return !directories.empty(); }
 };
@@ -67,6 +69,9 @@ struct Plan {
 // and leaders, in this order of priority. Brokers that are cordoned or not running receive nothing, and do not count
 // toward the mean. Partitions that are leaderless or being reassigned stay where they are.
 [[nodiscard]] Plan plan_balance(const ClusterModel& model, const Goals& goals);
+
+// Whether the partition's move in progress takes a replica off a drained broker or a full disk.
+[[nodiscard]] bool is_moving_urgently(const ClusterModel& model, const Goals& goals, const Partition& partition);
 
 // Returns the reason why no move should start now: a broker or replica is unavailable. Ignores replicas that are being
 // added, and those that `goals` would move away.

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "balancer/planner/scheduler.h"
+
 namespace moldau::balancer {
 
 static DiskIds::key_type disk_of(const ClusterModel& model, const ReplicaLog& log) {
@@ -64,6 +66,21 @@ Plan Policy::plan(const ClusterModel& model) {
   needs_full_plan_ = false;
   unfinished_moves_ = 0;
   relieving_.clear();
+  expect(model, plan);
+  return plan;
+}
+
+Plan Policy::plan_urgent(ClusterModel model) {
+  for (Partition& partition : model.partitions) {
+    if (!can_cancel(partition) || is_moving_urgently(model, goals_, partition)) continue;
+    partition.replicas = without(partition.replicas, partition.adding);
+    std::erase_if(partition.logs, [&](const ReplicaLog& log) { return contains(partition.adding, log.broker); });
+    partition.adding = partition.removing = {};
+  }
+  Goals goals = goals_;
+  goals.only_urgent = true;
+  Plan plan = plan_balance(model, goals);
+  std::erase_if(plan.moves, [](const Move& move) { return !move.copies_data(); });
   expect(model, plan);
   return plan;
 }

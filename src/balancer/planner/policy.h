@@ -24,6 +24,8 @@ class Policy {
   [[nodiscard]] const Goals& goals() const { return goals_; }
   // Plans for the model that was last observed.
   [[nodiscard]] Plan plan(const ClusterModel& model);
+  // Plans only urgent moves, for Scheduler::preempt(): as if the other moves in progress had been canceled.
+  [[nodiscard]] Plan plan_urgent(ClusterModel model);
   // Call when a partition's move has completed or was rejected.
   void record_move(const PartitionId& partition, int64_t now_ms);
 

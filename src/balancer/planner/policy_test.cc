@@ -102,6 +102,15 @@ TEST_F(BalancerPolicy, also_waits_for_the_deletion_after_a_predecessors_move) {
   EXPECT_EQ(tick(), 6U) << "an unrelated move does not prolong the wait";
 }
 
+TEST_F(BalancerPolicy, an_urgent_plan_counts_the_replicas_that_are_already_leaving_a_full_disk) {
+  model.broker(1).disks = {{.total_bytes = 100 * gigabyte, .free_bytes = 9 * gigabyte}};
+  model.partitions[0].replicas = {2, 1};
+  model.partitions[0].adding = {2};
+  model.partitions[0].removing = {1};
+  EXPECT_TRUE(policy.observe(model, {}, now_ms));
+  EXPECT_EQ(policy.plan_urgent(model).moves.size(), 5U);
+}
+
 TEST(TrafficMeter, measures_growth_and_ignores_retention) {
   ModelForTest model(1);
   model.add(1, {1});

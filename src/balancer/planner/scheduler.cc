@@ -73,6 +73,23 @@ void Scheduler::adopt(const ClusterModel& model, int64_t now_ms) {
   least_remaining_bytes_ = INT64_MAX;
 }
 
+void Scheduler::preempt(const ClusterModel& model, const Goals& goals, const std::vector<Move>& urgent_moves) {
+  pending_.clear();
+  for (const bool must_wait : {false, true})
+    for (const Move& move : urgent_moves)
+      if (active_.contains(move.partition) == must_wait) pending_.push_back(move);
+  for (auto& [id, active] : active_)
+    if (const Partition* partition = model.find(id))
+      active.move.is_urgent = is_moving_urgently(model, goals, *partition);
+  const bool has_urgent_work = !pending_.empty() || has_urgent_move();
+  for (auto& [id, active] : active_)
+    active.is_preempted = !active.move.is_urgent && (active.is_preempted || has_urgent_work);
+}
+
+bool Scheduler::has_urgent_move() const {
+  return std::ranges::any_of(active_, [](const auto& entry) { return entry.second.move.is_urgent; });
+}
+
 Actions Scheduler::advance(const ClusterModel& model, const Goals& goals, size_t max_moves, int64_t now_ms) {
   Actions actions{.pause = find_health_problem(model, goals)};
   for (auto entry = active_.begin(); entry != active_.end();)
@@ -103,9 +120,9 @@ bool Scheduler::monitor(Active& active, const ClusterModel& model, const Goals& 
   const bool is_overdue = now_ms - active.last_seen_ms >= metadata_delay_ms;
   if (has_target && partition->is_moving()) {
     active.last_seen_ms = now_ms;
-    if (can_cancel(*partition) && has_lost_destination(model, goals, move)) {
+    if (can_cancel(*partition) && (active.is_preempted || has_lost_destination(model, goals, move))) {
       actions.cancellations.push_back(move.partition);
-      active.is_accepted = false;
+      active.is_accepted = active.is_preempted;  // otherwise it is repeated
     }
     return true;
   }
@@ -115,6 +132,8 @@ bool Scheduler::monitor(Active& active, const ClusterModel& model, const Goals& 
     (needs_election ? actions.elections : actions.completed).push_back(move.partition);
     return needs_election;
   }
+  if (active.is_preempted)
+    return !is_overdue && !(active.is_accepted && has_same_brokers(partition->replicas, move.from));
   if (!is_overdue) return true;
   if (active.is_accepted)
     actions.abandoned.emplace_back(move.partition, conflict_over(move.partition));
@@ -131,6 +150,7 @@ void Scheduler::start_moves(const ClusterModel& model, const Goals& goals, size_
     const Move& move = pending_.front();
     const Partition* partition = model.find(move.partition);
     if (partition == nullptr) continue;
+    if (active_.contains(move.partition) || (move.copies_data() && !move.is_urgent && has_urgent_move())) return;
     if (!has_same_brokers(partition->replicas, move.from)) {
       actions.abandoned.emplace_back(move.partition, conflict_over(move.partition));
       continue;

@@ -26,10 +26,13 @@ class Scheduler {
  public:
   // Replaces the moves that have not started.
   void set_pending(const std::vector<Move>& moves) { pending_.assign(moves.begin(), moves.end()); }
+  // Like set_pending(). If any urgent move is then pending or in progress, the other moves are canceled where that is
+  // safe, and not repeated: they would compete for the slots and the throttle.
+  void preempt(const ClusterModel& model, const Goals& goals, const std::vector<Move>& urgent_moves);
   // Takes over everything that is moving, as the successor of a balancer that has crashed.
   void adopt(const ClusterModel& model, int64_t now_ms);
 
-  // At most `max_moves` moves copy data at a time.
+  // At most `max_moves` moves copy data at a time. No ordinary copy starts while an urgent one runs.
   [[nodiscard]] Actions advance(const ClusterModel& model, const Goals& goals, size_t max_moves, int64_t now_ms);
   // The controller's response to a start. Without either call, the move is retried unless it turns out to be running.
   void record_accepted(const PartitionId& partition) { active_.at(partition).is_accepted = true; }
@@ -44,12 +47,14 @@ class Scheduler {
     Move move;
     int64_t last_seen_ms = 0;  // when the move was started, or last seen in progress
     bool is_accepted = false;
+    bool is_preempted = false;
   };
 
   // Returns false if the move is no longer active.
   bool monitor(Active& active, const ClusterModel& model, const Goals& goals, int64_t now_ms, Actions& actions);
   void start_moves(const ClusterModel& model, const Goals& goals, size_t max_moves, int64_t now_ms, Actions& actions);
   [[nodiscard]] std::map<int32_t, int64_t> incoming_bytes(const ClusterModel& model) const;  // by broker
+  [[nodiscard]] bool has_urgent_move() const;                                                // in progress
   void detect_stall(const ClusterModel& model, int64_t now_ms, Actions& actions);
 
   std::deque<Move> pending_;

@@ -91,6 +91,36 @@ TEST_F(MoveScheduler, reserves_disk_space_and_cancels_if_the_disk_fills_anyway) 
   EXPECT_EQ(advance().cancellations.size(), 1U);
 }
 
+TEST_F(MoveScheduler, an_urgent_move_replaces_the_ordinary_ones) {
+  advance();
+  scheduler.preempt(model, goals, {});
+  EXPECT_TRUE(advance().cancellations.empty()) << "nothing urgent can be done";
+  scheduler.preempt(model, goals, {{partition(0).id, {1, 2}, {1, 3}, {{3, "/data"}}, gigabyte, true}});
+  EXPECT_EQ(advance().cancellations.size(), 2U);
+  end(0, {1, 2});
+  end(1, {1, 2});
+  EXPECT_EQ(advance().starts.size(), 1U);
+  EXPECT_EQ(scheduler.remaining_moves(), 1U);
+}
+
+TEST_F(MoveScheduler, preemption_spares_urgent_moves_and_needed_replicas) {
+  advance();
+  const Move urgent{partition(2).id, {1, 2}, {3, 2}, {{3, "/data"}}, gigabyte, true};
+  goals.drained_brokers = {1};
+  scheduler.preempt(model, goals, {urgent});
+  EXPECT_TRUE(advance().cancellations.empty());
+  goals.drained_brokers = {2};
+  partition(0).isr = {1, 3};
+  scheduler.preempt(model, goals, {urgent});
+  EXPECT_EQ(advance().cancellations, std::vector{partition(1).id});
+}
+
+TEST_F(MoveScheduler, urgent_moves_do_not_share_the_throttle) {
+  scheduler.set_pending({{partition(0).id, {1, 2}, {3, 2}, {{3, "/data"}}, gigabyte, true},
+                         {partition(1).id, {1, 2}, {3, 2}, {{3, "/data"}}, gigabyte}});
+  EXPECT_EQ(advance().starts.size(), 1U);
+}
+
 TEST_F(MoveScheduler, reports_a_stall) {
   advance();
   EXPECT_TRUE(advance(60'000).stall);

@@ -123,5 +123,24 @@ TEST_F(Balancer, pauses_while_a_broker_is_down_and_then_replaces_its_replicas) {
   await_replicas(2, 0);
 }
 
+TEST_F(Balancer, replacing_a_lost_broker_preempts_a_stalled_move) {
+  configure("bytes.per.second", "1");
+  configure("broker.timeout.ms", "1000");
+  balancer::Partition stalled;
+  await([&](const ClusterModel& model) {
+    for (const balancer::Partition& partition : model.partitions)
+      if (partition.is_moving()) stalled = partition;
+    return stalled.is_moving();
+  });
+  const int32_t lost = balancer::without({1, 2, 3}, stalled.removing).back();
+  kill(lost);
+  await([&](const ClusterModel& model) {
+    EXPECT_EQ(replicas_on(model, stalled.removing.front()), 4) << "the stalled move has completed";
+    return std::ranges::count(model.partitions, std::vector{lost}, &balancer::Partition::removing) > 0;
+  });
+  configure("bytes.per.second", "1000000");
+  await_replicas(lost, 0);
+}
+
 }  // namespace
 }  // namespace moldau::server
