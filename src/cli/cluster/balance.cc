@@ -42,14 +42,14 @@ class BalanceCommand {
         options_(options),
         cluster_(cluster),
         stop_(stop),
-        lock_(cluster),
+        lock_(context, cluster, BalancerLock::Purpose::balance),
         executor_(cluster, balancer::Owner::command) {}
 
   task<ExitCode> run() {
     const auto outcome = co_await balance();
     const ExitCode exit_code = outcome ? ExitCode::ok : fail_with(context_, outcome.error());
     // A process that has taken over the lock has also taken over the moves.
-    if (!executor_.is_idle() && !is_locked_out_) co_await clean_up();
+    if (!executor_.is_idle() && !lock_.is_locked_out()) co_await clean_up();
     co_await lock_.release();
     co_return !outcome && stop_.is_requested ? ExitCode::interrupted : exit_code;
   }
@@ -65,7 +65,7 @@ class BalanceCommand {
             balance_error({fmt::format("broker {} does not exist", broker), "moldau cluster brokers lists them"}));
     if (!options_.move_options.is_dry_run) {
       MOLDAU_CO_CHECK(co_await check_controller());
-      MOLDAU_CO_CHECK(co_await acquire_lock());
+      MOLDAU_CO_CHECK(co_await lock_.acquire(stop_));
       MOLDAU_CO_CHECK(co_await resume());
     }
     MOLDAU_CO_CHECK(co_await measure_traffic());
@@ -103,36 +103,12 @@ class BalanceCommand {
                                   "--set moldau.balancer.enable=false"}));
   }
 
-  // Waits as long as the lock of a killed process can last.
-  task<client_result<>> acquire_lock() {
-    const int64_t deadline_ms = now_ms() + BalancerLock::session_timeout_ms + 2000;
-    while (true) {
-      const auto is_held = co_await lock_.try_hold();
-      if (!is_held) warn(context_, "continuing without the lock against other balancers: " + is_held.error().message);
-      if (!is_held || *is_held || now_ms() >= deadline_ms) {
-        uses_lock_ = is_held.has_value();
-        co_return co_await renew_lock();
-      }
-      MOLDAU_CO_CHECK(co_await sleep(500));
-    }
-  }
-
-  task<client_result<>> renew_lock() {
-    if (!uses_lock_) co_return client_result<>{};
-    const auto is_held = co_await lock_.try_hold();
-    is_locked_out_ = is_held && !*is_held;  // without a coordinator, nobody else can acquire the lock either
-    if (!is_locked_out_) co_return client_result<>{};
-    co_return fail(
-        balance_error({"another moldau cluster balance is running on this cluster",
-                       "Wait for it, or interrupt it; moldau group describe moldau-balancer shows its host"}));
-  }
-
   task<client_result<>> sleep(int64_t duration_ms) {
     const int64_t end_ms = now_ms() + duration_ms;
     while (!stop_.is_requested) {
       if (now_ms() >= end_ms) co_return client_result<>{};
       co_await stop_.changed.wait_until(std::min(end_ms, now_ms() + 1000) * 1000);
-      if (now_ms() < end_ms) MOLDAU_CO_CHECK(co_await renew_lock());
+      if (now_ms() < end_ms) MOLDAU_CO_CHECK(co_await lock_.renew());
     }
     co_return fail(balance_error({"interrupted", "Run the same command again to resume"}));
   }
@@ -191,7 +167,7 @@ class BalanceCommand {
 
   task<client_result<>> step(balancer::Actions& actions) {
     MOLDAU_CO_TRY(model_, co_await balancer::describe_model(cluster_));
-    MOLDAU_CO_CHECK(co_await renew_lock());
+    MOLDAU_CO_CHECK(co_await lock_.renew());
     MOLDAU_CO_CHECK(co_await check_controller());
     co_return co_await executor_.step(model_, options_.goals, options_.limits, actions);
   }
@@ -279,8 +255,6 @@ class BalanceCommand {
   ClusterModel model_;
   size_t completed_moves_ = 0;
   int64_t next_controller_check_ms_ = 0;
-  bool uses_lock_ = false;
-  bool is_locked_out_ = false;
 };
 
 task<ExitCode> run_balance(const Context& context, const BalanceOptions& options, client::Cluster& cluster,

@@ -30,10 +30,48 @@ auto call_lock_coordinator(client::Cluster& cluster, Request request, const std:
 
 }  // namespace
 
-BalancerLock::BalancerLock(client::Cluster& cluster)
-    : cluster_(cluster), protocol_name_(std::to_string(cluster.environment().random())) {}
+BalancerLock::BalancerLock(const Context& context, client::Cluster& cluster, Purpose purpose)
+    : context_(context),
+      cluster_(cluster),
+      purpose_(purpose),
+      protocol_name_(purpose == Purpose::drain ? "drain" : std::to_string(cluster.environment().random())) {}
+
+task<client::client_result<>> BalancerLock::acquire(StopRequest& stop) {
+  const int64_t deadline_ms = runtime::Shard::current().now_ms() + session_timeout_ms + 2000;
+  while (!stop.is_requested) {
+    const auto is_held = co_await try_hold();
+    if (stop.is_requested) break;
+    if (!is_held) warn(context_, "continuing without the lock against other balancers: " + is_held.error().message);
+    if (!is_held || *is_held || runtime::Shard::current().now_ms() >= deadline_ms) {
+      is_in_use_ = is_held.has_value();
+      co_return co_await renew();
+    }
+    co_await stop.changed.wait_until(runtime::Shard::current().now_us() + 500'000);
+  }
+  co_return fail(client::Error{.kind = client::Error::Kind::server, .message = "interrupted"});
+}
+
+task<client::client_result<>> BalancerLock::renew() {
+  if (!is_in_use_) co_return client::client_result<>{};
+  const auto is_held = co_await try_hold();
+  is_locked_out_ = is_held && !*is_held;  // without a coordinator, nobody else can acquire the lock either
+  if (!is_locked_out_) co_return client::client_result<>{};
+  co_return fail(client::Error{
+      .kind = client::Error::Kind::server,
+      .message = purpose_ == Purpose::drain ? "moldau cluster balance is running, and may refill the broker"
+                                            : "another moldau cluster balance is running on this cluster, or a drain",
+      .advice = "Wait for it, or interrupt it; moldau group describe moldau-balancer shows its host"});
+}
 
 task<client::client_result<bool>> BalancerLock::try_hold() {
+  // Joining would create the offsets topic, whose replication factor may make the drain impossible. Until that topic
+  // exists, nobody holds the lock.
+  if (purpose_ == Purpose::drain && generation_ < 0) {
+    const std::vector<std::string> names{"__consumer_offsets"};
+    MOLDAU_CO_TRY(const auto metadata, co_await cluster_.metadata(names));
+    for (const auto& topic : metadata.topics)
+      if (topic.error_code == ErrorCode::unknown_topic_or_partition) co_return true;
+  }
   const int64_t deadline_us = cluster_.retry_deadline_us();
   while (true) {
     auto attempt = generation_ < 0 ? join() : heartbeat();

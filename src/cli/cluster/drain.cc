@@ -73,6 +73,8 @@ task<client::client_result<std::vector<ReplicaMove>>> plan_drain(const Context& 
 task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, client::Cluster& cluster,
                                  StopRequest& stop) {
   while (true) {
+    const auto renewed = co_await options.move_options.lock->renew();
+    if (!renewed) co_return fail_with(context, renewed.error());
     const auto placement = co_await fetch_placement(cluster);
     if (!placement) co_return fail_with(context, placement.error());
     if (!options.move_options.is_dry_run && co_await would_be_refilled(cluster, *placement, options.broker)) {
@@ -127,6 +129,8 @@ task<ExitCode> unregister_when_stopped(const Context& context, DrainOptions& opt
   if (!context.is_json && is_error_terminal())
     fmt::print(stderr, "Waiting until broker {} is stopped...\n", options.broker);
   while (true) {
+    const auto renewed = co_await options.move_options.lock->renew();
+    if (!renewed) co_return fail_with(context, renewed.error());
     const auto stopped = co_await is_fenced(cluster, options.broker);
     if (stopped && *stopped) break;
     if (!stopped && !client::should_retry(stopped.error())) co_return fail_with(context, stopped.error());
@@ -163,6 +167,11 @@ task<ExitCode> drain(const Context& context, DrainOptions& options, client::Clus
   if (!description) co_return fail_with(context, description.error());
   const auto* broker = description->find(options.broker);
   if (broker == nullptr) co_return reject_move(context, require_running(*description, options.broker).error());
+  if (!options.move_options.is_dry_run) {
+    const auto acquired = co_await options.move_options.lock->acquire(stop);
+    if (stop.is_requested) co_return ExitCode::interrupted;
+    if (!acquired) co_return fail_with(context, acquired.error());
+  }
   const ExitCode exit_code = co_await move_all_replicas(context, options, cluster, stop);
   if (exit_code != ExitCode::ok || options.move_options.is_dry_run) co_return exit_code;
   if (options.move_options.bytes_per_second) {
@@ -176,6 +185,16 @@ task<ExitCode> drain(const Context& context, DrainOptions& options, client::Clus
   print_drained(context, options.broker, quorum->is_voter(options.broker), broker->is_fenced);
   if (!options.should_unregister) co_return ExitCode::ok;
   co_return co_await unregister_when_stopped(context, options, cluster, stop);
+}
+
+// The lock lasts until the broker is unregistered, because a balance would refill it as long as it runs.
+task<ExitCode> drain_with_lock(const Context& context, DrainOptions options, client::Cluster& cluster,
+                               StopRequest& stop) {
+  BalancerLock lock(context, cluster, BalancerLock::Purpose::drain);
+  options.move_options.lock = &lock;
+  const ExitCode exit_code = co_await drain(context, options, cluster, stop);
+  co_await lock.release();
+  co_return exit_code;
 }
 
 }  // namespace
@@ -197,7 +216,7 @@ void add_cluster_drain(Command cluster, Context& context) {
   command.set_handler([options, &context] {
     if (!parse_throttle(context, options->throttle, options->move_options)) return ExitCode::usage;
     return run_until_stopped(context, [&](client::Cluster& cluster_client, StopRequest& stop) {
-      return drain(context, *options, cluster_client, stop);
+      return drain_with_lock(context, *options, cluster_client, stop);
     });
   });
 }

@@ -95,11 +95,12 @@ task<client::client_result<size_t>> count_unfinished(client::Cluster& cluster, c
   co_return unfinished;
 }
 
-task<ExitCode> wait_for_moves(const Context& context, client::Cluster& cluster, StopRequest& stop,
-                              const std::vector<ReplicaMove>& moves) {
+task<ExitCode> wait_for_moves(const Context& context, const MoveOptions& options, client::Cluster& cluster,
+                              StopRequest& stop, const std::vector<ReplicaMove>& moves) {
   std::fflush(stdout);
   Progress progress(!context.is_json);
   for (int idle_polls = 0; idle_polls < max_idle_polls;) {
+    if (options.lock != nullptr) (void)co_await options.lock->renew();  // the moves continue either way
     size_t in_progress = 0;
     const auto unfinished = co_await count_unfinished(cluster, moves, in_progress);
     if (!unfinished && !client::should_retry(unfinished.error())) co_return fail_with(context, unfinished.error());
@@ -216,6 +217,10 @@ task<ExitCode> execute_moves(const Context& context, MoveOptions options, client
   if (moves.empty() || options.is_dry_run) co_return ExitCode::ok;
   if (!confirm(options.assume_yes, fmt::format("Move {}?", pluralize(moves.size(), "partition"))))
     co_return ExitCode::failed;
+  if (options.lock != nullptr) {  // it may have expired at the prompt
+    const auto renewed = co_await options.lock->renew();
+    if (!renewed) co_return fail_with(context, renewed.error());
+  }
   std::set<std::string> topics;
   for (const ReplicaMove& move : moves) topics.insert(move.partition.topic);
   if (options.bytes_per_second) {
@@ -225,7 +230,7 @@ task<ExitCode> execute_moves(const Context& context, MoveOptions options, client
   ExitCode exit_code = co_await begin_moves(context, cluster, moves);
   const bool should_wait = options.should_wait || options.bytes_per_second;
   if (should_wait && !moves.empty())
-    if (const ExitCode wait_exit_code = co_await wait_for_moves(context, cluster, stop, moves);
+    if (const ExitCode wait_exit_code = co_await wait_for_moves(context, options, cluster, stop, moves);
         wait_exit_code != ExitCode::ok)
       exit_code = wait_exit_code;
   if (options.bytes_per_second && exit_code == ExitCode::interrupted) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/cluster/balancer_lock.h"
 #include "cli/cluster/replica_plan.h"
 #include "cli/session.h"
 
@@ -24,6 +25,7 @@ struct MoveOptions {
   bool assume_yes = false;  // do not ask for confirmation
   bool should_wait = false;
   std::optional<int64_t> bytes_per_second;  // replication throttle; implies waiting, to remove the throttle afterward
+  BalancerLock* lock = nullptr;             // renewed while waiting, if not null
 };
 
 // Parses broker ids such as "1,2,3". Returns nullopt if the list is malformed.

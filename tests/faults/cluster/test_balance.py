@@ -129,8 +129,10 @@ def interrupt_and_resume(cluster):
     before = replicas(cluster, "orders")
     first = start_stalled(cluster)
     second = start_command(cluster, "cluster", *BALANCE)
+    drain = start_command(cluster, "cluster", "drain", "4")
     check("moves in progress" in pitfalls(cluster), "the doctor overlooks the moves")
     check_error(result_of(second), "another moldau cluster balance is running")
+    check_error(result_of(drain), "moldau cluster balance is running")
     canceled = [move["partition"] for move in moving(cluster)]
     first.terminate()  # handled like SIGINT, which a suite that runs in the background inherits as ignored
     equal(result_of(first)[0], 130, "the exit code")
@@ -287,6 +289,17 @@ def test_a_broker_with_hidden_topics_is_not_declared_empty(world):
     settle(lambda: [broker for broker in cluster.brokers if cluster.metadata(broker).topics])
     for command in (("drain", "3"), (*BALANCE, "--drain", "3")):
         check_error(cluster_command(cluster, *command), "not authorized to describe")
+
+
+def test_a_waiting_drain_excludes_a_balance_but_not_another_drain(grown):
+    balance(grown, *BALANCE)  # creates the offsets topic
+    waiting = start_command(grown, "cluster", "drain", "4", "--unregister")
+    check(any("drained" in line for line in waiting.stdout), "the drain has failed")
+    refused = start_command(grown, "cluster", *BALANCE)
+    equal(cluster_command(grown, "drain", "4")[0], 0, "the exit code of a second drain")
+    check_error(result_of(refused), "or a drain")
+    grown.brokers_under_test.pop().stop()
+    equal(result_of(waiting)[0], 0, "the exit code")
 
 
 def test_a_resumed_drain_removes_the_throttle_of_the_killed_one(grown):
