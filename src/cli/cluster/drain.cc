@@ -192,6 +192,7 @@ task<ExitCode> drain_with_lock(const Context& context, DrainOptions options, cli
                                StopRequest& stop) {
   BalancerLock lock(context, cluster, BalancerLock::Purpose::drain);
   options.move_options.lock = &lock;
+  options.move_options.drained_broker = options.broker;
   const ExitCode exit_code = co_await drain(context, options, cluster, stop);
   co_await lock.release();
   co_return exit_code;

@@ -77,7 +77,7 @@ client::client_result<> require_leaders(const Placement& placement, const std::v
 // Counts the partitions that are still being reassigned or do not have their target replicas. Sets `in_progress` to the
 // number still being reassigned.
 task<client::client_result<size_t>> count_unfinished(client::Cluster& cluster, const std::vector<ReplicaMove>& moves,
-                                                     size_t& in_progress) {
+                                                     std::optional<int32_t> drained_broker, size_t& in_progress) {
   MOLDAU_CO_TRY(const auto reassignments, co_await client::list_reassignments(cluster));
   MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
   size_t unfinished = 0;
@@ -90,7 +90,7 @@ task<client::client_result<size_t>> count_unfinished(client::Cluster& cluster, c
     if (topic == topics.end() || topic->name != move.partition.topic) continue;  // topic was deleted
     const auto index = static_cast<size_t>(move.partition.partition);
     if (index >= topic->partitions.size()) continue;  // the topic was recreated with fewer partitions
-    unfinished += is_reassigning || topic->partitions[index].replicas != move.to ? 1 : 0;
+    unfinished += is_reassigning || !has_completed(move, topic->partitions[index].replicas, drained_broker) ? 1 : 0;
   }
   co_return unfinished;
 }
@@ -102,7 +102,7 @@ task<ExitCode> wait_for_moves(const Context& context, const MoveOptions& options
   for (int idle_polls = 0; idle_polls < max_idle_polls;) {
     if (options.lock != nullptr) (void)co_await options.lock->renew();  // the moves continue either way
     size_t in_progress = 0;
-    const auto unfinished = co_await count_unfinished(cluster, moves, in_progress);
+    const auto unfinished = co_await count_unfinished(cluster, moves, options.drained_broker, in_progress);
     if (!unfinished && !client::should_retry(unfinished.error())) co_return fail_with(context, unfinished.error());
     if (unfinished && *unfinished == 0) co_return ExitCode::ok;
     if (unfinished) {

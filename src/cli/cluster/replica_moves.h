@@ -26,6 +26,7 @@ struct MoveOptions {
   bool should_wait = false;
   std::optional<int64_t> bytes_per_second;  // replication throttle; implies waiting, to remove the throttle afterward
   BalancerLock* lock = nullptr;             // renewed while waiting, if not null
+  std::optional<int32_t> drained_broker;    // see has_completed()
 };
 
 // Parses broker ids such as "1,2,3". Returns nullopt if the list is malformed.

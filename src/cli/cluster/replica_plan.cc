@@ -129,4 +129,10 @@ result<std::vector<ReplicaMove>, std::string> plan_moves(const client::ClusterDe
   return moves;
 }
 
+bool has_completed(const ReplicaMove& move, const std::vector<int32_t>& replicas,
+                   std::optional<int32_t> drained_broker) {
+  return drained_broker ? std::ranges::count(replicas, *drained_broker) == 0
+                        : std::ranges::is_permutation(replicas, move.to);
+}
+
 }  // namespace moldau::cli

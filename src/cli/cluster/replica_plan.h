@@ -36,4 +36,9 @@ void apply_reassignments(std::vector<client::TopicMetadata>& topics,
                                                                        const std::vector<client::TopicMetadata>& topics,
                                                                        const PlacementGoal& goal);
 
+// Whether a partition that now has these replicas has completed `move`. A balancer may have changed it again right
+// away, so the order does not count, and a drain only needs its broker to be gone.
+[[nodiscard]] bool has_completed(const ReplicaMove& move, const std::vector<int32_t>& replicas,
+                                 std::optional<int32_t> drained_broker);
+
 }  // namespace moldau::cli

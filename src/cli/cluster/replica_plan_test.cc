@@ -113,5 +113,13 @@ TEST(ReplicaPlan, starts_from_the_target_of_ongoing_reassignments) {
   EXPECT_THAT(topics[0].partitions[1].replicas, ElementsAre(1, 2));
 }
 
+TEST(MoveCompletion, survives_a_later_change_by_a_balancer) {
+  const ReplicaMove move{{"t", 0}, {1, 4}, {1, 2}};
+  EXPECT_TRUE(has_completed(move, {2, 1}, std::nullopt));
+  EXPECT_FALSE(has_completed(move, {3, 2}, std::nullopt));
+  EXPECT_TRUE(has_completed(move, {3, 2}, 4));
+  EXPECT_FALSE(has_completed(move, {1, 4}, 4)) << "canceled";
+}
+
 }  // namespace
 }  // namespace moldau::cli
