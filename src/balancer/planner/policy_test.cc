@@ -124,5 +124,20 @@ TEST(TrafficMeter, measures_growth_and_ignores_retention) {
   EXPECT_EQ(model.partitions[0].bytes_per_second, 5000);
 }
 
+TEST(TrafficMeter, frequent_retention_does_not_lower_the_average) {
+  for (const int64_t time_constant_ms : {0, 100'000}) {
+    ModelForTest model(1);
+    model.add(2, {1});
+    TrafficMeter meter(time_constant_ms);
+    for (int64_t second = 0; second <= 30; ++second) {
+      model.partitions[0].logs[0].size_bytes = second * 10'000;
+      model.partitions[1].logs[0].size_bytes = second % 3 == 0 ? 0 : 20'000;  // a burst, silence, and a deletion
+      meter.measure(model, second * 1000);
+    }
+    const int64_t steady = model.partitions[0].bytes_per_second;
+    EXPECT_LT(std::abs(model.partitions[1].bytes_per_second - steady), steady / 50);
+  }
+}
+
 }  // namespace
 }  // namespace moldau::balancer

@@ -10,10 +10,11 @@ namespace moldau::balancer {
 
 class TrafficMeter {
  public:
-  // The estimate is an exponential moving average with this time constant. With 0, only the last interval counts.
+  // The estimate is an exponential moving average with this time constant. With 0, it is the plain mean.
   explicit TrafficMeter(int64_t time_constant_ms) : time_constant_ms_(time_constant_ms) {}
 
-  // Sets Partition::bytes_per_second. An interval in which the log shrank or the leader changed is ignored.
+  // Sets Partition::bytes_per_second. An interval in which the log shrank or the leader changed counts as an average
+  // one, so call this more often than retention deletes segments.
   void measure(ClusterModel& model, int64_t now_ms);
 
  private:
@@ -21,7 +22,9 @@ class TrafficMeter {
     PartitionId partition;
     int32_t leader = -1;  // -1 if the size is unknown
     int64_t size_bytes = 0;
-    double bytes_per_second = 0;
+    double growth_bytes = 0;  // a decaying sum over the usable intervals
+    double measured_ms = 0;   // likewise
+    double confidence = 0;    // approaches 1 with the time constant, so that an early burst moves nothing
   };
 
   int64_t time_constant_ms_;

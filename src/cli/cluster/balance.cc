@@ -142,9 +142,15 @@ class BalanceCommand {
     progress.show(fmt::format("Measuring traffic for {}...", format_duration(options_.sample_ms)));
     balancer::TrafficMeter meter(0);
     meter.measure(model_, now_ms());
-    MOLDAU_CO_CHECK(co_await sleep(options_.sample_ms));
-    MOLDAU_CO_TRY(model_, co_await balancer::describe_model(cluster_));
-    meter.measure(model_, now_ms());
+    // Retention hides the growth of a log for one interval, so use many.
+    const int64_t interval_ms =
+        std::max(options_.sample_ms / 100, balancer::poll_interval_ms(model_.partitions.size()));
+    for (const int64_t end_ms = now_ms() + options_.sample_ms; now_ms() < end_ms;) {
+      MOLDAU_CO_CHECK(co_await sleep(std::min(interval_ms, end_ms - now_ms())));
+      MOLDAU_CO_CHECK(co_await lock_.renew());
+      MOLDAU_CO_TRY(model_, co_await balancer::describe_model(cluster_));
+      meter.measure(model_, now_ms());
+    }
     co_return client_result<>{};
   }
 
