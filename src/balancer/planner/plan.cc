@@ -263,11 +263,10 @@ std::optional<Problem> find_health_problem(const ClusterModel& model, const Goal
       if (contains(goals.drained_brokers, id) || contains(partition.adding, id)) continue;
       const Broker& broker = *model.find(id);
       if (broker.state == Broker::State::down)
-        return Problem{
-            fmt::format("broker {} is down", id),
-            fmt::format(
-                "Start it, or see its /health for why it is fenced. If it is permanently lost: moldau cluster drain {}",
-                id)};
+        return Problem{fmt::format("broker {} is down", id),
+                       fmt::format("Start it. If it is running, its /health shows why it is fenced; if a disk is full, "
+                                   "free some space first. If it is permanently lost: moldau cluster drain {}",
+                                   id)};
       if (contains(partition.removing, id)) continue;  // its move may have just completed
       const ReplicaLog* log = partition.find_log(id);
       const bool is_disk_full = log != nullptr && broker.disks[log->disk].headroom_bytes(goals.max_disk_percent) < 0;

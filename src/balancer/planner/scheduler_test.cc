@@ -121,6 +121,11 @@ TEST_F(MoveScheduler, urgent_moves_do_not_share_the_throttle) {
   EXPECT_EQ(advance().starts.size(), 1U);
 }
 
+TEST_F(MoveScheduler, names_a_full_disk_as_a_cause_of_fencing) {
+  model.broker(2) = {.id = 2, .state = Broker::State::down};
+  EXPECT_TRUE(advance().pause.value().advice.contains("disk is full"));
+}
+
 TEST_F(MoveScheduler, reports_a_stall) {
   advance();
   EXPECT_TRUE(advance(60'000).stall);

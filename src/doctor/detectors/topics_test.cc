@@ -187,5 +187,10 @@ TEST_F(TopicsTest, reports_offline_and_under_min_isr_partitions) {
   EXPECT_THAT(find_unavailable_brokers(snapshot), SizeIs(2));
 }
 
+TEST_F(TopicsTest, names_a_full_disk_as_a_cause_of_fencing) {
+  snapshot.brokers[1].is_fenced = true;
+  EXPECT_TRUE(find_unavailable_brokers(snapshot).at(0).remedies.at(0).contains("disk is full"));
+}
+
 }  // namespace
 }  // namespace moldau::doctor
