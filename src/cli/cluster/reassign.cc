@@ -75,14 +75,24 @@ task<ExitCode> begin_reassignment(const Context& context, const ReassignOptions&
 
 using ReplicaSizes = std::map<std::pair<client::TopicPartition, int32_t>, int64_t>;  // bytes, by partition and broker
 
-task<ReplicaSizes> fetch_replica_sizes(client::Cluster& cluster, std::set<int32_t> brokers) {
-  ReplicaSizes sizes;
-  for (const int32_t broker : brokers)
-    if (const auto directories = co_await client::describe_broker_log_dirs(cluster, broker))
-      for (const auto& directory : *directories)
-        for (const auto& replica : directory.replicas)
-          sizes[{{replica.topic, replica.partition}, broker}] = replica.size_bytes;
-  co_return sizes;
+// The destination of a move between the log directories of a broker (KIP-113).
+struct FutureReplica {
+  std::string directory;
+  int64_t size_bytes = 0;
+};
+using FutureReplicas = std::map<ReplicaSizes::key_type, FutureReplica>;
+
+task<void> fetch_replica_sizes(client::Cluster& cluster, int32_t broker, ReplicaSizes& sizes, FutureReplicas& futures) {
+  const auto directories = co_await client::describe_broker_log_dirs(cluster, broker);
+  if (!directories) co_return;
+  for (const auto& directory : *directories)
+    for (const auto& replica : directory.replicas) {
+      const ReplicaSizes::key_type key{{replica.topic, replica.partition}, broker};
+      if (replica.is_future)
+        futures[key] = {directory.path, replica.size_bytes};
+      else
+        sizes[key] = replica.size_bytes;
+    }
 }
 
 // Estimates reassignment progress: the size of the smallest replica being added, as a percentage of the partition's
@@ -105,9 +115,12 @@ std::optional<int64_t> progress_percent(const client::Reassignment& reassignment
 task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
   const auto reassignments = co_await client::list_reassignments(cluster);
   if (!reassignments) co_return fail_with(context, reassignments.error());
-  std::set<int32_t> brokers;
-  for (const auto& entry : *reassignments) brokers.insert(entry.replicas.begin(), entry.replicas.end());
-  const ReplicaSizes sizes = co_await fetch_replica_sizes(cluster, std::move(brokers));
+  const auto description = co_await client::describe_cluster(cluster);
+  if (!description) co_return fail_with(context, description.error());
+  ReplicaSizes sizes;
+  FutureReplicas futures;
+  for (const auto& broker : description->brokers)
+    if (!broker.is_fenced) co_await fetch_replica_sizes(cluster, broker.id, sizes, futures);
   const auto to_json_array = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
   boost::json::array json;
   tooling::Table table(
@@ -124,6 +137,18 @@ task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
         {fmt::format("{}-{}", entry.partition.topic, entry.partition.partition),
          fmt::format("{}", fmt::join(entry.replicas, ",")), fmt::format("{}", fmt::join(entry.adding_replicas, ",")),
          fmt::format("{}", fmt::join(entry.removing_replicas, ",")), percent ? fmt::format("{} %", *percent) : "?"});
+  }
+  for (const auto& [key, future] : futures) {
+    const auto& [partition, broker] = key;
+    const int64_t percent =
+        future.size_bytes >= sizes[key] ? 100 : future.size_bytes * 100 / std::max<int64_t>(1, sizes[key]);
+    json.push_back(boost::json::object{{"topic", partition.topic},
+                                       {"partition", partition.partition},
+                                       {"broker", broker},
+                                       {"directory", future.directory},
+                                       {"copied_percent", percent}});
+    table.add({fmt::format("{}-{}", partition.topic, partition.partition), "-",
+               fmt::format("{}:{}", broker, future.directory), "-", fmt::format("{} %", percent)});
   }
   if (context.is_json)
     print_json(json);

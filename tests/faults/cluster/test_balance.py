@@ -266,6 +266,7 @@ def test_a_resumed_run_does_not_relieve_a_disk_again(world):
     full.fill(leave_bytes=5 << 20)
     killed = start_command(cluster, "cluster", "balance", "--sample", "0", "--throttle", "1")
     eventually(lambda: list(spacious.path.glob("data/orders-*-future")), "a replica is moving")
+    eventually(lambda: {move["directory"] for move in moving(cluster)} == {f"{spacious.path}/data"}, "the move is listed")
     killed.kill()
     killed.communicate()
     equal(balance(cluster, "balance", "--sample", "0")["bytes"], 0, "the bytes of the next plan")
