@@ -81,8 +81,12 @@ void add_moves(Findings& findings, const BalanceSnapshot& snapshot) {
                                          moves.size() == 1 ? "is" : "are"),
                   .evidence = {format_list(moves)},
                   .remedies = {"Follow the progress with moldau cluster reassign --list"}};
-  if (!snapshot.throttles.bytes_per_second.empty())
+  if (!snapshot.throttles.bytes_per_second.empty()) {
     finding.evidence.push_back("Throttle: " + format_list(describe_rates(snapshot.throttles)));
+    finding.remedies.emplace_back(
+        "If there is none, raise the throttle above the traffic of these partitions, and check the destinations' "
+        "/health");
+  }
   if (!down_destinations.empty()) {
     finding.severity = Severity::warning;
     finding.summary += fmt::format(", but a destination is down: broker {}", fmt::join(down_destinations, ", "));

@@ -34,11 +34,19 @@ void add_offline_replicas(Findings& findings, const ClusterSnapshot& snapshot) {
              "If moldau directory list shows an offline directory, repair or replace it and restart the broker"}});
 }
 
+// A throttled replica is copied in bursts, which can be further apart than the two collection passes.
+// find_imbalance() reports its move.
+bool is_throttled_move(const BalanceSnapshot& balance, const LaggingReplica& replica) {
+  const balancer::Partition* partition = balance.model.find({replica.partition.topic, replica.partition.partition});
+  return partition != nullptr && balancer::contains(partition->adding, replica.broker) &&
+         balance.throttles.topics.contains(replica.partition.topic) && !balance.throttles.bytes_per_second.empty();
+}
+
 void add_lagging_replicas(Findings& findings, const ClusterSnapshot& snapshot) {
   PartitionsByBroker lagging;
   std::map<int32_t, int64_t> lag_decrease_bytes;  // summed per broker, since its replicas may catch up one at a time
   for (const LaggingReplica& replica : snapshot.lagging_replicas) {
-    if (!snapshot.is_running(replica.broker)) continue;
+    if (!snapshot.is_running(replica.broker) || is_throttled_move(snapshot.balance, replica)) continue;
     lagging[replica.broker].push_back(format_partition(replica.partition));
     if (replica.lag_bytes >= 0 && replica.first_pass_lag_bytes >= 0)
       lag_decrease_bytes[replica.broker] += replica.first_pass_lag_bytes - replica.lag_bytes;

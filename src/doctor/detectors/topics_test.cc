@@ -192,5 +192,16 @@ TEST_F(TopicsTest, names_a_full_disk_as_a_cause_of_fencing) {
   EXPECT_TRUE(find_unavailable_brokers(snapshot).at(0).remedies.at(0).contains("disk is full"));
 }
 
+TEST_F(TopicsTest, the_destination_of_a_throttled_move_is_not_stuck) {
+  snapshot.lagging_replicas = {{.partition = test_partition, .broker = 2, .lag_bytes = 5, .first_pass_lag_bytes = 5}};
+  snapshot.balance.model.partitions = {{.id = {"orders", 0}, .adding = {2}}};
+  EXPECT_THAT(find_stuck_replicas(snapshot), SizeIs(1));
+  snapshot.balance.throttles.bytes_per_second["all brokers"] = 1000;
+  snapshot.balance.throttles.topics["orders"] = {"0:1", "0:2"};
+  EXPECT_THAT(find_stuck_replicas(snapshot), IsEmpty());
+  snapshot.lagging_replicas[0].broker = 1;
+  EXPECT_THAT(find_stuck_replicas(snapshot), SizeIs(1));
+}
+
 }  // namespace
 }  // namespace moldau::doctor
