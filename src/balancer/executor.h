@@ -9,6 +9,9 @@
 
 namespace moldau::balancer {
 
+// The group through which commands exclude each other; see cli/cluster/balancer_lock.h.
+inline constexpr const char* lock_group = "moldau-balancer";
+
 struct Limits {
   int32_t max_moves = 10;                 // partitions that are copied at a time
   int64_t bytes_per_second = 50'000'000;  // per broker and direction

@@ -1,6 +1,6 @@
 #include "cli/cluster/balancer_lock.h"
 
-#include "balancer/throttle.h"
+#include "balancer/executor.h"
 #include "client/groups/groups.h"
 #include "protocol/messages/heartbeat_request.h"
 #include "protocol/messages/heartbeat_response.h"
@@ -13,11 +13,10 @@
 
 namespace moldau::cli {
 
+using balancer::lock_group;
 using protocol::ErrorCode;
 
 namespace {
-
-constexpr const char* lock_group = "moldau-balancer";
 
 template <class Response, class Request>
 auto call_lock_coordinator(client::Cluster& cluster, Request request, const std::string& member_id) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "balancer/executor.h"
 #include "doctor/detectors/consumer_stall.h"
 #include "doctor/detectors/detectors.h"
 #include "doctor/detectors/formatting.h"
@@ -67,6 +68,7 @@ std::string rebalance_remedy(RebalanceCause cause, const GenerationMember& membe
 Findings find_rebalance_storms(const ClusterSnapshot& snapshot) {
   Findings findings;
   for (const auto& [id, group] : snapshot.groups) {
+    if (id == balancer::lock_group) continue;  // every command joins and leaves it
     const std::vector<Rebalance> rebalances = rebalances_of(group);
     // Neither scaling up nor a rolling restart counts as a storm.
     const std::set<MemberIdentity> stable_clients = clients_restarted_at_most_once(group);

@@ -100,5 +100,13 @@ TEST_F(RebalanceTest, ignores_group_scaling_up) {
   EXPECT_THAT(find_rebalance_storms(snapshot), IsEmpty());
 }
 
+TEST_F(RebalanceTest, the_balancers_lock_is_not_a_storm) {
+  for (int i = 0; i < 10; ++i) rebalance({"a" + std::to_string(i)}, 29'000);
+  snapshot.groups["moldau-balancer"] = group;
+  const Findings found = find_rebalance_storms(snapshot);
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_THAT(found[0].summary, HasSubstr("billing"));
+}
+
 }  // namespace
 }  // namespace moldau::doctor
