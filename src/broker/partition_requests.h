@@ -43,7 +43,8 @@ template <security::Operation operation, protocol::ApiKey api>
 }
 
 // An operation on one partition. run() executes on the partition's owning shard. If this node does not lead the
-// partition, reject() is called with the error instead.
+// partition, reject() is called with the error instead. The partition stays valid until run() returns, even if
+// it is deleted or moved away.
 template <class Call>
 concept PartitionOperation = requires(const Call& call, replicas::Partition& partition, protocol::ErrorCode error) {
   { call.access } -> std::convertible_to<security::Authorized>;
@@ -97,6 +98,11 @@ template <class Call>
 inline constexpr bool is_concurrent = requires { requires Call::is_concurrent; };
 
 template <PartitionOperation Call>
+runtime::task<void> run_call(const Call& call, std::shared_ptr<replicas::Partition> partition) {
+  co_await call.run(*partition);
+}
+
+template <PartitionOperation Call>
 runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const std::vector<Call>& calls) {
   runtime::Scope work;
   size_t served_count = 0;
@@ -112,15 +118,16 @@ runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const s
     // Never yield between concurrent calls, which include appends: the connection's next request could overtake the
     // remaining appends and reorder a producer's batches.
     if (!is_concurrent<Call> && ++served_count % 16 == 0 && shard.shard.should_yield()) co_await runtime::yield();
-    replicas::Partition* partition = shard.find(call.key.topic_id, call.key.partition);
+    const auto found = shard.partitions.find(call.key);
+    std::shared_ptr<replicas::Partition> partition = found == shard.partitions.end() ? nullptr : found->second;
     if (partition == nullptr)
       call.reject(shard.missing_partition_error(call.key));
     else if (!can_serve(call, *partition))
       call.reject(replica_error(call, *partition));
-    else if (is_concurrent<Call> && is_excess(partition))
+    else if (is_concurrent<Call> && is_excess(partition.get()))
       call.reject(protocol::ErrorCode::invalid_request);
     else if (is_concurrent<Call> && calls.size() > 1)
-      work.spawn(call.run(*partition));
+      work.spawn(run_call(call, std::move(partition)));
     else
       co_await call.run(*partition);
   }

@@ -126,7 +126,6 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
       partition.mark_consumer_redirected();
     }
   }
-  const auto keep_alive = partition.shared_from_this();  // the partition may be deleted during the read
   replicas::ReadResult read = co_await partition.read(Offset(item.fetch_offset), std::move(options));
   if (read.error != ErrorCode::none) {
     call.result->data.aborted_transactions.reset();

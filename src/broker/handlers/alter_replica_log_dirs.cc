@@ -39,9 +39,8 @@ ErrorCode validate_move(const replicas::LogDir* target, const TopicPartition& re
 }
 
 task<void> move(Broker& broker, Partition& partition, replicas::LogDir& target, ErrorCode& error_code) {
-  const std::shared_ptr<Partition> keep_alive = partition.shared_from_this();
   const replicas::ReplicaShard& owner = broker.replicas.shard_of(partition.topic_id(), partition.index());
-  error_code = co_await broker.mover.for_shard(owner).move(keep_alive, target);
+  error_code = co_await broker.mover.for_shard(owner).move(partition.shared_from_this(), target);
 }
 
 }  // namespace

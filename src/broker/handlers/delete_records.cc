@@ -37,7 +37,6 @@ static task<void> cancel_pending(std::shared_ptr<schedules::Schedule> schedule, 
 // `schedule` is null for an ordinary topic.
 static task<void> delete_before(Partition& partition, const schedules::Schedule* schedule, int64_t offset,
                                 int64_t deadline_us, DeleteRecordsResult& partition_result) {
-  const std::shared_ptr<Partition> keep_alive = partition.shared_from_this();
   const storage::Log& log = partition.log();
   if (!log.config().has_delete_policy)
     // As in Kafka, compact-only topics do not allow DeleteRecords.

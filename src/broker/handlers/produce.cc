@@ -144,13 +144,11 @@ task<result<uint64_t, ErrorCode>> verify(const ProduceOptions& options, const pr
 }
 
 task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
-  std::shared_ptr<Partition> keep_alive;
   replicas::AppendOptions options{.acks = call.options->acks,
                                   .produce_version = call.options->version,
                                   .deadline_us = call.options->deadline_us,
                                   .needs_known_producer = call.needs_known_producer};
   if (call.options->verifier != nullptr && is_transactional(call.data->records)) {
-    keep_alive = partition.shared_from_this();
     const auto guard = co_await verify(*call.options, call.data->records, partition);
     if (!guard) {
       const ErrorCode error = to_producer_error(guard.error(), call.options->version);

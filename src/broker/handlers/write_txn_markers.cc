@@ -47,7 +47,6 @@ ErrorCode to_marker_error(ErrorCode error) {
 }
 
 task<ErrorCode> write_marker(Partition& partition, const TransactionMarker& marker, int64_t deadline_us) {
-  const auto self = partition.shared_from_this();
   const LeaderEpoch epoch(partition.leader_epoch());
   if (partition.is_under_min_isr()) co_return ErrorCode::not_enough_replicas;
   Bytes batch = protocol::marker_batch(marker, partition.log().environment().wall_clock_ms());
