@@ -187,6 +187,14 @@ TEST_F(TopicsTest, reports_offline_and_under_min_isr_partitions) {
   EXPECT_THAT(find_unavailable_brokers(snapshot), SizeIs(2));
 }
 
+TEST_F(TopicsTest, a_moving_sole_replica_is_not_under_min_isr) {
+  topic.metadata.partitions[0].replicas = {2, 1};
+  topic.metadata.partitions[0].isr = {1};
+  EXPECT_THAT(find_unavailable_brokers(snapshot), SizeIs(1));
+  snapshot.balance.model.partitions = {{.id = {"orders", 0}, .adding = {2}}};
+  EXPECT_THAT(find_unavailable_brokers(snapshot), IsEmpty());
+}
+
 TEST_F(TopicsTest, names_a_full_disk_as_a_cause_of_fencing) {
   snapshot.brokers[1].is_fenced = true;
   EXPECT_TRUE(find_unavailable_brokers(snapshot).at(0).remedies.at(0).contains("disk is full"));

@@ -78,11 +78,13 @@ Findings find_unavailable_brokers(const ClusterSnapshot& snapshot) {
     for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
       const client::PartitionMetadata& partition = topic.metadata.partitions[index];
       const std::string partition_name = format_partition({name, static_cast<int32_t>(index)});
+      const balancer::Partition* placed = snapshot.balance.model.find({name, static_cast<int32_t>(index)});
+      const size_t adding_count = placed == nullptr ? 0 : placed->adding.size();
       if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running))
         lost.push_back({name, static_cast<int32_t>(index)});
       else if (partition.leader_id < 0)
         leaderless.push_back(partition_name);
-      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // the effective min ISR
+      else if (partition.isr.size() < min_isr && partition.isr.size() + adding_count < partition.replicas.size())
         under_min_isr.push_back(partition_name);
     }
   }
