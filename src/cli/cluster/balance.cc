@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <boost/json/object.hpp>
 #include <memory>
@@ -72,6 +73,7 @@ class BalanceCommand {
     for (bool is_first = true; is_first || has_undrained_replicas(); is_first = false) {  // new topics may appear
       MOLDAU_CO_TRY(const balancer::Plan plan, make_plan());
       print_balance_plan(context_, model_, plan, options_.move_options.is_dry_run);
+      co_await warn_about_rejected_writes(plan);
       if (options_.move_options.is_dry_run) co_return client_result<>{};
       if (plan.moves.empty()) break;
       if (is_first) co_await warn_about_standing_rates();
@@ -134,6 +136,28 @@ class BalanceCommand {
         warn(context_, fmt::format("the throttle of {}/s that is set on {} overrides --throttle. To remove it: moldau "
                                    "cluster reassign --unthrottle",
                                    format_size(static_cast<uint64_t>(rate)), scope));
+  }
+
+  // Apache Kafka caps min.insync.replicas at a replica count that includes the destination of a move.
+  task<void> warn_about_rejected_writes(const balancer::Plan& plan) {
+    const std::vector<std::string> min_isr{"min.insync.replicas"};
+    const std::vector<std::string> moldau_only{"moldau.balancer.enable"};
+    auto topics = co_await client::describe_topic_configs(cluster_, model_.topic_names(), min_isr);
+    if (!topics) co_return;
+    std::map<int32_t, std::set<std::string>> topics_by_leader;
+    for (const balancer::Move& move : plan.moves)
+      if (!balancer::without(move.to, move.from).empty() &&
+          client::config_as_number((*topics)[move.partition.topic], min_isr.front()) > std::ssize(move.from))
+        topics_by_leader[model_.find(move.partition)->leader].insert(move.partition.topic);
+    std::set<std::string> affected;
+    for (auto& [leader, names] : topics_by_leader) {
+      const auto configs = co_await client::describe_broker_configs(cluster_, leader, moldau_only);
+      if (configs && configs->empty()) affected.merge(names);
+    }
+    if (!affected.empty())
+      warn(context_, fmt::format("Apache Kafka rejects writes with acks=all while a partition of these topics moves, "
+                                 "unless you lower their min.insync.replicas to their replication factor: {}",
+                                 fmt::join(affected, ", ")));
   }
 
   task<client_result<>> measure_traffic() {
