@@ -41,14 +41,6 @@ has_private_zookeeper() {
   false
 }
 
-# For a node that lacks a quorum or listeners: they may be in a file that replaces another image's sample.
-check_unread_files() {
-  local file
-  for file in {/etc/kafka,{/etc/kafka,/opt/kafka/config,"$bitnami_mounted",$bitnami_config}/kraft}/server.properties; do
-    [[ ! -e $file ]] || fail "$file is not read. Mount it at /mnt/shared/config/server.properties."
-  done
-}
-
 check_quorum() {
   local key
   ! is_true "${setting[zookeeper.metadata.migration.enable]}" ||
@@ -57,14 +49,13 @@ $(name_of zookeeper.metadata.migration.enable)."
   if has process.roles; then
     is_true "${KAFKA_ENABLE_KRAFT:-yes}" ||
       fail "KAFKA_ENABLE_KRAFT=$KAFKA_ENABLE_KRAFT contradicts $(name_of process.roles). Remove KAFKA_ENABLE_KRAFT."
-    ! has controller.quorum.voters && ! has controller.quorum.bootstrap.servers || return 0
+    ! has_quorum || return 0
   fi
   if has zookeeper.connect; then
     has_private_zookeeper ||
       fail_without_quorum "Moldau uses KRaft instead of ZooKeeper: remove $(name_of zookeeper.connect) and the ZooKeeper service."
     unset 'setting[zookeeper.connect]'
   fi
-  check_unread_files
   for key in "${!setting[@]}"; do
     case $key in
       *quorum.voter* | *quorum.bootstrap* | controller.listener.names) ;;
@@ -87,7 +78,6 @@ $(name_of zookeeper.metadata.migration.enable)."
 check_default_listener() {
   local key reason=${jaas_file:+A JAAS file}
   ! has listeners && ! has advertised.listeners || return 0
-  check_unread_files
   for key in KAFKA_{SSL_{KEY,TRUST}STORE_FILENAME,TLS_{TYPE,CLIENT_AUTH},CERTIFICATE_PASSWORD}; do
     [[ -z ${!key} ]] || reason=$key
   done

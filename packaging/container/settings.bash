@@ -18,6 +18,7 @@ fail() {
 }
 
 has() { [[ -n ${setting[$1]} ]]; }
+has_quorum() { has process.roles && { has controller.quorum.voters || has controller.quorum.bootstrap.servers; }; }
 default() { [[ -v setting[$1] ]] || setting[$1]=$2; }
 name_of() { echo "${variable_of[$1]:-$1}"; }
 is_true() { [[ ${1,,} == @(true|yes|1) ]]; }

@@ -79,17 +79,6 @@ read_secrets() {
   done
 }
 
-read_mounted_file() {
-  local file found
-  for file in {/mnt/shared/config,/etc/kafka/docker,"$bitnami_mounted",$bitnami_config}/server.properties; do
-    [[ -e $file ]] || continue
-    [[ -z $found ]] || fail "both $found and $file are mounted. Remove one of them."
-    need_file "the mounted configuration" "$file"
-    read_properties "$file"
-    found=$file
-  done
-}
-
 # Each image has its own default. Existing data decides first, then a mounted volume.
 default_log_directory() {
   local directory mount volumes=()

@@ -15,6 +15,8 @@ SASL = "KAFKA_LISTENERS=SASL_PLAINTEXT://:9092 KAFKA_SASL_ENABLED_MECHANISMS=PLA
 JAAS = f"{SASL} KAFKA_OPTS=-Djava.security.auth.login.config=/tmp/file"
 LOGIN = "listener.name.sasl_plaintext.plain.sasl.jaas.config"
 VOTERS = "KAFKA_PROCESS_ROLES=broker,controller KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093"
+NODE = ("KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093 "
+        "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093")
 MOUNTED = "/mnt/shared/config/server.properties"
 AUTHORIZER = {"KAFKA_AUTHORIZER_CLASS_NAME": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
               "KAFKA_SUPER_USERS": "User:ANONYMOUS"}
@@ -44,6 +46,10 @@ REFUSALS = [
     ("KAFKA_NODE_ID=2 KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093", "MAP: PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n"),
     ("KAFKA_CFG_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9094", "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: 1@SERVICE_NAME:9094"),
     ("KAFKA_ADVERTISED_LISTENERS='PLAINTEXT://a:9092, CONTROLLER://a:9093'", "has a CONTROLLER listener"),
+    ("", f"Mount it at {MOUNTED}", "listeners=SASL_PLAINTEXT://:9092", "/mnt/shared/config/kafka.properties"),
+    (NODE, "its authorizer.class.name would have no effect", "authorizer.class.name=a", "/bitnami/kafka/config/kraft/server.properties"),
+    (NODE, "its listeners would", "listeners = SSL://:9092", "/opt/bitnami/kafka/config/kraft/server.properties"),
+    (NODE, "protocol.map would", "listener.security.protocol.map=SSL:SSL,PLAINTEXT:SSL", "/etc/kafka/broker.properties"),
     ("ALLOW_PLAINTEXT_LISTENER=no", "no listener uses TLS or SASL"),
     ("KAFKA_LISTENERS=SSL://:9092 KAFKA_LISTENER_NAME_TYPO_SSL_CLIENT_AUTH=required", "Use one of: SSL"),
     ("KAFKA_LISTENERS=SSL://:9092 KAFKA_TLS_TYPO_CLIENT_AUTH=required", "KAFKA_TLS_TYPO_CLIENT_AUTH requires"),
