@@ -17,7 +17,8 @@ read_mounted_file() {
 # Prints the properties files in the configuration directories of all images, one per line.
 properties_files() {
   local file
-  for file in {/mnt/shared/config,/etc/kafka,/opt/kafka/config,"$bitnami_mounted",$bitnami_config}/{,kraft/}*.properties; do
+  for file in {/mnt/shared/config,/etc/kafka,/opt/kafka/config,"$bitnami_mounted",$bitnami_config}/{,kraft/}*.properties \
+    "$KAFKA_CONF_FILE"; do
     [[ ! -f $file ]] || echo "$file"
   done
 }

@@ -3,7 +3,7 @@
 is_setting() {
   case $1 in
     # Java and the images' own scripts
-    KAFKA_@(VERSION|HOME|DEBUG|OPTS|*_OPTS|*LOG4J_*|JMX_*|SSL_*_FILENAME|SSL_*_CREDENTIALS)) false ;;
+    KAFKA_@(VERSION|HOME|CONF_FILE|DEBUG|OPTS|*_OPTS|*LOG4J_*|JMX_*|SSL_*_FILENAME|SSL_*_CREDENTIALS)) false ;;
     # launch
     KAFKA_@(?(KRAFT_)CLUSTER_ID|INITIAL_CONTROLLERS|SKIP_KRAFT_STORAGE_INIT)?(_FILE)) false ;;
     # bitnami.bash

@@ -189,6 +189,11 @@ def test_own_command_without_a_file(world):
     equal(node.output().count("first run /etc/kafka/docker/configure"), 2, node.output())
 
 
+def test_empty_config_path_is_refused(attempt):
+    result = attempt("run", """sh -c 'kafka-storage format --standalone -t q1Sh-9_ISia_zwGINzRvyQ --config ""'""")
+    check(result.returncode == 2 and "--config is empty" in result.stdout, result.stdout)
+
+
 def test_builder_takes_a_relative_name(tmp_path):
     command = [ROOT / "packaging" / "image", "moldau", "out"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
