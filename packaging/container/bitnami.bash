@@ -177,12 +177,17 @@ write_bitnami_client_files() {
   done
 }
 
-# Runs once per volume, before the server starts.
+print_server_files() { cat {/opt/kafka/config,"$bitnami_mounted",$bitnami_config}/{,kraft/}server.properties 2>/dev/null || true; }
+
+# Runs once per volume, before the server starts. A setting from such a script would be lost with the container.
 run_bitnami_init_scripts() {
-  local script marker=/bitnami/kafka/.user_scripts_initialized scripts=(/docker-entrypoint-initdb.d/*.sh)
+  local script before marker=/bitnami/kafka/.user_scripts_initialized scripts=(/docker-entrypoint-initdb.d/*.sh)
   [[ -e ${scripts[0]} && ! -e $marker ]] || return 0
+  before=$(print_server_files)
   for script in "${scripts[@]}"; do
     if [[ -x $script ]]; then "$script"; else bash "$script"; fi || fail "$script failed."
+    [[ $(print_server_files) == "$before" ]] ||
+      fail "$script edits server.properties, which is generated at every start. Move its settings to $prefix variables."
   done
   touch $marker
 }

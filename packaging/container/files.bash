@@ -14,6 +14,14 @@ read_mounted_file() {
   done
 }
 
+# Confluent's name for the generated file is a link, which `sed -i` replaces with an edited copy.
+adopt_edited_copy() {
+  local link=/etc/kafka/kafka.properties
+  [[ ! -L $link && -s $link ]] && is_replaceable $link || return 0
+  cat $link >$config
+  ln -sf $config $link
+}
+
 # Prints the properties files in the configuration directories of all images, one per line.
 properties_files() {
   local file

@@ -4,6 +4,7 @@ shopt -s extglob
 shopt -u patsub_replacement 2>/dev/null || true
 
 config=/opt/kafka/config/server.properties
+setup_copy=${config%/*}/.after-setup  # what Bitnami's setup.sh has generated, until its run.sh starts
 declare -A setting=()      # by config key
 declare -A variable_of=()  # the variable that set a key, if any
 prefix=KAFKA_              # of the variables that messages suggest

@@ -7,7 +7,7 @@ import pytest
 
 from tests.clients.packages.commands import run
 from tests.clients.packages.compose_project import Project
-from tests.harness.checks import check, equal, eventually
+from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.node import ROOT
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -192,6 +192,29 @@ def test_own_command_without_a_file(world):
 def test_empty_config_path_is_refused(attempt):
     result = attempt("run", """sh -c 'kafka-storage format --standalone -t q1Sh-9_ISia_zwGINzRvyQ --config ""'""")
     check(result.returncode == 2 and "--config is empty" in result.stdout, result.stdout)
+
+
+@pytest.mark.parametrize("configure, file, launch", [
+    ("/etc/confluent/docker/configure", "/etc/kafka/kafka.properties", "/etc/confluent/docker/launch"),
+    ("/opt/bitnami/scripts/kafka/setup.sh", "$KAFKA_CONF_FILE", "/opt/bitnami/scripts/kafka/run.sh"),
+], ids=["confluent", "bitnami"])
+def test_edits_reach_the_node(world, configure, file, launch):
+    """The unread file with harmless settings does not stop the start."""
+    node = start(world, command=["sh", "-ec", f"""
+        printf '%s\\n' security.protocol=SSL listener.security.protocol.map=SSL:SSL,SASL_SSL:SASL_SSL >/etc/kafka/other.properties
+        {configure}
+        sed -i '$a authorizer.class.name={AUTHORIZER["KAFKA_AUTHORIZER_CLASS_NAME"]}' {file}
+        echo super.users=User:ANONYMOUS >>{file}
+        exec {launch}"""])
+    node.shell("moldau cluster config --broker 1 | grep StandardAuthorizer")
+
+
+def test_init_script_cannot_edit_the_settings(world):
+    node = Project(world, {
+        "services": {"kafka": {"configs": [{"source": "edit", "target": "/docker-entrypoint-initdb.d/edit.sh"}]}},
+        "configs": {"edit": {"content": "echo authorizer.class.name=a >>/opt/bitnami/kafka/config/server.properties"}}}).nodes[0]
+    node.start()
+    check(node.process.wait(TIMEOUT) == 2 and "edit.sh edits server.properties" in node.output(), node.output())
 
 
 def test_builder_takes_a_relative_name(tmp_path):
