@@ -21,7 +21,7 @@ fail_without_quorum() {
   fi
   [[ ,${map// /} == *,$controller:* ]] || map+=${map:+,}$controller:PLAINTEXT
   [[ $map != *:@(SASL|SSL)* ]] || warn "secure the listener $controller like the others, or keep its port private."
-  fail "$1 Set these variables. With several nodes, list the same voters on each, as in 1@kafka-1:$port,2@kafka-2:$port,3@kafka-3:$port." \
+  fail "$1 Use these settings. With several nodes, list the same voters on each, as in 1@kafka-1:$port,2@kafka-2:$port,3@kafka-3:$port." \
     "${variable_of[process.roles]:-${prefix}PROCESS_ROLES}: ${setting[process.roles]}" \
     "${prefix}NODE_ID: $id" \
     "${prefix}CONTROLLER_QUORUM_VOTERS: ${setting[controller.quorum.voters]:-$id@SERVICE_NAME:$port}" \
@@ -124,10 +124,11 @@ To require client certificates, set ${prefix}LISTENER_NAME_${listener^^}_SSL_CLI
 
 # The server only warns about an unknown key. That is not enough for one that was meant to keep clients out.
 check_security_keys() {
-  local key base line overrides=()
+  local key name base line overrides=()
   local -A full_key=()
   for key in "${!setting[@]}"; do
-    [[ ${setting[*]} != *":${variable_of[$key]}}"* ]] || continue  # only there for a placeholder
+    name=${key//[._-]/+(_)}
+    [[ ${setting[*]} != *:KAFKA_?(CFG_)${name^^}\}* ]] || continue  # only there for a placeholder
     base=${key##listener.name.+([^.]).?(@(plain|scram-sha-???|oauthbearer|gssapi).)}
     case $base in
       security.protocol | sasl.mechanism) ;;  # client settings, which many files also give to brokers

@@ -7,14 +7,21 @@ config=/opt/kafka/config/server.properties
 setup_copy=${config%/*}/.after-setup  # what Bitnami's setup.sh has generated, until its run.sh starts
 declare -A setting=()      # by config key
 declare -A variable_of=()  # the variable that set a key, if any
-prefix=KAFKA_              # of the variables that messages suggest
+prefix=KAFKA_              # of the variables that messages suggest; empty if the node reads only a file
 
 warn() { echo "moldau: warning: $*" >&2; }
 
-# fail MESSAGE [LINE...]: exits. The lines are meant to be pasted into a Compose file.
+# fail MESSAGE [LINE...]: exits. The lines are meant to be pasted into a Compose file, or else into the node's file.
 fail() {
+  local line key
   echo "moldau: $1" >&2
-  (($# == 1)) || printf '    %s\n' "${@:2}" >&2
+  for line in "${@:2}"; do
+    if [[ -z $prefix && $line =~ ^([A-Z_]+):\ (.*) ]]; then
+      key=${BASH_REMATCH[1],,}
+      line=${key//_/.}=${BASH_REMATCH[2]}
+    fi
+    echo "    $line" >&2
+  done
   exit 2
 }
 

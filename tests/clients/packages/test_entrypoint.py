@@ -217,6 +217,18 @@ def test_init_script_cannot_edit_the_settings(world):
     check(node.process.wait(TIMEOUT) == 2 and "edit.sh edits server.properties" in node.output(), node.output())
 
 
+def test_own_file_is_checked(attempt):
+    for content, options, message in [
+            ("zookeeper.connect=zoo:2181\nbroker.id=2", "", "    controller.quorum.voters=2@SERVICE_NAME:9093\n"),
+            ("controller.listener.names=CONTROLLER", "", "controller.listener.names suggests a cluster"),
+            ("", "--override node.id=2", "--override node.id=2 suggests a cluster"),
+            ("sasl.enabled.mechanisms=PLAIN", "", "    advertised.listeners=SASL_SSL://"),
+            ("listeners=SSL://:9092\nlistener.name.typo.ssl.client.auth=required", "", "unknown listener"),
+            ("authorizer.class.nam=a", "", "unknown security setting")]:
+        result = attempt("run", f"sh -c 'kafka-server-start /tmp/file {options}'", f"process.roles=broker,controller\n{content}")
+        check(result.returncode == 1 and message in result.stdout, f"{content} {options}: {result.stdout}")
+
+
 def test_builder_takes_a_relative_name(tmp_path):
     command = [ROOT / "packaging" / "image", "moldau", "out"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
