@@ -41,6 +41,18 @@ has_private_zookeeper() {
   false
 }
 
+id_suggests_cluster() {
+  if [[ -z ${variable_of[$1]} ]]; then
+    # A mounted file with an id and roles is Moldau's usual configuration of a single node.
+    ! has process.roles && [[ ${setting[$1]} != [01] ]]
+  elif [[ -e /tmp/.zookeeper-started ]]; then
+    [[ ${setting[$1]} != [01] ]]
+  else
+    # Only one id passes, so that two nodes never both start alone.
+    [[ ${setting[$1]} != 1 || -n $CLUSTER_ID$KAFKA_CLUSTER_ID$KAFKA_KRAFT_CLUSTER_ID ]]
+  fi
+}
+
 check_quorum() {
   local key
   ! is_true "${setting[zookeeper.metadata.migration.enable]}" ||
@@ -60,10 +72,7 @@ $(name_of zookeeper.metadata.migration.enable)."
     case $key in
       *quorum.voter* | *quorum.bootstrap* | controller.listener.names) ;;
       @(default|offsets.topic|transaction.state.log).replication.factor) [[ ${setting[$key]} == [2-9] ]] || continue ;;
-      node.id | broker.id)
-        [[ ${setting[$key]} != [01] ]] || continue
-        # A mounted file with an id and roles is Moldau's usual configuration of a single node.
-        ! has process.roles || [[ -n ${variable_of[$key]} ]] || continue ;;
+      node.id | broker.id) id_suggests_cluster $key || continue ;;
       *) continue ;;
     esac
     fail_without_quorum "$(name_of "$key") suggests a cluster, but the node's roles or its controllers are not set."

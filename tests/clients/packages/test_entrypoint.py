@@ -50,6 +50,8 @@ REFUSALS = [
     (NODE, "its authorizer.class.name would have no effect", "authorizer.class.name=a", "/bitnami/kafka/config/kraft/server.properties"),
     (NODE, "its listeners would", "listeners = SSL://:9092", "/opt/bitnami/kafka/config/kraft/server.properties"),
     (NODE, "protocol.map would", "listener.security.protocol.map=SSL:SSL,PLAINTEXT:SSL", "/etc/kafka/broker.properties"),
+    ("KAFKA_CFG_NODE_ID=0 KAFKA_CFG_PROCESS_ROLES=broker,controller", "KAFKA_CFG_NODE_ID suggests a cluster"),
+    ("KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller CLUSTER_ID=q1Sh-9_ISia_zwGINzRvyQ", "KAFKA_NODE_ID suggests a cluster"),
     ("ALLOW_PLAINTEXT_LISTENER=no", "no listener uses TLS or SASL"),
     ("KAFKA_LISTENERS=SSL://:9092 KAFKA_LISTENER_NAME_TYPO_SSL_CLIENT_AUTH=required", "Use one of: SSL"),
     ("KAFKA_LISTENERS=SSL://:9092 KAFKA_TLS_TYPO_CLIENT_AUTH=required", "KAFKA_TLS_TYPO_CLIENT_AUTH requires"),
