@@ -83,6 +83,15 @@ $(name_of zookeeper.metadata.migration.enable)."
   done
 }
 
+check_controller_listener() {
+  local port=9093 name=${setting[controller.listener.names]%%[, ]*} listeners=${setting[listeners]// /}
+  [[ ${setting[process.roles]} == *controller* && -n $name && $name$listeners != *'${'* ]] || return 0
+  [[ ! ,${setting[controller.quorum.voters]// /} =~ ,"${setting[node.id]}"@[^,]*:([0-9]+) ]] || port=${BASH_REMATCH[1]}
+  [[ ${listeners^^} != *"${name^^}"?(\\):* ]] || return 0
+  [[ ${setting[process.roles]} == *broker* ]] || listeners=
+  fail "this controller has no listener $name. Set:" "${variable_of[listeners]:-${prefix}LISTENERS}: ${listeners:+$listeners,}$name://:$port"
+}
+
 # The default listener accepts everybody, so it is only for a node without any security settings.
 check_default_listener() {
   local key reason=${jaas_file:+A JAAS file}

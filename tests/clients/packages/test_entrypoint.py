@@ -52,6 +52,8 @@ REFUSALS = [
     (NODE, "protocol.map would", "listener.security.protocol.map=SSL:SSL,PLAINTEXT:SSL", "/etc/kafka/broker.properties"),
     ("KAFKA_CFG_NODE_ID=0 KAFKA_CFG_PROCESS_ROLES=broker,controller", "KAFKA_CFG_NODE_ID suggests a cluster"),
     ("KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller CLUSTER_ID=q1Sh-9_ISia_zwGINzRvyQ", "KAFKA_NODE_ID suggests a cluster"),
+    (f"{VOTERS},3@c:9193 KAFKA_CFG_NODE_ID=3 KAFKA_CFG_CONTROLLER_LISTENER_NAMES=CONTROLLER",
+     "    KAFKA_CFG_LISTENERS: PLAINTEXT://:9092,CONTROLLER://:9193\n"),
     ("ALLOW_PLAINTEXT_LISTENER=no", "no listener uses TLS or SASL"),
     ("KAFKA_LISTENERS=SSL://:9092 KAFKA_LISTENER_NAME_TYPO_SSL_CLIENT_AUTH=required", "Use one of: SSL"),
     ("KAFKA_LISTENERS=SSL://:9092 KAFKA_TLS_TYPO_CLIENT_AUTH=required", "KAFKA_TLS_TYPO_CLIENT_AUTH requires"),
