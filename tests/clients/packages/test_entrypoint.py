@@ -233,6 +233,15 @@ def test_own_file_is_checked(attempt):
         check(result.returncode == 1 and message in result.stdout, f"{content} {options}: {result.stdout}")
 
 
+def test_advice_for_a_read_only_root(world):
+    node = Project(world, {"services": {"kafka": {"read_only": True, "volumes": ["data:/var/lib/kafka/data"]}}}).nodes[0]
+    node.start()
+    equal(node.process.wait(TIMEOUT), 2, "the exit code")
+    node.definition["tmpfs"] = re.findall(r"^    tmpfs: (.*)", node.output(), re.M)
+    node.start()
+    node.wait_until_healthy()
+
+
 def test_builder_takes_a_relative_name(tmp_path):
     command = [ROOT / "packaging" / "image", "moldau", "out"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
