@@ -113,6 +113,18 @@ is_controller_listener() {
   [[ ,${names,,}, == *,"$1",* ]]
 }
 
+# The image declares no volume: an anonymous one at /var/lib/kafka/data would hide the data in a volume at /var/lib/kafka.
+warn_without_volume() {
+  local directory mount type directories=${setting[log.dirs]:-${setting[log.dir]}},${setting[metadata.log.dir]}
+  [[ $directories != *'${'* ]] || return 0
+  for directory in ${directories//,/ }; do
+    while read -r _ mount type _; do
+      [[ $directory/ != "$mount"/* || $type == tmpfs ]] || continue 2
+    done </proc/mounts
+    warn "$directory is not on a volume, so its data is lost when the container is recreated. To keep it, mount a volume there."
+  done
+}
+
 # The image has no sample configuration: a node started from it would ignore the cluster and security variables.
 refuse_missing_sample() {
   [[ -e $1 || $1 != ?(*/)@(config|etc/kafka)/?(kraft/)server.properties ]] ||

@@ -242,6 +242,11 @@ def test_advice_for_a_read_only_root(world):
     node.wait_until_healthy()
 
 
+def test_warns_about_data_outside_volumes(world):
+    node = start(world, volumes=["data:/var/lib/kafka"], environment={"KAFKA_LOG_DIRS": "/var/lib/kafka/data,/tmp/logs"})
+    equal(re.findall(r"(\S+) is not on a volume", node.output()), ["/tmp/logs"], "the directories in the warnings")
+
+
 def test_builder_takes_a_relative_name(tmp_path):
     command = [ROOT / "packaging" / "image", "moldau", "out"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
