@@ -154,6 +154,7 @@ def test_tools(world):
     for expected in ("PartitionCount: 3", "cleanup.policy=delete,compact", "retention.ms=5", "segment.ms=7"):
         eventually(lambda: expected in tool("kafka-topics --describe --topic a"), expected)
     equal(tool("/opt/kafka/bin/kafka-topics.sh --list"), "a\nab\n", "the topics")
+    equal(tool("./opt/kafka/bin/kafka-topics.sh --list"), "a\nab\n", "the topics")
     for servers in (":9092", "kafka:9, kafka:9092"):
         equal(node.shell(f"kafka-topics --list --bootstrap-server '{servers}'"), "a\nab\n", servers)
     tool("kafka-topics --delete --topic 'a.+'")
