@@ -248,6 +248,24 @@ def test_warns_about_data_outside_volumes(world):
     equal(re.findall(r"(\S+) is not on a volume", node.output()), ["/tmp/logs"], "the directories in the warnings")
 
 
+def test_health_check_asks_its_own_node(world):
+    """The containers share a network and an HTTP port, which the first one gets. The last one never has a quorum."""
+    shared = {"KAFKA_MOLDAU_HTTP_LISTENER": "0.0.0.0:9645", "http_proxy": "http://127.0.0.1:9"}
+    project = Project(world, {"services": {name: {"environment": shared | variables} for name, variables in {
+        "first": {},
+        "second": {"KAFKA_LISTENERS": "PLAINTEXT://localhost:9192"},
+        "waiting": {"KAFKA_LISTENERS": "PLAINTEXT://:9292,CONTROLLER://:9293", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+                    "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_NODE_ID": "1", "CLUSTER_ID": "q1Sh-9_ISia_zwGINzRvyQ",
+                    "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9293,2@localhost:9"}}.items()}})
+    for node in project.nodes:
+        node.host = 1
+        node.start()
+        node.wait_until_healthy("nc -z localhost 9293" if node.name == "waiting" else None)
+    first, _, waiting = (node.execute(*project.image["Healthcheck"]["Test"][1:]) for node in project.nodes)
+    equal(first.stdout.strip(), "ready", "the response")
+    equal(waiting.returncode, 1, "the exit code without a quorum")
+
+
 def test_builder_takes_a_relative_name(tmp_path):
     command = [ROOT / "packaging" / "image", "moldau", "out"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)

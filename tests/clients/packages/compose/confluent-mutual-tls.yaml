@@ -3,6 +3,7 @@ services:
   kafka:
     image: confluentinc/cp-kafka:7.9.0
     environment:
+      KAFKA_MOLDAU_HTTP_LISTENER: ''  # the image's health check must do with the TLS listener
       KAFKA_NODE_ID: 1
       KAFKA_PROCESS_ROLES: broker,controller
       KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka:9093
