@@ -91,8 +91,16 @@ connect() {
   done
 }
 
+# query ARGUMENT...: runs the moldau command with its result as JSON, but its errors as text.
+query() {
+  local errors code=0
+  { errors=$(moldau --json "$@" 2>&1 >&3) || code=$?; } 3>&1
+  [[ -z $errors ]] || jq -rR '(fromjson? | .error | objects | "moldau: \(.message)", .advice) // .' <<<"$errors" >&2
+  return $code
+}
+
 # `cluster status` also fails for an unhealthy cluster, which still has an id.
-cluster_id() { { moldau --json cluster status || true; } | jq -r '.cluster // empty' | grep .; }
+cluster_id() { { query cluster status || true; } | jq -r '.cluster // empty' | grep .; }
 
 # Kafka's tools exit with 1 on any error, and Docker reserves the exit code 2 of a health check.
 trap '(($? == 0)) || exit 1' EXIT

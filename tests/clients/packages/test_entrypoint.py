@@ -266,6 +266,13 @@ def test_health_check_asks_its_own_node(world):
     equal(waiting.returncode, 1, "the exit code without a quorum")
 
 
+def test_tools_print_errors_as_text(world):
+    node = start(world, environment={"KAFKA_LISTENERS": "PLAINTEXT://:9092,SASL_PLAINTEXT://:9094", "KAFKA_CLIENT_PASSWORDS": "a"})
+    for command in ("kafka-topics --list", "kafka-consumer-groups --list", "kafka-cluster cluster-id"):
+        result = node.execute(*command.split(), "--bootstrap-server", "localhost:9094")
+        check(result.returncode == 1 and result.stdout.startswith("moldau: ") and "--command-config" in result.stdout, result)
+
+
 def test_builder_takes_a_relative_name(tmp_path):
     command = [ROOT / "packaging" / "image", "moldau", "out"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
