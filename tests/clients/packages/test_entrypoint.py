@@ -273,6 +273,16 @@ def test_tools_print_errors_as_text(world):
         check(result.returncode == 1 and result.stdout.startswith("moldau: ") and "--command-config" in result.stdout, result)
 
 
+def test_consumer_waits_for_its_topic(world):
+    consume = "kafka-console-consumer --bootstrap-server :9092 --topic late"
+    output = start(world).shell(f"""{consume} --timeout-ms 1 2>/dev/null
+        {consume} --max-messages 1 2>/tmp/log &
+        until grep -qs waiting /tmp/log; do sleep 0.1; done
+        echo hello | moldau produce late &>/dev/null
+        wait $!""")
+    equal(output, "hello\n", "the records")
+
+
 def test_builder_takes_a_relative_name(tmp_path):
     command = [ROOT / "packaging" / "image", "moldau", "out"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
