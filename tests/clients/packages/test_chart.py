@@ -12,6 +12,7 @@ from tests.harness.node import ROOT, moldau_binary
 HELM = ROOT / "build/clients/helm/bin/helm"
 CHART = ROOT / "packaging/helm/moldau"
 PRODUCTION = ROOT / "tests/clients/packages/production_values.yaml"
+TLS = "tls: {secretName: a}\n"
 LOGIN = "tls: {secretName: a, subject: CN=a}\nlogin: {secretName: b}\n"
 
 # For each setting, its text in the values file and the value that the node must have
@@ -56,7 +57,7 @@ def test_lint(world):
 def test_properties_reach_the_node_unchanged(world, render):
     values = "properties:\n  num.partitions: null\n" + "".join(f"  {key}: {text}\n" for key, (text, _) in PROPERTIES.items())
     expected = {key: value for key, (_, value) in PROPERTIES.items()} | {"log.segment.bytes": "536870912"}
-    settings = settings_of(render(values, "--set", "properties.log.segment.bytes=536870912"))
+    settings = settings_of(render(TLS + values, "--set", "properties.log.segment.bytes=536870912"))
     check("num.partitions" not in settings, "null removes a setting")
     node = world.start_node({key: settings[key] for key in expected})
     actual = json.loads(run(moldau_binary(), "-b", node.bootstrap, "--json", "cluster", "config", "--broker", "1"))
@@ -111,6 +112,14 @@ def test_examples_in_the_manual(render):
     ("properties: {num.partitions: 1, num: {partitions: 2}}", "set twice"),
     (r'properties: {broker.rack: "a\b"}', "single quotes"),
     ("podLabels: {app.kubernetes.io/name: kafka}", "remove it from podLabels"),
+    (TLS + "properties: {listener.name.clients.plain.sasl.jaas.config: a}", "without SASL"),
+    ("extraEnv: [{name: KAFKA_CLIENT_PASSWORDS, value: a}]", "without SASL"),
+    ("properties: {ssl.client.auth: required}", "without TLS"),
+    (LOGIN + "properties: {ssl.client.auth: required}", "use listener.name.clients.ssl.client.auth"),
+    (LOGIN + "properties: {listener.name.client.ssl.client.auth: required}", "name one of clients"),
+    (LOGIN + "properties: {listener.name.nodes.sasl.enabled.mechanisms: PLAIN}", "between nodes"),
+    ("properties: {authorizer.class.name: a}", "all anonymous"),
+    ("properties: {allow.everyone.if.no.acl.found: false}", "without an authorizer"),
 ], ids=lambda text: re.sub(r"\W+", "-", text)[-24:].strip("-"))
 def test_invalid_values(render, values, advice):
     with pytest.raises(AssertionError, match=f"(?s)Error: .*{advice}"):

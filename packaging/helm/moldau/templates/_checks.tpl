@@ -62,6 +62,39 @@
     {{- fail (printf "%s=%s needs more brokers than nodes=%v: lower it, or raise nodes" $key $value $.Values.nodes) }}
   {{- end }}
 {{- end }}
+{{- include "moldau.checkSecurity" (list .Values $settings) }}
+{{- end }}
+
+{{/* (list VALUES SETTINGS): rejects security settings that would have no effect on the chart's listeners. */}}
+{{- define "moldau.checkSecurity" -}}
+{{- $values := first . }}
+{{- $settings := last . }}
+{{- $login := $values.login.secretName }}
+{{- range $key, $value := $settings }}
+  {{- $listener := regexFind `^listener\.name\.[^.]+\.` $key }}
+  {{- $base := trimPrefix $listener $key }}
+  {{- /* Includes the image's variables for users and certificates, and a JAAS file in KAFKA_OPTS. */}}
+  {{- $sasl := or (regexMatch `^((plain|scram.+|oauthbearer|gssapi)\.)?sasl\.|^client\.(users|passwords)` $base)
+    (contains "java.security.auth.login.config" $value) }}
+  {{- $tls := regexMatch `^(ssl|tls)\.` $base }}
+  {{- $problem := "" }}
+  {{- if and (or $sasl $tls) (not (regexMatch `^$|\.(clients|external|nodes|controller)\.$` $listener)) }}
+    {{- $problem = "on the chart's listeners: name one of clients, external, nodes and controller" }}
+  {{- else if and $sasl (regexMatch `\.(nodes|controller)\.$` $listener) }}
+    {{- $problem = "between nodes, which use certificates: remove it" }}
+  {{- else if and $sasl (not $login) }}
+    {{- $problem = "without SASL: set login.secretName, or remove it" }}
+  {{- else if and $tls (not $values.tls.secretName) }}
+    {{- $problem = "without TLS: set tls.secretName, or remove it" }}
+  {{- else if and $login (has $key (list "ssl.client.auth" "tls.client.auth")) (ne $value "none") }}
+    {{- $problem = "with login: use listener.name.clients.ssl.client.auth and listener.name.external.ssl.client.auth" }}
+  {{- else if and (eq $key "authorizer.class.name") $value (not $values.tls.secretName) }}
+    {{- $problem = "while clients and nodes are all anonymous: set login.secretName instead" }}
+  {{- else if and (has $key (list "super.users" "allow.everyone.if.no.acl.found")) (not (or $login (hasKey $settings "authorizer.class.name"))) }}
+    {{- $problem = "without an authorizer: set login.secretName, or remove it" }}
+  {{- end }}
+  {{- if $problem }}{{ fail (printf "%s in properties or extraEnv protects nothing %s" $key $problem) }}{{ end }}
+{{- end }}
 {{- end }}
 
 {{/* Rejects changes after which restarted nodes could not form a quorum with the others. */}}
