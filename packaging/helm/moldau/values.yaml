@@ -57,7 +57,7 @@ external:
   nodePort: 30090  # NodePort only: the bootstrap port. Pod 0 has the next port, and so on.
   annotations: {}  # of each pod's service; values may contain {ordinal}
   bootstrapAnnotations: {}
-  allowUnauthenticated: false  # permits this listener without login
+  allowUnauthenticated: false  # permits this listener without login or mutual TLS
 
 rollout:
   # A deleted pod keeps running while another node is out of sync, for at most this long.

@@ -88,6 +88,13 @@ def test_settings_restart_pods_and_scaling_does_not(render):
     check(changed != original, "a new setting does not change the pod template")
 
 
+def test_mutual_tls_protects_the_external_listener(render):
+    values = TLS + "external: {enabled: true, type: NodePort}\nproperties: {ssl.client.auth: required}"
+    check(("Service", "moldau-external") in render(values), "there is no external service")
+    with pytest.raises(AssertionError, match="would let anyone"):
+        render(values, "--set", "properties.listener.name.external.ssl.client.auth=requested")
+
+
 def test_examples_in_the_manual(render):
     examples = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.S)
     check(("Service", "moldau-external") in render("".join(examples)), "the examples have an external listener")

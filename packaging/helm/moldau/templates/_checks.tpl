@@ -17,9 +17,6 @@
   {{- fail "login.superUsers has no effect without authentication: set login.secretName" }}
 {{- end }}
 {{- if .external.enabled }}
-  {{- if not (or .login.secretName .external.allowUnauthenticated) }}
-    {{- fail "external.enabled would let anyone who reaches the port read and delete all data: set login.secretName, or external.allowUnauthenticated=true" }}
-  {{- end }}
   {{- if and (eq .external.type "LoadBalancer") (not (contains "{ordinal}" .external.host)) }}
     {{- fail "each broker's load balancer needs its own name: set external.host to a pattern such as kafka-{ordinal}.example.com" }}
   {{- end }}
@@ -65,7 +62,8 @@
 {{- include "moldau.checkSecurity" (list .Values $settings) }}
 {{- end }}
 
-{{/* (list VALUES SETTINGS): rejects security settings that would have no effect on the chart's listeners. */}}
+{{/* (list VALUES SETTINGS): rejects security settings that would have no effect on the chart's listeners, and an
+     open external listener. */}}
 {{- define "moldau.checkSecurity" -}}
 {{- $values := first . }}
 {{- $settings := last . }}
@@ -94,6 +92,13 @@
     {{- $problem = "without an authorizer: set login.secretName, or remove it" }}
   {{- end }}
   {{- if $problem }}{{ fail (printf "%s in properties or extraEnv protects nothing %s" $key $problem) }}{{ end }}
+{{- end }}
+{{- $clientAuth := "" }}
+{{- range list "ssl.client.auth" "tls.client.auth" "listener.name.external.ssl.client.auth" "tls.external.client.auth" }}
+  {{- $clientAuth = dig . $clientAuth $settings }}
+{{- end }}
+{{- if and $values.external.enabled (not (or $login (eq $clientAuth "required") $values.external.allowUnauthenticated)) }}
+  {{- fail "external.enabled would let anyone who reaches the port read and delete all data: set login.secretName, or tls.secretName and the property ssl.client.auth=required, or external.allowUnauthenticated=true" }}
 {{- end }}
 {{- end }}
 
