@@ -1,5 +1,8 @@
 # docs/kubernetes.md in the manual explains these values.
 
+# Names the pods, services and volumes, instead of the release. Changing it later starts a new, empty cluster.
+fullnameOverride: ""
+
 image:
   repository: moldau
   tag: ""  # defaults to the chart's appVersion

@@ -95,6 +95,14 @@ def test_mutual_tls_protects_the_external_listener(render):
         render(values, "--set", "properties.listener.name.external.ssl.client.auth=requested")
 
 
+def test_names(render):
+    objects = render("fullnameOverride: kafka")
+    equal({name.split("-")[0] for _, name in objects}, {"kafka"}, "the start of the names")
+    for release in ("my.kafka", "1st", "a" * 44):
+        with pytest.raises(AssertionError, match="cannot name the services"):
+            run(HELM, "template", release, CHART)
+
+
 def test_examples_in_the_manual(render):
     examples = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/kubernetes.md").read_text(), re.S)
     check(("Service", "moldau-external") in render("".join(examples)), "the examples have an external listener")

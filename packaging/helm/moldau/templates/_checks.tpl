@@ -1,7 +1,7 @@
 {{/* Rejects values that contradict each other. values.schema.json checks each value by itself. */}}
 {{- define "moldau.checkValues" -}}
-{{- if gt (len (include "moldau.name" .)) 50 }}
-  {{- fail "the release name is too long for the names of the services: use at most 43 characters" }}
+{{- if not (regexMatch `^[a-z]([a-z0-9-]{0,48}[a-z0-9])?$` (include "moldau.name" .)) }}
+  {{- fail (printf "%s cannot name the services: choose a release name or fullnameOverride that gives at most 50 lowercase letters, digits and dashes, starting with a letter" (include "moldau.name" .)) }}
 {{- end }}
 {{- with .Values }}
 {{- if gt (int .controllers) (int .nodes) }}

@@ -1,5 +1,6 @@
 {{- define "moldau.name" -}}
-{{- if contains "moldau" .Release.Name }}{{ .Release.Name }}{{ else }}{{ .Release.Name }}-moldau{{ end }}
+{{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
+{{- else if contains "moldau" .Release.Name }}{{ .Release.Name }}{{ else }}{{ .Release.Name }}-moldau{{ end }}
 {{- end }}
 
 {{- define "moldau.selector" -}}
