@@ -135,6 +135,11 @@ def test_examples_in_the_manual(render):
     (LOGIN + "properties: {listener.name.nodes.sasl.enabled.mechanisms: PLAIN}", "between nodes"),
     ("properties: {authorizer.class.name: a}", "all anonymous"),
     ("properties: {allow.everyone.if.no.acl.found: false}", "without an authorizer"),
+    ("tls: {secretName: a, subject: 'CN = moldau, O = Acme'}", "RFC2253"),
+    ("tls: {secretName: a, subject: 'CN=moldau, O=Example'}", "RFC2253"),
+    ("tls: {secretName: a, subject: /CN=moldau}", "RFC2253"),
+    ("scaling: {throttle: 50Mi}", "50MiB"),
+    (LOGIN + "external: {enabled: true, type: NodePort, nodePort: 32765}", "at most 32764"),
 ], ids=lambda text: re.sub(r"\W+", "-", text)[-24:].strip("-"))
 def test_invalid_values(render, values, advice):
     with pytest.raises(AssertionError, match=f"(?s)Error: .*{advice}"):

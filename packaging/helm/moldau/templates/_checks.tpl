@@ -13,12 +13,24 @@
 {{- if and .login.secretName (not .tls.subject) }}
   {{- fail "login.secretName requires tls.subject, by which the authorizer knows the nodes: set it to what follows `subject=` in the output of `openssl x509 -noout -subject -nameopt RFC2253 -in tls-combined.pem`" }}
 {{- end }}
+{{- $attribute := `[\w.]+=([^ ,+\\]|\\.)([^,+\\]|\\.)*` }}
+{{- if and .tls.subject (or (hasPrefix "subject=" .tls.subject) (not (regexMatch (printf `^%s([,+]%[1]s)*$` $attribute) .tls.subject))) }}
+  {{- fail "tls.subject is not in the notation of principals, such as CN=moldau,O=Acme, in which the order matters too: use what follows `subject=` in the output of `openssl x509 -noout -subject -nameopt RFC2253 -in tls-combined.pem`" }}
+{{- end }}
+{{- if not (regexMatch `^([1-9]\d*(([kKMGT]i?)?B)?)?$` (include "moldau.text" (list "scaling.throttle" .scaling.throttle))) }}
+  {{- fail "scaling.throttle is not a rate: write a whole number of bytes per second, such as 50MB or 50MiB" }}
+{{- end }}
 {{- if and .login.superUsers (not .login.secretName) }}
   {{- fail "login.superUsers has no effect without authentication: set login.secretName" }}
 {{- end }}
 {{- if .external.enabled }}
   {{- if and (eq .external.type "LoadBalancer") (not (contains "{ordinal}" .external.host)) }}
     {{- fail "each broker's load balancer needs its own name: set external.host to a pattern such as kafka-{ordinal}.example.com" }}
+  {{- end }}
+  {{- /* A first port above the default range implies that the cluster has its own range. */}}
+  {{- $lastPort := ternary 32767 65535 (le (int .external.nodePort) 32767) }}
+  {{- if and (eq .external.type "NodePort") (gt (add .external.nodePort .nodes) $lastPort) }}
+    {{- fail (printf "the pods' node ports would exceed %d: set external.nodePort to at most %d" $lastPort (sub $lastPort .nodes)) }}
   {{- end }}
   {{- if and (eq .external.type "NodePort") .external.sourceRanges }}
     {{- fail "external.sourceRanges does not restrict a NodePort: remove it and use a firewall, or set external.type=LoadBalancer" }}
