@@ -163,7 +163,8 @@ task<Status> MetadataReplica::fetch_once(std::shared_ptr<BrokerConnection> conne
     co_await back_off(
         fmt::format("INCONSISTENT_CLUSTER_ID: a controller belongs to a different cluster than this node, which is in "
                     "cluster {}. If the other nodes form a working cluster, this node has a volume from another "
-                    "installation: stop it, and restart it with empty log directories",
+                    "installation, or was formatted with another cluster ID (CLUSTER_ID in a container): correct that, "
+                    "and restart it with empty log directories",
                     options_.observer.cluster_id.value_or("")));
     co_return Status{};
   }
