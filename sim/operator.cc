@@ -83,7 +83,9 @@ task<bool> assign_to_first_brokers(Cluster& cluster, Workload& workload) {
   for (const Server* broker : workload.brokers) first_brokers.push_back(broker->id);
   first_brokers.resize(workload.replication_factor());
   const auto metadata = co_await cluster.metadata(std::nullopt);
-  if (!metadata) co_return false;
+  // The balancer cancels reassignments to a broker that it considers lost, so wait until it has seen them all return.
+  if (!metadata || metadata->brokers.size() < workload.brokers.size()) co_return false;
+  co_await runtime::sleep_ms(2000);
   for (const auto& topic : metadata->topics)
     for (const auto& partition : topic.partitions)
       if (co_await reassign(cluster, workload, {topic.name.value_or(""), partition.partition_index}, first_brokers) !=
