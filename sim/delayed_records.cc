@@ -65,11 +65,17 @@ void check_delivery(const client::FetchedRecord& fetched, int64_t now_ms, Worklo
   if (now_ms < record.due_ms)
     workload.violations.push_back(
         fmt::format("delayed record {} was delivered {} ms early", value, record.due_ms - now_ms));
-  if (std::exchange(record.was_delivered, true))
+  const int64_t offset = source_offset(fetched);
+  const bool is_first = record.delivered_offsets.empty();
+  if (is_first) record.first_delivery_ms = now_ms;
+  // A producer's retry can arrive after the record was delivered and deleted. As in Kafka, a replica that was rebuilt
+  // since then has no producer state, and appends the record again.
+  const bool may_be_late_retry =
+      workload.brokers.size() > 1 && record.acknowledged_ms.value_or(INT64_MAX) > record.first_delivery_ms;
+  if (!record.delivered_offsets.insert(offset).second || (!is_first && !may_be_late_retry))
     workload.violations.push_back(
         fmt::format("delayed record {} was delivered again, at offset {}", value, fetched.offset));
   // A record with a later due time may overtake this record only if it fell due before this record was committed.
-  const int64_t offset = source_offset(fetched);
   const auto entry = workload.deliveries.emplace(record.due_ms, offset).first;
   for (const auto& [due_ms, other_offset] : std::ranges::subrange(std::next(entry), workload.deliveries.end()))
     if (other_offset > offset || due_ms > record.acknowledged_ms.value_or(INT64_MAX))
@@ -114,7 +120,7 @@ task<void> read_delayed(Environment& environment, Workload& workload) {
 
 std::string find_undelivered(const Workload& workload) {
   for (const auto& [value, record] : workload.delayed_records)
-    if (record.acknowledged_ms && !record.was_delivered)
+    if (record.acknowledged_ms && record.delivered_offsets.empty())
       return fmt::format("delayed record {} was not delivered", value);
   return "";
 }

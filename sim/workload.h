@@ -35,7 +35,8 @@ inline constexpr const char* target_topic_name = "due";
 struct DelayedRecord {
   int64_t due_ms = 0;
   std::optional<int64_t> acknowledged_ms;
-  bool was_delivered = false;
+  std::set<int64_t> delivered_offsets;  // in the schedule topic
+  int64_t first_delivery_ms = 0;
 };
 
 struct Workload {
