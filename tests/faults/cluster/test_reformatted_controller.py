@@ -14,11 +14,6 @@ def start_standalone(node):
     node.start()
 
 
-def create_topic(node, name, partitions):
-    subprocess.run([node.program, "topic", "create", name, "--partitions", str(partitions), "-b", node.bootstrap],
-                   check=True, timeout=TIMEOUT)
-
-
 def test_the_quorum_refuses_its_log_and_it_exits(world):
     cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
     first, *others = cluster.brokers
@@ -29,14 +24,13 @@ def test_the_quorum_refuses_its_log_and_it_exits(world):
     start_standalone(first)
     cluster.ensure_healthy()
     eventually(lambda: len(cluster_command(cluster, "quorum")[1]["voters"]) == 3, "all nodes are voters")
-    create_topic(first, "orders", 1)
-    eventually(lambda: all("orders" in cluster.metadata(node).topics for node in others), "all nodes know the topic")
+    cluster.create_topic("orders", [[others[0].number]])  # not on the disk that is lost
     for node in (*others, first):
         node.kill()
 
     first.wipe()
     start_standalone(first)
-    create_topic(first, "foreign", 200)  # a longer log, in the same epoch
+    cluster.create_topic("foreign", [[first.number]] * 200)  # a longer log, in the same epoch
     others[0].launch()
     eventually(lambda: "formatted again" in others[0].log_file.read_text(), "node 2 refuses the log")
     others[1].start()
