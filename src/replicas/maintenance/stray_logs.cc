@@ -4,37 +4,65 @@
 #include "base/mutant.h"
 #include "replicas/peer_replica.h"
 #include "replicas/replicas.h"
+#include "storage/batch_scanner.h"
 #include "storage/checkpoints.h"
+#include "storage/file_names.h"
+#include "storage/segment/offset_index.h"
 
 namespace moldau::replicas {
 
 using runtime::task;
+using storage::log_result;
+using storage::ScanStep;
 
 namespace {
 
 enum class StrayVerdict : uint8_t { redundant, keep, pending };
 
-// The log's checkpointed high watermark, and the epoch of the record before it. Null if either is unknown, or if the
-// log belongs to another topic with the same name.
-task<std::optional<EpochEnd>> read_committed_end(runtime::Environment& environment, const LogDir& directory,
-                                                 const storage::DiscoveredPartition& stray, Uuid topic_id) {
-  constexpr size_t max_file_bytes = 16 << 20;
-  const auto path = [&](std::string_view file) { return fmt::format("{}/{}/{}", directory.path(), stray.name, file); };
-  const auto id_file =
-      co_await runtime::read_file(environment.files(), path(storage::partition_metadata_file), max_file_bytes);
-  const auto epoch_file =
-      co_await runtime::read_file(environment.files(), path(storage::leader_epoch_file), max_file_bytes);
-  if (!id_file || !epoch_file || storage::decode_partition_metadata(*id_file).value_or(Uuid{}) != topic_id)
-    co_return std::nullopt;
-  storage::LogOptions log;
-  log.topic = stray.partition.topic;
-  log.partition = stray.partition.partition;
-  log.topic_id = topic_id;
-  directory.files->fill_log_options(log);
-  const auto epochs = storage::decode_leader_epochs(*epoch_file);
-  const auto epoch = epochs ? epochs->epoch_of(log.high_watermark - 1) : std::nullopt;
-  if (!epoch) co_return std::nullopt;
-  co_return EpochEnd{*epoch, log.high_watermark};
+// The epoch and the end offset of the last batch, starting at `from`, which must be an entry of the offset index. Null
+// if there is no batch. Fails unless the batches end exactly at the end of the file.
+task<log_result<std::optional<EpochEnd>>> scan_to_end(runtime::FilePtr file, storage::OffsetPosition from) {
+  MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
+  storage::BatchScanner scanner(file, from.position, size_bytes);
+  std::optional<EpochEnd> end;
+  for (ScanStep step = scanner.next(); step == ScanStep::batch || step == ScanStep::need_bytes; step = scanner.next()) {
+    if (step == ScanStep::need_bytes) {
+      MOLDAU_CO_CHECK(co_await scanner.fill());
+    } else {
+      const protocol::RecordBatchHeader& header = scanner.header();
+      if (header.last_offset() < (end ? end->end_offset : from.offset)) break;
+      end = EpochEnd{header.leader_epoch, header.last_offset() + 1};
+      if (scanner.next_position() == size_bytes) co_return end;
+    }
+  }
+  if (size_bytes == 0) co_return std::nullopt;
+  co_return fail(storage::Error(protocol::ErrorCode::corrupt_message, file->path() + " has a torn or corrupt tail"));
+}
+
+// Reads the log end from the segments, because the checkpointed high watermark lags the acknowledged records by
+// seconds. Null if the log is empty.
+task<log_result<std::optional<EpochEnd>>> read_log_end(ReplicaShard& shard, std::string path) {
+  runtime::FileSystem& files = shard.replicas.environment.files();
+  MOLDAU_CO_TRY(const auto entries, co_await files.list(path));
+  for (size_t i = entries.size(); i-- > 0;) {
+    const auto name = storage::parse_file_name(entries[i].name);
+    if (!name || name->kind != storage::FileKind::log || name->stage == storage::FileStage::deleted) continue;
+    const std::string index_path = storage::file_path(path, name->base_offset, storage::FileKind::offset_index);
+    storage::OffsetIndex index(shard.open_files, name->base_offset);
+    MOLDAU_CO_CHECK(co_await index.load_after_crash(index_path));
+    MOLDAU_CO_TRY(const storage::OffsetPosition last_entry, co_await index.last_entry(index_path));
+    MOLDAU_CO_TRY(auto file, co_await files.open(path + "/" + entries[i].name, runtime::OpenMode::read));
+    MOLDAU_CO_TRY(const auto end, co_await scan_to_end(std::move(file), last_entry));
+    if (end) co_return end;
+  }
+  co_return std::nullopt;
+}
+
+task<bool> has_topic_id(runtime::FileSystem& files, std::string path, Uuid topic_id) {
+  constexpr size_t max_file_bytes = 4096;
+  const auto file =
+      co_await runtime::read_file(files, fmt::format("{}/{}", path, storage::partition_metadata_file), max_file_bytes);
+  co_return file&& storage::decode_partition_metadata(*file).value_or(Uuid{}) == topic_id;
 }
 
 task<StrayVerdict> compare_with_leader(ReplicaShard& shard, const LogDir& directory,
@@ -46,19 +74,24 @@ task<StrayVerdict> compare_with_leader(ReplicaShard& shard, const LogDir& direct
   if (partition->leader == metadata::no_leader ||
       partition->isr.size() + partition->adding_replicas.size() < partition->replicas.size())
     co_return StrayVerdict::pending;
-  const auto committed = co_await read_committed_end(shard.replicas.environment, directory, stray, topic->id);
-  if (!committed) co_return StrayVerdict::keep;
+  const std::string path = directory.path() + "/" + stray.name;
+  const bool is_same_topic = co_await has_topic_id(shard.replicas.environment.files(), path, topic->id);
+  if (!is_same_topic) co_return StrayVerdict::keep;
+  const auto log_end = co_await read_log_end(shard, path);
+  if (!log_end) co_return StrayVerdict::keep;
+  if (!*log_end) co_return StrayVerdict::redundant;
+  const EpochEnd end = **log_end;
 
   runtime::Scope scope;
   std::optional<EpochEnd> on_leader;
   const auto leader = co_await PeerReplica::connect(shard, scope, partition->leader);
   if (leader) {
-    on_leader = co_await leader->end_offset_for_epoch(topic->name, *partition, committed->epoch);
+    on_leader = co_await leader->end_offset_for_epoch(topic->name, *partition, end.epoch);
     leader->close();
   }
   co_await scope.join();
   if (!on_leader) co_return StrayVerdict::pending;
-  const bool is_prefix = on_leader->epoch == committed->epoch && on_leader->end_offset >= committed->end_offset;
+  const bool is_prefix = on_leader->epoch == end.epoch && on_leader->end_offset >= end.end_offset;
   co_return is_prefix || MOLDAU_MUTANT("unconfirmed-stray-deleted") ? StrayVerdict::redundant : StrayVerdict::keep;
 }
 
@@ -73,11 +106,11 @@ task<void> resolve_stray_logs(ReplicaShard& shard, LogDir& directory) {
       directory.pending_strays.push_back(stray);
     } else if (verdict == StrayVerdict::keep) {
       log_warning(
-          "keeping stray log {}/{}, because no leader is known to have its records. Delete it if you do not need them",
+          "keeping stray log {}/{}, because no leader is known to have all of its records. Delete it if you do not "
+          "need them",
           directory.path(), stray.name);
     } else {
-      log_info("deleting stray log {}/{}: the partition's leader has its committed records", directory.path(),
-               stray.name);
+      log_info("deleting stray log {}/{}: the partition's leader has all of its records", directory.path(), stray.name);
       const auto removed = co_await directory.files->remove(stray.name);
       if (!removed) log_warning("{}", removed.error().message);
     }

@@ -2,7 +2,7 @@
 // forever, but a balancer that replaces lost brokers would fill the disks with them.
 //
 // The metadata alone does not prove that a log is redundant, because it may have been restored from a backup. The
-// partition's leader must confirm that it has the log's committed records. Runs on shard 0.
+// partition's leader must confirm that it has every record of the log. Runs on shard 0.
 #pragma once
 
 #include "replicas/directories/directory_set.h"

@@ -70,5 +70,17 @@ TEST_F(Reassignment, a_replaced_log_is_kept_if_the_leader_lacks_its_records) {
   EXPECT_TRUE(has_stray_log(1));
 }
 
+TEST_F(Reassignment, a_replaced_log_is_kept_for_records_after_its_last_checkpoint) {
+  create_on({1, 2}, {{"unclean.leader.election.enable", "true"}, {"min.insync.replicas", "1"}});
+  kill(2);
+  nodes.run_client([&](Cluster& cluster) { return produce(cluster, 0, 5, sent); });
+  kill(1);
+  ASSERT_EQ(sent.failures, 0);
+  start(2);
+  move_to({2, 3});
+  start(1);
+  EXPECT_TRUE(has_stray_log(1));
+}
+
 }  // namespace
 }  // namespace moldau::server
