@@ -161,13 +161,14 @@ task<void> ShardMover::run() {
     Move& move = found->second;  // stays valid: cancel() never erases a busy move, and inserts keep references valid
     move.is_busy = true;
     co_await step(key, move);
+    if (move.has_failed) dependencies_.cleaner.for_shard(shard_).resume(key);  // a failed move is not retried
+    // Otherwise the future log would keep the disk full, and the broker fenced.
+    if (move.has_filled_disk) co_await shard_.replicas.directories->delete_log(shard_, take_future_log(key));
     move.is_busy = false;
     if (!shard_.future_logs.contains(key))
       moves_.erase(key);
     else if (!move.has_failed)
       queue_.push_back(key);
-    else
-      dependencies_.cleaner.for_shard(shard_).resume(key);  // a failed move is not retried, so compaction may continue
     changed_.notify_all();
     co_await runtime::yield();
   }
@@ -181,6 +182,7 @@ task<void> ShardMover::wait_for_throttle(const Move& move, uint64_t bytes) {
 
 void ShardMover::fail_move(Move& move, const Log& future, const storage::Error& error) {
   move.has_failed = true;
+  move.has_filled_disk = error.is_disk_full();
   counters_.fail_move->add();
   log_error("cannot move {}-{} to {}: {}. Request the move again once the cause is fixed", future.topic(),
             future.partition(), future.log_dir(), error.message);

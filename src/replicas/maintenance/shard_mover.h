@@ -1,8 +1,9 @@
 // ShardMover: moves one shard's partitions to other log directories. A single loop serves all moves round-robin. It
 // copies a log to a future log (storage/directory/future_log.h), and promotes the future log once it has caught up.
 //
-// A move ends when its future log is promoted, another directory is requested, or the partition is deleted. A failed
-// move is still tracked, so that its lag remains visible, until the move is requested again or the node restarts.
+// A move ends when its future log is promoted, another directory is requested, the destination is full, or the
+// partition is deleted. After any other failure, the move is still tracked, so that its lag remains visible, until it
+// is requested again or the node restarts.
 // Future logs stay on disk at shutdown, and the moves resume at the next startup.
 //
 // Owned by the ReplicaMover and used only on the shard that it serves. See docs/internals/directories.md.
@@ -73,6 +74,7 @@ class ShardMover {
     bool is_busy = false;                           // step() is running
     bool cancel_requested = false;
     bool has_failed = false;
+    bool has_filled_disk = false;
   };
 
   runtime::task<void> run();

@@ -67,6 +67,30 @@ TEST(FollowerMoves, keep_every_record_while_producers_append) {
   }
 }
 
+TEST(FollowerMoves, delete_future_log_if_the_disk_fills) {
+  TestCluster cluster(2, 1, "log.dirs=/a,/b\n");
+  ASSERT_TRUE(cluster.run_until_ready());
+  ProduceResults sent;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await create_orders_topic(client, 2);
+    co_await produce(client, 0, 200, sent);
+    const int32_t follower = 3 - co_await leader_of(client);
+    runtime::simulated::Disk& disk = cluster.machine(follower).disk;
+    const auto has_future_log = [&] {
+      return std::ranges::any_of(disk.files(), [](const std::string& path) { return path.contains("-future/"); });
+    };
+    const std::string source = directory_with_log(cluster, follower);
+    const Bytes records = log_bytes_in(cluster, follower, source);
+    co_await set_move_rate(client, follower, "500");
+    co_await move_replica(client, follower, other_directory(source));
+    EXPECT_TRUE(has_future_log());
+    disk.capacity_bytes = disk.used_bytes();
+    co_await runtime::sleep_ms(60'000);
+    EXPECT_FALSE(has_future_log());
+    EXPECT_EQ(log_bytes_in(cluster, follower, source), records);
+  });
+}
+
 // The future log has records that only the deposed leader had, and the new leader writes different records at those
 // offsets.
 TEST(FollowerMoves, truncate_future_log_along_with_follower) {
