@@ -73,40 +73,45 @@ task<ExitCode> begin_reassignment(const Context& context, const ReassignOptions&
   co_return co_await execute_moves(context, options.move_options, cluster, stop, *placement, std::move(*moves));
 }
 
-using ReplicaSizes = std::map<std::pair<client::TopicPartition, int32_t>, int64_t>;  // bytes, by partition and broker
-
-// The destination of a move between the log directories of a broker (KIP-113).
-struct FutureReplica {
+struct StoredLog {
   std::string directory;
   int64_t size_bytes = 0;
 };
-using FutureReplicas = std::map<ReplicaSizes::key_type, FutureReplica>;
+using StoredLogs = std::map<std::pair<client::TopicPartition, int32_t>, StoredLog>;  // by partition and broker
 
-task<void> fetch_replica_sizes(client::Cluster& cluster, int32_t broker, ReplicaSizes& sizes, FutureReplicas& futures) {
-  const auto directories = co_await client::describe_broker_log_dirs(cluster, broker);
-  if (!directories) co_return;
-  for (const auto& directory : *directories)
-    for (const auto& replica : directory.replicas) {
-      const ReplicaSizes::key_type key{{replica.topic, replica.partition}, broker};
-      if (replica.is_future)
-        futures[key] = {directory.path, replica.size_bytes};
-      else
-        sizes[key] = replica.size_bytes;
-    }
+struct ClusterLogs {
+  StoredLogs current;
+  StoredLogs future;  // the destinations of moves between the log directories of a broker (KIP-113)
+};
+
+// Omits the brokers that do not respond.
+task<client::client_result<ClusterLogs>> describe_logs(client::Cluster& cluster) {
+  MOLDAU_CO_TRY(const auto description, co_await client::describe_cluster(cluster));
+  ClusterLogs logs;
+  for (const auto& broker : description.brokers) {
+    if (broker.is_fenced) continue;
+    const auto directories = co_await client::describe_broker_log_dirs(cluster, broker.id);
+    if (!directories) continue;
+    for (const auto& directory : *directories)
+      for (const auto& replica : directory.replicas)
+        (replica.is_future ? logs.future : logs.current)[{{replica.topic, replica.partition}, broker.id}] = {
+            directory.path, replica.size_bytes};
+  }
+  co_return logs;
 }
 
 // Estimates reassignment progress: the size of the smallest replica being added, as a percentage of the partition's
 // largest replica. Returns nullopt if the size of a replica being added is unknown.
-std::optional<int64_t> progress_percent(const client::Reassignment& reassignment, const ReplicaSizes& sizes) {
+std::optional<int64_t> progress_percent(const client::Reassignment& reassignment, const StoredLogs& logs) {
   int64_t largest_bytes = 0;
   int64_t smallest_new_bytes = INT64_MAX;
   for (const int32_t broker : reassignment.replicas) {
-    const auto size = sizes.find({reassignment.partition, broker});
+    const auto log = logs.find({reassignment.partition, broker});
     const bool is_new = std::ranges::find(reassignment.adding_replicas, broker) != reassignment.adding_replicas.end();
-    if (size == sizes.end() && is_new) return std::nullopt;
-    if (size == sizes.end()) continue;
-    largest_bytes = std::max(largest_bytes, size->second);
-    if (is_new) smallest_new_bytes = std::min(smallest_new_bytes, size->second);
+    if (log == logs.end() && is_new) return std::nullopt;
+    if (log == logs.end()) continue;
+    largest_bytes = std::max(largest_bytes, log->second.size_bytes);
+    if (is_new) smallest_new_bytes = std::min(smallest_new_bytes, log->second.size_bytes);
   }
   if (largest_bytes == 0 || smallest_new_bytes == INT64_MAX) return 100;
   return smallest_new_bytes * 100 / largest_bytes;
@@ -115,18 +120,14 @@ std::optional<int64_t> progress_percent(const client::Reassignment& reassignment
 task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
   const auto reassignments = co_await client::list_reassignments(cluster);
   if (!reassignments) co_return fail_with(context, reassignments.error());
-  const auto description = co_await client::describe_cluster(cluster);
-  if (!description) co_return fail_with(context, description.error());
-  ReplicaSizes sizes;
-  FutureReplicas futures;
-  for (const auto& broker : description->brokers)
-    if (!broker.is_fenced) co_await fetch_replica_sizes(cluster, broker.id, sizes, futures);
+  auto logs = co_await describe_logs(cluster);
+  if (!logs) co_return fail_with(context, logs.error());
   const auto to_json_array = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
   boost::json::array json;
   tooling::Table table(
       {{"PARTITION"}, {"REPLICAS"}, {"ADDING"}, {"REMOVING"}, {"COPIED", tooling::Table::Align::right}});
   for (const auto& entry : *reassignments) {
-    const auto percent = progress_percent(entry, sizes);
+    const auto percent = progress_percent(entry, logs->current);
     json.push_back(boost::json::object{{"topic", entry.partition.topic},
                                        {"partition", entry.partition.partition},
                                        {"replicas", to_json_array(entry.replicas)},
@@ -138,10 +139,11 @@ task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
          fmt::format("{}", fmt::join(entry.replicas, ",")), fmt::format("{}", fmt::join(entry.adding_replicas, ",")),
          fmt::format("{}", fmt::join(entry.removing_replicas, ",")), percent ? fmt::format("{} %", *percent) : "?"});
   }
-  for (const auto& [key, future] : futures) {
+  for (const auto& [key, future] : logs->future) {
     const auto& [partition, broker] = key;
+    const int64_t size_bytes = logs->current[key].size_bytes;
     const int64_t percent =
-        future.size_bytes >= sizes[key] ? 100 : future.size_bytes * 100 / std::max<int64_t>(1, sizes[key]);
+        future.size_bytes >= size_bytes ? 100 : future.size_bytes * 100 / std::max<int64_t>(1, size_bytes);
     json.push_back(boost::json::object{{"topic", partition.topic},
                                        {"partition", partition.partition},
                                        {"broker", broker},
@@ -175,18 +177,37 @@ task<ExitCode> unthrottle(const Context& context, client::Cluster& cluster) {
 task<ExitCode> cancel_moves(const Context& context, const ReassignOptions& options, client::Cluster& cluster) {
   const auto reassignments = co_await client::list_reassignments(cluster);
   if (!reassignments) co_return fail_with(context, reassignments.error());
-  std::vector<client::NewPartitionReassignment> cancelled;
+  auto logs = co_await describe_logs(cluster);
+  if (!logs) co_return fail_with(context, logs.error());
+  const auto is_selected = [&](const client::TopicPartition& partition) {
+    return options.topics.empty() || std::ranges::count(options.topics, partition.topic) > 0;
+  };
+  std::set<client::TopicPartition> canceled;
+  std::vector<client::NewPartitionReassignment> cancellations;
   for (const auto& entry : *reassignments)
-    if (options.topics.empty() || std::ranges::find(options.topics, entry.partition.topic) != options.topics.end())
-      cancelled.push_back({entry.partition, std::nullopt});
-  const size_t count = cancelled.size();
-  const auto errors = co_await client::reassign(cluster, std::move(cancelled));
+    if (is_selected(entry.partition)) {
+      canceled.insert(entry.partition);
+      cancellations.push_back({entry.partition, std::nullopt});
+    }
+  auto errors = co_await client::reassign(cluster, std::move(cancellations));
   if (!errors) co_return fail_with(context, errors.error());
-  for (const client::PartitionError& entry : *errors) print_error(context, entry.error);
+  // A move between log directories is canceled by naming the current directory.
+  for (const auto& [key, future] : logs->future) {
+    const auto& [partition, broker] = key;
+    if (!is_selected(partition)) continue;
+    canceled.insert(partition);
+    const auto moved = co_await client::move_replica(cluster, partition.topic, partition.partition,
+                                                     logs->current[key].directory, broker);
+    if (!moved) errors->push_back({partition, moved.error()});
+  }
+  for (const client::PartitionError& entry : *errors) {
+    print_error(context, entry.error);
+    canceled.erase(entry.partition);
+  }
   if (context.is_json)
-    print_json(boost::json::object{{"cancelled", count - errors->size()}});
+    print_json(boost::json::object{{"cancelled", canceled.size()}});
   else
-    print(fmt::format("Canceled the reassignment of {}.\n", pluralize(count - errors->size(), "partition")));
+    print(fmt::format("Canceled the reassignment of {}.\n", pluralize(canceled.size(), "partition")));
   co_return errors->empty() ? ExitCode::ok : ExitCode::failed;
 }
 
@@ -235,7 +256,7 @@ void add_cluster_reassign(Command cluster, Context& context) {
   command.add_flag("-y,--yes", options->move_options.assume_yes, "Do not ask for confirmation");
   command.add_flag("--list", options->should_list, "List reassignments in progress");
   command.add_flag("--cancel", options->should_cancel,
-                   "Cancel reassignments in progress, for all topics or those in --topic");
+                   "Cancel moves between brokers and log directories, for all topics or those in --topic");
   command.add_flag("--unthrottle", options->should_unthrottle,
                    "Remove replication throttles left by an interrupted command");
   command.set_handler([options, &context] { return run_reassign(context, *options); });
