@@ -76,8 +76,8 @@ void ContinuousBalancer::record(const Actions& actions) {
   }
   for (const PartitionId& partition : actions.cancellations)
     log_warning(
-        "balancer: canceling the reassignment of {}, because its destination is down or full, or other moves are "
-        "urgent",
+        "balancer: canceling the reassignment of {}, because its destination is down or full, a replica cannot catch "
+        "up under the throttle, or other moves are urgent",
         partition.name());
   for (const PartitionId& partition : actions.completed) policy_.record_move(partition, now_ms);
   for (const auto& [partition, problem] : actions.abandoned) {

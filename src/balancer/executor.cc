@@ -19,7 +19,7 @@ task<client_result<>> Executor::recover(const ClusterModel& model) {
 
 task<client_result<>> Executor::step(const ClusterModel& model, const Goals& goals, Limits limits, Actions& actions) {
   actions = scheduler_.advance(model, goals, static_cast<size_t>(limits.max_moves), runtime::Shard::current().now_ms());
-  MOLDAU_CO_CHECK(co_await cancel(actions.cancellations));
+  MOLDAU_CO_CHECK(co_await cancel(model, actions.cancellations));
   std::vector<Move> active = scheduler_.active_moves();
   if (active.empty()) co_return co_await throttle_.remove();
   MOLDAU_CO_CHECK(co_await throttle_.apply(std::move(active), limits.bytes_per_second));
@@ -36,22 +36,24 @@ task<client_result<>> Executor::abort(const ClusterModel& model) {
   std::vector<PartitionId> cancellations;
   for (const Move& move : scheduler_.active_moves()) {
     const Partition* partition = model.find(move.partition);
-    if (partition == nullptr || without(partition->replicas, partition->removing) != move.to) continue;
-    if (can_cancel(*partition)) cancellations.push_back(move.partition);
-    // A move between log directories is canceled by naming the current directory.
-    for (const ReplicaLog& log : partition->logs)
-      if (!log.is_future && partition->find_log(log.broker, true) != nullptr)
-        (void)co_await client::move_replica(cluster_, move.partition.topic, move.partition.index,
-                                            model.find(log.broker)->disks[log.disk].path, log.broker);
+    if (partition != nullptr && without(partition->replicas, partition->removing) == move.to)
+      cancellations.push_back(move.partition);
   }
-  MOLDAU_CO_CHECK(co_await cancel(std::move(cancellations)));
+  MOLDAU_CO_CHECK(co_await cancel(model, std::move(cancellations)));
   scheduler_ = {};
   co_return co_await throttle_.remove();
 }
 
 // A partition's error means that its move has completed in the meantime, or that the controller considers the
 // cancellation unsafe. Either way, the next model shows the outcome.
-task<client_result<>> Executor::cancel(std::vector<PartitionId> partitions) {
+task<client_result<>> Executor::cancel(const ClusterModel& model, std::vector<PartitionId> partitions) {
+  // A move between log directories is canceled by naming the current directory.
+  for (const PartitionId& id : partitions)
+    for (const Partition* partition = model.find(id); const ReplicaLog& log : partition->logs)
+      if (!log.is_future && partition->find_log(log.broker, true) != nullptr)
+        (void)co_await client::move_replica(cluster_, id.topic, id.index, model.find(log.broker)->disks[log.disk].path,
+                                            log.broker);
+  std::erase_if(partitions, [&](const PartitionId& id) { return !can_cancel(*model.find(id)); });
   std::vector<client::NewPartitionReassignment> cancellations;
   for (const PartitionId& partition : partitions) cancellations.push_back({topic_partition(partition), std::nullopt});
   MOLDAU_CO_TRY(const auto errors, co_await client::reassign(cluster_, std::move(cancellations)));

@@ -43,7 +43,7 @@ class Executor {
   [[nodiscard]] const Scheduler& scheduler() const { return scheduler_; }
 
  private:
-  [[nodiscard]] task<client_result<>> cancel(std::vector<PartitionId> partitions);
+  [[nodiscard]] task<client_result<>> cancel(const ClusterModel& model, std::vector<PartitionId> partitions);
 
   [[nodiscard]] task<client_result<>> start(const ClusterModel& model, Actions& actions);
 

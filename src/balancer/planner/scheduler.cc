@@ -10,7 +10,8 @@ namespace {
 
 constexpr int64_t metadata_delay_ms = 10'000;  // how long a broker's metadata may lag the controller's
 constexpr int64_t stall_timeout_ms = 60'000;
-constexpr size_t max_leader_moves = 100;  // at a time
+constexpr int64_t catch_up_timeout_ms = 30'000;  // for a replica that shares the throttle with a move
+constexpr size_t max_leader_moves = 100;         // at a time
 
 bool has_same_brokers(const BrokerIds& a, const BrokerIds& b) { return a.size() == b.size() && without(a, b).empty(); }
 
@@ -32,6 +33,26 @@ bool has_lost_destination(const ClusterModel& model, const Goals& goals, const M
   });
 }
 
+// Whether a replica that the move keeps is running, but out of sync. The leader's throttle applies to it too (KIP-73),
+// so it may never catch up.
+bool has_throttled_follower(const Partition& partition) {
+  return !partition.adding.empty() && std::ranges::any_of(partition.replicas, [&](int32_t broker) {
+    return !contains(partition.isr, broker) && !contains(partition.adding, broker) &&
+           !contains(partition.removing, broker) && partition.find_log(broker) != nullptr;
+  });
+}
+
+// Returns a broker that has not moved its replica to the requested log directory, or is not known to have.
+const Broker* find_unmoved_replica(const ClusterModel& model, const Partition& partition, const Move& move) {
+  for (const Move::Directory& directory : move.directories) {
+    if (!contains(move.from, directory.broker)) continue;
+    const Broker* broker = model.find(directory.broker);
+    const ReplicaLog* log = partition.find_log(directory.broker);
+    if (log == nullptr || broker->disks[log->disk].path != directory.path) return broker;
+  }
+  return nullptr;
+}
+
 // Partitions grow while the plan runs, so a move may use half of the margin that the planner has left.
 bool fits(const ClusterModel& model, const Goals& goals, const Move& move, std::map<int32_t, int64_t> incoming_bytes) {
   return std::ranges::all_of(move.directories, [&](const Move::Directory& directory) {
@@ -45,6 +66,12 @@ bool fits(const ClusterModel& model, const Goals& goals, const Move& move, std::
 Problem conflict_over(const PartitionId& partition) {
   return {fmt::format("{} was reassigned or recreated, or its move was canceled", partition.name()),
           "Balance again when no other tool is changing partitions"};
+}
+
+Problem failed_copy(const PartitionId& partition, int32_t broker) {
+  return {
+      fmt::format("the move of {} to another log directory has failed or was canceled", partition.name()),
+      fmt::format("The log of broker {} names a failure, such as a full disk. Fix that, and balance again", broker)};
 }
 
 }  // namespace
@@ -120,13 +147,24 @@ bool Scheduler::monitor(Active& active, const ClusterModel& model, const Goals& 
   const bool is_overdue = now_ms - active.last_seen_ms >= metadata_delay_ms;
   if (has_target && partition->is_moving()) {
     active.last_seen_ms = now_ms;
-    if (can_cancel(*partition) && (active.is_preempted || has_lost_destination(model, goals, move))) {
+    if (move.is_urgent || !has_throttled_follower(*partition))
+      active.lagging_since_ms.reset();
+    else if (!active.lagging_since_ms)
+      active.lagging_since_ms = now_ms;
+    const bool starves_follower = now_ms - active.lagging_since_ms.value_or(now_ms) >= catch_up_timeout_ms;
+    const bool is_cancelable = can_cancel(*partition) || !partition->is_reassigning();
+    if (is_cancelable && (active.is_preempted || starves_follower || has_lost_destination(model, goals, move))) {
       actions.cancellations.push_back(move.partition);
       active.is_accepted = active.is_preempted;  // otherwise it is repeated
     }
     return true;
   }
-  if (has_target) {
+  const Broker* unmoved = has_target ? find_unmoved_replica(model, *partition, move) : nullptr;
+  if (unmoved != nullptr && unmoved->state != Broker::State::running) {  // its future logs are unknown
+    active.last_seen_ms = now_ms;
+    return !contains(goals.drained_brokers, unmoved->id);
+  }
+  if (has_target && unmoved == nullptr) {
     const bool needs_election =
         partition->leader != move.to.front() && contains(partition->isr, move.to.front()) && !is_overdue;
     (needs_election ? actions.elections : actions.completed).push_back(move.partition);
@@ -136,7 +174,8 @@ bool Scheduler::monitor(Active& active, const ClusterModel& model, const Goals& 
     return !is_overdue && !(active.is_accepted && has_same_brokers(partition->replicas, move.from));
   if (!is_overdue) return true;
   if (active.is_accepted)
-    actions.abandoned.emplace_back(move.partition, conflict_over(move.partition));
+    actions.abandoned.emplace_back(
+        move.partition, unmoved != nullptr ? failed_copy(move.partition, unmoved->id) : conflict_over(move.partition));
   else
     pending_.push_front(move);
   return false;

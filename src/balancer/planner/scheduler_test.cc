@@ -126,6 +126,16 @@ TEST_F(MoveScheduler, names_a_full_disk_as_a_cause_of_fencing) {
   EXPECT_TRUE(advance().pause.value().advice.contains("disk is full"));
 }
 
+TEST_F(MoveScheduler, cancels_a_move_whose_throttle_keeps_a_follower_out_of_sync) {
+  advance();
+  partition(0).isr = {1};
+  partition(1).isr = {2};  // broker 1 is leaving anyway
+  partition(1).leader = 2;
+  EXPECT_TRUE(advance(60'000).cancellations.empty());
+  EXPECT_TRUE(advance(29'000).cancellations.empty());
+  EXPECT_EQ(advance(1'000).cancellations, std::vector{partition(0).id});
+}
+
 TEST_F(MoveScheduler, reports_a_stall) {
   advance();
   EXPECT_TRUE(advance(60'000).stall);
@@ -139,6 +149,54 @@ TEST_F(MoveScheduler, cancels_another_tools_move_only_if_its_destination_is_lost
   EXPECT_EQ(advance().cancellations.size(), 0U);
   goals.drained_brokers = {3};
   EXPECT_EQ(advance().cancellations.size(), 1U);
+}
+
+// One replica is moving to the second log directory of broker 1.
+struct DirectoryMove : ::testing::Test {
+  void SetUp() override {
+    model.broker(1).disks.push_back({"/other", 100 * gigabyte, 50 * gigabyte});
+    model.add(1, {1, 2});
+    scheduler.set_pending({{model.partitions[0].id, {1, 2}, {1, 2}, {{1, "/other"}}, gigabyte}});
+    ASSERT_EQ(advance().starts.size(), 1U);
+    scheduler.record_accepted(model.partitions[0].id);
+    logs().push_back({.broker = 1, .disk = 1, .is_future = true});
+  }
+  Actions advance() { return scheduler.advance(model, goals, 2, now_ms += 10'000); }
+  std::vector<ReplicaLog>& logs() { return model.partitions[0].logs; }
+
+  ModelForTest model{2};
+  Goals goals;
+  Scheduler scheduler;
+  int64_t now_ms = 0;
+};
+
+TEST_F(DirectoryMove, completes_when_the_log_is_at_its_destination) {
+  EXPECT_TRUE(advance().completed.empty());
+  logs().pop_back();
+  logs()[0].disk = 1;
+  EXPECT_EQ(advance().completed.size(), 1U);
+}
+
+TEST_F(DirectoryMove, fails_if_the_future_log_disappears) {
+  logs().pop_back();
+  EXPECT_EQ(advance().abandoned.size(), 1U);
+}
+
+TEST_F(DirectoryMove, waits_for_its_broker_until_that_is_lost) {
+  model.broker(1) = {.id = 1, .state = Broker::State::down};
+  logs() = {{.broker = 2}};
+  advance();
+  EXPECT_EQ(scheduler.remaining_moves(), 1U);
+  goals.drained_brokers = {1};
+  EXPECT_TRUE(advance().completed.empty());
+  EXPECT_EQ(scheduler.remaining_moves(), 0U);
+}
+
+TEST_F(DirectoryMove, is_canceled_if_its_destination_fills) {
+  model.broker(1).disks[1].free_bytes = 9 * gigabyte;
+  EXPECT_EQ(advance().cancellations.size(), 1U);
+  logs().pop_back();
+  EXPECT_TRUE(advance().abandoned.at(0).second.message.contains("short of disk space"));
 }
 
 TEST(Cancellation, never_discards_a_replica_that_replaces_an_out_of_sync_one) {

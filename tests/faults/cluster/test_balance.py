@@ -252,7 +252,8 @@ def test_a_second_run_does_not_relieve_a_disk_again(world):
     equal(balance(cluster, *arguments, "--dry-run")["bytes"], 0, "the bytes of the next plan")
 
 
-def test_a_resumed_run_does_not_relieve_a_disk_again(world):
+def start_stalled_relief(world):
+    """Returns a cluster, the destination of a move between its broker's directories, and the command that waits for it."""
     cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=1)
     volumes = full, spacious = [Volume(world.directory, name, 64) for name in ("full", "spacious")]
     for volume in volumes:
@@ -264,12 +265,28 @@ def test_a_resumed_run_does_not_relieve_a_disk_again(world):
     cluster.create_topic("orders", [[1]] * 6)
     produce(cluster.bootstrap, "orders", 15000, 6)
     full.fill(leave_bytes=5 << 20)
-    killed = start_command(cluster, "cluster", "balance", "--sample", "0", "--throttle", "1")
+    process = start_command(cluster, "cluster", "balance", "--sample", "0", "--throttle", "1")
     eventually(lambda: list(spacious.path.glob("data/orders-*-future")), "a replica is moving")
     eventually(lambda: {move["directory"] for move in moving(cluster)} == {f"{spacious.path}/data"}, "the move is listed")
+    return cluster, spacious, process
+
+
+def test_a_resumed_run_does_not_relieve_a_disk_again(world):
+    cluster, _, killed = start_stalled_relief(world)
     killed.kill()
     killed.communicate()
     equal(balance(cluster, "balance", "--sample", "0")["bytes"], 0, "the bytes of the next plan")
+
+
+@pytest.mark.parametrize("cause, message", [("canceled", "was canceled"), ("full", "short of disk space")])
+def test_an_unfinished_move_between_directories_is_reported(world, cause, message):
+    cluster, destination, process = start_stalled_relief(world)
+    if cause == "canceled":
+        equal(cluster_command(cluster, "reassign", "--cancel"), (0, {"cancelled": 1}), "the cancellation")
+    else:
+        destination.fill(leave_bytes=4 << 20)
+    check_error(result_of(process), message)
+    settle(lambda: moving(cluster) or throttles(cluster))
 
 
 def test_drain_avoids_a_full_disk(world):
