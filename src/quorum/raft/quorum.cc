@@ -80,6 +80,13 @@ result<void, std::string> Quorum::check_voters(const std::optional<QuorumState>&
         fmt::format("the metadata quorum's voter has directory ID {}, but metadata.log.dir has {}: set it to the "
                     "directory that holds the metadata log",
                     voter.directory_id, local_directory_id));
+  // Kafka ignores the static voters here, and the other nodes silently remain observers.
+  if (static_voters_.size() > 1)
+    return fail(
+        fmt::format("controller.quorum.voters lists nodes {}, but this node is the only voter of a dynamic quorum, "
+                    "which that setting cannot grow. On every node, replace it with "
+                    "controller.quorum.bootstrap.servers=HOST:PORT,... and controller.quorum.auto.join.enable=true",
+                    ids_of(ids_of(static_voters_))));
   return {};
 }
 

@@ -141,6 +141,14 @@ TEST(Quorum, rejects_directory_with_different_voters) {
   EXPECT_NE(other.error().find("nodes 1, 2, 3"), std::string::npos) << other.error();
 }
 
+TEST(Quorum, static_voters_cannot_grow_a_dynamic_quorum) {
+  Snapshot first;
+  first.kraft_version = 1;
+  first.voters = {{{1, id(directory_id_1), {}}}};
+  EXPECT_TRUE(open(with_static_voters({1}), std::nullopt, &first));
+  EXPECT_FALSE(open(with_static_voters({1, 2, 3}), std::nullopt, &first));
+}
+
 TEST(Quorum, static_voters_use_version_0_of_quorum_state) {
   EXPECT_FALSE(open(options_for(directory_id_1, 1), std::nullopt, nullptr)) << "no voters are configured";
   auto node = open(with_static_voters({1}), std::nullopt, nullptr);

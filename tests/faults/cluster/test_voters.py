@@ -1,6 +1,8 @@
 """Adding and removing voters in a dynamic quorum (KIP-853)."""
+import re
 import subprocess
 
+from tests.faults.cluster.test_commands import cluster_command
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.cluster import replicas_on
 
@@ -60,3 +62,24 @@ def test_grow_quorum(world):
     cluster.ensure_healthy()
     subprocess.run([first.program, "cluster", "add-voter", "1", "-b", others[0].bootstrap], check=True, timeout=TIMEOUT)
     check_take_over(cluster, first, others)
+
+
+def test_listing_more_voters_does_not_leave_a_quorum_of_one(world):
+    """The first node has formatted itself as the only voter. It refuses the longer list, and its advice works."""
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
+    first, key = cluster.broker(1), "controller.quorum.voters"
+    voters = first.properties[key]
+    first.properties[key] = voters.split(",")[0]
+    first.start()
+    cluster.create_topic("orders", [[1]])
+    first.stop()
+    first.properties[key] = voters
+    refused = subprocess.run(first.command(), capture_output=True, text=True, timeout=TIMEOUT)
+    check(refused.returncode != 0 and "controller.quorum.auto.join.enable=true" in refused.stderr, refused)
+    for node in cluster.brokers:
+        del node.properties[key]
+        node.properties |= {"controller.quorum.bootstrap.servers": re.sub(r"\d+@", "", voters),
+                            "controller.quorum.auto.join.enable": "true"}
+    cluster.ensure_healthy()
+    eventually(lambda: len(cluster_command(cluster, "quorum")[1]["voters"]) == 3, "all nodes are voters")
+    check("orders" in cluster.metadata(cluster.broker(3)).topics, "the topic is lost")
