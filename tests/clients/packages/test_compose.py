@@ -52,7 +52,7 @@ def secrets():
             cp kafka.keystore.pem kafka.truststore.pem
             echo store-secret >password
             openssl pkcs12 -export -passout file:password -inkey kafka.keystore.key -in kafka.keystore.pem -out kafka.keystore.jks
-            openssl pkcs12 -export -passout file:password -nokeys -in kafka.keystore.pem -out kafka.truststore.jks
+            openssl pkcs12 -export -legacy -passout file:password -nokeys -in kafka.keystore.pem -out kafka.truststore.jks
             chmod a+r *""", cwd=directory)
     return directory
 
