@@ -71,9 +71,11 @@ class LocalSearch {
       bands_[dimension] =
           band_around(static_cast<double>(total) / static_cast<double>(brokers.size()), dimension, tolerance.percent);
     }
-    for (Bin& bin : bins_)
+    for (Bin& bin : bins_) {
+      bin.initial_load = bin.load;
       for (const Dimension dimension : {by_size, by_traffic})
         std::ranges::sort(bin.sorted_by(dimension), {}, [&](ItemId id) { return sort_key(id, dimension); });
+    }
   }
 
   // Improves the worst broker until all are within their bands or stuck. Returns whether anything has moved, in which
@@ -93,12 +95,20 @@ class LocalSearch {
     return has_moved;
   }
 
-  [[nodiscard]] bool is_stuck() const {
-    return std::ranges::any_of(bins_, [](const Bin& bin) { return bin.is_stuck != PerDimension<bool>{}; });
+  [[nodiscard]] SearchResult result() const {
+    SearchResult outcome;
+    for (const Bin& bin : bins_)
+      for (const Dimension dimension : dimensions) {
+        const Band& band = bands_[dimension];
+        outcome.gain += band.penalty(bin.initial_load[dimension]) - band.penalty(bin.load[dimension]);
+        if (bin.is_stuck[dimension]) outcome.is_even = false;
+      }
+    return outcome;
   }
 
  private:
   struct Bin {
+    Weight initial_load{};
     Weight load{};
     std::array<std::vector<ItemId>, 2> items;  // in ascending order of size, and of traffic
     PerDimension<bool> is_stuck{};
@@ -284,12 +294,13 @@ class LocalSearch {
 
 }  // namespace
 
-bool even_out(SearchSpace& space, std::vector<Item> items, const std::vector<size_t>& brokers, Tolerance tolerance) {
-  if (brokers.size() < 2) return true;
+SearchResult even_out(SearchSpace& space, std::vector<Item> items, const std::vector<size_t>& brokers,
+                      Tolerance tolerance) {
+  if (brokers.size() < 2) return {};
   LocalSearch search(space, std::move(items), brokers, tolerance);
   while (search.sweep()) {
   }
-  return !search.is_stuck();
+  return search.result();
 }
 
 }  // namespace moldau::balancer

@@ -25,6 +25,12 @@ struct Item {
 struct Tolerance {
   int32_t percent = 10;          // the accepted deviation of a broker's load from the mean
   double min_efficiency = 0.01;  // the penalty that a step must remove, relative to what it moves
+  double min_gain = 0;           // the planner discards a search whose SearchResult::gain is lower
+};
+
+struct SearchResult {
+  bool is_even = true;  // every broker ends within the tolerance
+  double gain = 0;      // the penalty removed; about 0.1 if one load has come closer to its band by 10% of the mean
 };
 
 // The placement that the search changes.
@@ -40,8 +46,8 @@ class SearchSpace {
 };
 
 // Moves items among `brokers` until each is within `tolerance` of the mean in every dimension, or no step
-// helps. Even counts take precedence. Every item must be on one of `brokers`. Returns whether all are within the
-// tolerance.
-bool even_out(SearchSpace& space, std::vector<Item> items, const std::vector<size_t>& brokers, Tolerance tolerance);
+// helps. Even counts take precedence. Every item must be on one of `brokers`.
+SearchResult even_out(SearchSpace& space, std::vector<Item> items, const std::vector<size_t>& brokers,
+                      Tolerance tolerance);
 
 }  // namespace moldau::balancer

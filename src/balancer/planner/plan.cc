@@ -181,8 +181,7 @@ class Planner {
     for (size_t index = 0; index < model_.partitions.size(); ++index)
       for (const Placement::Replica& replica : placement_.replicas(index))
         if (placement_.is_eligible(replica.broker)) items.push_back(placement_.item(index, replica.broker));
-    ReplicaSpace space(placement_, is_pinned_);
-    return even_out(space, std::move(items), placement_.eligible_brokers(), goals_.tolerance);
+    return search<ReplicaSpace>(items);
   }
 
   bool even_out_leaders() {
@@ -190,8 +189,19 @@ class Planner {
     for (size_t index = 0; index < model_.partitions.size(); ++index)
       if (const size_t leader = placement_.replicas(index).front().broker; placement_.is_eligible(leader))
         items.emplace_back(placement_.item(index, leader)).weight[by_size] = 0;
-    LeaderSpace space(placement_, is_pinned_);
-    return even_out(space, std::move(items), placement_.eligible_brokers(), goals_.tolerance);
+    return search<LeaderSpace>(items);
+  }
+
+  // Returns whether every broker ends within the tolerance.
+  template <class Space>
+  bool search(const std::vector<Item>& items) {
+    const auto search_in = [&](Placement& placement) {
+      Space space(placement, is_pinned_);
+      return even_out(space, items, placement.eligible_brokers(), goals_.tolerance);
+    };
+    if (goals_.tolerance.min_gain > 0)
+      if (Placement trial = placement_; search_in(trial).gain < goals_.tolerance.min_gain) return false;
+    return search_in(placement_).is_even;
   }
 
   void add_to_plan(size_t index) {

@@ -60,9 +60,14 @@ Plan Policy::plan(const ClusterModel& model) {
     std::erase_if(plan.moves, [](const Move& move) { return move.from == move.to && !move.copies_data(); });
     return plan;
   };
-  if (unfinished_moves_ == 0 && !needs_full_plan_)
+  Tolerance tolerance = goals_.tolerance;
+  if (unfinished_moves_ == 0 && !needs_full_plan_) {
     if (Plan plan = plan_with(drift_tolerance); plan.moves.empty()) return plan;
-  Plan plan = plan_with(goals_.tolerance);
+    // Racks or a huge partition can keep brokers beyond the drift tolerance forever. Every fluctuation then yields
+    // moves, so require as much progress as the correction of a drift makes.
+    tolerance.min_gain = (drift_tolerance.percent - tolerance.percent) / 100.0;
+  }
+  Plan plan = plan_with(tolerance);
   needs_full_plan_ = false;
   unfinished_moves_ = 0;
   relieving_.clear();

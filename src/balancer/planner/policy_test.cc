@@ -58,6 +58,7 @@ TEST_F(BalancerPolicy, does_not_swap_nearly_equal_partitions_to_offset_a_huge_on
   resize(1, gigabyte * 11 / 10);
   model.partitions[0].size_bytes = 100 * gigabyte;
   model.partitions[0].leader = -1;  // cannot move
+  policy = {};                      // a new controller plans without hysteresis
   EXPECT_EQ(tick(), 2U) << "only the two moves that the replica counts allow";
 }
 
@@ -71,6 +72,25 @@ TEST_F(BalancerPolicy, an_alternating_load_moves_no_partition_twice_within_the_c
   model.brokers.push_back({.id = 3, .disks = {{}}});
   tick();
   EXPECT_GE(model.loads(&BrokerLoad::replicas)[2], 12) << "a new broker ends the cooldown";
+}
+
+// Broker 4 is alone in its rack, so it stays far above the mean. Retention makes three partitions fluctuate.
+TEST_F(BalancerPolicy, fluctuations_move_nothing_while_racks_prevent_an_even_load) {
+  for (uint64_t seed = 20; seed < 25; ++seed) {
+    std::mt19937_64 random(seed);
+    policy = {};
+    model = ModelForTest(4);
+    for (Broker& broker : model.brokers) broker.rack = broker.id == 4 ? "b" : "a";
+    for (const int32_t broker : {1, 2, 3}) model.add(1, {broker, 4});
+    for (int32_t i = 0; i < 15; ++i)
+      model.add(1, i % 3 == 0 ? BrokerIds{1} : BrokerIds{1 + i % 3, 4}, 6 * gigabyte >> (random() % 8));
+    for (int minute = 0; minute < 1000; ++minute) {
+      for (size_t i = 0; i < 3; ++i)
+        model.partitions[i].size_bytes = 3 * gigabyte + gigabyte / 100 * static_cast<int64_t>(random() % 100);
+      const size_t moves = tick();
+      ASSERT_TRUE(minute < 200 || moves == 0) << "seed " << seed << ", minute " << minute;
+    }
+  }
 }
 
 TEST_F(BalancerPolicy, replaces_a_broker_only_after_an_uninterrupted_outage) {
