@@ -329,6 +329,16 @@ task<storage::log_result<storage::ReadInfo>> MetadataLog::read(Offset from, uint
   co_return read;
 }
 
+task<std::optional<protocol::RecordBatchHeader>> MetadataLog::read_header(Offset offset) {
+  if (offset < log_->log_start_offset()) co_return std::nullopt;
+  const auto read = co_await log_->read(offset, 1, true, storage::ReadIsolation::log_end);
+  if (!read || read->size_bytes == 0) co_return std::nullopt;
+  std::array<std::byte, protocol::record_batch_header_bytes> header{};
+  const auto size_bytes = co_await read->file->read_at(read->position, header);
+  if (!size_bytes || *size_bytes != header.size()) co_return std::nullopt;
+  co_return protocol::read_header_any_magic(header);
+}
+
 task<void> MetadataLog::close() {
   if (log_ == nullptr) co_return;
   if (log_->is_offline()) {

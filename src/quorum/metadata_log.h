@@ -97,6 +97,8 @@ class MetadataLog {
   // rolled back and its offsets are reused in the same epoch, so a follower could not detect the divergence.
   [[nodiscard]] raft::LeaderLog leader_view() const;
   [[nodiscard]] runtime::task<storage::log_result<storage::ReadInfo>> read(Offset from, uint32_t max_bytes);
+  // The header of the batch that contains `offset`; null if the log does not have it, or cannot be read.
+  [[nodiscard]] runtime::task<std::optional<protocol::RecordBatchHeader>> read_header(Offset offset);
   // Null if there is no such snapshot.
   [[nodiscard]] runtime::task<std::optional<SnapshotFile>> open_snapshot(raft::SnapshotId id) const;
   // Reads and parses the snapshot, and calls on_corruption if it is unreadable or corrupt.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "protocol/legacy_batch.h"
 #include "protocol/messages/describe_quorum_request.h"
 #include "protocol/messages/describe_quorum_response.h"
 #include "protocol/topic_name.h"
@@ -18,6 +19,13 @@ static constexpr int64_t warning_interval_us = 10'000'000;
 static LeaderEpoch initial_epoch(MetadataState& state) {
   const auto& saved = state.saved_quorum_state();
   return std::max(state.history().last_epoch(), LeaderEpoch(saved ? saved->leader_epoch : 0));
+}
+
+// Null unless the response comes from the leader.
+static const auto* served_partition(const protocol::FetchResponse& response) {
+  const bool has_partition = !response.responses.empty() && !response.responses[0].partitions.empty();
+  const auto* partition = has_partition ? &response.responses[0].partitions.front() : nullptr;
+  return partition != nullptr && partition->error_code == protocol::ErrorCode::none ? partition : nullptr;
 }
 
 MetadataReplica::MetadataReplica(runtime::Environment& environment, MetadataState& state,
@@ -66,8 +74,10 @@ task<void> MetadataReplica::fetch_until_stopped() {
 
 // A voter that has lost its disk and was formatted as a standalone controller leads a second quorum with the same
 // cluster ID. Fetch cannot tell the two logs apart, because they reuse the same epochs and offsets.
-task<Status> MetadataReplica::verify_quorum(std::shared_ptr<BrokerConnection> connection) {
-  if (state_.history().quorum().voters.empty() || verified_connection_.lock() == connection) co_return Status{};
+task<Status> MetadataReplica::verify_quorum(std::shared_ptr<BrokerConnection> connection,
+                                            const protocol::FetchResponse& fetched) {
+  if (verified_connection_.lock() == connection) co_return Status{};
+  if (state_.history().quorum().voters.empty()) co_return co_await verify_last_common_batch(connection, fetched);
   protocol::DescribeQuorumRequest request;
   request.topics = {
       {.topic_name = std::string(protocol::cluster_metadata_topic), .partitions = {{.partition_index = 0}}}};
@@ -91,6 +101,43 @@ task<Status> MetadataReplica::verify_quorum(std::shared_ptr<BrokerConnection> co
                       "stop this node and move its __cluster_metadata-0 directory aside",
                       sole_voter.replica_id));
   }
+  verified_connection_ = connection;
+  co_return Status{};
+}
+
+// A static quorum has no directory IDs, so test log matching itself (Raft paper, section 5.3): the last batch that both
+// logs claim to have must be identical.
+task<Status> MetadataReplica::verify_last_common_batch(std::shared_ptr<BrokerConnection> connection,
+                                                       const protocol::FetchResponse& fetched) {
+  const auto* served = served_partition(fetched);
+  if (served == nullptr) co_return Status{};
+  const auto& diverging = served->diverging_epoch;
+  const Offset common_end =
+      diverging.epoch < 0
+          ? state_.history().end()
+          : state_.log().truncation_offset({LeaderEpoch(diverging.epoch), Offset(diverging.end_offset)});
+  const Offset offset = common_end - 1;
+  const auto local = co_await state_.log().read_header(offset);
+  if (!local) co_return Status{};
+  auto request =
+      observer_.make_fetch_request({.offset = offset, .epoch = local->leader_epoch, .high_watermark = Offset(-1)});
+  request.replica_id = request.replica_state.replica_id = -1;  // must not count as this node's progress
+  request.max_wait_ms = 0;
+  request.max_bytes = 1;
+  request.topics[0].partitions[0].current_leader_epoch = served->current_leader.leader_epoch;
+  const auto response = co_await connection->call<protocol::FetchResponse>(std::move(request));
+  if (!response) co_return fail(response.error().message);
+  const auto* probed = served_partition(response->message);
+  if (probed == nullptr) co_return fail(std::string("the controller is no longer the quorum leader"));
+  // Without a batch, the leader has asked for another truncation or offered a snapshot. The next fetch tries again.
+  if (probed->records.bytes.size() < protocol::record_batch_header_bytes) co_return Status{};
+  const protocol::RecordBatchHeader remote = protocol::read_header_any_magic(probed->records.bytes);
+  if (remote.leader_epoch == local->leader_epoch && remote.crc != local->crc)
+    co_return fail(
+        fmt::format("the metadata log of controller {} differs from this node's at offset {} in epoch {}, so it seems "
+                    "to have been formatted again or restored from a backup. Stop it, and restore its disk. If it does "
+                    "have the cluster's metadata, stop this node and move its __cluster_metadata-0 directory aside",
+                    served->current_leader.leader_id, offset, local->leader_epoch));
   verified_connection_ = connection;
   co_return Status{};
 }
@@ -134,7 +181,7 @@ task<Status> MetadataReplica::fetch_once(std::shared_ptr<BrokerConnection> conne
   was_disconnected_ = false;
   // Verify after the fetch: before it, the controller may not have been elected yet.
   if (response->message.error_code == protocol::ErrorCode::none) {
-    if (const Status verified = co_await verify_quorum(connection); !verified) {
+    if (const Status verified = co_await verify_quorum(connection, response->message); !verified) {
       on_leader_lost();
       connection_.disconnect();
       co_await back_off(verified.error());

@@ -54,7 +54,10 @@ class MetadataReplica {
   using Status = result<void, std::string>;
 
   runtime::task<void> fetch_until_stopped();
-  [[nodiscard]] runtime::task<Status> verify_quorum(std::shared_ptr<client::BrokerConnection> connection);
+  [[nodiscard]] runtime::task<Status> verify_quorum(std::shared_ptr<client::BrokerConnection> connection,
+                                                    const protocol::FetchResponse& fetched);
+  [[nodiscard]] runtime::task<Status> verify_last_common_batch(std::shared_ptr<client::BrokerConnection> connection,
+                                                               const protocol::FetchResponse& fetched);
   [[nodiscard]] runtime::task<Status> fetch_once(std::shared_ptr<client::BrokerConnection> connection);
   [[nodiscard]] runtime::task<Status> append(raft::Observer::Append append, int64_t request_time_us);
   [[nodiscard]] runtime::task<Status> download_snapshot(client::BrokerConnection& connection, raft::SnapshotId id);
