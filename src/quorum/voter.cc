@@ -235,7 +235,10 @@ void Voter::on_log_changed() {
   update_candidacy();
   if (elections().next_tick_ms() != next_tick_ms) changed_.notify_all();
   if (was_voter && !elections().is_voter())
-    log_info("this node is no longer a metadata quorum voter and is now an observer");
+    log_warning(
+        "this node is no longer a metadata quorum voter and is now an observer. The voters are in the metadata log, "
+        "not in controller.quorum.voters; to make it one: moldau cluster add-voter {}",
+        quorum_.node_id());
   if (!was_voter && elections().is_voter()) log_info("this node is now a metadata quorum voter");
 }
 

@@ -58,6 +58,7 @@ struct ClusterProbe {
   std::string cluster_id;
   std::string problem;
   bool is_retriable = true;
+  bool has_wrong_id = false;
 };
 
 task<ClusterProbe> probe_cluster_id(runtime::Environment& environment, const raft::Server& server, int64_t timeout_ms,
@@ -83,8 +84,9 @@ task<ClusterProbe> probe_cluster_id(runtime::Environment& environment, const raf
                !MOLDAU_MUTANT("any-unformatted-node-counts-as-the-voter")) {
       // An unformatted node reports its own node ID, so verify that the expected voter responded. With stale addresses,
       // this node may have reached another node, or even itself.
-      probe.problem = fmt::format("{}:{} responded with unexpected node ID {}", server.host, server.port,
-                                  response->message.controller_id);
+      probe.problem = fmt::format("{}:{} has node.id={}, but controller.quorum.voters lists it as {}", server.host,
+                                  server.port, response->message.controller_id, server.id);
+      probe.has_wrong_id = true;
     } else {
       probe.cluster_id = response->message.cluster_id;
     }
@@ -133,19 +135,27 @@ task<result<std::string, std::string>> NodeQuorum::agree_on_cluster_id() {
   const std::vector<raft::Server> others = other_controllers(config_.node);
   const bool has_lowest_id =
       std::ranges::all_of(others, [this](const auto& other) { return other.id > config_.node.node_id.value(); });
+  const runtime::Shard& shard = runtime::Shard::current();
+  int64_t next_warning_us = shard.now_us() + discovery_warning_interval_ms * 1000;
   while (!replicas_.is_stopping) {
     std::vector<raft::Server> unresponsive;
+    std::string reason;
     for (const raft::Server& server : others) {
       const ClusterProbe probe =
           co_await probe_cluster_id(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
       if (!probe.cluster_id.empty()) co_return probe.cluster_id;
       if (!probe.problem.empty()) unresponsive.push_back(server);
+      if (probe.has_wrong_id) reason = probe.problem;
     }
     if (unresponsive.empty() && has_lowest_id) co_return std::string();
-    set_problem(unresponsive.empty()
-                    ? ""
-                    : fmt::format("the first startup of a cluster needs all voters, and {} did not respond",
-                                  format_addresses(unresponsive)));
+    if (reason.empty()) reason = format_addresses(unresponsive) + " did not respond";
+    const std::string problem =
+        unresponsive.empty() ? "" : "the first startup of a cluster needs all voters, and " + reason;
+    if (!problem.empty() && shard.now_us() >= next_warning_us) {
+      log_warning("{}", problem);
+      next_warning_us = shard.now_us() + discovery_warning_interval_ms * 1000;
+    }
+    set_problem(problem);
     co_await runtime::sleep_ms(cluster_id_retry_ms);
   }
   co_return fail(std::string("startup was interrupted by a shutdown request"));

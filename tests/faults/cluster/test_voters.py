@@ -83,3 +83,11 @@ def test_listing_more_voters_does_not_leave_a_quorum_of_one(world):
     cluster.ensure_healthy()
     eventually(lambda: len(cluster_command(cluster, "quorum")[1]["voters"]) == 3, "all nodes are voters")
     check("orders" in cluster.metadata(cluster.broker(3)).topics, "the topic is lost")
+
+
+def test_the_first_startup_names_a_voter_with_the_wrong_id(world):
+    first, second = world.new_cluster(controller=None, peers=0, brokers_under_test=2).brokers
+    second.properties["node.id"] = "1"
+    first.launch()
+    second.launch()
+    eventually(lambda: "has node.id=1, but controller.quorum.voters lists it as 2" in first.log_file.read_text(), "node 1 says why it waits")
