@@ -158,7 +158,7 @@ task<result<std::string, std::string>> AccessTokenRetriever::retrieve() {
     if (token) co_return std::move(*token);
     const int64_t elapsed_ms = (runtime::Shard::current().now_us() - begin_us) / 1000;
     if (token.error().is_fatal || elapsed_ms + backoff_ms > settings_.retry_backoff_max_ms)
-      co_return fail(fmt::format("{}: {} {}", endpoint_key, settings_.url, token.error().reason));
+      co_return fail(fmt::format("{}: {} {}", endpoint_key, without_userinfo(settings_.url), token.error().reason));
     co_await runtime::sleep_ms(backoff_ms);
   }
 }

@@ -130,7 +130,7 @@ task<result<void, std::string>> JwksCache::refresh() {
   last_refresh_us_ = owner_shard_.now_us();
   auto keys = document ? sasl::parse_json_web_keys(*document) : fail(std::move(document).error());
   if (!keys) {
-    std::string problem = fmt::format("{}: {} {}", url_key, settings_.url, keys.error());
+    std::string problem = fmt::format("{}: {} {}", url_key, without_userinfo(settings_.url), keys.error());
     // Log once per outage, not once per attempt.
     if (retry_backoff_ms_ == 0) log_error("{}; the cached keys remain valid", problem);
     retry_backoff_ms_ = std::clamp(retry_backoff_ms_ * 2, std::max<int64_t>(settings_.retry_backoff_ms, 1),
@@ -138,7 +138,7 @@ task<result<void, std::string>> JwksCache::refresh() {
     co_return fail(std::move(problem));
   }
   if (retry_backoff_ms_ > 0)
-    log_info("{}: JWKS refresh from {} succeeded after earlier failures", url_key, settings_.url);
+    log_info("{}: JWKS refresh from {} succeeded after earlier failures", url_key, without_userinfo(settings_.url));
   retry_backoff_ms_ = 0;
   const auto shared = std::make_shared<const sasl::JsonWebKeys>(std::move(*keys));
   co_await shard_keys_.on_all([&shared](ShardKeys& shard) { shard.replace(shared); });

@@ -130,6 +130,12 @@ TEST_F(JwksCacheTest, missing_jwks_file_fails_startup) {
                 std::string(strerror(ENOENT)));
 }
 
+TEST(ProviderSettings, urls_are_logged_without_credentials) {
+  EXPECT_EQ(without_userinfo("https://user:se@cret@host:8443/keys@1"), "https://host:8443/keys@1");
+  EXPECT_EQ(without_userinfo("https://user:secret@host"), "https://host");
+  for (const char* url : {"https://host/keys@1", "file:/a@b", "file:///a@b"}) EXPECT_EQ(without_userinfo(url), url);
+}
+
 TEST(ProviderSettings, require_audience_and_issuer_unless_opted_out) {
   auto settings = provider_settings();
   const auto parsed = read_provider_settings(settings);

@@ -56,7 +56,7 @@ result<std::string, std::string> Settings::get_url(std::string_view key) const {
   if (!raw) return fail(fmt::format("{}: this identity provider URL is required for OAUTHBEARER", key));
   const std::string scheme = lower_case(std::string_view(*raw).substr(0, raw->find(':')));
   if (scheme != "http" && scheme != "https" && scheme != "file")
-    return fail(fmt::format("{}: '{}' must begin with https:, http: or file:", key, *raw));
+    return fail(fmt::format("{}: '{}' must begin with https:, http: or file:", key, without_userinfo(*raw)));
   return scheme + raw->substr(scheme.size());
 }
 
@@ -65,6 +65,14 @@ std::optional<std::string> path_of_file_url(std::string_view url) {
   url.remove_prefix(5);
   if (url.starts_with("//")) url.remove_prefix(std::min(url.find('/', 2), url.size()));
   return std::string(url);
+}
+
+std::string without_userinfo(std::string url) {
+  const size_t begin = url.find("//");
+  if (begin == std::string::npos) return url;
+  const size_t at = url.rfind('@', url.find('/', begin + 2));
+  if (at != std::string::npos && at > begin) url.erase(begin + 2, at - begin - 1);
+  return url;
 }
 
 }  // namespace moldau::oauth

@@ -36,4 +36,7 @@ class Settings {
 // The path in a file: URL; null for any other URL.
 [[nodiscard]] std::optional<std::string> path_of_file_url(std::string_view url);
 
+// The URL without its user name and password, for messages.
+[[nodiscard]] std::string without_userinfo(std::string url);
+
 }  // namespace moldau::oauth
