@@ -110,4 +110,11 @@ task<client_result<>> Throttle::set_replicas(std::map<std::string, ThrottledRepl
   co_return client_result<>{};
 }
 
+task<client_result<bool>> is_controller_balancing(client::Cluster& cluster, int32_t running_broker) {
+  const std::vector<std::string> keys{"moldau.balancer.enable"};
+  MOLDAU_CO_TRY(auto configs, co_await client::describe_broker_configs(cluster, running_broker, keys));
+  MOLDAU_CO_TRY(const auto defaults, co_await client::describe_broker_configs(cluster, std::nullopt, std::nullopt));
+  co_return configs[keys.front()].value == "true" || throttle_owner(defaults) == Owner::controller;
+}
+
 }  // namespace moldau::balancer

@@ -29,6 +29,9 @@ enum class Owner : uint8_t { command = 1, controller = 2 };
 // The changes that remove the rates from these cluster-wide configs.
 [[nodiscard]] std::vector<client::ConfigChange> rate_deletions(const client::ConfigEntries& defaults);
 
+// Whether the active controller balances the cluster, as far as the brokers' configs show.
+[[nodiscard]] task<client_result<bool>> is_controller_balancing(client::Cluster& cluster, int32_t running_broker);
+
 // The values of throttled_replicas_keys for one topic, as PARTITION:BROKER,...: the existing replicas, any of which may
 // be the source, and the replicas being added.
 using ThrottledReplicas = std::array<std::string, 2>;

@@ -32,6 +32,12 @@ client::task<client::client_result<BalanceSnapshot>> collect_balance(client::Clu
   BalanceSnapshot snapshot;
   MOLDAU_CO_TRY(snapshot.model, co_await balancer::describe_model(cluster));
   snapshot.throttles = co_await collect_throttles(cluster, snapshot.model);
+  const auto& brokers = snapshot.model.brokers;
+  if (const auto broker = std::ranges::find(brokers, balancer::Broker::State::running, &balancer::Broker::state);
+      broker != brokers.end()) {
+    const auto is_balancing = co_await balancer::is_controller_balancing(cluster, broker->id);
+    snapshot.is_controller_balancing = is_balancing.value_or(false);
+  }
   if (snapshot.throttles == Throttles{} ||
       std::ranges::any_of(snapshot.model.partitions, &balancer::Partition::is_moving))
     co_return snapshot;

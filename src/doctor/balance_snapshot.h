@@ -19,6 +19,7 @@ struct Throttles {
 struct BalanceSnapshot {
   balancer::ClusterModel model;
   Throttles throttles;  // empty if they were changing, or if the caller lacks DESCRIBE_CONFIGS
+  bool is_controller_balancing = false;
 };
 
 // Omits whatever cannot be described.

@@ -98,7 +98,7 @@ class BalanceCommand {
     next_controller_check_ms_ = now_ms() + interval_ms;
     const auto broker = std::ranges::find(model_.brokers, balancer::Broker::State::running, &balancer::Broker::state);
     if (broker == model_.brokers.end()) co_return client_result<>{};
-    MOLDAU_CO_TRY(const bool is_balancing, co_await is_controller_balancing(cluster_, broker->id));
+    MOLDAU_CO_TRY(const bool is_balancing, co_await balancer::is_controller_balancing(cluster_, broker->id));
     if (!is_balancing) co_return client_result<>{};
     co_return fail(balance_error({"the controller is already balancing this cluster",
                                   "Use moldau cluster drain to empty a broker, or first run: moldau cluster config "
@@ -182,7 +182,10 @@ class BalanceCommand {
     if (const auto pause = balancer::Scheduler().advance(model_, options_.goals, 0, 0).pause) {
       if (!options_.move_options.is_dry_run)
         return fail(balance_error({"cannot balance while " + pause->message, pause->advice}));
-      warn(context_, "this plan cannot start while " + pause->message);
+      const bool is_moving = std::ranges::any_of(model_.partitions, &balancer::Partition::is_moving);
+      warn(context_,
+           fmt::format("this plan cannot start while {}{}", pause->message,
+                       is_moving ? ". A real run first resumes the moves of a killed one, and then plans" : ""));
     }
     balancer::Plan plan = plan_balance(model_, options_.goals);
     if (plan.undrained) return fail(balance_error(*plan.undrained));

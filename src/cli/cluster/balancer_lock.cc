@@ -123,11 +123,4 @@ task<void> BalancerLock::release() {
   if (left) (void)co_await client::delete_group(cluster_, lock_group);  // otherwise it expires
 }
 
-task<client::client_result<bool>> is_controller_balancing(client::Cluster& cluster, int32_t running_broker) {
-  const std::vector<std::string> keys{"moldau.balancer.enable"};
-  MOLDAU_CO_TRY(auto configs, co_await client::describe_broker_configs(cluster, running_broker, keys));
-  MOLDAU_CO_TRY(const auto defaults, co_await client::describe_broker_configs(cluster, std::nullopt, std::nullopt));
-  co_return configs[keys.front()].value == "true" || balancer::throttle_owner(defaults) == balancer::Owner::controller;
-}
-
 }  // namespace moldau::cli

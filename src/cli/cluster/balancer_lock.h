@@ -42,8 +42,4 @@ class BalancerLock {
   bool is_locked_out_ = false;
 };
 
-// Whether the active controller balances the cluster, as far as the brokers' configs show.
-[[nodiscard]] task<client::client_result<bool>> is_controller_balancing(client::Cluster& cluster,
-                                                                        int32_t running_broker);
-
 }  // namespace moldau::cli

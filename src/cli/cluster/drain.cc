@@ -34,7 +34,7 @@ bool hosts_replicas(const Placement& placement, int32_t broker) {
 // The continuous balancer would refill a broker that is not cordoned.
 task<bool> would_be_refilled(client::Cluster& cluster, const Placement& placement, int32_t broker) {
   if (!placement.target_brokers.contains(broker)) co_return false;
-  const auto is_balancing = co_await is_controller_balancing(cluster, broker);
+  const auto is_balancing = co_await balancer::is_controller_balancing(cluster, broker);
   co_return is_balancing.value_or(false);
 }
 

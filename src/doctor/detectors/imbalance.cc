@@ -16,8 +16,17 @@ std::vector<std::string> describe_rates(const Throttles& throttles) {
   return rates;
 }
 
-// Reports only what a plan can improve, with the same hysteresis as the continuous balancer.
-void add_imbalance(Findings& findings, const balancer::ClusterModel& model) {
+std::vector<std::string> imbalance_remedies(bool is_controller_balancing) {
+  if (is_controller_balancing)
+    return {
+        "The controller balances this cluster. If it does not act, look for \"balancer: blocked\" in its log; it also "
+        "waits for moldau.balancer.cooldown.ms, and skips moves of marginal benefit"};
+  return {"moldau cluster balance", "To balance continuously: moldau cluster config --set moldau.balancer.enable=true"};
+}
+
+// Reports only what a plan can improve, with the drift tolerance of the continuous balancer.
+void add_imbalance(Findings& findings, const BalanceSnapshot& snapshot) {
+  const balancer::ClusterModel& model = snapshot.model;
   const balancer::Goals goals{.tolerance = balancer::drift_tolerance};
   if (model.brokers.size() < 2 || find_health_problem(model, goals)) return;
   const balancer::Plan plan = plan_balance(model, goals);
@@ -27,8 +36,7 @@ void add_imbalance(Findings& findings, const balancer::ClusterModel& model) {
                   .pitfall = "imbalance",
                   .summary = needs_copies ? "Replicas are unevenly spread across brokers, racks or disks"
                                           : "Leadership is uneven, or not with the preferred replicas",
-                  .remedies = {"moldau cluster balance",
-                               "To balance continuously: moldau cluster config --set moldau.balancer.enable=true"}};
+                  .remedies = imbalance_remedies(snapshot.is_controller_balancing)};
   for (const auto& [broker, path] : plan.relieved_disks)
     finding.evidence.push_back(
         fmt::format("{} on broker {} is more than {}% full", path, broker, goals.max_disk_percent));
@@ -103,7 +111,7 @@ Findings find_imbalance(const ClusterSnapshot& snapshot) {
     add_moves(findings, snapshot.balance);
   } else {
     add_forgotten_throttle(findings, snapshot.balance.throttles);
-    add_imbalance(findings, snapshot.balance.model);
+    add_imbalance(findings, snapshot.balance);
   }
   return findings;
 }
