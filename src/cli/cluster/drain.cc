@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "balancer/executor.h"
+#include "base/human_readable.h"
 #include "cli/cluster/balancer_lock.h"
 #include "cli/cluster/replica_moves.h"
 #include "cli/cluster/replication_throttle.h"
@@ -68,11 +69,28 @@ task<client::client_result<std::vector<ReplicaMove>>> plan_drain(const Context& 
   co_return moves;
 }
 
+// Applies this command's throttle, if it has one, to the moves that an earlier command has started.
+task<client::client_result<>> take_over_moves(const Context& context, const DrainOptions& options,
+                                              client::Cluster& cluster, const Placement& placement) {
+  std::vector<ReplicaMove> moves;
+  for (const client::Reassignment& entry : placement.reassignments)
+    if (balancer::contains(entry.removing_replicas, options.broker))
+      moves.push_back({entry.partition, balancer::without(entry.replicas, entry.adding_replicas),
+                       balancer::without(entry.replicas, entry.removing_replicas)});
+  if (!context.is_json) {
+    print(fmt::format("Waiting for {} of an earlier command. Progress: moldau cluster reassign --list\n",
+                      pluralize(moves.size(), "move")));
+    std::fflush(stdout);
+  }
+  if (!options.move_options.bytes_per_second) co_return client::client_result<>{};
+  co_return co_await set_throttle(cluster, placement.cluster, std::move(moves), *options.move_options.bytes_per_second);
+}
+
 // Moves all replicas off the broker. Loops because the broker may be assigned replicas of new topics while it is being
 // drained.
 task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, client::Cluster& cluster,
                                  StopRequest& stop) {
-  while (true) {
+  for (bool has_taken_over = false;;) {
     const auto renewed = co_await options.move_options.lock->renew();
     if (!renewed) co_return fail_with(context, renewed.error());
     const auto placement = co_await fetch_placement(cluster);
@@ -91,6 +109,10 @@ task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, 
       co_return ExitCode::ok;
     }
     if (moves->empty()) {  // reassignments from an earlier command are still in progress
+      if (!std::exchange(has_taken_over, true)) {
+        const auto taken_over = co_await take_over_moves(context, options, cluster, *placement);
+        if (!taken_over) co_return fail_with(context, taken_over.error());
+      }
       co_await stop.changed.wait_until(runtime::Shard::current().now_us() + drain_poll_interval_us);
       if (stop.is_requested) co_return ExitCode::interrupted;
       continue;
@@ -149,16 +171,18 @@ task<ExitCode> unregister_when_stopped(const Context& context, DrainOptions& opt
   co_return ExitCode::ok;
 }
 
-// An interrupted drain leaves a throttle in which the broker is listed as a source.
-task<client::client_result<>> remove_earlier_throttle(client::Cluster& cluster, int32_t broker) {
+// An interrupted drain leaves a throttle in which the broker is listed as a source. Without --throttle, it may be the
+// operator's own.
+task<client::client_result<>> remove_earlier_throttle(const DrainOptions& options, client::Cluster& cluster) {
   MOLDAU_CO_TRY(const Placement placement, co_await fetch_placement(cluster));
   std::vector<std::string> names;
   for (const auto& topic : placement.topics) names.push_back(topic.name);
   MOLDAU_CO_TRY(const auto throttled, co_await balancer::describe_throttled_replicas(cluster, std::move(names)));
   std::set<std::string> topics;
   for (const auto& [topic, replicas] : throttled)
-    if ((replicas.front() + ",").contains(fmt::format(":{},", broker))) topics.insert(topic);
+    if ((replicas.front() + ",").contains(fmt::format(":{},", options.broker))) topics.insert(topic);
   if (topics.empty()) co_return client::client_result<>{};
+  if (!options.move_options.bytes_per_second) co_return fail(client::Error{.message = "this command has not set it"});
   co_return co_await remove_throttle(cluster, placement.cluster, std::move(topics));
 }
 
@@ -174,12 +198,10 @@ task<ExitCode> drain(const Context& context, DrainOptions& options, client::Clus
   }
   const ExitCode exit_code = co_await move_all_replicas(context, options, cluster, stop);
   if (exit_code != ExitCode::ok || options.move_options.is_dry_run) co_return exit_code;
-  if (options.move_options.bytes_per_second) {
-    const auto removed = co_await remove_earlier_throttle(cluster, options.broker);
-    if (!removed)
-      warn(context,
-           "a replication throttle may remain (moldau cluster reassign --unthrottle): " + removed.error().message);
-  }
+  const auto removed = co_await remove_earlier_throttle(options, cluster);
+  if (!removed)
+    warn(context,
+         "a replication throttle may remain (moldau cluster reassign --unthrottle): " + removed.error().message);
   const auto quorum = co_await client::describe_quorum(cluster);
   if (!quorum) co_return fail_with(context, quorum.error());
   print_drained(context, options.broker, quorum->is_voter(options.broker), broker->is_fenced);

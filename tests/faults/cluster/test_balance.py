@@ -320,14 +320,18 @@ def test_a_waiting_drain_excludes_a_balance_but_not_another_drain(grown):
     equal(result_of(waiting)[0], 0, "the exit code")
 
 
-def test_a_resumed_drain_removes_the_throttle_of_the_killed_one(grown):
+def test_a_resumed_drain_replaces_and_removes_the_throttle_of_the_killed_one(grown):
     killed = start_command(grown, "cluster", "drain", "3", "--throttle", "1")
     eventually(lambda: moving(grown), "a partition is moving")
     killed.kill()
     killed.communicate()
     equal(cluster_command(grown, "drain", "3", "--dry-run")[0], 0, "the exit code of a dry run, which must not wait for the moves")
-    for broker in grown.brokers:
-        rates = [f"{side}.replication.throttled.rate=50000000" for side in ("leader", "follower")]
-        cluster_command(grown, "config", "--broker", str(broker.number), "--set", *rates)
     equal(cluster_command(grown, "drain", "3", "--throttle", "50MB")[0], 0, "the exit code")
     settle(lambda: throttles(grown))
+
+
+def test_a_drain_warns_about_a_throttle_that_it_leaves(grown):
+    result_of(start_command(grown, "topic", "alter", "orders", "--set", "leader.replication.throttled.replicas=0:3"))
+    eventually(lambda: throttles(grown), "the throttle is set")
+    code, warning = cluster_command(grown, "drain", "3")
+    check(code == 0 and "--unthrottle" in str(warning), warning)
