@@ -95,6 +95,11 @@ def test_mutual_tls_protects_the_external_listener(render):
         render(values, "--set", "properties.listener.name.external.ssl.client.auth=requested")
 
 
+def test_an_authorizer_for_certificates_accepts_the_nodes(render):
+    render("tls: {secretName: a, subject: CN=a}\nimage: {repository: 'registry.example.com:5000/moldau'}\n"
+           "properties: {authorizer.class.name: a, super.users: 'User:CN=alice; User:CN=a'}")
+
+
 def test_names(render):
     objects = render("fullnameOverride: kafka")
     equal({name.split("-")[0] for _, name in objects}, {"kafka"}, "the start of the names")
@@ -138,6 +143,8 @@ def test_examples_in_the_manual(render):
     ("tls: {secretName: a, subject: 'CN = moldau, O = Acme'}", "RFC2253"),
     ("tls: {secretName: a, subject: 'CN=moldau, O=Example'}", "RFC2253"),
     ("tls: {secretName: a, subject: /CN=moldau}", "RFC2253"),
+    ("tls: {secretName: a, subject: CN=a}\nproperties: {authorizer.class.name: a, super.users: 'User:CN=alice'}", "deny the nodes"),
+    ("image: {repository: 'registry.example.com:5000/moldau:0.2.0'}", "move that to image.tag"),
     ("scaling: {throttle: 50Mi}", "50MiB"),
     (LOGIN + "external: {enabled: true, type: NodePort, nodePort: 32765}", "at most 32764"),
 ], ids=lambda text: re.sub(r"\W+", "-", text)[-24:].strip("-"))

@@ -7,6 +7,9 @@
 {{- if gt (int .controllers) (int .nodes) }}
   {{- fail (printf "nodes=%v would leave out voters of the metadata quorum: keep at least %v nodes, or, for a new cluster, lower controllers" .nodes .controllers) }}
 {{- end }}
+{{- if regexMatch `@|:[^/]*$` .image.repository }}
+  {{- fail "image.repository must not include a tag or digest: move that to image.tag, such as 0.2.0 or 0.2.0@sha256:..." }}
+{{- end }}
 {{- if and .login.secretName (not .tls.secretName) }}
   {{- fail "login.secretName requires tls.secretName: passwords must not be sent in plain text" }}
 {{- end }}
@@ -104,6 +107,13 @@
     {{- $problem = "without an authorizer: set login.secretName, or remove it" }}
   {{- end }}
   {{- if $problem }}{{ fail (printf "%s in properties or extraEnv protects nothing %s" $key $problem) }}{{ end }}
+{{- end }}
+{{- if and (get $settings "authorizer.class.name") (not $login) (ne (get $settings "allow.everyone.if.no.acl.found") "true") }}
+  {{- $superUsers := regexSplit `\s*;\s*` (get $settings "super.users" | trim) -1 }}
+  {{- $isMapped := contains "ssl.principal.mapping.rules" (keys $settings | join " ") }}
+  {{- if not (or (has (print "User:" $values.tls.subject) $superUsers) $isMapped) }}
+    {{- fail "the authorizer would deny the nodes each other's requests: set tls.subject, and add User:SUBJECT to the property super.users" }}
+  {{- end }}
 {{- end }}
 {{- $clientAuth := "" }}
 {{- range list "ssl.client.auth" "tls.client.auth" "listener.name.external.ssl.client.auth" "tls.external.client.auth" }}
