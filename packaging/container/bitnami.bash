@@ -185,7 +185,9 @@ run_bitnami_init_scripts() {
   [[ -e ${scripts[0]} && ! -e $marker ]] || return 0
   before=$(print_server_files)
   for script in "${scripts[@]}"; do
-    if [[ -x $script ]]; then "$script"; else bash "$script"; fi || fail "$script failed."
+    trap 'exit 143' TERM  # process 1 ignores signals by default, and a trap runs only during `wait`
+    if [[ -x $script ]]; then "$script"; else bash "$script"; fi &
+    wait $! || fail "$script failed."
     [[ $(print_server_files) == "$before" ]] ||
       fail "$script edits server.properties, which is generated at every start. Move its settings to $prefix variables."
   done

@@ -155,7 +155,7 @@ check_security_keys() {
       ldap.* | confluent.@(authorizer|metadata.server).*)
         fail "$(name_of "$key"): LDAP and Confluent's role-based access control are not supported. Remove it, and use ACLs:" \
           "${prefix}AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer" ;;
-      @(ssl|tls|sasl|security|authorizer|listener.security).*) full_key[$base]=$key overrides+=(--override "$base=") ;;
+      @(ssl|tls|sasl|security|authori[sz]er|listener.security).*) full_key[$base]=$key overrides+=(--override "$base=") ;;
     esac
   done
   if [[ ${setting[process.roles]} == *broker* && -z $(listeners_using SASL) ]] && { [[ -n $jaas_file ]] || has_bitnami_users; }; then

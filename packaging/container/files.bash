@@ -26,7 +26,8 @@ adopt_edited_copy() {
 properties_files() {
   local file
   for file in {/mnt/shared/config,/etc/kafka,/opt/kafka/config,"$bitnami_mounted",$bitnami_config}/{,kraft/}*.properties \
-    "$KAFKA_CONF_FILE"; do
+    {,/opt}/bitnami/kafka/conf/*.properties {/bitnami/kafka,/etc/kafka/secrets}/server.properties "$KAFKA_CONF_FILE" \
+    $(awk '$2 ~ /\/server\.properties$/ { print $2 }' /proc/mounts); do
     [[ ! -f $file ]] || echo "$file"
   done
 }

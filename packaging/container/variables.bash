@@ -21,6 +21,7 @@ read_variables() {
   local variable key value
   # Unlike the shell, env also lists names that contain a dash.
   while IFS='=' read -r -d '' variable value; do
+    value=${value%$'\r'}  # from an env file with Windows line endings
     is_setting "$variable" "$value" || continue
     key=${variable##KAFKA_?(CFG_)}
     key=${key//___/-}
@@ -70,10 +71,12 @@ read_secrets() {
     variable=KAFKA_SSL_$name key=ssl.${name%_*}
     [[ -n ${!variable} ]] || continue
     file=/etc/kafka/secrets/${!variable}
-    need_file "$variable" "$file"
     if [[ $name == *_FILENAME ]]; then
+      need_file "$variable" "$file"
       setting[${key,,}.location]=$file
     else
+      [[ -f $file && -r $file ]] ||  # the value may be the password itself, so do not print it
+        fail "$variable must name a file in /etc/kafka/secrets that holds the password, readable by user $UID."
       setting[${key,,}.password]=$(escaped "$(tr -d '\r' <"$file")")
     fi
   done
@@ -86,7 +89,7 @@ default_log_directory() {
     while read -r _ mount _; do
       [[ $directory/ == "$mount"/* ]] || continue
       [[ ! -e $directory/meta.properties ]] || { echo $directory; return; }
-      if [[ $directory != /tmp/* || -w $directory ]]; then
+      if [[ $directory != /tmp/* || -w $directory || $mount == "$directory" && ! -x $mount ]]; then  # unreadable, so it may hold data
         volumes+=($directory)
       elif [[ $mount == "$directory" ]]; then
         warn "the volume at $mount is not used, because user $UID cannot write to it. Mount it at /var/lib/kafka/data."

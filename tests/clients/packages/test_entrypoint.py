@@ -49,6 +49,8 @@ REFUSALS = [
     ("KAFKA_ADVERTISED_LISTENERS='PLAINTEXT://a:9092, CONTROLLER://a:9093'", "has a CONTROLLER listener"),
     ("", f"Mount it at {MOUNTED}", "listeners=SASL_PLAINTEXT://:9092", "/mnt/shared/config/kafka.properties"),
     (NODE, "its authorizer.class.name would have no effect", "authorizer.class.name=a", "/bitnami/kafka/config/kraft/server.properties"),
+    ("", "is not read", "listeners=SASL_PLAINTEXT://:9092", "/opt/bitnami/kafka/conf/server.properties"),
+    ("", "is not read", "listeners=SASL_PLAINTEXT://:9092", "/etc/kafka/secrets/server.properties"),
     (NODE, "its listeners would", "listeners = SSL://:9092", "/opt/bitnami/kafka/config/kraft/server.properties"),
     (NODE, "protocol.map would", "listener.security.protocol.map=SSL:SSL,PLAINTEXT:SSL", "/etc/kafka/broker.properties"),
     ("KAFKA_CFG_NODE_ID=0 KAFKA_CFG_PROCESS_ROLES=broker,controller", "KAFKA_CFG_NODE_ID suggests a cluster"),
@@ -63,11 +65,13 @@ REFUSALS = [
     ("KAFKA_SSL_KEYSTORE_FILENAME=a", "the default listener has no security"),
     ("KAFKA_OPTS=-Djava.security.auth.login.config=/tmp/file", "the default listener has no security"),
     ("KAFKA_AUTHORIZER_CLASS_NAM=a", "did you mean authorizer.class.name?"),
+    ("KAFKA_AUTHORISER_CLASS_NAME=a", "did you mean authorizer.class.name?"),
     ("KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer", "Use StandardAuthorizer"),
     (f"{SASL} KAFKA_SSL_CLIENT_AUTHENTICATION=REQUIRED", "KAFKA_SSL_CLIENT_AUTH: required"),
     ("KAFKA_LDAP_USER_SEARCH_BASE=a", "LDAP"),
     ("KAFKA_OPTS=-Djdk.tls.server.protocols=TLSv1.3", "KAFKA_SSL_ENABLED_PROTOCOLS"),
     ("KAFKA_LISTENERS=SSL://:9092 KAFKA_SSL_KEYSTORE_FILENAME=a", "cannot read /etc/kafka/secrets/a"),
+    ("KAFKA_LISTENERS=SSL://:9092 KAFKA_SSL_KEYSTORE_CREDENTIALS=hunter2", "must name a file in /etc/kafka/secrets"),
     (f"{SASL} KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL=file:/a KAFKA_OPTS=-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file:/b",
      "allowed.urls=file:/b,file:/a"),
     (f"{JAAS}-missing", "cannot read /tmp/file-missing"),
@@ -223,6 +227,47 @@ def test_init_script_cannot_edit_the_settings(world):
     check(node.process.wait(TIMEOUT) == 2 and "edit.sh edits server.properties" in node.output(), node.output())
 
 
+def test_stops_during_an_init_script(world):
+    node = Project(world, {
+        "services": {"kafka": {"configs": [{"source": "wait", "target": "/docker-entrypoint-initdb.d/wait.sh"}]}},
+        "configs": {"wait": {"content": "echo waiting; sleep infinity"}}}).nodes[0]
+    node.start()
+    eventually(lambda: "waiting" in node.output(), "the script runs")
+    run(*node.runc, "kill", node.id, "TERM")
+    equal(node.process.wait(TIMEOUT), 143, "the exit code")
+
+
+def test_a_file_mounted_anywhere_is_not_ignored(world):
+    node = Project(world, {
+        "services": {"kafka": {"configs": [{"source": "file", "target": "/run/server.properties"}]}},
+        "configs": {"file": {"content": "listeners=SASL_PLAINTEXT://:9092"}}}).nodes[0]
+    node.start()
+    check(node.process.wait(TIMEOUT) == 2 and "/run/server.properties is not read" in node.output(), node.output())
+
+
+def test_does_not_start_empty_beside_its_data(world):
+    node = start(world, volumes=["data:/var/lib/kafka/data"])
+    node.shell("moldau topic create orders")
+    node.stop()
+    node.environment["KAFKA_LOG_DIR"] = "/tmp/logs"
+    node.start()
+    equal(node.process.wait(TIMEOUT), 2, "the exit code")
+    node.environment |= dict(re.findall(r"^    (\w+): (.*)", node.output(), re.M))
+    node.start()
+    node.wait_until_healthy("moldau topic list | grep orders")
+
+
+def test_a_name_for_several_controllers_starts_no_quorum(world):
+    variables = dict(entry.split("=") for entry in NODE.replace("VOTERS=1@localhost", "BOOTSTRAP_SERVERS=controllers").split())
+    project = Project(world, {"services": {
+        f"kafka-{n}": {"hostname": "controllers",
+                       "environment": variables | {"KAFKA_NODE_ID": n, "CLUSTER_ID": "q1Sh-9_ISia_zwGINzRvyQ"}} for n in "12"}})
+    for node in project.nodes:
+        node.start()
+        eventually(lambda: re.search("waits to join|: ready", node.output()), "the node decides")
+        check("waits to join an existing quorum" in node.output(), node.output())
+
+
 def test_own_file_is_checked(attempt):
     for content, options, message in [
             ("zookeeper.connect=zoo:2181\nbroker.id=2", "", "    controller.quorum.voters=2@SERVICE_NAME:9093\n"),
@@ -265,6 +310,19 @@ def test_health_check_asks_its_own_node(world):
     first, _, waiting = (node.execute(*project.image["Healthcheck"]["Test"][1:]) for node in project.nodes)
     equal(first.stdout.strip(), "ready", "the response")
     equal(waiting.returncode, 1, "the exit code without a quorum")
+
+
+def test_windows_line_endings(world):
+    variables = dict(entry.split("=") for entry in f"{NODE} CLUSTER_ID=q1Sh-9_ISia_zwGINzRvyQ".split())
+    node = start(world, environment={name: f"{value}\r" for name, value in variables.items()})
+    check("cluster q1Sh-9_ISia_zwGINzRvyQ, node 1: ready" in node.output(), node.output())
+
+
+def test_health_check_resolves_placeholders(world):
+    node = start(world, environment={
+        "KAFKA_CONFIG_PROVIDERS": "env", "KAFKA_CONFIG_PROVIDERS_ENV_CLASS": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+        "KAFKA_LISTENERS": "${env:ENDPOINT}", "ENDPOINT": "PLAINTEXT://:9092", "KAFKA_MOLDAU_HTTP_LISTENER": "0.0.0.0:${env:PORT}", "PORT": "9645"})
+    equal(node.shell("/etc/kafka/docker/health").strip(), "ready", "the response")
 
 
 def test_tools_print_errors_as_text(world):
