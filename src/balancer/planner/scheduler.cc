@@ -33,12 +33,12 @@ bool has_lost_destination(const ClusterModel& model, const Goals& goals, const M
   });
 }
 
-// Whether a replica that the move keeps is running, but out of sync. The leader's throttle applies to it too (KIP-73),
+// Whether one of the original replicas is running, but out of sync. The leader's throttle applies to it too (KIP-73),
 // so it may never catch up.
 bool has_throttled_follower(const Partition& partition) {
   return !partition.adding.empty() && std::ranges::any_of(partition.replicas, [&](int32_t broker) {
     return !contains(partition.isr, broker) && !contains(partition.adding, broker) &&
-           !contains(partition.removing, broker) && partition.find_log(broker) != nullptr;
+           partition.find_log(broker) != nullptr;
   });
 }
 

@@ -48,7 +48,7 @@ class Scheduler {
     int64_t last_seen_ms = 0;  // when the move was started, or last seen in progress
     bool is_accepted = false;
     bool is_preempted = false;
-    std::optional<int64_t> lagging_since_ms;  // since when a replica that the move keeps has been out of sync
+    std::optional<int64_t> lagging_since_ms;  // since when an original replica has been out of sync
   };
 
   // Returns false if the move is no longer active.

@@ -129,11 +129,11 @@ TEST_F(MoveScheduler, names_a_full_disk_as_a_cause_of_fencing) {
 TEST_F(MoveScheduler, cancels_a_move_whose_throttle_keeps_a_follower_out_of_sync) {
   advance();
   partition(0).isr = {1};
-  partition(1).isr = {2};  // broker 1 is leaving anyway
+  partition(1).isr = {2};  // the replica that is leaving counts too
   partition(1).leader = 2;
   EXPECT_TRUE(advance(60'000).cancellations.empty());
   EXPECT_TRUE(advance(29'000).cancellations.empty());
-  EXPECT_EQ(advance(1'000).cancellations, std::vector{partition(0).id});
+  EXPECT_EQ(advance(1'000).cancellations.size(), 2U);
 }
 
 TEST_F(MoveScheduler, reports_a_stall) {
