@@ -22,8 +22,10 @@ BALANCER = {"moldau.balancer.enable": "true", "moldau.balancer.interval.ms": "50
 
 
 def move_data(node, volume):
-    (volume.path / node.directory.name).mkdir()
-    node.data.symlink_to(volume.path / node.directory.name)
+    directory = volume.path / node.directory.name
+    directory.mkdir()
+    node.data.symlink_to(directory)
+    node.properties["log.dirs"] = str(directory)  # kafka-storage refuses to format a symbolic link on some JDKs
 
 
 def add_broker(cluster, properties=None):

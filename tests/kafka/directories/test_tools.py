@@ -13,6 +13,7 @@ def normalized_output(result, node):
     text = f"{result.out}{result.err}\n[{result.code}]"
     text = text.replace(str(node.directory), "FOLDER").replace(node.bootstrap, "BOOTSTRAP")
     text = re.sub(r"^\[[\d\- :,]+\].*\n", "", text, flags=re.M)
+    text = re.sub(r"^\t(at |\.\.\. ).*\n", "", text, flags=re.M)  # stack frames change as the tools' JVM warms up
     # Each node chooses the initial placement itself.
     return re.sub(r"^Current partition replica assignment\n\n.*?\n\nSave", "Current partition replica assignment\n\nSave", text, flags=re.M | re.S)
 
