@@ -62,7 +62,7 @@ task<bool> has_topic_id(runtime::FileSystem& files, std::string path, Uuid topic
   constexpr size_t max_file_bytes = 4096;
   const auto file =
       co_await runtime::read_file(files, fmt::format("{}/{}", path, storage::partition_metadata_file), max_file_bytes);
-  co_return file&& storage::decode_partition_metadata(*file).value_or(Uuid{}) == topic_id;
+  co_return file.has_value() && storage::decode_partition_metadata(*file).value_or(Uuid{}) == topic_id;
 }
 
 task<StrayVerdict> compare_with_leader(ReplicaShard& shard, const LogDir& directory,
