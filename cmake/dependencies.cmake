@@ -6,6 +6,7 @@ if(MOLDAU_STATIC_LIBRARIES)
   set(CMAKE_LIBRARY_PATH ${MOLDAU_STATIC_LIBRARIES})
   set(Boost_USE_STATIC_LIBS ON)
   set(CMAKE_SKIP_RPATH ON)
+  add_compile_options(-ffunction-sections -fdata-sections)  # lets the linker drop and fold individual functions
   add_link_options(-static-libstdc++ -static-libgcc -Wl,--icf=safe)
 endif()
 
