@@ -18,6 +18,8 @@
 
 namespace moldau::runtime {
 
+class Transfers;
+
 class Environment {
  public:
   virtual ~Environment() = default;
@@ -56,6 +58,12 @@ class Environment {
   // Runs CPU-heavy work (compression, decompression) on a worker thread and suspends the caller until the work is done.
   // The simulator runs the work inline. No other task may access the data that `work` uses.
   virtual task<void> run_off_shard(Job work) = 0;
+
+  // Like run_off_shard, but on low-priority threads, for bulk work that producers must never wait behind.
+  virtual task<void> run_low_priority(Job work) { return run_off_shard(std::move(work)); }
+
+  // The HTTP client for large bodies (transfers.h); null if this environment has none.
+  [[nodiscard]] virtual Transfers* transfers() { return nullptr; }
 
   // Sends an HTTP request and returns the response, regardless of its status code. The error describes only the cause;
   // the caller adds context.

@@ -56,6 +56,8 @@ struct TopicConfig {
   int64_t min_compaction_lag_ms = 0;
   int32_t min_insync_replicas = 1;
   bool preallocate = false;
+  int64_t remote_copy_lag_bytes = -1;  // -1: same as local_retention_bytes; 0: no delay
+  int64_t remote_copy_lag_ms = 0;      // -1: same as local_retention_ms; 0: no delay
   bool remote_log_copy_disable = false;
   bool remote_log_delete_on_disable = false;
   bool remote_storage_enable = false;

@@ -37,6 +37,10 @@ class NodeEnvironment final : public runtime::Environment, private runtime::Netw
   [[nodiscard]] size_t memory_limit_bytes() const override { return process_.memory_limit_bytes(); }
   [[nodiscard]] AlarmLevel memory_alarm() override { return process_.memory_alarm(); }
   runtime::task<void> run_off_shard(runtime::Job work) override { return process_.run_off_shard(std::move(work)); }
+  runtime::task<void> run_low_priority(runtime::Job work) override {
+    return process_.run_low_priority(std::move(work));
+  }
+  [[nodiscard]] runtime::Transfers* transfers() override { return process_.transfers(); }
   runtime::task<result<runtime::WebResponse, std::string>> fetch(runtime::WebRequest request) override {
     return process_.fetch(std::move(request));
   }
