@@ -11,6 +11,7 @@
 #include "metadata/config/broker_layers.h"
 #include "metadata/config/config_checks.h"
 #include "metadata/config/schedule_rules.h"
+#include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
 #include "metadata/snapshot_records.h"
 #include "metadata/topic_collision.h"
@@ -187,6 +188,10 @@ ControllerResult<CreateTopicsResponse> Controller::handle(const CreateTopicsRequ
     if (auto error = check_name(current, topic.name)) return fail(std::move(*error));
     MOLDAU_TRY(metadata::ConfigMap configs, requested_configs(topic));
     if (auto error = metadata::check_topic_configs(configs, defaults); !error.is_none()) return fail(std::move(error));
+    if (auto error = metadata::check_topic_tiering(topic.name, {}, metadata::topic_config(defaults, configs),
+                                                   *options_.config.static_config);
+        !error.is_none())
+      return fail(std::move(error));
     MOLDAU_TRY(const auto partitions, partitions_of(current, topic, metadata::is_schedule_topic(configs), options_));
     if (auto error = schedules.validate_and_complete(topic.name, partitions.size(), configs); !error.is_none())
       return fail(std::move(error));

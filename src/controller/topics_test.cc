@@ -64,6 +64,7 @@ TEST(CreateTopics, invalid_requests_get_kafkas_error_codes) {
   EXPECT_EQ(code_of({"t", 1, 1, {}, {{"retention.ms", std::nullopt, {}}}, {}}), ErrorCode::invalid_config);
   EXPECT_EQ(code_of({"t", 1, 1, {}, {{"retention.ms", "soon", {}}}, {}}), ErrorCode::invalid_config);
   EXPECT_EQ(code_of({"t", 1, 1, {}, {{"no.such.key", "1", {}}}, {}}), ErrorCode::invalid_config);
+  EXPECT_EQ(code_of({"t", 1, 1, {}, {{"remote.storage.enable", "true", {}}}, {}}), ErrorCode::invalid_config);
   EXPECT_EQ(code_of({"__cluster_metadata", 1, 1, {}, {}, {}}), ErrorCode::invalid_request);
   EXPECT_EQ(code_of({"t", 1, -1, {{0, {1}, {}}}, {}, {}}), ErrorCode::invalid_request);
   EXPECT_EQ(code_of({"t", -1, 1, {{0, {1}, {}}}, {}, {}}), ErrorCode::invalid_request);

@@ -11,6 +11,7 @@
 #include "metadata/config/config_checks.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/schedule_rules.h"
+#include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
 #include "protocol/topic_name.h"
 
@@ -243,6 +244,10 @@ class ConfigAlterer {
         if (auto error_message = protocol::topic_name_error(resource.name))
           return {ErrorCode::invalid_topic_exception, std::move(*error_message)};
         if (auto error = check_topic_configs(next, topic_defaults_); !error.is_none()) return error;
+        if (auto error = check_topic_tiering(resource.name, image_.find_configs(resource),
+                                             topic_config(topic_defaults_, next), layers_.effective);
+            !error.is_none())
+          return error;
         if (!image_.find_topic(resource.name))
           return {ErrorCode::unknown_topic_or_partition, fmt::format("The topic '{}' does not exist.", resource.name)};
         return {};

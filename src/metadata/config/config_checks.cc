@@ -12,6 +12,7 @@
 #include "metadata/config/java_classes.h"
 #include "metadata/config/node_config_rules.h"
 #include "metadata/config/retired_settings.h"
+#include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
 
 namespace moldau::metadata {
@@ -140,8 +141,6 @@ ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defa
     return invalid_config(
         fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
                     config.min_compaction_lag_ms, config.max_compaction_lag_ms));
-  if (config.remote_storage_enable)
-    return invalid_config("Tiered storage is not supported: a topic cannot have remote.storage.enable=true");
   return {};
 }
 
@@ -181,6 +180,9 @@ ApiError check_broker_configs(const ConfigMap& dynamic, bool per_broker) {
 ApiError check_broker_change(const ConfigMap& current, const ConfigMap& proposed) {
   std::vector<std::string> errors;
   check_dynamic_config_constraints(proposed, errors);
+  // Startup checks less than this, and an error that it let pass must not block unrelated updates.
+  if (auto error = check_dynamic_local_retention(proposed); error && error != check_dynamic_local_retention(current))
+    errors.push_back(std::move(*error));
   if (!errors.empty()) return invalid_request(fmt::format("{}", fmt::join(errors, "; ")));
   return check_thread_counts(current, proposed);
 }

@@ -359,6 +359,79 @@ TEST(AlterConfigs, log_level_is_returned_and_not_persisted) {
             ErrorCode::invalid_config);
 }
 
+// Sets `configs` on a topic of a node with tiered storage, together with remote.storage.enable=true.
+ErrorCode enable_tiering(const ConfigMap& configs, const std::string& name = "plain") {
+  auto cluster = fresh_cluster();
+  cluster.static_config = {{"moldau.remote.store", "/tier"}};
+  if (name != "plain") cluster.replay({make_topic_record(name, 3)});
+  std::vector<Cluster::Op> ops{{op_set, "remote.storage.enable", "true"}};
+  for (const auto& [key, value] : configs) ops.push_back({op_set, key, value});
+  return cluster.alter(topic, name, ops).response.responses[0].error_code;
+}
+
+TEST(AlterConfigs, tiering_needs_a_store_and_an_ordinary_topic_without_compaction) {
+  EXPECT_EQ(enable_tiering({}), ErrorCode::none);
+  EXPECT_EQ(enable_tiering({{"cleanup.policy", ""}}), ErrorCode::none);
+  EXPECT_EQ(enable_tiering({{"cleanup.policy", "delete,compact"}}), ErrorCode::invalid_config);
+  EXPECT_EQ(enable_tiering({}, "__remote_log_metadata"), ErrorCode::invalid_config);
+  EXPECT_EQ(enable_tiering({}, "__consumer_offsets"), ErrorCode::invalid_config);
+  auto without_store = fresh_cluster();
+  EXPECT_EQ(
+      without_store.alter(topic, "plain", {{op_set, "remote.storage.enable", "true"}}).response.responses[0].error_code,
+      ErrorCode::invalid_config);
+}
+
+TEST(AlterConfigs, copy_lag_is_within_local_retention_and_that_within_total_retention) {
+  struct Case {
+    int total, local, lag;
+    bool is_copy_disabled, is_valid;
+  };
+  const Case cases[] = {{10, 10, 10, false, true}, {10, 11, 0, false, false},  {10, -1, 0, false, false},
+                        {-1, -1, 99, false, true}, {-1, 5, 6, false, false},   {10, -2, 10, false, true},
+                        {10, 0, -1, false, true},  {10, -2, 11, false, false}, {10, 0, 1, false, false},
+                        {10, -2, 0, true, true},   {10, 10, 0, true, true},    {10, 9, 0, true, false}};
+  for (const std::string unit : {"ms", "bytes"})
+    for (const Case& c : cases)
+      EXPECT_EQ(enable_tiering({{"retention." + unit, std::to_string(c.total)},
+                                {"local.retention." + unit, std::to_string(c.local)},
+                                {"remote.copy.lag." + unit, std::to_string(c.lag)},
+                                {"remote.log.copy.disable", c.is_copy_disabled ? "true" : "false"}}),
+                c.is_valid ? ErrorCode::none : ErrorCode::invalid_config)
+          << unit << " " << c.total << " " << c.local << " " << c.lag;
+}
+
+TEST(AlterConfigs, tiering_ends_only_with_consent_to_delete_the_remote_data) {
+  auto cluster = fresh_cluster();
+  cluster.replay({make_config_record(ResourceType::topic, "plain", "remote.storage.enable", "true")});
+  const auto alter = [&](std::vector<Cluster::Op> ops) {
+    return cluster.alter(topic, "plain", std::move(ops)).response.responses[0].error_code;
+  };
+  EXPECT_EQ(alter({{op_set, "remote.storage.enable", "false"}}), ErrorCode::invalid_config);
+  EXPECT_EQ(alter({{op_delete, "remote.storage.enable", ""}}), ErrorCode::invalid_config);
+  protocol::AlterConfigsRequest omitting;
+  omitting.resources.push_back({.resource_type = topic, .resource_name = "plain"});
+  EXPECT_EQ(alter_configs(omitting, cluster.context(), *cluster.image).response.responses[0].error_code,
+            ErrorCode::invalid_config);
+  EXPECT_EQ(alter({{op_delete, "remote.storage.enable", ""}, {op_set, "remote.log.delete.on.disable", "true"}}),
+            ErrorCode::none);
+  EXPECT_EQ(alter({{op_set, "local.retention.ms", "-1"}}), ErrorCode::none);  // unchecked without tiering
+}
+
+TEST(AlterConfigs, default_local_retention_is_within_default_retention) {
+  auto cluster = fresh_cluster();
+  cluster.static_config = {{"log.retention.hours", "1"}, {"log.retention.bytes", "9"}};
+  const auto set = [&](const char* key, const char* value) {
+    return cluster.alter(broker, "", {{op_set, key, value}}).response.responses[0].error_code;
+  };
+  EXPECT_EQ(set("log.local.retention.ms", "3600001"), ErrorCode::invalid_request);
+  EXPECT_EQ(set("log.local.retention.bytes", "-1"), ErrorCode::invalid_request);
+  EXPECT_EQ(set("log.remote.copy.lag.bytes", "10"), ErrorCode::invalid_request);
+  EXPECT_EQ(set("log.local.retention.ms", "3600000"), ErrorCode::none);
+  EXPECT_EQ(set("log.retention.ms", "5"), ErrorCode::invalid_request);
+  cluster.static_config["log.remote.copy.lag.bytes"] = "10";
+  EXPECT_EQ(set("log.segment.bytes", "2000000"), ErrorCode::none);
+}
+
 TEST(NewTopic, validates_overrides_and_describes_all_configs) {
   auto cluster = fresh_cluster();
   const TopicConfig defaults = topic_defaults({{"log.cleaner.max.compaction.lag.ms", "10"}});

@@ -13,6 +13,9 @@
 #include "metadata/config/listeners.h"
 #include "metadata/config/node_config_rules.h"
 #include "metadata/config/properties.h"
+#include "metadata/config/storage_plugin.h"
+#include "metadata/config/tiering_config.h"
+#include "metadata/config/tiering_rules.h"
 
 namespace moldau::metadata {
 
@@ -137,6 +140,24 @@ void check_known_key(const std::string& name, const ConfigKey& key, const RawCon
   }
 }
 
+void check_plugin_key(const std::string& name, Support support, const RawConfig& entry,
+                      std::vector<std::string>& warnings) {
+  if (support == Support::none) warnings.push_back(fmt::format("{}{} has no effect here", origin_prefix(entry), name));
+}
+
+void check_tiering(const RawConfigMap& props, LoadedConfig& loaded, ConfigErrors& errors) {
+  if (const auto tiering = tiering_config(loaded.static_config); !tiering)
+    errors.insert(errors.end(), tiering.error().begin(), tiering.error().end());
+  if (is_tiering_enabled(loaded.static_config)) {
+    loaded.static_config.emplace("remote.log.storage.system.enable", "true");  // admin tools look for Kafka's key
+    return;
+  }
+  for (const auto& [name, entry] : props)
+    if (name.starts_with("moldau.remote.store.") && !trimmed(entry.text).empty())
+      loaded.warnings.push_back(
+          fmt::format("{}{} has no effect: moldau.remote.store is not set", origin_prefix(entry), name));
+}
+
 bool any_listener_uses(const NetworkConfig& network, bool (*uses)(SecurityProtocol)) {
   const auto listener_uses = [uses](const ListenerEndpoint& entry) { return uses(entry.protocol); };
   return uses(network.controller_protocol) || std::ranges::any_of(network.listeners, listener_uses) ||
@@ -213,19 +234,22 @@ result<LoadedConfig, ConfigErrors> load_node_config(const ConfigInput& input, co
   if (errors.size() > syntax_errors) return fail(std::move(errors));
   reconcile_node_and_broker_ids(props, errors);
   check_roles(props, errors);
+  for (const auto& [name, entry] : props) loaded.static_config.emplace(name, entry.text);
   for (const auto& [name, entry] : props) {
     if (entry.origin.empty()) continue;
     if (const auto checked = check_java_classes(name, entry.text); !checked)
       errors.push_back(origin_prefix(entry) + checked.error());
     else if (const auto* key = find_node_key(name))
       check_known_key(name, *key, entry, loaded.warnings, errors);
+    else if (const auto support = plugin_key_support(loaded.static_config, name))
+      check_plugin_key(name, *support, entry, loaded.warnings);
     else
       check_unknown_key(name, entry, has_authorizer(props), input.strict, loaded.warnings, errors);
   }
   if (!errors.empty()) return fail(std::move(errors));
 
-  for (auto& [name, entry] : props) loaded.static_config.emplace(name, std::move(entry.text));
   check_config_constraints(loaded.static_config, errors);
+  check_tiering(props, loaded, errors);
   if (!find_raw_value(loaded.static_config, "listeners")) {
     loaded.static_config.emplace("listeners", "PLAINTEXT://127.0.0.1:9092");
     loaded.warnings.push_back("listeners is not set: listening only on 127.0.0.1:9092, not on all interfaces");

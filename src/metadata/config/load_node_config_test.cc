@@ -212,10 +212,7 @@ TEST(LoadNodeConfig, accepts_security_configs_with_default_values) {
 }
 
 TEST(LoadNodeConfig, rejects_unsupported_configs) {
-  EXPECT_THAT(errors_of(load("remote.log.storage.system.enable=true\n")),
-              HasSubstr("remote.log.storage.system.enable"));
   EXPECT_THAT(errors_of(load("config.providers=file\n")), HasSubstr("config.providers"));
-  EXPECT_TRUE(load("remote.log.storage.system.enable=false\n"));
 }
 
 TEST(LoadNodeConfig, controller_must_be_a_quorum_voter) {
