@@ -135,6 +135,9 @@ class LinuxEnvironment final : public RealEnvironment {
   [[nodiscard]] size_t memory_limit_bytes() const override { return options_.memory_limit_bytes; }
   [[nodiscard]] AlarmLevel memory_alarm() override { return memory_alarm_.level(); }
   task<void> run_off_shard(Job work) override { co_await on_io_thread(pool_, Lane::compute, std::move(work)); }
+  task<void> run_low_priority(Job work) override {
+    co_await on_io_thread(low_priority_pool_, Lane::quick, std::move(work));
+  }
   task<result<WebResponse, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
 
   void run(std::move_only_function<task<void>()> main) override {
@@ -164,6 +167,7 @@ class LinuxEnvironment final : public RealEnvironment {
     shard_threads.run(0);
     for (std::thread& thread : threads) thread.join();
     pool_.stop();
+    low_priority_pool_.stop();
     web_.stop();
     if (options_.pin_threads) pthread_setaffinity_np(pthread_self(), sizeof original_affinity, &original_affinity);
   }
@@ -177,6 +181,7 @@ class LinuxEnvironment final : public RealEnvironment {
 
   RealOptions options_;
   IoPool pool_;
+  IoPool low_priority_pool_{4, 0, Priority::low};
   std::vector<std::unique_ptr<EventShard>> event_shards_;
   std::vector<Shard*> shards_;
   std::unique_ptr<EventShard> quorum_shard_;

@@ -1,11 +1,21 @@
 #include "runtime/real/io_pool.h"
 
+#include <sys/resource.h>
+#include <unistd.h>
+
 #include <algorithm>
 
 namespace moldau::runtime::real {
 
-IoPool::IoPool(int io_threads, int compute_threads)
+// Linux applies the nice value to one thread. Ten steps leave it a tenth of a contended core, so it cannot starve.
+void lower_thread_priority() {
+  const auto thread = static_cast<id_t>(gettid());
+  (void)setpriority(PRIO_PROCESS, thread, getpriority(PRIO_PROCESS, thread) + 10);
+}
+
+IoPool::IoPool(int io_threads, int compute_threads, Priority priority)
     : max_threads_(std::max(io_threads, 1) + compute_threads),
+      priority_(priority),
       lanes_{{{.max_running = std::max(io_threads, 1)},
               {.max_running = std::max(io_threads - 1, 1)},
               {.max_running = compute_threads}}} {}
@@ -55,6 +65,7 @@ void IoPool::stop() {
 }
 
 void IoPool::worker_loop() {
+  if (priority_ == Priority::low) lower_thread_priority();
   std::unique_lock lock(mutex_);
   while (true) {
     const auto lane = std::ranges::find_if(

@@ -20,10 +20,14 @@
 namespace moldau::runtime::real {
 
 enum class Lane : uint8_t { quick, flush, compute };
+enum class Priority : uint8_t { normal, low };
+
+// Makes the calling thread yield the CPU to the shards. Threads that it starts inherit this.
+void lower_thread_priority();
 
 class IoPool {
  public:
-  explicit IoPool(int io_threads, int compute_threads = 1);
+  explicit IoPool(int io_threads, int compute_threads = 1, Priority priority = Priority::normal);
   ~IoPool();
 
   struct Work {
@@ -49,6 +53,7 @@ class IoPool {
   [[nodiscard]] int target_thread_count() const;
 
   const int max_threads_;
+  const Priority priority_;
   std::mutex mutex_;
   std::condition_variable work_available_;
   std::array<Queue, 3> lanes_;  // indexed by Lane, in priority order
