@@ -30,22 +30,6 @@ task<io_result<T>> failed(int error_number, const char* operation, std::string s
   return ready(io_result<T>(fail(IoError{error_number, operation, std::move(subject)})));
 }
 
-int open_flags(OpenMode mode) {
-  switch (mode) {
-    case OpenMode::read:
-      return O_RDONLY | O_CLOEXEC;
-    case OpenMode::read_write:
-      return O_RDWR | O_CLOEXEC;
-    case OpenMode::create:
-      return O_RDWR | O_CREAT | O_CLOEXEC;
-    case OpenMode::create_new:
-      return O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC;
-    case OpenMode::truncate:
-      return O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC;
-  }
-  MOLDAU_UNREACHABLE("invalid open mode");
-}
-
 int make_directories(const std::string& path) {
   for (size_t end = path.find('/', 1); end != std::string::npos; end = path.find('/', end + 1))
     if (mkdir(path.substr(0, end).c_str(), 0755) != 0 && errno != EEXIST) return errno;
@@ -62,6 +46,22 @@ constexpr int max_open_retries = 100;
 constexpr std::chrono::milliseconds open_retry_backoff{50};
 
 }  // namespace
+
+int open_flags(OpenMode mode) {
+  switch (mode) {
+    case OpenMode::read:
+      return O_RDONLY | O_CLOEXEC;
+    case OpenMode::read_write:
+      return O_RDWR | O_CLOEXEC;
+    case OpenMode::create:
+      return O_RDWR | O_CREAT | O_CLOEXEC;
+    case OpenMode::create_new:
+      return O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC;
+    case OpenMode::truncate:
+      return O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC;
+  }
+  MOLDAU_UNREACHABLE("invalid open mode");
+}
 
 size_t open_file_limit() {
   rlimit limit{};

@@ -15,6 +15,9 @@
 
 namespace moldau::runtime::real {
 
+// The flags of open(2) for `mode`.
+[[nodiscard]] int open_flags(OpenMode mode);
+
 class DiskFileSystem final : public FileSystem {
  public:
   DiskFileSystem(IoPool& pool, bool (*is_private)(std::string_view path)) : pool_(pool), is_private_(is_private) {}

@@ -21,6 +21,7 @@
 #include "runtime/real/shard_threads.h"
 #include "runtime/real/signals.h"
 #include "runtime/real/socket_network.h"
+#include "runtime/real/transfer_threads.h"
 #include "runtime/real/web_client.h"
 #include "runtime/scope.h"
 
@@ -138,6 +139,7 @@ class LinuxEnvironment final : public RealEnvironment {
   task<void> run_low_priority(Job work) override {
     co_await on_io_thread(low_priority_pool_, Lane::quick, std::move(work));
   }
+  [[nodiscard]] Transfers* transfers() override { return &transfers_; }
   task<result<WebResponse, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
 
   void run(std::move_only_function<task<void>()> main) override {
@@ -169,6 +171,7 @@ class LinuxEnvironment final : public RealEnvironment {
     pool_.stop();
     low_priority_pool_.stop();
     web_.stop();
+    transfers_.stop();
     if (options_.pin_threads) pthread_setaffinity_np(pthread_self(), sizeof original_affinity, &original_affinity);
   }
 
@@ -188,6 +191,7 @@ class LinuxEnvironment final : public RealEnvironment {
   DiskFileSystem files_;
   SocketNetwork network_;
   WebClient web_;
+  TransferThreads transfers_;
   MemoryAlarm memory_alarm_;
 };
 

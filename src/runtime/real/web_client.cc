@@ -1,56 +1,14 @@
 #include "runtime/real/web_client.h"
 
-#include <curl/curl.h>
-#include <dlfcn.h>
 #include <fmt/format.h>
 
 #include <array>
 #include <memory>
 
+#include "runtime/real/curl_library.h"
+
 namespace moldau::runtime::real {
 namespace {
-
-// The dynamically loaded libcurl functions, with types taken from its header.
-struct Curl {
-  decltype(&curl_global_init) global_init = nullptr;
-  decltype(&curl_easy_init) easy_init = nullptr;
-  decltype(&curl_easy_cleanup) easy_cleanup = nullptr;
-  decltype(&curl_easy_setopt) easy_setopt = nullptr;
-  decltype(&curl_easy_perform) easy_perform = nullptr;
-  decltype(&curl_easy_getinfo) easy_getinfo = nullptr;
-  decltype(&curl_easy_strerror) easy_strerror = nullptr;
-  decltype(&curl_slist_append) slist_append = nullptr;
-  decltype(&curl_slist_free_all) slist_free_all = nullptr;
-  std::string load_error;  // empty if libcurl is usable
-
-  Curl() {
-    void* library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-    if (library == nullptr) {
-      load_error = fmt::format("libcurl cannot be loaded ({}); install the package libcurl4", dlerror());
-      return;
-    }
-    const auto find = [&](auto& function, const char* name) {
-      function = reinterpret_cast<std::remove_reference_t<decltype(function)>>(dlsym(library, name));
-      if (function == nullptr)
-        load_error = fmt::format("symbol {} not found in libcurl; install a different version", name);
-    };
-    find(global_init, "curl_global_init");
-    find(easy_init, "curl_easy_init");
-    find(easy_cleanup, "curl_easy_cleanup");
-    find(easy_setopt, "curl_easy_setopt");
-    find(easy_perform, "curl_easy_perform");
-    find(easy_getinfo, "curl_easy_getinfo");
-    find(easy_strerror, "curl_easy_strerror");
-    find(slist_append, "curl_slist_append");
-    find(slist_free_all, "curl_slist_free_all");
-    if (load_error.empty() && global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) load_error = "cannot initialize libcurl";
-  }
-};
-
-const Curl& loaded_curl() {
-  static const Curl curl;
-  return curl;
-}
 
 struct Transfer {
   const WebRequest& request;

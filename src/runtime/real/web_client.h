@@ -1,7 +1,4 @@
 // WebClient: an HTTP client based on libcurl. It uses dedicated threads, so that a slow server cannot block other work.
-//
-// libcurl and its thirty dependencies are loaded lazily, on the first request. Most nodes never send an HTTP request,
-// and start faster without loading these libraries.
 #pragma once
 
 #include <string>

@@ -1,0 +1,32 @@
+// TransferThreads: the real Transfers. Each transfer occupies one low-priority thread; threads start on demand. Large
+// uploads have threads of their own, so that no download waits for them.
+#pragma once
+
+#include "runtime/guarded.h"
+#include "runtime/real/curl_session.h"
+#include "runtime/real/io_pool.h"
+#include "runtime/real/mounted_file_system.h"
+#include "runtime/transfers.h"
+
+namespace moldau::runtime::real {
+
+class TransferThreads final : public Transfers {
+ public:
+  task<result<TransferResponse, TransferError>> send(TransferRequest request) override;
+  [[nodiscard]] FileSystem& mounted_files() override { return mounted_files_; }
+  [[nodiscard]] std::string environment_variable(const std::string& name) const override;
+
+  // Completes the running work, and joins the threads.
+  void stop();
+
+ private:
+  using Sessions = std::vector<std::unique_ptr<CurlSession>>;
+  result<TransferResponse, TransferError> perform(const TransferRequest& request);
+
+  Guarded<Sessions> idle_sessions_;  // a stack, so that the warmest connection is used next
+  IoPool upload_threads_{8, 0, Priority::low};
+  IoPool other_threads_{32, 0, Priority::low};
+  MountedFileSystem mounted_files_;
+};
+
+}  // namespace moldau::runtime::real
