@@ -6,6 +6,7 @@ option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 set(moldau_cold_sources
   http/.* cli/.* client/.* console/.* tooling/.* controller/.* doctor/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
   "balancer/[^/]*" metadata/config/.* protocol/messages/cold
+  "objects/(credential_.*|directory_store|open_store|s3_.*|signature|time_formats)"
   "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
   "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"
   "broker/handlers/(offset_delete|raft_voters|controller_requests|share_groups|streams_groups)"

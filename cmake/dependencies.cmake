@@ -41,6 +41,7 @@ moldau_system_library(moldau_zstd zstd.h zstd)
 moldau_system_library(moldau_lz4 lz4frame.h lz4)
 moldau_system_library(moldau_snappy snappy.h snappy)
 moldau_system_library(moldau_xxhash xxhash.h xxhash)
+moldau_system_library(moldau_pugixml pugixml.hpp pugixml)
 
 # Releases of RE2 since 2023 depend on Abseil, which their CMake configuration links.
 find_package(re2 CONFIG QUIET)

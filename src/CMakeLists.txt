@@ -22,7 +22,7 @@ moldau_module(balancer NO_SANITIZED_TESTS LIBRARIES moldau_client moldau_planner
 moldau_module(quorum/raft LIBRARIES moldau_protocol Boost::json)
 include(configs)
 moldau_module(metadata LIBRARIES moldau_protocol moldau_re2 SOURCES ${configs_generated})
-moldau_module(objects LIBRARIES moldau_runtime)
+moldau_module(objects LIBRARIES moldau_runtime moldau_pugixml OpenSSL::Crypto Boost::json)
 moldau_module(security/quotas LIBRARIES moldau_metadata)
 moldau_module(controller LIBRARIES moldau_quotas moldau_sasl)
 moldau_module(replicas/replication LONG_TESTS LIBRARIES moldau_protocol)

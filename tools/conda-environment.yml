@@ -14,6 +14,7 @@ dependencies:
   - lz4-c
   - openssl
   - prometheus-cpp
+  - pugixml
   - re2
   - snappy
   - spdlog>=1.15

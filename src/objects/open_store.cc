@@ -1,12 +1,14 @@
 #include "objects/open_store.h"
 
 #include "objects/directory_store.h"
+#include "objects/s3_store.h"
 
 namespace moldau::objects {
 
 StorePtr open_store(runtime::Environment& environment, const metadata::RemoteStoreConfig& config) {
-  MOLDAU_ASSERT_MSG(!config.directory.empty(), "only directories are supported");
-  return open_directory_store(environment, config);
+  if (!config.directory.empty()) return open_directory_store(environment, config);
+  MOLDAU_ASSERT_MSG(environment.transfers() != nullptr, "the simulator has no S3; use a SimulatedBucket");
+  return open_s3_store(environment, *environment.transfers(), config);
 }
 
 }  // namespace moldau::objects
