@@ -8,6 +8,11 @@ add_subdirectory(programs/moldau_node)
 moldau_test_program(decode_responses cold_test programs/decode_responses.cc)
 target_link_libraries(decode_responses PRIVATE moldau_protocol_json)
 
+if(NOT MOLDAU_SANITIZE)
+  moldau_test_program(object_store cold_test programs/object_store.cc)
+  target_link_libraries(object_store PRIVATE moldau_objects GTest::gmock)
+endif()
+
 set(packed ${CMAKE_CURRENT_SOURCE_DIR}/data/vectors/kafka-4.4.0.tar.xz)
 set(vectors ${CMAKE_BINARY_DIR}/vectors)
 add_custom_command(OUTPUT vectors.stamp DEPENDS ${packed} COMMENT "Unpacking the golden vectors"
