@@ -14,6 +14,8 @@ inline constexpr std::string_view offsets_topic = "__consumer_offsets";
 inline constexpr std::string_view transaction_state_topic = "__transaction_state";
 inline constexpr std::string_view share_group_state_topic = "__share_group_state";
 inline constexpr std::string_view schedule_state_topic = "__moldau_schedule_state";
+// As in Kafka, this is not an internal topic: the brokers use it as ordinary clients (KIP-405).
+inline constexpr std::string_view remote_log_metadata_topic = "__remote_log_metadata";
 
 // Returns Kafka's message for INVALID_TOPIC_EXCEPTION, or null if the name is valid.
 [[nodiscard]] std::optional<std::string> topic_name_error(std::string_view name);

@@ -1,5 +1,6 @@
 #include "replicas/topic_settings.h"
 
+#include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
 #include "protocol/topic_name.h"
 
@@ -9,12 +10,14 @@ metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::Me
                                    const std::string& topic) {
   metadata::TopicConfig config =
       metadata::topic_config(shard.topic_defaults, image.find_configs(metadata::ResourceType::topic, topic));
+  if (!metadata::is_tierable_topic(topic)) config.remote_storage_enable = false;
   // Only the share coordinator knows which records are obsolete, so the broker's log.retention.bytes must not apply.
   if (topic == protocol::share_group_state_topic) {
     config.retention_bytes = config.retention_ms = -1;
     config.cleanup_compact = false;
     config.cleanup_delete = true;
   }
+  if (topic == protocol::remote_log_metadata_topic) config.retention_bytes = -1;  // its leaders delete what is obsolete
   if (topic == protocol::schedule_state_topic) {  // even the oldest schedule state may still be needed
     config.cleanup_compact = true;
     config.cleanup_delete = false;
@@ -54,6 +57,11 @@ storage::LogConfig log_config(const metadata::TopicConfig& config) {
     log.is_compacted = false;  // Apache Kafka's controller would accept a compacted schedule topic
     if (log.retention_ms < 0) log.retention_ms = config.schedule.retention_ms;
   }
+  constexpr int64_t same_as_total = -2;
+  log.is_tiered = config.remote_storage_enable && !log.is_compacted;
+  log.local_retention_bytes =
+      config.local_retention_bytes == same_as_total ? log.retention_bytes : config.local_retention_bytes;
+  log.local_retention_ms = config.local_retention_ms == same_as_total ? log.retention_ms : config.local_retention_ms;
   return log;
 }
 

@@ -44,8 +44,8 @@ class File {
   // undefined. The parts must stay valid until the task completes.
   virtual task<io_result<>> write_at(uint64_t position, std::span<const ByteView> parts) = 0;
 
-  // Overwrites a few existing bytes synchronously, which may block the shard. Use this only for state that must be
-  // recorded before any other task runs.
+  // Like write_at, but blocks the calling thread. Only for work that runs off the shard, and for a few bytes of state
+  // that must be recorded before any other task runs.
   virtual io_result<> write_blocking(uint64_t position, ByteView bytes) = 0;
 
   // Flushes written data to stable storage (fdatasync). Never retry after an error: the kernel may have dropped the

@@ -65,7 +65,7 @@ std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file
 std::string encode_seal(const DirectorySeal& seal) {
   fmt::memory_buffer text;
   fmt::format_to(fmt::appender(text), "version 0\nbroker.epoch {}\nfinal {:d}\n", seal.broker_epoch, seal.is_final);
-  for (const auto& [topic, partition, topic_id, cleaner_offset, log] : seal.entries) {
+  for (const auto& [topic, partition, topic_id, cleaner_offset, log, is_tiered] : seal.entries) {
     fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {} {} {} {} {} {} {} {} "), topic, partition,
                    topic_id.to_string(), cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
                    log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.last_caught_up.at_ms,

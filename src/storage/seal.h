@@ -84,7 +84,7 @@ struct SnapshotDigest {
 // The state of one log when the seal was written. A default-constructed value means unknown.
 struct LogSeal {
   Offset recovery_point{0};
-  Offset log_start{0};  // 0 unless above the first segment's base offset
+  Offset log_start{0};  // 0 unless the log is tiered, or this is above the first segment's base offset
   Offset high_watermark{0};
   LeaderEpoch committed_epoch = no_leader_epoch;  // leader epoch of the last committed record
   uint32_t epochs_crc = 0;
@@ -101,6 +101,7 @@ struct SealEntry {
   Uuid topic_id;
   Offset cleaner_offset{0};
   LogSeal log;
+  bool is_tiered = false;  // not stored; as in Kafka, such a log's start offset is checkpointed even if it is 0
   friend bool operator==(const SealEntry&, const SealEntry&) = default;
 };
 

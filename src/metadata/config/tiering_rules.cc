@@ -63,7 +63,7 @@ bool is_tiering_enabled(const ConfigMap& node) {
 
 bool is_tierable_topic(std::string_view name) {
   return !protocol::is_internal_topic(name) && name != protocol::cluster_metadata_topic &&
-         name != "__remote_log_metadata";
+         name != protocol::remote_log_metadata_topic;
 }
 
 ApiError check_topic_tiering(std::string_view name, const ConfigMap& stored, const TopicConfig& proposed,

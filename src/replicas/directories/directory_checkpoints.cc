@@ -29,8 +29,11 @@ using EntriesByDirectory = std::unordered_map<std::string, CheckpointEntries>;
 using SealsByDirectory = std::unordered_map<std::string, std::vector<storage::SealEntry>>;
 
 void add_seal_entry(const storage::Log& log, SealsByDirectory& into) {
-  into[log.log_dir()].push_back(
-      {.topic = log.topic(), .partition = log.partition(), .topic_id = *log.topic_id(), .log = log.seal()});
+  into[log.log_dir()].push_back({.topic = log.topic(),
+                                 .partition = log.partition(),
+                                 .topic_id = *log.topic_id(),
+                                 .log = log.seal(),
+                                 .is_tiered = log.config().is_tiered});
 }
 
 // Collects the seal entry of every log on the shard, including future logs. As in Kafka, a future log's checkpoint
@@ -88,7 +91,8 @@ CheckpointEntries merge_seals(std::vector<SealsByDirectory>& per_shard, const st
     const storage::LogSeal& log = entry->log;
     entries.recovery_points.push_back({entry->topic, entry->partition, log.recovery_point});
     entries.high_watermarks.push_back({entry->topic, entry->partition, log.high_watermark});
-    if (log.log_start > Offset(0)) entries.log_start_offsets.push_back({entry->topic, entry->partition, log.log_start});
+    if (log.log_start > Offset(0) || entry->is_tiered)
+      entries.log_start_offsets.push_back({entry->topic, entry->partition, log.log_start});
     entries.seals.push_back(std::move(*entry));
   }
   return entries;

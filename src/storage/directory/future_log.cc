@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "storage/log/tiering.h"
 #include "storage/partition_directory.h"
 
 namespace moldau::storage {
@@ -15,17 +16,11 @@ namespace {
 constexpr uint32_t copy_chunk_bytes = 1 << 20;
 constexpr uint64_t max_final_copy_bytes = 4 << 20;  // limit on the bytes copied while appends are blocked
 
-// The start offset for a full copy: the base offset of the first batch, which may be below the log start offset.
+// The start offset for a full copy: the base offset of the first batch, which may be below the local start offset.
 task<log_result<Offset>> first_offset_of(Log& current) {
-  const Offset start = current.log_start_offset();
+  const Offset start = current.local_start_offset();
   MOLDAU_CO_TRY(const ReadInfo read, co_await current.read(start, 1, true, ReadIsolation::log_end));
   co_return read.file ? std::min(read.first_batch_offset, start) : start;
-}
-
-task<log_result<>> reset_future_log(Log& current, Log& future) {
-  MOLDAU_CO_TRY(const Offset first, co_await first_offset_of(current));
-  if (future.log_start_offset() == first && future.log_end_offset() == first) co_return log_result<>{};
-  co_return co_await future.truncate_fully_and_start_at(first);
 }
 
 // Advances the future log's high watermark and log start offset to those of the current log, as far as records have
@@ -40,6 +35,21 @@ task<log_result<>> sync_offsets(Log& current, Log& future) {
 }
 
 }  // namespace
+
+static task<log_result<>> reset_future_log(Log& current, Log& future) {
+  if (future.config().is_tiered != current.config().is_tiered)
+    future.update_config(future_log_config(current.config()));
+  MOLDAU_CO_TRY(const Offset first, co_await first_offset_of(current));
+  const Offset log_start = std::min(first, current.log_start_offset());
+  if (future.log_start_offset() == log_start && future.local_start_offset() == first &&
+      future.log_end_offset() == first)
+    co_return log_result<>{};
+  if (log_start == first || MOLDAU_MUTANT("move-raises-log-start"))
+    co_return co_await future.truncate_fully_and_start_at(first);
+  RemotePrefix prefix{.log_start = log_start, .end = first, .epochs = current.leader_epochs()};
+  MOLDAU_CO_TRY(prefix.producer_snapshot, co_await current.producers_at(first));
+  co_return co_await future.start_after(prefix);
+}
 
 LogConfig future_log_config(LogConfig config) {
   config.has_delete_policy = false;  // segments below the log start offset are still deleted
@@ -74,7 +84,7 @@ task<log_result<>> align_future(Log& current, Log& future) {
   while (!contains_all_of(current, future)) {
     const auto epoch = future.latest_epoch();
     const auto common_epoch_end = epoch ? current.end_offset_for_epoch(*epoch) : std::nullopt;
-    if (!common_epoch_end || common_epoch_end->end_offset <= future.log_start_offset())
+    if (!common_epoch_end || common_epoch_end->end_offset <= future.local_start_offset())
       co_return co_await reset_future_log(current, future);
     const auto future_epoch_end = future.end_offset_for_epoch(common_epoch_end->epoch);
     const Offset truncation_offset = future_epoch_end
@@ -84,15 +94,16 @@ task<log_result<>> align_future(Log& current, Log& future) {
     if (!is_truncated) co_return co_await reset_future_log(current, future);
   }
   // Nothing has been copied yet, or the current log has since deleted all copied records.
-  if (future.log_start_offset() == future.log_end_offset() || future.log_end_offset() < current.log_start_offset())
+  if (future.local_start_offset() == future.log_end_offset() || future.log_end_offset() < current.local_start_offset())
     co_return co_await reset_future_log(current, future);
   co_return log_result<>{};
 }
 
 task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t max_bytes, Bytes& buffer) {
-  if (future.log_end_offset() < current.log_start_offset()) MOLDAU_CO_CHECK(co_await reset_future_log(current, future));
+  if (future.log_end_offset() < current.local_start_offset())
+    MOLDAU_CO_CHECK(co_await reset_future_log(current, future));
   // The future log may start below the log start offset, with the batch that contains that offset.
-  const Offset fetch_offset = std::max(future.log_end_offset(), current.log_start_offset());
+  const Offset fetch_offset = std::max(future.log_end_offset(), current.local_start_offset());
   const uint32_t limit = std::min(max_bytes, future.config().segment_bytes);
   MOLDAU_CO_TRY(const ReadInfo read, co_await current.read(fetch_offset, limit, true, ReadIsolation::log_end));
   if (!read.file || read.size_bytes == 0) {

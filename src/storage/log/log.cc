@@ -24,12 +24,13 @@ Log::CheckedLockGuard::~CheckedLockGuard() {
 
 // Readers take no lock, so these invariants must hold at every suspension point, not only when the mutex is free.
 void Log::assert_offset_invariants() const {
-  MOLDAU_ASSERT(log_start_offset() <= last_stable_offset());
+  MOLDAU_ASSERT(log_start_offset() <= local_start_offset());
+  MOLDAU_ASSERT(local_start_offset() <= last_stable_offset());
   MOLDAU_ASSERT(last_stable_offset() <= high_watermark());
   MOLDAU_ASSERT(high_watermark() <= log_end_offset());
   MOLDAU_ASSERT(recovery_point() <= durable_end_offset());
   MOLDAU_ASSERT(durable_end_offset() <= log_end_offset());
-  MOLDAU_ASSERT(state_.segments.empty() || state_.segments.begin()->first <= log_start_offset());
+  MOLDAU_ASSERT(state_.segments.empty() || state_.segments.begin()->first <= local_start_offset());
 }
 
 task<log_result<std::unique_ptr<Log>>> Log::open(LogOptions options, LoadReport* report) {
@@ -60,6 +61,21 @@ task<log_result<>> Log::load(LoadReport& report) {
   co_return log_result<>{};
 }
 
+void Log::update_config(const LogConfig& config) {
+  state_.options.config = config;
+  if (config.is_tiered || !state_.remote_start) return;
+  state_.remote_start.reset();
+  if (state_.epochs.truncate_from_start(state_.local_start)) state_.epochs_changed = true;
+  if (observer_) observer_();
+  if (!is_closed_) background_tasks_.spawn(write_epochs_in_background());
+}
+
+task<> Log::write_epochs_in_background() {
+  const LockGuard lock = co_await mutex_.lock();
+  if (is_closed_ || is_offline()) co_return;
+  if (auto written = co_await state_.write_epochs_if_possible(lock); !written) (void)handle_error(written.error());
+}
+
 uint64_t Log::size_bytes() const {
   uint64_t sum = 0;
   for (const auto& [base, segment] : state_.segments) sum += segment->size_bytes();
@@ -78,7 +94,8 @@ LogSeal Log::seal() const {
   // its seal (integrity checkpoint).
   const int64_t step_ms = std::max<int64_t>(config().delete_retention_ms / 4, 3'600'000);
   return {.recovery_point = recovery_point(),
-          .log_start = state_.log_start > state_.segments.begin()->first ? state_.log_start : Offset(0),
+          .log_start = log_start_offset() != state_.segments.begin()->first || config().is_tiered ? log_start_offset()
+                                                                                                  : Offset(0),
           .high_watermark = high_watermark_.offset,
           .committed_epoch = state_.epochs.epoch_of(high_watermark_.offset - 1).value_or(no_leader_epoch),
           .epochs_crc = state_.epochs_crc(log_end_.offset),
@@ -113,7 +130,7 @@ task<> Log::persist_end_offset_in_background() {
 // --- offsets ---
 
 void Log::set_high_watermark(OffsetMetadata to) {
-  MOLDAU_ASSERT(to.offset >= state_.log_start && to.offset <= log_end_.offset);
+  MOLDAU_ASSERT(to.offset >= state_.local_start && to.offset <= log_end_.offset);
   high_watermark_ = to;
   state_.producers.on_high_watermark_updated(to.offset);
   update_first_unstable_offset();
@@ -123,20 +140,20 @@ Offset Log::update_high_watermark(Offset to) {
   if (to >= log_end_.offset)
     set_high_watermark(log_end_);
   else
-    set_high_watermark({std::max(to, state_.log_start)});
+    set_high_watermark({std::max(to, state_.local_start)});
   return high_watermark_.offset;
 }
 
 void Log::update_first_unstable_offset() {
   std::optional<Offset> first = state_.producers.first_unstable_offset();
-  if (first) first = std::max(*first, state_.log_start);
+  if (first) first = std::max(*first, state_.local_start);
   if (first == first_unstable_offset_) return;
   first_unstable_offset_ = first;
   first_unstable_metadata_ = {first.value_or(Offset{0})};
 }
 
 Offset Log::last_stable_offset() const {
-  if (MOLDAU_MUTANT("last-stable-offset-minus-one") && high_watermark_.offset > state_.log_start)
+  if (MOLDAU_MUTANT("last-stable-offset-minus-one") && high_watermark_.offset > state_.local_start)
     return high_watermark_.offset - 1;
   return first_unstable_offset_ ? std::min(*first_unstable_offset_, high_watermark_.offset) : high_watermark_.offset;
 }

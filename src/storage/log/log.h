@@ -28,6 +28,8 @@ namespace moldau::storage {
 struct SegmentVerificationResult;
 struct SegmentVerificationOptions;
 struct PreparedAppend;
+struct RemotePrefix;
+struct SegmentUpload;
 
 class Log {
  public:
@@ -46,7 +48,9 @@ class Log {
   [[nodiscard]] std::optional<Uuid> topic_id() const { return state_.options.topic_id; }
 
   // --- offsets ---
-  [[nodiscard]] Offset log_start_offset() const { return state_.log_start; }
+  [[nodiscard]] Offset log_start_offset() const { return state_.log_start(); }
+  // The first offset that read() serves. Above the log start offset if older records are only in remote storage.
+  [[nodiscard]] Offset local_start_offset() const { return state_.local_start; }
   [[nodiscard]] Offset log_end_offset() const { return log_end_.offset; }
   [[nodiscard]] Offset high_watermark() const { return high_watermark_.offset; }
   // The limit for read_committed consumers: the lesser of the high watermark and the first unstable offset (KIP-98).
@@ -81,7 +85,7 @@ class Log {
 
   // --- read ---
   // Reads up to `max_bytes` from a single segment, starting with the batch that contains `from`. With `min_one_batch`,
-  // returns the whole first batch even if it is larger (KIP-74). Fails with offset_out_of_range below the log start
+  // returns the whole first batch even if it is larger (KIP-74). Fails with offset_out_of_range below the local start
   // offset or above the log end offset.
   runtime::task<log_result<ReadInfo>> read(Offset from, uint32_t max_bytes, bool min_one_batch,
                                            ReadIsolation isolation);
@@ -132,7 +136,8 @@ class Log {
   // offset_out_of_range above the high watermark.
   runtime::task<log_result<bool>> delete_records_before(Offset offset);
   // Deletes segments that are below the log start offset or that breach retention.bytes or retention.ms. Returns the
-  // number of segments deleted. Their files are removed after file.delete.delay.ms.
+  // number of segments deleted. Their files are removed after file.delete.delay.ms. Retention does not apply to a
+  // tiered log here, because it also depends on the remote segments.
   runtime::task<log_result<int>> delete_old_segments();
   // For a schedule topic (delayed delivery): allows retention to delete records below `offset`, because no record below
   // it is pending delivery. Retention deletes nothing from such a topic before the first call.
@@ -140,6 +145,30 @@ class Log {
   // Removes the files whose delete delay has elapsed. Call periodically and before close().
   runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
   [[nodiscard]] bool has_deleted_files() const { return !state_.deleted_files.empty(); }
+
+  // --- tiered storage (log_tiering.cc, docs/internals/tiered-storage.md) ---
+  // Verifies a closed segment, and collects what an upload needs. Fails with corrupt_message if the segment is corrupt.
+  runtime::task<log_result<SegmentUpload>> prepare_upload(SegmentPtr segment,
+                                                          const SegmentVerificationOptions& options);
+  // The base offset of the first segment that local.retention.bytes and local.retention.ms retain. Rolls the active
+  // segment if it has expired, so that it can be uploaded.
+  runtime::task<log_result<Offset>> find_local_retention_start();
+  // Deletes the segments within `uploaded` and leaves the log start offset unchanged. Does nothing if the log has been
+  // truncated since, and now has other records there.
+  runtime::task<log_result<int>> delete_local_segments(UploadedRange uploaded);
+  // Changes whenever records are truncated.
+  [[nodiscard]] uint64_t truncation_count() const { return truncation_count_; }
+  // The offset below which retention may delete; see allow_retention_before().
+  [[nodiscard]] Offset retention_limit() const {
+    return config().is_schedule_topic ? retention_limit_offset_ : high_watermark_.offset;
+  }
+  // Deletes all records and continues the log after `prefix`. A crash leaves either that log or an empty one at the
+  // prefix's log start offset. `leader_epoch` is as for truncate_to().
+  runtime::task<log_result<>> start_after(const RemotePrefix& prefix, std::optional<LeaderEpoch> leader_epoch = {});
+  // The producer snapshot as of the segment boundary `offset`.
+  runtime::task<log_result<Bytes>> producers_at(Offset offset) const { return state_.producers.snapshot_at(offset); }
+  // Replaces the leader epochs below the local start offset, which were lost or corrupted, with those of `history`.
+  runtime::task<log_result<>> replace_remote_epochs(LeaderEpochs history);
 
   // --- corruption (log_corruption.cc, docs/internals/scrubbing.md) ---
   // Reads and verifies a whole segment, quarantines (stops serving) corrupt ranges and rebuilds invalid indexes.
@@ -219,7 +248,8 @@ class Log {
   // The clock used for all age-based deletion.
   [[nodiscard]] int64_t expiry_now_ms() const { return state_.options.expiry_now_ms(); }
   [[nodiscard]] const LogConfig& config() const { return state_.options.config; }
-  void update_config(const LogConfig& config) { state_.options.config = config; }
+  // If tiering is switched off, the log start offset advances to the local start offset.
+  void update_config(const LogConfig& config);
   void update_config(const ProducerStateConfig& config) {
     state_.options.producers = config;
     state_.producers.set_config(config);
@@ -297,6 +327,7 @@ class Log {
     if (high_watermark_.offset >= log_end_.offset) set_high_watermark(log_end_);
   }
   void update_first_unstable_offset();
+  runtime::task<> write_epochs_in_background();
   runtime::task<log_result<>> write_shutdown_state(const LockGuard& lock);
 
   // log_append.cc
@@ -375,13 +406,19 @@ class Log {
 
   // log_retention.cc
   runtime::task<log_result<>> advance_log_start(const LockGuard& lock, Offset to);
+  void advance_local_start(const LockGuard& lock, Offset to);
   [[nodiscard]] bool may_be_deleted(SegmentMap::const_iterator it) const;
   [[nodiscard]] bool may_expire(SegmentMap::const_iterator it) const;
   runtime::task<log_result<int>> delete_oldest_segments(const LockGuard& lock, size_t count);
+  runtime::task<log_result<size_t>> count_oversized(int64_t retention_bytes);
+  runtime::task<log_result<size_t>> count_expired(int64_t retention_ms);
   runtime::task<log_result<int>> delete_old_segments(const LockGuard& lock);
   runtime::task<log_result<int>> delete_below_log_start(const LockGuard& lock);
   runtime::task<log_result<int>> delete_by_size(const LockGuard& lock);
   runtime::task<log_result<int>> delete_by_age(const LockGuard& lock);
+
+  // log_tiering.cc
+  runtime::task<log_result<>> start_after(const LockGuard& lock, const RemotePrefix& prefix);
 
   // log_truncate.cc
   runtime::task<log_result<bool>> truncate_to(const LockGuard& lock, Offset offset);

@@ -2,6 +2,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "protocol/legacy_batch.h"
+#include "protocol/topic_name.h"
 #include "storage/log/leader_validator.h"
 #include "storage/log/log.h"
 #include "storage/log/manifest.h"
@@ -90,7 +91,8 @@ log_result<> admit_producer(const LeaderAppend& append, const RecordBatchHeader&
 
 task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  if (append.origin == AppendOrigin::client &&
+  // Uploads free disk space, and they must be recorded first.
+  if (append.origin == AppendOrigin::client && topic() != protocol::remote_log_metadata_topic &&
       !state_.options.health->try_reserve_space(static_cast<int64_t>(append.records.size())))
     co_return fail(state_.options.health->full_error());
   MutableByteView batch = append.records;
@@ -125,7 +127,7 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
       if (!*validation) co_return fail(Error(std::move((*validation).error())));
       validator.prepare_append(std::move(**validation), prepared);
     }
-    if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = state_.log_start};
+    if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = log_start_offset()};
     info =
         co_await write_prepared(lock, prepared, append.origin, append.verification_guard, append.transaction_version);
   }
@@ -145,7 +147,7 @@ task<log_result<AppendInfo>> Log::append_as_follower(ByteView records, LeaderEpo
     PreparedAppend prepared;
     prepared.leader_epoch = leader_epoch;
     MOLDAU_CO_CHECK(parse_batches(records, AppendOrigin::replication, leader_epoch, prepared));
-    if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = state_.log_start};
+    if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = log_start_offset()};
     const CheckedLockGuard lock(*this, co_await mutex_.lock());
     info = co_await write_prepared(lock, prepared, AppendOrigin::replication, 0, -1);
   }
@@ -227,7 +229,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
   info.last_offset = prepared.last_offset;
   info.max_timestamp_ms = prepared.max_timestamp_ms;
   info.log_append_time_ms = prepared.log_append_time_ms;
-  info.log_start_offset = state_.log_start;
+  info.log_start_offset = log_start_offset();
   info.last_leader_epoch = prepared.batches.back().leader_epoch;
   if (prepared.duplicate_of) {
     info.is_duplicate = true;

@@ -38,10 +38,10 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
   const ReadRequest request{from, max_bytes, min_one_batch, isolation};
   while (true) {
     if (is_offline()) co_return fail(state_.options.health->offline_error());
-    if (from < state_.log_start)
+    if (from < state_.local_start)
       co_return fail(
           Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is below the log start offset of {}-{} ({})",
-                                                            from, topic(), partition(), state_.log_start)));
+                                                            from, topic(), partition(), state_.local_start)));
     if (from > log_end_.offset)
       co_return fail(
           Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is beyond the log end offset of {}-{} ({})",
@@ -63,7 +63,7 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
 }
 
 std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation isolation) {
-  if (is_offline() || from < state_.log_start || from > log_end_.offset) return std::nullopt;
+  if (is_offline() || from < state_.local_start || from > log_end_.offset) return std::nullopt;
   const Offset limit = max_readable_offset(isolation).offset;
   if (from >= limit) return Bytes();
   if (last_cached_batch_ == TailCache::Handle::none || has_corruption_) return std::nullopt;
@@ -87,7 +87,7 @@ Log::OffsetMetadata& Log::max_readable_offset(ReadIsolation isolation) {
 // Returns null if a segment changed concurrently and the read must be retried.
 task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& request) {
   ReadInfo info;
-  info.log_start_offset = state_.log_start;
+  info.log_start_offset = log_start_offset();
   info.high_watermark = high_watermark_.offset;
   info.last_stable_offset = last_stable_offset();
   info.log_end_offset = log_end_.offset;
@@ -121,10 +121,10 @@ task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& requ
 log_result<std::optional<ReadInfo>> Log::handle_read_error(const SegmentPtr& segment, const ReadRequest& request,
                                                            const ReadInfo& info, Error error) const {
   if (!is_removed(segment)) return fail(handle_error(std::move(error)));
-  if (request.from < state_.log_start)
+  if (request.from < state_.local_start)
     return fail(Error(ErrorCode::offset_out_of_range,
                       fmt::format("offset {} of {}-{} was deleted during the read; the log start offset is {}",
-                                  request.from, topic(), partition(), state_.log_start)));
+                                  request.from, topic(), partition(), state_.local_start)));
   ReadInfo empty_read = info;  // the segment was replaced; the next read finds its replacement
   empty_read.file = nullptr;
   empty_read.size_bytes = 0;

@@ -20,25 +20,31 @@ task<log_result<bool>> Log::delete_records_before(Offset offset) {
     co_return fail(Error(ErrorCode::offset_out_of_range,
                          fmt::format("cannot advance the log start offset of {}-{} to {}: the high watermark is {}",
                                      topic(), partition(), offset, high_watermark_.offset)));
-  if (offset <= state_.log_start) co_return false;
+  if (offset <= log_start_offset()) co_return false;
   if (auto moved = co_await advance_log_start(lock, offset); !moved)
     co_return fail(handle_error(std::move(moved.error())));
   co_return true;
 }
 
 task<log_result<>> Log::advance_log_start(const LockGuard& lock, Offset to) {
-  if (to <= state_.log_start) co_return log_result<>{};
+  if (to <= log_start_offset()) co_return log_result<>{};
+  advance_local_start(lock, to);
+  state_.set_start_offsets(to, state_.local_start);
+  if (state_.epochs.truncate_from_start(to)) state_.epochs_changed = true;
+  if (observer_) observer_();  // readers see the new offset before the files are updated
+  co_return co_await state_.write_epochs_if_possible(lock);
+}
+
+void Log::advance_local_start(const LockGuard& lock, Offset to) {
+  if (to <= state_.local_start) return;
   MOLDAU_ASSERT_MSG(to <= high_watermark_.offset, "the log start offset must not exceed the high watermark");
-  state_.log_start = to;
+  state_.set_start_offsets(log_start_offset(), to);
   if (MOLDAU_MUTANT("log-start-treated-as-flushed"))
     state_.durability.open_at(std::max(recovery_point(), to), std::max(durable_end_offset(), to), 0);
   // Do not advance the recovery point. The deleted records must still be flushed: if a power loss leaves an older log
   // start offset in the checkpoint, recovery would find them torn and truncate the log there.
-  if (state_.epochs.truncate_from_start(to)) state_.epochs_changed = true;
   state_.producers.advance_log_start(lock, to);
   update_first_unstable_offset();
-  if (observer_) observer_();  // readers see the new offset before the files are updated
-  co_return co_await state_.write_epochs_if_possible(lock);
 }
 
 task<log_result<>> Log::remove_deleted_files(int64_t now_ms) {
@@ -66,7 +72,10 @@ task<log_result<int>> Log::delete_oldest_segments(const LockGuard& lock, size_t 
   auto persisted = co_await state_.producers.persist_before_deletion(lock, first_retained_offset);
   const bool is_disk_full = !persisted && persisted.error().is_disk_full();
   if (!persisted && !is_disk_full) co_return fail(std::move(persisted.error()));
-  MOLDAU_CO_CHECK(co_await advance_log_start(lock, first_retained_offset));
+  if (config().is_tiered)
+    advance_local_start(lock, first_retained_offset);
+  else
+    MOLDAU_CO_CHECK(co_await advance_log_start(lock, first_retained_offset));
   state_.durability.on_removal(first_retained_offset);
   MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, lock, removed));
   MOLDAU_CO_CHECK(co_await state_.remove_segments(lock, removed));
@@ -95,17 +104,11 @@ task<log_result<int>> Log::delete_old_segments() {
 }
 
 task<log_result<int>> Log::delete_old_segments(const LockGuard& lock) {
-  MOLDAU_CO_TRY(int deleted, co_await delete_below_log_start(lock));
-  if (!config().has_delete_policy) co_return deleted;
-  if (config().retention_bytes >= 0) {
-    MOLDAU_CO_TRY(const int by_size, co_await delete_by_size(lock));
-    deleted += by_size;
-  }
-  if (config().retention_ms >= 0) {
-    MOLDAU_CO_TRY(const int by_age, co_await delete_by_age(lock));
-    deleted += by_age;
-  }
-  co_return deleted;
+  MOLDAU_CO_TRY(const int below_start, co_await delete_below_log_start(lock));
+  if (!config().has_delete_policy || config().is_tiered) co_return below_start;
+  MOLDAU_CO_TRY(const int by_size, co_await delete_by_size(lock));
+  MOLDAU_CO_TRY(const int by_age, co_await delete_by_age(lock));
+  co_return below_start + by_size + by_age;
 }
 
 // Segments are deleted oldest first, and only if they are entirely below the high watermark. This keeps the log start
@@ -120,6 +123,7 @@ bool Log::may_be_deleted(SegmentMap::const_iterator it) const {
 bool Log::may_expire(SegmentMap::const_iterator it) const {
   if (!may_be_deleted(it)) return false;
   if (MOLDAU_MUTANT("retention-deletes-waiting-records")) return true;
+  if (config().is_tiered) return true;  // local retention loses nothing
   const auto next = std::next(it);
   return !config().is_schedule_topic ||
          (next == state_.segments.end() ? log_end_.offset : next->first) <= retention_limit_offset_;
@@ -129,15 +133,16 @@ task<log_result<int>> Log::delete_below_log_start(const LockGuard& lock) {
   size_t count = 0;
   for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_be_deleted(it); ++it, ++count) {
     const auto next = std::next(it);
-    if (next == state_.segments.cend() || next->first > state_.log_start) break;
+    if (next == state_.segments.cend() || next->first > state_.local_start) break;
   }
-  if (count > 0) log_info("{}: deleting {} segments below log start offset {}", directory(), count, state_.log_start);
+  if (count > 0) log_info("{}: deleting {} segments below log start offset {}", directory(), count, state_.local_start);
   co_return co_await delete_oldest_segments(lock, count);
 }
 
-task<log_result<int>> Log::delete_by_size(const LockGuard& lock) {
-  auto excess = static_cast<int64_t>(size_bytes()) - config().retention_bytes;
-  if (excess < 0) co_return 0;
+// The number of oldest segments that a limit of `retention_bytes` deletes.
+task<log_result<size_t>> Log::count_oversized(int64_t retention_bytes) {
+  auto excess = static_cast<int64_t>(size_bytes()) - retention_bytes;
+  if (retention_bytes < 0 || excess < 0) co_return size_t{0};
   // Unlike Apache Kafka, do not count uncommitted records toward retention.bytes. They may still be truncated, so they
   // must not cause committed records to be deleted.
   if (const Offset committed = high_watermark_.offset;
@@ -154,13 +159,19 @@ task<log_result<int>> Log::delete_by_size(const LockGuard& lock) {
     if (excess < min_excess) break;
     excess -= it->second->size_bytes();
   }
+  co_return count;
+}
+
+task<log_result<int>> Log::delete_by_size(const LockGuard& lock) {
+  MOLDAU_CO_TRY(const size_t count, co_await count_oversized(config().retention_bytes));
   if (count > 0)
     log_info("{}: deleting {} segments to enforce retention.bytes {}", directory(), count, config().retention_bytes);
   co_return co_await delete_oldest_segments(lock, count);
 }
 
-task<log_result<int>> Log::delete_by_age(const LockGuard& lock) {
-  int64_t retention_ms = config().retention_ms;
+// The number of oldest segments that a limit of `retention_ms` deletes.
+task<log_result<size_t>> Log::count_expired(int64_t retention_ms) {
+  if (retention_ms < 0) co_return size_t{0};
   if (MOLDAU_MUTANT("retention-too-early")) retention_ms /= 2;
   const int64_t now = state_.options.expiry_now_ms();
   size_t count = 0;
@@ -172,6 +183,11 @@ task<log_result<int>> Log::delete_by_age(const LockGuard& lock) {
     }
     if (now - largest_ms <= retention_ms) break;
   }
+  co_return count;
+}
+
+task<log_result<int>> Log::delete_by_age(const LockGuard& lock) {
+  MOLDAU_CO_TRY(const size_t count, co_await count_expired(config().retention_ms));
   if (count > 0)
     log_info("{}: deleting {} segments older than retention.ms {}", directory(), count, config().retention_ms);
   co_return co_await delete_oldest_segments(lock, count);

@@ -42,6 +42,12 @@ struct LogState {
     return *segments.rbegin()->second;
   }
 
+  [[nodiscard]] Offset log_start() const { return remote_start.value_or(local_start); }
+  void set_start_offsets(Offset log_start, Offset first_local) {
+    local_start = std::max(log_start, first_local);
+    remote_start = log_start < local_start ? std::optional(log_start) : std::nullopt;
+  }
+
   // Creates the segment object only, not its files.
   [[nodiscard]] SegmentPtr make_segment(Offset base_offset, bool has_transaction_index = false) const;
   // Removes segments from the log. Their files are renamed to `.deleted` and unlinked after file.delete.delay.ms.
@@ -81,7 +87,9 @@ struct LogState {
   bool epochs_changed = false;  // `epochs` has changed since leader-epoch-checkpoint was last written
   ProducerStateManager producers;
   Durability durability;
-  Offset log_start{0};
+  Offset local_start{0};  // the first offset that the segments serve
+  // The log start offset if it is below `local_start`. The offsets in between are only in remote storage (KIP-405).
+  std::optional<Offset> remote_start;
   LogCorruption corruption;
   std::string corruption_reason;
   TransactionIndexDigest

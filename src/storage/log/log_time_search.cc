@@ -7,6 +7,7 @@
 #include "protocol/record_timestamp_iterator.h"
 #include "runtime/shard.h"
 #include "storage/log/log.h"
+#include "storage/log/search_batches.h"
 
 namespace moldau::storage {
 
@@ -39,12 +40,12 @@ log_result<std::optional<OffsetLookupResult>> find_record(ByteView batch, int64_
   }
 }
 
-// Searches the intact byte range [position, end) of a segment, skipping batches that end below `start`. Compressed
-// batches are searched off the shard because their decompressed size is unknown.
-task<log_result<std::optional<OffsetLookupResult>>> search(runtime::Environment& environment, SegmentPtr segment,
-                                                           uint32_t position, uint32_t end, int64_t timestamp_ms,
-                                                           Offset start) {
-  MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+}  // namespace
+
+// Compressed batches are searched off the shard because their decompressed size is unknown.
+task<log_result<std::optional<OffsetLookupResult>>> search_batches(runtime::Environment& environment, FilePtr file,
+                                                                   uint32_t position, uint32_t end,
+                                                                   int64_t timestamp_ms, Offset start) {
   BatchScanner scanner(file, position, end);
   while (true) {
     const ScanStep step = scanner.next();
@@ -72,8 +73,6 @@ task<log_result<std::optional<OffsetLookupResult>>> search(runtime::Environment&
   }
 }
 
-}  // namespace
-
 // Verifies and searches the segment one chunk at a time, skipping corrupt ranges.
 task<log_result<std::optional<OffsetLookupResult>>> Log::verify_and_search(SegmentPtr segment, uint32_t position,
                                                                            int64_t timestamp_ms, Offset start) {
@@ -92,8 +91,9 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::verify_and_search(Segme
       continue;
     }
     const uint32_t end = std::min(std::max(trust.verified_end(position), position), trust.intact_end(position, size));
+    MOLDAU_CO_TRY(const FilePtr file, co_await segment->log_file());
     MOLDAU_CO_TRY(const auto found,
-                  co_await search(*state_.options.environment, segment, position, end, timestamp_ms, start));
+                  co_await search_batches(*state_.options.environment, file, position, end, timestamp_ms, start));
     if (found) co_return found;
     const uint32_t next = segment->integrity().corruption_end(end);
     if (next == position) break;  // the segment was truncated
@@ -106,13 +106,13 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::verify_and_search(Segme
 task<log_result<std::optional<OffsetLookupResult>>> Log::search_segment(SegmentPtr segment, int64_t timestamp_ms) {
   MOLDAU_CO_TRY(const int64_t largest_ms, co_await segment->largest_timestamp_ms());
   if (largest_ms < timestamp_ms) co_return std::optional<OffsetLookupResult>{};
-  MOLDAU_CO_TRY(uint32_t position, co_await segment->position_for_timestamp(timestamp_ms, state_.log_start));
+  MOLDAU_CO_TRY(uint32_t position, co_await segment->position_for_timestamp(timestamp_ms, state_.local_start));
   if (position < segment->size_bytes() && !segment->integrity().is_checked(position, position + 1)) {
     // Verification rebuilds the index if it was wrong, so repeat the lookup.
     MOLDAU_CO_CHECK(co_await ensure_verified(segment, position, position + 1));
-    MOLDAU_CO_TRY(position, co_await segment->position_for_timestamp(timestamp_ms, state_.log_start));
+    MOLDAU_CO_TRY(position, co_await segment->position_for_timestamp(timestamp_ms, state_.local_start));
   }
-  co_return co_await verify_and_search(segment, position, timestamp_ms, state_.log_start);
+  co_return co_await verify_and_search(segment, position, timestamp_ms, state_.local_start);
 }
 
 task<log_result<std::optional<OffsetLookupResult>>> Log::find_first_record_since(int64_t timestamp_ms) {
@@ -157,12 +157,11 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::offset_for_timestamp(in
   if (timestamp_ms == latest_timestamp)
     co_return OffsetLookupResult{-1, log_end_.offset, latest_epoch().value_or(no_leader_epoch)};
   if (timestamp_ms == earliest_timestamp || timestamp_ms == earliest_local_timestamp) {
-    const auto earliest = state_.epochs.earliest();
-    const bool is_known = earliest && earliest->start_offset <= state_.log_start;
-    co_return OffsetLookupResult{-1, state_.log_start, is_known ? earliest->epoch : no_leader_epoch};
+    const Offset start = timestamp_ms == earliest_timestamp ? log_start_offset() : local_start_offset();
+    co_return OffsetLookupResult{-1, start, state_.epochs.epoch_of(start).value_or(no_leader_epoch)};
   }
   if (timestamp_ms == latest_tiered_timestamp || timestamp_ms == earliest_pending_upload_timestamp)
-    co_return OffsetLookupResult{};  // no tiered storage
+    co_return OffsetLookupResult{};  // the log does not know what has been uploaded
   if (timestamp_ms == max_timestamp) co_return co_await find_max_timestamp_record();
   co_return co_await find_first_record_since(timestamp_ms);
 }

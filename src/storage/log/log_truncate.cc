@@ -48,7 +48,9 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
   }
   log_info("{}: truncating from log end offset {} to {}", directory(), log_end_.offset, offset);
   if (state_.segments.begin()->first > offset) {
-    MOLDAU_CO_CHECK(co_await truncate_fully(lock, offset));
+    // Restarting at `offset` would also make it the log start offset, and discard the remote history below it.
+    const bool keeps_log_start = state_.remote_start && !MOLDAU_MUTANT("truncation-raises-log-start");
+    MOLDAU_CO_CHECK(co_await truncate_fully(lock, keeps_log_start ? std::min(offset, log_start_offset()) : offset));
     co_return true;
   }
   ++truncation_count_;
@@ -77,7 +79,7 @@ void Log::rewind_offsets(Offset end, Offset records_end) {
   ++truncation_count_;  // also invalidates operations that started mid-truncation and saw the old log end offset
   set_log_end(end);
   state_.durability.on_truncation(end, records_end);
-  state_.log_start = std::min(state_.log_start, end);
+  state_.set_start_offsets(std::min(log_start_offset(), end), std::min(state_.local_start, end));
   state_.unverified_replay_end = std::min(state_.unverified_replay_end, end);
   if (has_corruption_) has_corruption_ = !quarantined_ranges().empty();
   if (high_watermark_.offset >= end) set_high_watermark(log_end_);
@@ -128,7 +130,7 @@ task<log_result<>> Log::truncate_corruption(LeaderEpoch leader_epoch) {
   // A compacted log is truncated fully. One replica may have dropped a tombstone while the other still has the deleted
   // value, so mixing their records could resurrect the key.
   const SegmentPtr first = floor_segment(state_.segments, corruption().truncation_offset);
-  if (first == nullptr || first->base_offset() <= state_.log_start || config().is_compacted) {
+  if (first == nullptr || first->base_offset() <= state_.local_start || config().is_compacted) {
     if (auto outcome = co_await truncate_fully(lock, Offset(0)); !outcome)
       co_return fail(handle_error(std::move(outcome.error())));
   } else if (auto outcome = co_await truncate_to(lock, first->base_offset()); !outcome) {
@@ -172,7 +174,7 @@ task<log_result<>> Log::truncate_fully(const LockGuard& lock, Offset offset) {
   state_.segments.erase(last->base_offset());
   state_.segments.emplace(offset, std::move(new_segment));
   rewind_offsets(offset, offset);
-  state_.log_start = offset;
+  state_.set_start_offsets(offset, offset);
   set_high_watermark(log_end_);
   if (observer_) observer_();
   if (!created) co_return created;

@@ -154,6 +154,13 @@ struct QuarantinedRange {
   std::string reason;
 };
 
+// Offsets of a log that remote storage is known to hold.
+struct UploadedRange {
+  Offset from;
+  Offset to;               // exclusive
+  LeaderEpoch last_epoch;  // of the offset before `to`; identifies the records
+};
+
 struct SegmentInfo {
   Offset base_offset;
   uint32_t size_bytes = 0;

@@ -124,6 +124,42 @@ task<log_result<>> ProducerStateManager::truncate_fully_and_start_at(const LockG
   co_return log_result<>{};
 }
 
+task<log_result<Bytes>> ProducerStateManager::snapshot_at(Offset offset) const {
+  MOLDAU_ASSERT(!segments_.empty());
+  ProducerStateManager scratch(options_, segments_);
+  Offset replay_from = segments_.begin()->first;
+  for (const Offset candidate : std::vector(snapshots_.rbegin(), snapshots_.rend())) {
+    if (candidate > offset || candidate < replay_from) continue;
+    const auto contents = co_await runtime::read_file(files(), snapshot_path(candidate));
+    if (!contents && contents.error().error_number != ENOENT) co_return fail(Error(contents.error()));
+    const auto decoded = decode_snapshot(contents ? ByteView(*contents) : ByteView());
+    if (!decoded) continue;
+    for (SnapshotProducer producer : *decoded) {
+      MOLDAU_CO_CHECK(co_await scratch.close_transaction_if_compacted(producer.entry));
+      scratch.load(producer.id, producer.entry);
+    }
+    replay_from = candidate;
+    break;
+  }
+  if (replay_from < offset) {
+    runtime::Mutex scratch_mutex;
+    const LockGuard lock = co_await scratch_mutex.lock();
+    for (const SegmentPtr& segment : segments_between(segments_, replay_from, offset)) {
+      const Offset from = std::max(segment->base_offset(), replay_from);
+      scratch.set_end_offset(from);
+      MOLDAU_CO_CHECK(co_await scratch.replay(lock, segment, from, offset));
+    }
+  }
+  co_return encode_snapshot(scratch);
+}
+
+task<log_result<>> ProducerStateManager::import_snapshot(const LockGuard&, Offset offset, Bytes contents) {
+  MOLDAU_ASSERT(snapshots_.empty());
+  MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(files(), snapshot_path(offset), std::move(contents)));
+  snapshots_.push_back(offset);
+  co_return log_result<>{};
+}
+
 task<log_result<>> ProducerStateManager::copy_from(const LockGuard& lock, const ProducerState& other, Offset end) {
   ProducerState::operator=(other);
   set_end_offset(end);
@@ -141,6 +177,9 @@ task<log_result<>> ProducerStateManager::close_transaction_if_compacted(Producer
   if (entry.transaction_first_offset == no_offset || MOLDAU_MUTANT("cleaned-transaction-left-open"))
     co_return log_result<>{};
   const SegmentPtr segment = floor_segment(segments_, entry.last_data_offset());
+  // The batch is in remote storage, and an abort marker that follows must still reach the transaction index.
+  if (segment == nullptr && options_.config.is_tiered && !MOLDAU_MUTANT("remote-transaction-closed"))
+    co_return log_result<>{};
   std::optional<BatchLocation> last;
   if (segment != nullptr) {
     auto found = co_await segment->find(entry.last_data_offset());

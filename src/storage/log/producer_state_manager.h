@@ -68,6 +68,11 @@ class ProducerStateManager : public ProducerState {
   runtime::task<log_result<>> replay(const LockGuard& lock, SegmentPtr segment, Offset from, Offset end,
                                      bool update_transaction_index = false);
 
+  // The snapshot at the segment boundary `offset`, for an upload. A missing or corrupt one is rebuilt in memory.
+  runtime::task<log_result<Bytes>> snapshot_at(Offset offset) const;
+  // Durably writes a snapshot file that came from remote storage. It takes effect with the next rebuild().
+  runtime::task<log_result<>> import_snapshot(const LockGuard& lock, Offset offset, Bytes contents);
+
   // --- log events ---
   // The log start offset has advanced to `offset`.
   void advance_log_start(const LockGuard& lock, Offset offset);

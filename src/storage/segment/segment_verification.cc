@@ -200,8 +200,11 @@ class SegmentVerifier {
       MOLDAU_CO_TRY(const size_t bytes_read, co_await read_block(at, read_size));
       if (bytes_read == 0 && is_unreadable_) batch_verifier.fail("disk read error");
       if (bytes_read == 0) break;
-      co_await environment_.run_off_shard(
-          [&] { needs_more = batch_verifier.consume(ByteView(block_).first(bytes_read)); });
+      const auto consume = [&] { needs_more = batch_verifier.consume(ByteView(block_).first(bytes_read)); };
+      if (options_.is_low_priority)
+        co_await environment_.run_low_priority(consume);
+      else
+        co_await environment_.run_off_shard(consume);
     }
     batch_verifier.finish();
     co_return true;

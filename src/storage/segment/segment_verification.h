@@ -19,6 +19,7 @@ namespace moldau::storage {
 struct SegmentVerificationOptions {
   uint32_t block_bytes = 512 * 1024;
   bool drops_page_cache = false;          // do not keep the data in the page cache
+  bool is_low_priority = false;           // verify on the low-priority threads
   bool indexes_are_preallocated = false;  // indexes may be zero-padded, as in the active segment after a crash
   LeaderEpochs epochs;                    // the log's leader epoch history
   // Waits until `bytes` more bytes may be read. If unset, reads are not throttled.

@@ -18,7 +18,9 @@ namespace {
 
 constexpr int16_t current_version = 0;
 
-std::array<std::byte, TransactionIndex::entry_size> encode(const AbortedTransaction& aborted) {
+}  // namespace
+
+std::array<std::byte, TransactionIndex::entry_size> TransactionIndex::encode(const AbortedTransaction& aborted) {
   std::array<std::byte, TransactionIndex::entry_size> bytes;
   store_be(bytes.data(), current_version);
   store_be(bytes.data() + 2, aborted.producer_id.value());
@@ -27,8 +29,6 @@ std::array<std::byte, TransactionIndex::entry_size> encode(const AbortedTransact
   store_be(bytes.data() + 26, aborted.last_stable_offset.value());
   return bytes;
 }
-
-}  // namespace
 
 AbortedTransaction TransactionIndex::decode(const std::byte* entry) {
   return {ProducerId(load_be<int64_t>(entry + 2)), Offset(load_be<int64_t>(entry + 10)),

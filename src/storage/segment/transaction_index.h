@@ -6,6 +6,7 @@
 // file. Owned by a Segment and used on its shard. Kafka: TransactionIndex, KIP-98.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <span>
 #include <string>
@@ -34,7 +35,8 @@ class TransactionIndex {
     if (!may_exist) digest_.emplace();
   }
 
-  // Decodes one on-disk entry.
+  // Encodes and decodes one on-disk entry.
+  [[nodiscard]] static std::array<std::byte, entry_size> encode(const AbortedTransaction& aborted);
   [[nodiscard]] static AbortedTransaction decode(const std::byte* entry);
   [[nodiscard]] static TransactionIndexDigest digest_of(std::span<const AbortedTransaction> entries,
                                                         TransactionIndexDigest running_digest = {});

@@ -94,7 +94,10 @@ task<log_result<Offset>> LogLoader::find_log_end_offset() {
 
 void LogLoader::set_offsets(Offset end) {
   const LogOptions& options = log_.options;
-  log_.log_start = std::max(options.log_start_offset, log_.segments.begin()->first);
+  const Offset first = log_.segments.begin()->first;
+  const bool has_remote_prefix = options.config.is_tiered && !MOLDAU_MUTANT("restart-raises-log-start");
+  log_.set_start_offsets(has_remote_prefix ? options.log_start_offset : std::max(options.log_start_offset, first),
+                         first);
   const Offset durable_end = options.had_clean_shutdown ? end : std::min(options.recovery_point, end);
   // The indexes of the segment that ends at the recovery point were rebuilt or only partly flushed. Move the recovery
   // point back so that the next flush covers this segment again. Otherwise a power loss could drop the segment's

@@ -159,10 +159,10 @@ void LogLoader::report_missing_segments() {
 // check_gaps().
 void LogLoader::check_without_manifest() {
   // Retention truncates the leader epoch history before deleting segments, so an epoch entry below the first segment
-  // indicates lost segments.
+  // indicates lost segments, unless they were moved to remote storage.
   const Offset first = log_.segments.begin()->first;
   if (const auto earliest = log_.epochs.earliest();
-      earliest && std::max(earliest->start_offset, log_.options.log_start_offset) < first)
+      earliest && !log_.config().is_tiered && std::max(earliest->start_offset, log_.options.log_start_offset) < first)
     report_corruption(fmt::format("the segments with offsets {} to {} are missing", earliest->start_offset, first - 1),
                       {.truncation_offset = earliest->start_offset});
   if (log_.config().is_compacted && log_.options.seal && all_writes_survived() && log_.segments.size() > 1 &&
@@ -195,18 +195,18 @@ void LogLoader::require_recovery_from(Offset offset, const std::string& reason) 
 
 task<log_result<>> LogLoader::check_epochs(Offset end) {
   const std::optional<LogSeal>& seal = log_.options.seal;
-  if (log_.log_start == end || MOLDAU_MUTANT("epoch-history-trusted")) co_return log_result<>{};
+  if (log_.local_start == end || MOLDAU_MUTANT("epoch-history-trusted")) co_return log_result<>{};
   const bool epochs_match_seal = seal && seal->epochs_crc == log_.epochs_crc(end);
-  // Compaction removes batches, so the leader epoch history cannot always be rebuilt exactly.
-  const bool can_match_seal = has_epoch_checkpoint_ || std::ranges::all_of(log_.segments, [](const auto& at) {
-                                return at.second->layout().is_dense;
-                              });
+  // Compaction removes batches, so the leader epoch history cannot always be rebuilt exactly. Neither can the
+  // part that belongs to remote segments.
+  const bool is_dense = std::ranges::all_of(log_.segments, [](const auto& at) { return at.second->layout().is_dense; });
+  const bool can_match_seal = (has_epoch_checkpoint_ || is_dense) && !log_.remote_start;
   // Also compare the epochs with the batches after a forced recovery: a segment may have been replaced by an older copy
   // that holds records that were later truncated.
   if (!epochs_match_seal || (forced_recovery_offset_ && !MOLDAU_MUTANT("epochs-of-older-segment-trusted"))) {
     // The epoch history is truncated as soon as the log start offset advances, but a crash can revert that offset.
     const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
-    if (covered_from > log_.log_start && !MOLDAU_MUTANT("trimmed-history-treated-as-corruption"))
+    if (covered_from > log_.local_start && !MOLDAU_MUTANT("trimmed-history-treated-as-corruption"))
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
     MOLDAU_CO_TRY(const std::optional<Offset> mismatch, co_await find_epoch_mismatch(end));
     if (mismatch) {
@@ -226,7 +226,7 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   if (is_seal_final && can_match_seal && seal->epochs_crc != log_.epochs_crc(end) &&
       !MOLDAU_MUTANT("rebuilt-epochs-not-compared"))
     report_corruption("the leader epochs of the record batches have changed since the last shutdown",
-                      {.truncation_offset = log_.log_start});
+                      {.truncation_offset = log_.local_start});
   for (const EpochEntry& entry : log_.epochs.entries())
     if (entry.epoch > log_.options.leader_epoch)
       report_corruption(fmt::format("offset {} has leader epoch {}, but the partition's current leader epoch is {}",
@@ -237,11 +237,12 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
 
 // Leader epochs never decrease, so it suffices to probe both sides of each epoch boundary and both ends of the log.
 task<log_result<std::optional<Offset>>> LogLoader::find_epoch_mismatch(Offset end) {
-  std::vector<Offset> probes{log_.log_start};
+  std::vector<Offset> probes{log_.local_start};
   for (const EpochEntry& entry : log_.epochs.entries())
-    if (entry.start_offset > log_.log_start) probes.insert(probes.end(), {entry.start_offset - 1, entry.start_offset});
+    if (entry.start_offset > log_.local_start)
+      probes.insert(probes.end(), {entry.start_offset - 1, entry.start_offset});
   probes.push_back(end - 1);
-  Offset last_match = log_.log_start;
+  Offset last_match = log_.local_start;
   for (const Offset offset : probes) {
     const auto batch = co_await floor_segment(log_.segments, offset)->find(offset);
     if (!batch && batch.error().io_error_number != 0) co_return fail(batch.error());
@@ -256,7 +257,7 @@ task<log_result<>> LogLoader::rebuild_epochs_below(Offset offset) {
   const LeaderEpochs previous = std::exchange(log_.epochs, {});
   log_.epochs_changed = true;
   has_epoch_checkpoint_ = false;
-  for (const SegmentPtr& segment : segments_between(log_.segments, log_.log_start, offset)) {
+  for (const SegmentPtr& segment : segments_between(log_.segments, log_.local_start, offset)) {
     MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
     BatchScanner headers(std::move(file), 0, segment->size_bytes());
     for (ScanStep step = headers.next(); step == ScanStep::batch || step == ScanStep::need_bytes;
@@ -269,7 +270,7 @@ task<log_result<>> LogLoader::rebuild_epochs_below(Offset offset) {
   }
   for (const EpochEntry& entry : previous.entries())
     if (entry.start_offset >= offset) (void)log_.epochs.assign(entry.epoch, entry.start_offset);
-  (void)log_.epochs.truncate_from_start(log_.log_start);
+  (void)log_.epochs.truncate_from_start(log_.log_start());
   co_return log_result<>{};
 }
 
