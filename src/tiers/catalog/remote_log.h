@@ -1,0 +1,91 @@
+// RemoteLog: the remote segments of one partition, and which of them hold the records of a given replica. Pure.
+// Kafka: RemoteLogMetadataCache.
+//
+// Segments of different leaders overlap, and some belong to a history that an unclean leader election has truncated.
+// Every lookup therefore takes the replica's History.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "tiers/catalog/metadata_records.h"
+
+namespace moldau::tiers {
+
+// Offsets of a replica's log that one copied segment holds.
+struct Span {
+  RemoteSegmentPtr segment;
+  Offset from;
+  Offset to;  // exclusive
+
+  // Whether all of the rest of the segment belongs to the replica's history.
+  [[nodiscard]] bool reaches_segment_end() const { return to == segment->end_offset; }
+};
+
+struct OffsetRange {
+  Offset from;
+  Offset to;  // exclusive
+  friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
+};
+
+class RemoteLog {
+ public:
+  struct Entry {
+    RemoteSegmentPtr segment;
+    SegmentState state = SegmentState::copy_started;
+    Offset record_offset;            // replaying the metadata partition from here yields this entry
+    Offset repeated_at = no_offset;  // of a repeated announcement whose state has not followed yet
+    bool is_missing = false;         // see mark_missing()
+
+    [[nodiscard]] bool is_readable() const { return state == SegmentState::copied && !is_missing; }
+  };
+
+  // Replay. Repeated records, and changes to unknown segments or to an earlier state, do not alter any state.
+  void add(RemoteSegment segment, Offset record_offset);
+  void change_state(const Uuid& segment_id, SegmentState state);
+  // Stops counting a copied segment whose objects are gone, so that it is uploaded again. Not recorded anywhere.
+  void mark_missing(const Uuid& segment_id);
+
+  [[nodiscard]] const std::string& topic() const { return topic_; }
+  // All segments that are not deleted, by id.
+  [[nodiscard]] const std::map<Uuid, Entry>& entries() const { return entries_; }
+  // The highest end offset of a copied segment whose deletion has started.
+  [[nodiscard]] Offset deleted_end() const { return deleted_end_; }
+  // Increases with every change.
+  [[nodiscard]] uint64_t version() const { return version_; }
+
+  // The span from `offset` that reaches furthest; null if no segment holds `offset` in `history`.
+  [[nodiscard]] std::optional<Span> find(Offset offset, const History& history) const;
+  // The spans that cover `range`, in order. They are consecutive except at gaps. The last one may end after the range.
+  [[nodiscard]] std::vector<Span> spans(OffsetRange range, const History& history) const;
+  // The parts of `range` that no segment holds.
+  [[nodiscard]] std::vector<OffsetRange> gaps(OffsetRange range, const History& history) const;
+  // Consecutive spans from `from` whose segments belong to `history` entirely. Only these make local segments
+  // dispensable, because a new replica can only start at the end of such a segment.
+  [[nodiscard]] std::vector<Span> whole_spans(Offset from, const History& history) const;
+  // The readable segments that end at or after `offset`, by end offset, in any history.
+  [[nodiscard]] std::vector<RemoteSegmentPtr> ending_from(Offset offset) const;
+
+  // Infers the leader epochs of `range` from the segments, for a replica that has lost them. Works backward from
+  // `last_epoch`, an upper bound for the range, and prefers the newest history.
+  [[nodiscard]] LeaderEpochs infer_epochs(OffsetRange range, LeaderEpoch last_epoch) const;
+
+ private:
+  struct Ordered {
+    RemoteSegmentPtr segment;
+    Offset max_end;  // of this and all earlier segments
+  };
+  // The readable segments by base offset; rebuilt on first use after a change.
+  [[nodiscard]] const std::vector<Ordered>& ordered() const;
+  [[nodiscard]] std::vector<RemoteSegmentPtr> containing(Offset offset) const;
+
+  std::string topic_;
+  std::map<Uuid, Entry> entries_;
+  Offset deleted_end_{0};
+  uint64_t version_ = 0;
+  mutable std::vector<Ordered> ordered_;
+  mutable uint64_t ordered_version_ = 0;
+};
+
+}  // namespace moldau::tiers
