@@ -1,0 +1,86 @@
+#include "tiers/context.h"
+
+#include "base/log.h"
+
+namespace moldau::tiers {
+
+using runtime::Shard;
+using runtime::task;
+
+void Problems::report(const std::string& subject, std::string message) {
+  constexpr int64_t log_interval_ms = 60'000;
+  const int64_t now_ms = Shard::current().now_ms();
+  const auto [found, is_new] = by_subject_.try_emplace(subject, Problem{.since_ms = now_ms});
+  Problem& problem = found->second;
+  problem.message = std::move(message);
+  if (!is_new && now_ms - problem.logged_ms < log_interval_ms) return;
+  problem.logged_ms = now_ms;
+  log_error("tiered storage: {}: {}", subject, problem.message);
+}
+
+void Problems::report_briefly(const std::string& subject, std::string message) {
+  constexpr int64_t lifetime_ms = 60'000;
+  report(subject, std::move(message));
+  by_subject_[subject].expires_ms = Shard::current().now_ms() + lifetime_ms;
+}
+
+void Problems::clear(const std::string& subject) {
+  if (by_subject_.erase(subject) > 0) log_info("tiered storage: {}: the error has cleared", subject);
+}
+
+void Problems::update(const std::string& subject, const log_result<>& outcome) {
+  if (outcome)
+    clear(subject);
+  else if (outcome.error().code != interrupted_error().code)
+    report(subject, outcome.error().message);
+}
+
+void Problems::publish() {
+  constexpr int64_t min_duration_ms = 5'000;
+  constexpr size_t max_messages = 5;
+  std::erase_if(by_subject_, [](const auto& entry) { return entry.second.expires_ms <= Shard::current().now_ms(); });
+  std::vector<std::string> messages;
+  size_t omitted = 0;
+  for (const auto& [subject, problem] : by_subject_) {
+    if (Shard::current().now_ms() - problem.since_ms < min_duration_ms) continue;
+    if (messages.size() < max_messages)
+      messages.push_back(fmt::format("tiered storage: {}: {}", subject, problem.message));
+    else
+      ++omitted;
+  }
+  if (omitted > 0) messages.push_back(fmt::format("tiered storage: {} more errors are in the log", omitted));
+  summary_.with([&](std::vector<std::string>& summary) { summary = std::move(messages); });
+}
+
+std::vector<std::string> Problems::summary() const {
+  return summary_.with([](const std::vector<std::string>& summary) { return summary; });
+}
+
+task<Slots::Guard> Slots::acquire() {
+  if (--free_ < 0) co_await released_.wait();
+  co_return Guard(this, [](Slots* slots) {
+    if (++slots->free_ <= 0) slots->released_.notify_one();
+  });
+}
+
+bool Context::is_image_current() const {
+  return replicas.metadata_caught_up_us >= now_us() - int64_t{replicas.config.quorum.broker_session_timeout_ms} * 1000;
+}
+
+task<bool> Context::sleep_ms(int64_t duration_ms) {
+  const int64_t deadline_us = now_us() + duration_ms * 1000;
+  while (!is_stopping && now_us() < deadline_us) (void)co_await interrupted.wait_until(deadline_us);
+  co_return !is_stopping;
+}
+
+task<bool> Context::throttle(replicas::IoThrottle& limit, uint64_t bytes) {
+  const replicas::IoThrottle::Delay delay = limit.delay_for(bytes, now_us());
+  while (!is_stopping && !limit.has_elapsed(delay, now_us())) (void)co_await interrupted.wait_until(delay.until_us);
+  co_return !is_stopping;
+}
+
+storage::Error interrupted_error() {
+  return {protocol::ErrorCode::not_leader_or_follower, "the node is stopping, or the replica's role has changed"};
+}
+
+}  // namespace moldau::tiers

@@ -1,0 +1,103 @@
+// Context: what the parts of tiered storage share. Owned by TieredStorage; used on shard 0 unless noted otherwise.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "metadata/config/tiering_config.h"
+#include "objects/object_store.h"
+#include "replicas/io_throttle.h"
+#include "replicas/partition.h"
+#include "replicas/replicas.h"
+#include "runtime/guarded.h"
+#include "tiers/catalog/remote_segment.h"
+#include "tiers/tiering_options.h"
+
+namespace moldau::tiers {
+
+using storage::log_result;
+
+// Conditions that an operator should fix, by subject. Logs each when it starts, once a minute while it lasts, and when
+// it ends.
+class Problems {
+ public:
+  void report(const std::string& subject, std::string message);
+  // For an error that nothing will clear: it expires a minute after its last report.
+  void report_briefly(const std::string& subject, std::string message);
+  void clear(const std::string& subject);
+  void update(const std::string& subject, const log_result<>& outcome);
+  [[nodiscard]] size_t count() const { return by_subject_.size(); }
+  // A few of the messages that have lasted for some seconds. Call publish() periodically; summary() is thread-safe.
+  void publish();
+  [[nodiscard]] std::vector<std::string> summary() const;
+
+ private:
+  struct Problem {
+    std::string message;
+    int64_t since_ms = 0;
+    int64_t logged_ms = 0;
+    int64_t expires_ms = INT64_MAX;
+  };
+  std::map<std::string, Problem> by_subject_;
+  mutable runtime::Guarded<std::vector<std::string>> summary_;
+};
+
+// Limits how many tasks do something at the same time; the others wait in order.
+class Slots {
+ public:
+  explicit Slots(int count) : free_(count) {}
+  using Guard = std::unique_ptr<Slots, void (*)(Slots*)>;
+  [[nodiscard]] runtime::task<Guard> acquire();
+  [[nodiscard]] bool has_free() const { return free_ > 0; }
+
+ private:
+  int free_;  // negative while tasks wait
+  runtime::Signal released_;
+};
+
+struct Context {
+  replicas::Replicas& replicas;
+  metadata::TieringConfig config;
+  TieringOptions options;
+  objects::StorePtr store;              // null if tiered storage is off
+  replicas::IoThrottle copy_throttle;   // remote.log.manager.copy.max.bytes.per.second
+  replicas::IoThrottle fetch_throttle;  // remote.log.manager.fetch.max.bytes.per.second
+  Problems problems;
+  bool is_stopping = false;
+  runtime::Signal interrupted;  // by a shutdown or a new rate
+
+  [[nodiscard]] runtime::Environment& environment() const { return replicas.environment; }
+  [[nodiscard]] int32_t node_id() const { return replicas.config.node_id.value(); }
+  [[nodiscard]] metadata::MetadataImagePtr image() const { return replicas.first_shard().image; }
+  [[nodiscard]] int64_t now_us() const { return replicas.first_shard().shard.now_us(); }
+  // Whether the image was up to date within the last broker.session.timeout.ms.
+  [[nodiscard]] bool is_image_current() const;
+
+  // Both return false if the node is stopping.
+  [[nodiscard]] runtime::task<bool> sleep_ms(int64_t duration_ms);
+  [[nodiscard]] runtime::task<bool> throttle(replicas::IoThrottle& limit, uint64_t bytes);
+
+  // Runs `work(shard, partition)`, which returns a task of a log_result, on the partition's shard. Fails with
+  // NOT_LEADER_OR_FOLLOWER if this broker has no usable replica.
+  template <class Work>
+  auto on_partition(PartitionId id, Work work) const {
+    replicas::ReplicaShard& shard = replicas.shard_of(id.topic_id, id.index);
+    return runtime::call_on(shard.shard, [&shard, id, work = std::move(work)] { return run_on(shard, id, work); });
+  }
+
+ private:
+  template <class Work>
+  static auto run_on(replicas::ReplicaShard& shard, PartitionId id, const Work& work)
+      -> std::invoke_result_t<const Work&, replicas::ReplicaShard&, replicas::Partition&> {
+    replicas::Partition* const partition = shard.find(id.topic_id, id.index);
+    if (partition == nullptr || partition->log().is_offline())
+      co_return fail(storage::Error(protocol::ErrorCode::not_leader_or_follower, "the replica is not online"));
+    const auto keep_alive = std::pair(partition->shared_from_this(), partition->shared_log());
+    co_return co_await work(shard, *partition);
+  }
+};
+
+// The error of an operation that ended early because the node is stopping or the replica's role has changed.
+[[nodiscard]] storage::Error interrupted_error();
+
+}  // namespace moldau::tiers

@@ -1,0 +1,18 @@
+// The constants of tiered storage that only tests change.
+#pragma once
+
+#include <cstdint>
+
+#include "objects/object_store.h"
+
+namespace moldau::tiers {
+
+struct TieringOptions {
+  objects::StorePtr store;  // replaces the configured store
+  uint32_t block_bytes = 8 << 20;
+  int64_t max_dead_metadata_records = 400'000;  // about 64 MiB
+  int64_t deleted_topic_delay_ms = 600'000;
+  int64_t sweep_interval_ms = 86'400'000;
+};
+
+}  // namespace moldau::tiers
