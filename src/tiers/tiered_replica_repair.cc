@@ -1,0 +1,92 @@
+// Offsets below the local start offset for which no remote segment is known. Either the metadata records or this
+// replica's leader epochs were lost, and both can be recovered from the store.
+#include "base/log.h"
+#include "tiers/bucket/segment_objects.h"
+#include "tiers/tiered_replica.h"
+
+namespace moldau::tiers {
+
+using runtime::task;
+
+static constexpr int64_t gap_search_interval_us = 300'000'000;
+static constexpr size_t max_recorded_per_batch = 100;
+
+static int64_t count_offsets(const std::vector<OffsetRange>& ranges) {
+  int64_t count = 0;
+  for (const OffsetRange& range : ranges) count += range.to - range.from;
+  return count;
+}
+
+task<log_result<>> TieredReplica::repair_gaps() {
+  MOLDAU_CO_TRY(const RemoteLog* log, remote());
+  if (log->gaps(view_.remote_range(), view_.history).empty()) co_return log_result<>{};
+  MOLDAU_CO_CHECK(co_await services_.metadata.catch_up(partition_));
+  MOLDAU_CO_CHECK(co_await refresh());
+  MOLDAU_CO_TRY(log, remote());
+  std::vector<OffsetRange> gaps = log->gaps(view_.remote_range(), view_.history);
+  if (gaps.empty()) co_return log_result<>{};
+  if (gaps != searched_gaps_ || context_.now_us() >= next_search_us_) {
+    // A follower waits for the leader's records: without them, it could infer the epochs of a truncated history.
+    if (!view_.is_leader) co_return log_result<>{};
+    MOLDAU_CO_CHECK(co_await record_manifests(gaps));
+    searched_gaps_ = std::move(gaps);
+    next_search_us_ = context_.now_us() + gap_search_interval_us;
+  }
+  co_return co_await infer_lost_epochs();
+}
+
+task<log_result<>> TieredReplica::record_manifests(std::vector<OffsetRange> gaps) {
+  const Slots::Guard slot = co_await services_.request_slots.acquire();
+  MOLDAU_CO_TRY(const objects::Listing listing,
+                to_log_result(co_await context_.store->list(partition_prefix(view_.topic, partition_),
+                                                            objects::ListDepth::recursive)));
+  MOLDAU_CO_TRY(const RemoteLog* log, remote());
+  MOLDAU_CO_TRY(std::vector<RemoteSegment> segments,
+                co_await read_manifests(*context_.store, unrecorded_manifests(*log, listing.objects)));
+  std::erase_if(segments, [&](const RemoteSegment& segment) {
+    return segment.end_offset <= gaps.front().from || !has_all_objects(segment, listing.objects);
+  });
+  if (segments.empty()) co_return log_result<>{};
+  log_warning("{}-{}: {} lacks the records of {} remote segments; writing them again from the manifests", view_.topic,
+              partition_.index, remote_log_metadata_topic, segments.size());
+  std::vector<MetadataTopic::Change> changes;
+  for (size_t i = 0; i < segments.size(); ++i) {
+    const auto segment = std::make_shared<const RemoteSegment>(std::move(segments[i]));
+    changes.insert(changes.end(), {{segment, SegmentState::copy_started}, {segment, SegmentState::copied}});
+    if (i + 1 == segments.size() || changes.size() >= 2 * max_recorded_per_batch)
+      MOLDAU_CO_CHECK(co_await services_.metadata.publish(std::exchange(changes, {})));
+  }
+  co_return log_result<>{};
+}
+
+task<log_result<>> TieredReplica::infer_lost_epochs() {
+  MOLDAU_CO_TRY(const RemoteLog* log, remote());
+  const OffsetRange range = view_.remote_range();
+  const LeaderEpoch last_epoch = view_.history.epochs.epoch_of(range.to).value_or(view_.leader_epoch);
+  const History inferred{log->infer_epochs(range, last_epoch), range.to};
+  if (count_offsets(log->gaps(range, inferred)) >= count_offsets(log->gaps(range, view_.history)))
+    co_return log_result<>{};
+  log_warning("{}-{}: the leader epochs below offset {} do not match the remote segments; taking them from those",
+              view_.topic, partition_.index, range.to);
+  MOLDAU_CO_CHECK(
+      co_await context_.on_partition(partition_, [&](replicas::ReplicaShard&, replicas::Partition& partition) {
+        if (partition.log().local_start_offset() != range.to)
+          return runtime::ready(log_result<>(fail(interrupted_error())));
+        return partition.log().replace_remote_epochs(inferred.epochs);
+      }));
+  co_return co_await refresh();
+}
+
+task<log_result<>> TieredReplica::check_for_gaps() {
+  MOLDAU_CO_TRY(const RemoteLog* log, remote());
+  const std::vector<OffsetRange> gaps = log->gaps(view_.remote_range(), view_.history);
+  if (gaps.empty() || !view_.is_leader) co_return log_result<>{};
+  co_return fail(storage::Error(
+      protocol::ErrorCode::kafka_storage_error,
+      fmt::format(
+          "no remote segment is known for offsets {} to {}, so consumers cannot get past them. Run moldau tiers "
+          "verify, and restore the missing objects; or give up all records before offset {} with DeleteRecords",
+          gaps.front().from, gaps.front().to - 1, gaps.front().to)));
+}
+
+}  // namespace moldau::tiers
