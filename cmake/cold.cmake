@@ -5,7 +5,7 @@ option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 # Regular expressions for paths below src/ or generated/, without `.cc`. A source is cold if it matches the first list and not the second.
 set(moldau_cold_sources
   http/.* cli/.* client/.* console/.* tooling/.* controller/.* doctor/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
-  "balancer/[^/]*" metadata/config/.* protocol/messages/cold
+  "balancer/[^/]*" tiers/.* metadata/config/.* protocol/messages/cold
   "objects/(credential_.*|directory_store|open_store|s3_.*|signature|time_formats)"
   "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
   "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"
@@ -14,7 +14,7 @@ set(moldau_cold_sources
   groups/.*/describe_.* groups/streams/.* "groups/(delete_groups|group_migration|list_groups|offsets/offset_delete)"
   "server/[^/]*" server/startup/.* "server/network/(listener_security|node_listeners|node_security|node_sessions)")
 set(moldau_hot_exceptions
-  broker/handlers/list_offsets "groups/streams/streams_(assignor|group|reconciliation)"
+  broker/handlers/list_offsets tiers/catalog/block_checker "groups/streams/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"
   "cli/consume/(consume|record_output)" cli/produce/.* tooling/record_format)
 
@@ -45,7 +45,7 @@ function(moldau_link_hot_first program)
     return()
   endif()
   foreach(module base protocol runtime tls storage client raft metadata quotas replication groups transactions share delivery
-                 planner security replicas coordinators queues schedules broker server ${ARGN})
+                 planner security replicas coordinators queues schedules catalog broker server ${ARGN})
     if(TARGET moldau_${module}_hot)
       target_sources(${program} PRIVATE $<TARGET_OBJECTS:moldau_${module}_hot>)
     endif()

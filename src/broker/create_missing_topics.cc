@@ -1,6 +1,7 @@
 #include "broker/create_missing_topics.h"
 
 #include "base/log.h"
+#include "metadata/config/tiering_config.h"
 #include "protocol/topic_name.h"
 #include "schedules/delivery/journal_entry.h"
 
@@ -62,6 +63,19 @@ static CreateTopicsRequest::CreatableTopic make_creatable_topic(const Broker& br
     set_config("delete.retention.ms", "600000");
     set_config("min.compaction.lag.ms", "60000");
     set_config("max.compaction.lag.ms", std::to_string(INT64_MAX));
+  } else if (name == protocol::remote_log_metadata_topic) {
+    const metadata::TieringConfig tiering = metadata::tiering_config(broker.replicas.static_config).value();
+    topic.num_partitions = tiering.metadata_partitions;
+    topic.replication_factor =
+        tiering.metadata_replication_factor.value_or(config.groups.offsets_topic_replication_factor);
+    set_config("cleanup.policy", "delete");
+    set_config("min.insync.replicas",
+               std::to_string(tiering.metadata_min_isr.value_or(topic.replication_factor > 2 ? 2 : 1)));
+    set_config("retention.ms", "-1");
+    set_config("retention.bytes", "-1");
+    set_config("segment.bytes", "16777216");
+    set_config("unclean.leader.election.enable", "false");
+    set_config("flush.messages", "1");  // local segments are deleted on the strength of these records
   } else if (is_broker_initiated) {
     set_config("errors.deadletterqueue.group.enable", "true");
     set_config("message.timestamp.type", "CreateTime");
@@ -70,7 +84,8 @@ static CreateTopicsRequest::CreatableTopic make_creatable_topic(const Broker& br
 }
 
 static std::string_view replication_factor_key(std::string_view topic) {
-  if (topic == protocol::offsets_topic || topic == protocol::schedule_state_topic)
+  if (topic == protocol::offsets_topic || topic == protocol::schedule_state_topic ||
+      topic == protocol::remote_log_metadata_topic)
     return "offsets.topic.replication.factor";
   if (topic == protocol::transaction_state_topic) return "transaction.state.log.replication.factor";
   if (topic == protocol::share_group_state_topic) return "share.coordinator.state.topic.replication.factor";

@@ -123,9 +123,10 @@ static void add_legacy_batch_metadata(const protocol::RecordBatchHeader& header,
 }
 
 task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOptions options) {
-  replicas::ReadResult read = co_await partition.read(
-      Offset(options.from),
-      {.read_committed = options.read_committed, .max_bytes = options.max_bytes, .min_one_batch = true});
+  replicas::ReadResult read = co_await partition.read(Offset(options.from), {.read_committed = options.read_committed,
+                                                                             .max_bytes = options.max_bytes,
+                                                                             .min_one_batch = true,
+                                                                             .waits_for_download = false});
   ShareLogSlice slice{.error = read.error, .batches = {}, .file = read.file};
   if (read.error != protocol::ErrorCode::none || read.size_bytes == 0) co_return slice;
   std::ranges::sort(read.aborted, {}, &storage::AbortedRange::first_offset);

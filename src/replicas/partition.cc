@@ -439,7 +439,14 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
     outcome.bytes = std::move(*tail);
   } else {
     auto read = co_await log->read(offset, limit, options.min_one_batch, isolation);
-    if (!read) co_return ReadResult{.error = read.error().code};
+    // Checking only now also covers a segment that local retention deleted during the read.
+    outcome.is_remote = !read && read.error().code == ErrorCode::offset_out_of_range && is_remote(offset);
+    if (outcome.is_remote && options.follower) {
+      outcome.error = ErrorCode::offset_moved_to_tiered_storage;
+      co_return outcome;
+    }
+    if (outcome.is_remote) read = co_await read_remote(offset, options);
+    if (!read) co_return ReadResult{.error = read.error().code, .is_remote = outcome.is_remote};
     outcome.aborted = std::move(read->aborted);
     if (read->file && read->size_bytes > 0 && !read->is_first_batch_incomplete) {
       outcome.file = std::move(read->file);

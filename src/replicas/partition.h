@@ -65,6 +65,8 @@ struct ReadOptions {
   uint64_t max_bytes = 0;
   bool min_one_batch = false;     // return the first batch even if it exceeds max_bytes
   uint64_t max_copied_bytes = 0;  // reads up to this size may be copied into ReadResult::bytes
+  // Whether to wait for records from remote storage. Otherwise the result is empty until a watch fires.
+  bool waits_for_download = true;
   std::optional<FollowerIdentity> follower;
 };
 
@@ -76,7 +78,7 @@ struct DivergingEpoch {
 };
 
 // The result of a read. The records are returned either as a file range or as an in-memory copy. On error, all offsets
-// are -1, as in Kafka.
+// are -1, as in Kafka, except for OFFSET_MOVED_TO_TIERED_STORAGE.
 struct ReadResult {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   int64_t high_watermark = -1;
@@ -91,6 +93,7 @@ struct ReadResult {
   // True if no records were read, and repeating the read would give the same result with no side effects until the
   // partition fires its watches.
   bool is_idle = false;
+  bool is_remote = false;  // the offset is only in remote storage, so no replica would give another result
 };
 
 class Partition final : public storage::CommitMember, public std::enable_shared_from_this<Partition> {
@@ -236,6 +239,18 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
 
   // --- reading, from a leader or a follower (KIP-392) ---
   runtime::task<ReadResult> read(Offset offset, ReadOptions options);
+  // Like the functions of storage::Log, but they include remote segments, for which they may wait
+  // (partition_remote.cc).
+  runtime::task<storage::log_result<std::optional<storage::OffsetLookupResult>>> offset_for_timestamp(
+      int64_t timestamp_ms, int64_t timeout_ms = 30'000);
+  runtime::task<storage::log_result<std::vector<storage::AbortedTransaction>>> aborted_transactions_between(Offset from,
+                                                                                                            Offset to);
+  [[nodiscard]] bool is_remote(Offset offset) const {
+    return offset < log_->local_start_offset() && offset >= log_->log_start_offset();
+  }
+  [[nodiscard]] RemoteTier& remote_tier() const { return *context_.remote_tier; }
+  // Makes waiting consumers read again, because a download from remote storage has ended.
+  void wake_consumers() { consumer_watches_.fire(); }
   // Maps a read error to the error that a consumer should receive. CORRUPT_MESSAGE makes most applications fail or seek
   // past the records, so it becomes the retriable NOT_LEADER_OR_FOLLOWER if another replica may have them intact.
   // Within seconds, either the records are repaired or that replica becomes leader.
@@ -273,6 +288,9 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   runtime::task<storage::log_result<storage::AppendInfo>> append_to_log(storage::LeaderAppend append);
   [[nodiscard]] runtime::task<AppendResult> complete_append(const storage::AppendInfo& info, AppendOptions options);
   [[nodiscard]] protocol::ErrorCode update_follower_fetch_state(const FollowerIdentity& follower, Offset offset);
+  runtime::task<storage::log_result<storage::ReadInfo>> read_remote(Offset offset, const ReadOptions& options);
+  template <class Value, class Attempt>
+  runtime::task<storage::log_result<Value>> await_downloads(int64_t timeout_ms, Attempt attempt);
   [[nodiscard]] bool is_idle_at(Offset offset, const ReadOptions& options) const;
   void observe_log();
   void publish_changes();

@@ -13,6 +13,7 @@
 namespace moldau::replicas {
 
 class Partition;
+class RemoteTier;
 
 // A partition's counters, in its owning shard's registry. Shared, because an append may complete after its topic was
 // deleted.
@@ -33,6 +34,7 @@ struct LeadershipContext {
   ReplicationThrottle* throttle = nullptr;   // leader-side quota; may be null
   ThrottledReplicas throttled_replicas;      // leader.replication.throttled.replicas
   storage::TailCache* tail_cache = nullptr;  // may be null
+  RemoteTier* remote_tier = nullptr;         // must be set if any log is tiered
   // The result goes to Partition::on_isr_result().
   std::function<void(Partition&, replication::IsrProposal)> propose_isr;
 };

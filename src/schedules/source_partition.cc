@@ -135,10 +135,9 @@ AsyncResult<> SourcePartition::filter_committed(Chunk& chunk) const {
     return true;
   });
   if (!has_completed_txn || MOLDAU_MUTANT("aborted-records-delivered")) co_return result<void, ScheduleError>();
-  const std::shared_ptr<storage::Log> log = partition_->shared_log();
   const int64_t from = chunk.slices.front().offsets.first;
   const auto aborted =
-      co_await log->aborted_transactions_between(Offset(from), Offset(chunk.slices.back().offsets.end));
+      co_await partition_->aborted_transactions_between(Offset(from), Offset(chunk.slices.back().offsets.end));
   if (!aborted) co_return fail(read_error(from, aborted.error().code));
   std::erase_if(chunk.slices, [&](const BatchSlice& slice) {
     const RecordBatchHeader header = protocol::read_header_any_magic(slice.batch);

@@ -18,7 +18,7 @@ namespace moldau::server {
 using runtime::task;
 using Outcome = result<void, std::string>;
 
-Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
+Node::Node(runtime::Environment& environment, metadata::LoadedConfig config, tiers::TieringOptions tiering)
     : environment_(environment),
       config_(std::move(config)),
       security_(environment_, config_.node.network, [this] { return broker_.cluster_id; }),
@@ -57,6 +57,9 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       groups_(replicas_, transactions_, shares_),
       schedules_(replicas_, groups_, shares_,
                  [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); }),
+      tiers_(
+          replicas_, [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
+          inter_broker_options(), std::move(tiering)),
       broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_, schedules_),
       listeners_(environment_, config_, security_, replicas_.first_shard().metrics, session_callbacks()) {
   broker_.validate_config = [this](metadata::ConfigMap effective) {
@@ -69,7 +72,7 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
   // that work on the files of the coordinators' partitions.
   for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
            this, &cordoned_directories_, &fetchers_, &broker_, &groups_, &transactions_, &shares_, &share_readers_,
-           &schedules_, &assignments_, &mover_, &cleaner_, &scrubber_, &balancer_})
+           &schedules_, &assignments_, &mover_, &cleaner_, &scrubber_, &tiers_, &balancer_})
     replicas_.subscribe(*subscriber);
 }
 
@@ -180,6 +183,7 @@ task<Outcome> Node::start_broker() {
   co_await directory_failures_.start();
   cordoned_directories_.start();
   link_monitor_.start();
+  tiers_.start();
   check_min_insync_replicas(config_.static_config, *replicas_.first_shard().image);
   for (const std::string& line : metadata::retired_settings_errors(*replicas_.first_shard().image))
     log_error("{}", line);
@@ -263,6 +267,8 @@ std::vector<std::string> Node::problems() const {
     all.push_back(fmt::format("memory alarm: {} are rejected; delete unused groups, or raise the memory limit",
                               describe_rejected_operations(level)));
   for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
+  if (const metadata::MetadataImagePtr current = image())
+    for (std::string& problem : tiers_.problems(*current)) all.push_back(std::move(problem));
   if (std::string problem = link_monitor_.problem(); !problem.empty()) all.push_back(std::move(problem));
   if (std::string problem = balancer_.problem(); !problem.empty()) all.push_back(std::move(problem));
   for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})
@@ -311,6 +317,7 @@ task<void> Node::collect_measurements(MeasureCallback callback) {
   add(co_await mover_.collect_metrics());
   add(co_await share_readers_.collect_metrics());
   add(co_await schedules_.collect_metrics());
+  add(tiers_.collect_metrics());
   add({security_.collect_metrics()});
   add(balancer_.collect_metrics());
   callback(std::move(measurements));
@@ -325,6 +332,7 @@ task<void> Node::stop() {
   shutdown_deadline_.start();
   listeners_.stop_updates();
   balancer_.request_stop();
+  co_await tiers_.stop();
   co_await directory_failures_.stop();
   co_await mover_.stop();
   co_await withdrawals_.stop();

@@ -43,12 +43,13 @@
 #include "server/node_quorum.h"
 #include "server/shutdown_deadline.h"
 #include "server/startup/status.h"
+#include "tiers/tiered_storage.h"
 
 namespace moldau::server {
 
 class Node final : private replicas::Subscriber {
  public:
-  Node(runtime::Environment& environment, metadata::LoadedConfig config);
+  Node(runtime::Environment& environment, metadata::LoadedConfig config, tiers::TieringOptions tiering = {});
   ~Node() override;
 
   // Opens the directories, loads the metadata and logs, registers with the controller, and starts serving. The error
@@ -137,6 +138,7 @@ class Node final : private replicas::Subscriber {
   queues::ShareReaders share_readers_;
   coordinators::GroupCoordinators groups_;
   schedules::Schedules schedules_;
+  tiers::TieredStorage tiers_;
   broker::Broker broker_;
   NodeSessions sessions_{broker_, config_.node, security_};
   NodeListeners listeners_;

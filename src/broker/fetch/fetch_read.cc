@@ -112,7 +112,9 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
                                 .read_committed = call.options->read_committed,
                                 .max_bytes = std::min(call.budget->bytes, item_max_bytes),
                                 .min_one_batch = !call.budget->has_data,
-                                .max_copied_bytes = call.budget->copyable_bytes};
+                                .max_copied_bytes = call.budget->copyable_bytes,
+                                // A replica that repairs its log would take an empty response for the end.
+                                .waits_for_download = call.options->is_debugging_consumer};
   if (call.options->follower)
     options.follower = {.broker = call.options->follower->first,
                         .broker_epoch = call.options->follower->second,
@@ -130,7 +132,10 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   if (read.error != ErrorCode::none) {
     call.result->data.aborted_transactions.reset();
     const bool is_from_broker = call.options->follower || call.options->is_debugging_consumer;
-    co_return call.reject(is_from_broker ? read.error : partition.error_for_consumer(read.error));
+    call.reject(is_from_broker || read.is_remote ? read.error : partition.error_for_consumer(read.error));
+    call.result->data.high_watermark = read.high_watermark;
+    call.result->data.log_start_offset = read.log_start_offset;
+    co_return;
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
   if (read.file != nullptr && --call.budget->files == 0) {

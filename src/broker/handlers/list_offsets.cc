@@ -48,7 +48,8 @@ void reject(ListOffsetsResult& partition_result, ErrorCode error) {
 enum class OffsetRequester : uint8_t { consumer, read_committed_consumer, follower };
 
 task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested,
-                       OffsetRequester requester, ErrorCode not_available_error, ListOffsetsResult& partition_result) {
+                       OffsetRequester requester, ErrorCode not_available_error, int64_t timeout_ms,
+                       ListOffsetsResult& partition_result) {
   if (const ErrorCode epoch_error = partition.check_leader_epoch(requested.current_leader_epoch);
       epoch_error != ErrorCode::none)
     co_return reject(partition_result, epoch_error);
@@ -71,7 +72,7 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
     co_return;
   }
   const bool was_awaiting_repair = partition.awaits_repair();
-  const auto found = co_await log.offset_for_timestamp(requested.timestamp);
+  const auto found = co_await partition.offset_for_timestamp(requested.timestamp, timeout_ms);
   if (!found) co_return reject(partition_result, found.error().code);
   const bool is_timestamp_lookup = requested.timestamp >= 0 || requested.timestamp == storage::max_timestamp;
   // A timestamp lookup skips quarantined (corrupted) records, so its result could be too high. Return a retriable error
@@ -99,6 +100,11 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
   const ErrorCode not_available_error = context.version >= first_version_with_offset_not_available
                                             ? ErrorCode::offset_not_available
                                             : ErrorCode::leader_not_available;
+  // Only lookups in remote storage can time out (KIP-1075).
+  const int64_t timeout_ms = request.timeout_ms > 0
+                                 ? request.timeout_ms
+                                 : metadata::node_integer(context.broker.replicas.shards.of(context.shard.shard).config,
+                                                          "remote.list.offsets.request.timeout.ms");
   ListOffsetsResponse response;
   response.topics.resize(request.topics.size());
   std::vector<PartitionCall> calls;
@@ -124,15 +130,16 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
         reject(partition_result, ErrorCode::unknown_topic_or_partition);
         continue;
       }
-      calls.push_back({.access = topic->access,
-                       .key = {topic->topic->id, requested.partition_index},
-                       .current_leader_epoch = requested.current_leader_epoch,
-                       .run =
-                           [&requested, &partition_result, requester, not_available_error](Partition& partition) {
-                             return find_offset(partition, requested, requester, not_available_error, partition_result);
-                           },
-                       .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
-                       .accepts_any_replica = is_debugging_consumer});
+      calls.push_back(
+          {.access = topic->access,
+           .key = {topic->topic->id, requested.partition_index},
+           .current_leader_epoch = requested.current_leader_epoch,
+           .run =
+               [&requested, &partition_result, requester, not_available_error, timeout_ms](Partition& partition) {
+                 return find_offset(partition, requested, requester, not_available_error, timeout_ms, partition_result);
+               },
+           .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
+           .accepts_any_replica = is_debugging_consumer});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

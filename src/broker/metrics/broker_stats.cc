@@ -7,6 +7,7 @@
 #include "protocol/record_batch.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
+#include "replicas/remote_tier.h"
 #include "storage/log/log_bytes.h"
 
 namespace moldau::broker {
@@ -125,17 +126,23 @@ task<ShardStats> collect_shard_stats(const Broker& broker, const metadata::Metad
   co_return stats;
 }
 
-// Measures a group's lag in a partition. The time lag is based on the max timestamp of the first unconsumed batch.
+// Measures a group's lag in a partition. The time lag is based on the max timestamp of the first unconsumed batch,
+// or of its segment if that is only in remote storage.
 task<void> measure_partition_lag(replicas::Partition& partition, GroupOffset& offset, int64_t now_ms) {
   const std::shared_ptr<storage::Log> keep_alive = partition.shared_log();
   storage::Log& log = *keep_alive;
   const Offset from = std::max(Offset(offset.offset), log.log_start_offset());
   offset.lag = GroupOffset::Lag{.records = std::max<int64_t>(log.high_watermark() - Offset(offset.offset), 0)};
   if (from >= log.high_watermark()) co_return;
-  Bytes bytes;
-  const auto read = co_await storage::read_log_bytes(log, from, protocol::record_batch_header_bytes, bytes);
-  if (!read || bytes.size() < protocol::record_batch_header_bytes) co_return;
-  const int64_t timestamp_ms = protocol::read_header_any_magic(bytes).max_timestamp_ms;
+  int64_t timestamp_ms = -1;
+  if (partition.is_remote(from)) {
+    timestamp_ms = co_await partition.remote_tier().segment_timestamp_ms(partition, from);
+  } else {
+    Bytes bytes;
+    const auto read = co_await storage::read_log_bytes(log, from, protocol::record_batch_header_bytes, bytes);
+    if (!read || bytes.size() < protocol::record_batch_header_bytes) co_return;
+    timestamp_ms = protocol::read_header_any_magic(bytes).max_timestamp_ms;
+  }
   if (timestamp_ms >= 0) offset.lag->seconds = static_cast<double>(std::max<int64_t>(now_ms - timestamp_ms, 0)) / 1000;
 }
 

@@ -285,14 +285,13 @@ task<void> FollowedPartitions::execute_step(PartitionKey key, std::shared_ptr<Pa
     outcome = co_await partition->shared_log()->truncate_fully_and_start_at(full->start_offset, epoch);
   } else if (std::holds_alternative<replication::ListLeaderOffsets>(step)) {
     co_await fetch_leader_offsets(key, partition, epoch);
+  } else if (std::holds_alternative<replication::StartAfterRemote>(step)) {
+    outcome = co_await start_after_remote(*partition, epoch);
   } else if (const auto* backoff_step = std::get_if<replication::BackOff>(&step)) {
     if (Follower* follower = find(key, epoch)) back_off_until(*follower, backoff_step->until_ms);
     record_stall(shard_, *partition,
                  fmt::format("the leader returned \"{}\" for offset {}", protocol::error_message(backoff_step->reason),
                              partition->log().log_end_offset()));
-    if (backoff_step->reason == ErrorCode::offset_moved_to_tiered_storage)
-      log_error("cannot replicate {}-{}: its leader has moved records to tiered storage, which is not supported",
-                partition->topic(), partition->index());
   } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
     if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }
@@ -320,8 +319,8 @@ task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch 
     MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.truncate_fully_at, epoch));
   }
   if (!records.empty()) {
-    // The last free disk space is reserved for the metadata log and for group and transaction state.
-    if (!protocol::is_internal_topic(partition.topic()) &&
+    // The last free disk space is reserved for the metadata log and for group, transaction and upload state.
+    if (!protocol::is_internal_topic(partition.topic()) && partition.topic() != protocol::remote_log_metadata_topic &&
         !log->health()->try_reserve_space(static_cast<int64_t>(records.size())))
       co_return fail(log->health()->full_error());
     MOLDAU_CO_TRY(const storage::AppendInfo info, co_await log->append_as_follower(records, epoch));
@@ -331,6 +330,27 @@ task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch 
   const Offset start = std::min(step.leader_log_start, log->high_watermark());
   if (start > log->log_start_offset()) MOLDAU_CO_CHECK(co_await log->delete_records_before(start));
   co_return log_result<>{};
+}
+
+// The download runs in the background, so that a slow store does not delay the other partitions of this leader.
+task<log_result<>> FollowedPartitions::start_after_remote(Partition& partition, LeaderEpoch epoch) {
+  const PartitionKey key = partition.key();
+  Follower* follower = find(key, epoch);
+  if (follower == nullptr) co_return log_result<>{};
+  RemoteTier::PendingPrefix pending = std::exchange(follower->remote_prefix, nullptr);
+  if (pending == nullptr) pending = co_await partition.remote_tier().load_prefix(partition);
+  if (follower = find(key, epoch); follower == nullptr) co_return log_result<>{};
+  if (!pending->has_value()) {
+    follower->remote_prefix = std::move(pending);
+    back_off(key, epoch, ErrorCode::offset_moved_to_tiered_storage);
+    co_return log_result<>{};
+  }
+  const log_result<storage::RemotePrefix>& prefix = **pending;
+  // The leader may not know of its election yet, so that error must also lead to a backoff.
+  if (!prefix) co_return fail(storage::Error(ErrorCode::kafka_storage_error, prefix.error().message));
+  if (prefix->end <= partition.log().log_end_offset()) co_return log_result<>{};
+  const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
+  co_return co_await partition.shared_log()->start_after(*prefix, epoch);
 }
 
 // Whether the record at `offset` is known to be committed, with no unclean leader election having discarded it since.

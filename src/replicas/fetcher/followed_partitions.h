@@ -17,6 +17,7 @@
 #include "protocol/messages/fetch_response.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "replicas/partition.h"
+#include "replicas/remote_tier.h"
 #include "replicas/replicas.h"
 #include "replicas/replication/follower_replica.h"
 
@@ -75,10 +76,11 @@ class FollowedPartitions {
     runtime::TimerId backoff_timer = runtime::no_timer;  // set while backing off
     bool is_changed = false;                             // listed in `changed_`
     bool awaits_metadata = false;
-    bool is_caught_up = false;              // had reached the leader's high watermark at the last response
-    std::optional<Offset> catch_up_target;  // leader's log end offset, up to which lost records must be refetched
-    bool started_empty = false;             // the log was empty, and has not caught up since
-    std::string last_error;                 // last local log error; logged only once
+    bool is_caught_up = false;                // had reached the leader's high watermark at the last response
+    std::optional<Offset> catch_up_target;    // leader's log end offset, up to which lost records must be refetched
+    bool started_empty = false;               // the log was empty, and has not caught up since
+    RemoteTier::PendingPrefix remote_prefix;  // being loaded for StartAfterRemote
+    std::string last_error;                   // last local log error; logged only once
     std::optional<replication::FetchPosition> session_position;  // null if the partition is not in the fetch session
   };
 
@@ -99,6 +101,7 @@ class FollowedPartitions {
                                                             const replication::Append& step, ByteView records);
   [[nodiscard]] runtime::task<storage::log_result<>> truncate(Partition& partition, LeaderEpoch epoch,
                                                               const replication::Truncate& step);
+  [[nodiscard]] runtime::task<storage::log_result<>> start_after_remote(Partition& partition, LeaderEpoch epoch);
   [[nodiscard]] bool is_known_committed(const Partition& partition, Offset offset) const;
   [[nodiscard]] bool has_missed_compaction(Follower& follower, ByteView records) const;
   runtime::task<void> on_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);

@@ -29,6 +29,8 @@ Step FollowerReplica::on_response(const FetchResult& response, const LogView& lo
       break;
     case ErrorCode::offset_out_of_range:
       return ListLeaderOffsets{};
+    case ErrorCode::offset_moved_to_tiered_storage:
+      return StartAfterRemote{};
     case ErrorCode::fenced_leader_epoch:
       return AwaitMetadata{};
     default:

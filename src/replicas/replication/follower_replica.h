@@ -79,8 +79,10 @@ struct TruncateFully {
 // The fetch offset is out of range. Request the leader's log start and end offsets (ListOffsets), and pass them to
 // on_leader_offsets(). If the request fails, call back_off().
 struct ListLeaderOffsets {};
-// Fetch again at `until_ms`. Log an error for offset_moved_to_tiered_storage, because this replica cannot make progress
-// without the topic's remote segments.
+// The leader has the records that this follower needs next only in remote storage (KIP-405). Truncate fully, and
+// continue after a remote segment. Call back_off() until its leader epochs and producer state have been downloaded.
+struct StartAfterRemote {};
+// Fetch again at `until_ms`.
 struct BackOff {
   int64_t until_ms = 0;
   protocol::ErrorCode reason = protocol::ErrorCode::none;
@@ -88,7 +90,8 @@ struct BackOff {
 // Stop fetching until a metadata update delivers the newer leader epoch.
 struct AwaitMetadata {};
 
-using Step = std::variant<Ignore, Append, Truncate, TruncateFully, ListLeaderOffsets, BackOff, AwaitMetadata>;
+using Step =
+    std::variant<Ignore, Append, Truncate, TruncateFully, ListLeaderOffsets, StartAfterRemote, BackOff, AwaitMetadata>;
 
 struct FollowerOptions {
   int64_t max_backoff_ms = 1000;  // replica.fetch.backoff.ms; caps the exponential backoff
