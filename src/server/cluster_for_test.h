@@ -12,6 +12,7 @@
 
 #include "client/cluster.h"
 #include "metadata/config/load_node_config.h"
+#include "objects/simulated_store_for_test.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "runtime/simulated/world.h"
 #include "server/node.h"
@@ -33,8 +34,12 @@ class TestCluster {
 
   // Boots all nodes. `properties` is appended to the brokers' server.properties.
   explicit TestCluster(int brokers, uint64_t seed = 1, std::string properties = {},
-                       Controllers controllers = Controllers::dedicated)
-      : world(seed), properties_(std::move(properties)), controllers_(controllers) {
+                       Controllers controllers = Controllers::dedicated, tiers::TieringOptions tiering = {})
+      : world(seed),
+        bucket(world, seed),
+        tiering_(std::move(tiering)),
+        properties_(std::move(properties)),
+        controllers_(controllers) {
     if (controllers == Controllers::dedicated) {
       controller_ = std::make_unique<Member>(Member{&world.add_node(host_of(controller_id))});
       start_controller();
@@ -83,7 +88,8 @@ class TestCluster {
   }
 
   runtime::simulated::World world;
-  tls::Settings::Map client_tls;  // client TLS settings; empty for plaintext
+  objects::SimulatedBucket bucket;  // the store of nodes that set moldau.remote.store, whatever its value
+  tls::Settings::Map client_tls;    // client TLS settings; empty for plaintext
 
  private:
   struct Member {
@@ -157,15 +163,17 @@ class TestCluster {
     retained_.insert(retained_.end(),
                      {config, member.stop_requested, member.is_ready, member.problems, member.starting});
     world.boot(*member.machine,
-               [&config = *config, &stop_requested = *member.stop_requested, &is_ready = *member.is_ready,
+               [this, &config = *config, &stop_requested = *member.stop_requested, &is_ready = *member.is_ready,
                 &problems = *member.problems, &starting = *member.starting](runtime::Environment& environment) {
                  return serve(environment, config, stop_requested, is_ready, problems, starting);
                });
   }
-  static runtime::task<void> serve(runtime::Environment& environment, const metadata::LoadedConfig& config,
-                                   const bool& stop_requested, bool& is_ready, std::vector<std::string>& problems,
-                                   Node*& starting) {
-    auto node = std::make_unique<Node>(environment, config);
+  runtime::task<void> serve(runtime::Environment& environment, const metadata::LoadedConfig& config,
+                            const bool& stop_requested, bool& is_ready, std::vector<std::string>& problems,
+                            Node*& starting) {
+    tiers::TieringOptions tiering = tiering_;
+    tiering.store = bucket.connect(environment);
+    auto node = std::make_unique<Node>(environment, config, std::move(tiering));
     bool has_failed = false;
     node->on_fatal = [&has_failed](const std::string&) { has_failed = true; };
     starting = node.get();
@@ -181,6 +189,7 @@ class TestCluster {
     co_await node->stop();
   }
 
+  tiers::TieringOptions tiering_;
   std::string properties_;
   Controllers controllers_;
   std::vector<std::shared_ptr<void>> retained_;  // keeps state alive for all processes, even killed ones
