@@ -125,7 +125,7 @@ class TestCluster {
   static std::string controller_properties() {
     return fmt::format(
         "process.roles=controller\nnode.id={0}\nlisteners=CONTROLLER://{1}:9093\n"
-        "controller.listener.names=CONTROLLER\nlog.dirs=/data\n",
+        "controller.listener.names=CONTROLLER\nlog.dirs=/data\nremote.log.storage.system.enable=true\n",
         controller_id, host_of(controller_id));
   }
   [[nodiscard]] std::string broker_properties(int id) const {
