@@ -249,10 +249,18 @@ task<Status> MetadataReplica::append(raft::Observer::Append append, int64_t requ
   if (options_.fetch_listener != nullptr) options_.fetch_listener->on_leader_response(is_up_to_date);
   if (is_up_to_date) {
     has_caught_up_ = true;
-    if (state_.publisher().is_idle()) options_.on_up_to_date(request_time_us);
+    if (!is_reporting_) background_.spawn(report_once_applied(request_time_us));
     advanced_.notify_all();
   }
   co_return Status{};
+}
+
+// The publisher may be busy after every response: Apache Kafka's controller commits a record twice a second.
+task<void> MetadataReplica::report_once_applied(int64_t request_time_us) {
+  is_reporting_ = true;
+  co_await state_.publisher().wait_until_applied();
+  is_reporting_ = false;
+  options_.on_up_to_date(request_time_us);
 }
 
 task<Status> MetadataReplica::download_snapshot(BrokerConnection& connection, raft::SnapshotId id) {

@@ -68,6 +68,7 @@ class MetadataReplica {
   // Backs off after a retriable error; returns any other error.
   [[nodiscard]] runtime::task<Status> handle_failure(AppendFailure failure);
   runtime::task<void> back_off(std::string reason);
+  runtime::task<void> report_once_applied(int64_t request_time_us);
 
   MetadataState& state_;
   MetadataReplicaOptions options_;
@@ -75,6 +76,7 @@ class MetadataReplica {
   ControllerConnection connection_;
   std::weak_ptr<client::BrokerConnection> verified_connection_;  // has passed verify_quorum()
   Offset high_watermark_{-1};        // the leader's high watermark, capped at the local log end offset; -1 if unknown
+  bool is_reporting_ = false;        // report_once_applied() is waiting
   bool has_caught_up_ = false;       // has caught up with the leader at least once since startup
   bool was_disconnected_ = false;    // the last fetch failed because the connection closed
   LeaderEpoch persisted_epoch_{-1};  // last epoch written to quorum-state; observers only

@@ -27,7 +27,10 @@ task<log_result<>> TieredReplica::refresh() {
 
 static task<log_result<>> confirm_leader_epoch(Partition& partition, LeaderEpoch epoch) {
   const bool is_confirmed = co_await partition.confirm_leadership();
-  if (!is_confirmed || !partition.is_leader_in(epoch)) co_return fail(interrupted_error());
+  if (!partition.is_leader_in(epoch)) co_return fail(interrupted_error());
+  if (!is_confirmed)
+    co_return fail(storage::Error(protocol::ErrorCode::request_timed_out,
+                                  "no active controller has confirmed that this broker is still the leader"));
   co_return log_result<>{};
 }
 
