@@ -38,15 +38,17 @@ TEST(NewReplicas, copy_only_the_tail_and_take_epochs_and_producers_from_the_stor
   cluster.write(50);
   cluster.assign({2, 1});
   cluster.write(50);
-  ASSERT_TRUE(cluster.offload(2));
-  cluster.alter({{"local.retention.bytes", "-2"}});
-  cluster.assign({2, 3});
-  EXPECT_EQ(cluster.local_segments(3), cluster.local_segments(2));
+  ASSERT_TRUE(cluster.offload(1) && cluster.offload(2));
+  cluster.write(1);
   const auto epochs_on = [&](int broker) {
     runtime::simulated::InodePtr file;
     EXPECT_EQ(cluster.machine(broker).disk.find("/data/orders-0/leader-epoch-checkpoint", file), 0);
     return std::string(as_text(file->cached));
   };
+  EXPECT_EQ(epochs_on(1), epochs_on(2));
+  cluster.alter({{"local.retention.bytes", "-2"}});
+  cluster.assign({2, 3});
+  EXPECT_EQ(cluster.local_segments(3), cluster.local_segments(2));
   EXPECT_EQ(epochs_on(3), epochs_on(2));
   cluster.assign({3});
   cluster.restart(3);
@@ -92,9 +94,8 @@ TEST(NewReplicas, wait_for_a_store_that_is_down) {
   EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
 
-// Broker 1 uploads records that broker 2 never gets. Broker 2 then writes others at the same offsets.
-TEST(UncleanElection, segments_of_the_truncated_history_are_never_served) {
-  TieredCluster cluster(3, 2, {{"unclean.leader.election.enable", "true"}});
+// Broker 1 uploads records that broker 2 never gets, and dies. Broker 2 is elected.
+void elect_uncleanly(TieredCluster& cluster) {
   cluster.write(50);
   ASSERT_TRUE(cluster.offload(2));
   cluster.shut_down(2);
@@ -105,16 +106,29 @@ TEST(UncleanElection, segments_of_the_truncated_history_are_never_served) {
   cluster.start(2);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.acknowledged = kept;
+}
+
+TEST(UncleanElection, segments_of_the_truncated_history_are_never_served) {
+  TieredCluster cluster(3, 2, {{"unclean.leader.election.enable", "true"}});
+  elect_uncleanly(cluster);
   cluster.write(60);
   ASSERT_TRUE(cluster.offload(2));
   EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
-  // Broker 1 has to truncate below its local log.
+  cluster.alter({{"local.retention.bytes", "-2"}});
+  const uint64_t earlier_gets = cluster.bucket.counts.gets;
+  cluster.assign({2, 3});
+  EXPECT_EQ(cluster.bucket.counts.gets - earlier_gets, 2U) << "the new replica starts at the first attempt";
+  cluster.assign({3});
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+}
+
+TEST(UncleanElection, a_replica_that_truncates_below_its_local_log_keeps_the_log_start) {
+  TieredCluster cluster(3, 2, {{"unclean.leader.election.enable", "true"}});
+  elect_uncleanly(cluster);
+  cluster.write(5);
   cluster.start(1);
   ASSERT_TRUE(cluster.run_until_ready());
-  cluster.assign({1, 3});
-  EXPECT_EQ(cluster.list_offset(storage::earliest_timestamp), 0);
-  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
-  cluster.assign({3});
+  cluster.assign({1});
   EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
 

@@ -107,7 +107,9 @@ std::vector<RemoteSegmentPtr> RemoteLog::ending_from(Offset offset) const {
   std::vector<RemoteSegmentPtr> found;
   for (auto it = std::ranges::lower_bound(ordered(), offset, {}, &Ordered::max_end); it != ordered_.end(); ++it)
     if (it->segment->end_offset >= offset) found.push_back(it->segment);
-  std::ranges::sort(found, {}, [](const auto& segment) { return std::pair(segment->end_offset, segment->id); });
+  std::ranges::sort(found, {}, [](const auto& segment) {
+    return std::tuple(segment->end_offset, segment->event_timestamp_ms, segment->id);
+  });
   return found;
 }
 
