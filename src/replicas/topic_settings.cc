@@ -58,7 +58,9 @@ storage::LogConfig log_config(const metadata::TopicConfig& config) {
     if (log.retention_ms < 0) log.retention_ms = config.schedule.retention_ms;
   }
   constexpr int64_t same_as_total = -2;
-  log.is_tiered = config.remote_storage_enable && !log.is_compacted;
+  log.is_tiered = config.remote_storage_enable;
+  // A topic can inherit `compact` from a later broker default. Ending its tiering instead would discard its history.
+  if (log.is_tiered) log.is_compacted = false;
   log.local_retention_bytes =
       config.local_retention_bytes == same_as_total ? log.retention_bytes : config.local_retention_bytes;
   log.local_retention_ms = config.local_retention_ms == same_as_total ? log.retention_ms : config.local_retention_ms;

@@ -169,7 +169,8 @@ TEST(Retention, by_age_empties_both_tiers) {
   cluster.write(100);
   ASSERT_TRUE(cluster.offload());
   EXPECT_EQ(cluster.list_offset(storage::earliest_timestamp), 0);
-  ASSERT_TRUE(cluster.eventually([&] { return cluster.bucket.objects.size() == 1; }));
+  cluster.world.run_for(30 * second_us);
+  EXPECT_THAT(cluster.keys(ObjectKind::log), IsEmpty());
   EXPECT_EQ(cluster.list_offset(storage::earliest_timestamp), 100);
 }
 
@@ -207,6 +208,18 @@ TEST(Retention, switching_tiering_off_moves_the_log_start_and_deletes_the_object
   ASSERT_TRUE(cluster.offload(1));
   EXPECT_EQ(cluster.consume(start).records, cluster.acknowledged_from(start));
   EXPECT_THAT(cluster.problems(1), IsEmpty());
+}
+
+TEST(Retention, a_broker_default_of_compaction_does_not_end_tiering) {
+  TieredCluster cluster;
+  cluster.write(50);
+  ASSERT_TRUE(cluster.offload());
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    std::vector<client::ConfigChange> changes{{"log.cleanup.policy", "compact"}};
+    EXPECT_TRUE(co_await client::alter_broker_configs(client, std::nullopt, std::move(changes)));
+  });
+  cluster.world.run_for(5 * second_us);
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
 
 TEST(Orphans, the_objects_of_a_deleted_topic_go_even_if_the_store_was_down) {
