@@ -14,7 +14,7 @@ set(moldau_cold_sources
   groups/.*/describe_.* groups/streams/.* "groups/(delete_groups|group_migration|list_groups|offsets/offset_delete)"
   "server/[^/]*" server/startup/.* "server/network/(listener_security|node_listeners|node_security|node_sessions)")
 set(moldau_hot_exceptions
-  broker/handlers/list_offsets tiers/catalog/block_checker "groups/streams/streams_(assignor|group|reconciliation)"
+  broker/handlers/list_offsets "tiers/catalog/(block_checker|plans|remote_log|remote_segment)" "groups/streams/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"
   "cli/consume/(consume|record_output)" cli/produce/.* tooling/record_format)
 

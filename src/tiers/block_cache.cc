@@ -16,7 +16,7 @@ constexpr int64_t first_use_timeout_us = 30'000'000;  // a reader that stays awa
 constexpr int64_t next_use_timeout_us = 10'000'000;
 constexpr int64_t idle_lifetime_us = 600'000'000;
 constexpr uint64_t max_request_bytes = 16 << 20;  // a block is larger only with huge batches or a sparse index
-constexpr uint64_t min_map_cost = 1024;
+constexpr uint64_t min_map_cost = 8 << 10;        // bounds the number of entries
 
 std::string reading_subject(const RemoteSegment& segment) {
   return fmt::format("reading {}-{}", segment.topic, segment.partition.index);
@@ -104,6 +104,10 @@ bool BlockCache::is_protected(const Entry& entry) const {
 
 // Charges `cost` to the pool if that can be afforded. One entry is always allowed, however small the pool.
 bool BlockCache::make_room(Pool& pool, uint64_t cost, Demand demand) {
+  if (pool.cost + cost <= pool.capacity / 2) {
+    pool.cost += cost;
+    return true;
+  }
   uint64_t protected_cost = 0;
   std::vector<std::map<Key, Entry>::iterator> evictable;
   for (auto it = pool.entries.begin(); it != pool.entries.end(); ++it)

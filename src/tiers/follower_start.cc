@@ -64,7 +64,8 @@ task<log_result<storage::RemotePrefix>> find_follower_start(Context& context, Me
     const auto pending = co_await leader_offset(context, peers, query, storage::earliest_pending_upload_timestamp);
     start = std::max(start, pending.value_or(no_offset));
   }
-  if (log_start < Offset(0) || start <= log_start) co_return fail(interrupted_error());
+  if (log_start < Offset(0) || start <= log_start)
+    co_return fail(storage::Error(ErrorCode::offset_not_available, "the leader's log start offset has changed"));
   for (const bool is_caught_up : {false, true}) {
     if (is_caught_up) MOLDAU_CO_CHECK(co_await metadata.catch_up(query.partition));
     const auto log = metadata.log_of(query.partition);
