@@ -42,6 +42,12 @@ storage::Error metadata_loading_error() {
       fmt::format("{} is not loaded yet; check that all of its partitions have a leader", remote_log_metadata_topic)};
 }
 
+storage::Error missing_topic_error() {
+  return {ErrorCode::replica_not_available,
+          "the topic cannot be created, so nothing is uploaded. Start as many brokers as it has replicas, or lower "
+          "offsets.topic.replication.factor or rlmm.config.remote.log.metadata.topic.replication.factor"};
+}
+
 task<log_result<Offset>> append_as_leader(Partition& partition, Bytes batch) {
   const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{metadata_append_timeout_ms} * 1000;
   const auto appended = co_await partition.append(batch, {.produce_version = 12, .deadline_us = deadline_us});
@@ -68,6 +74,19 @@ int32_t MetadataTopic::index_of(const PartitionId& partition) const {
   return partitions_.empty() ? -1 : metadata_partition_of(partition, partition_count());
 }
 
+bool MetadataTopic::is_loaded() const {
+  return !partitions_.empty() &&
+         std::ranges::all_of(partitions_, [](const PartitionState& state) { return state.caught_up_us >= 0; });
+}
+
+bool MetadataTopic::has_uploaded_segments() const {
+  for (const PartitionState& state : partitions_)
+    for (const auto& [partition, log] : state.catalog.logs())
+      if (context_.image()->find_topic(partition.topic_id) != nullptr && !log.ending_from(Offset(0)).empty())
+        return true;
+  return false;
+}
+
 Catalog* MetadataTopic::catalog(int32_t index) {
   if (index < 0 || index >= partition_count()) return nullptr;
   PartitionState& state = partitions_[static_cast<size_t>(index)];
@@ -86,6 +105,7 @@ log_result<const RemoteLog*> MetadataTopic::log_of(const PartitionId& partition)
 
 task<void> MetadataTopic::run() {
   runtime::Scope readers;
+  int64_t loaded_us = context_.now_us();
   for (int64_t next_creation_us = 0; !context_.is_stopping;) {
     const metadata::MetadataImagePtr image = context_.image();
     const metadata::Topic* topic = image->find_topic(remote_log_metadata_topic);
@@ -100,6 +120,11 @@ task<void> MetadataTopic::run() {
       co_await create_topic_(std::string(remote_log_metadata_topic));
       next_creation_us = context_.now_us() + topic_creation_interval_ms * 1000;
     }
+    if (is_loaded()) loaded_us = context_.now_us();
+    const bool is_overdue = context_.now_us() - loaded_us > metadata_timeout_ms * 1000;
+    context_.problems.update(
+        fmt::format("loading {}", remote_log_metadata_topic),
+        !is_overdue ? log_result<>{} : fail(topic == nullptr ? missing_topic_error() : metadata_loading_error()));
     (void)co_await context_.sleep_ms(topic_check_interval_ms);
   }
   co_await readers.join();

@@ -27,6 +27,10 @@ class MetadataTopic {
   [[nodiscard]] const Uuid& topic_id() const { return topic_id_; }
   [[nodiscard]] int32_t partition_count() const { return static_cast<int32_t>(partitions_.size()); }
   [[nodiscard]] bool is_leader_of(int32_t index) const { return leader_of(index) == context_.node_id(); }
+  // Whether every partition has been read to its end once.
+  [[nodiscard]] bool is_loaded() const;
+  // Whether any existing topic is known to have a copied segment.
+  [[nodiscard]] bool has_uploaded_segments() const;
   // Null until the metadata partition has been read to its end once.
   [[nodiscard]] Catalog* catalog(int32_t index);
   [[nodiscard]] Catalog* catalog_of(const PartitionId& partition);

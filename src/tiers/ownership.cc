@@ -33,7 +33,8 @@ task<log_result<>> Ownership::check(int64_t max_age_us) {
   if (checked_us_ && *checked_us_ >= requested_us - (outcome_ ? max_age_us : failure_age_us)) co_return outcome_;
   const int64_t started_us = context_.now_us();
   const store_result<> verified = co_await verify();
-  if (context_.is_stopping) co_return fail(interrupted_error());
+  if (context_.is_stopping || (!verified && verified.error().kind == objects::ErrorKind::canceled))
+    co_return fail(interrupted_error());
   outcome_ = to_log_result(verified);
   checked_us_ = verified ? started_us : context_.now_us();
   context_.problems.update("access to the store", outcome_);
@@ -65,12 +66,21 @@ task<store_result<>> Ownership::verify() {
 
 // Apache Kafka writes no owner. Its prefix is ours only if this cluster is the one that it was.
 task<store_result<>> Ownership::claim() {
+  if (!metadata_.is_loaded()) co_return fail(objects::Error{objects::ErrorKind::canceled});
   MOLDAU_CO_TRY(const objects::Listing listing, co_await context_.store->list("", objects::ListDepth::one_level));
   bool has_other_topics = false;
   bool has_own_topics = false;
   for (const std::string& prefix : listing.prefixes)
     if (const auto topic = parse_topic_prefix(prefix))
       (context_.image()->find_topic(topic->id) != nullptr ? has_own_topics : has_other_topics) = true;
+  if (!has_own_topics && metadata_.has_uploaded_segments())
+    co_return fail(objects::Error{
+        objects::ErrorKind::misconfigured,
+        fmt::format(
+            "{} has none of the segments that this cluster has uploaded, so nothing is uploaded or deleted. Check "
+            "moldau.remote.store, and that the store is mounted. To use this store anyway, create the empty "
+            "object {}",
+            context_.store->location(), Owner{1, context_.replicas.directories->cluster_id()}.key())});
   if (has_other_topics && !has_own_topics)
     co_return fail(foreign_prefix_error(context_, "holds the topics of another cluster", 0));
   MOLDAU_CO_CHECK(

@@ -15,6 +15,7 @@ class Ownership {
   // owns the prefix or the store is unreachable. With moldau.remote.read.only, they fail with interrupted_error().
   [[nodiscard]] runtime::task<log_result<>> check_for_writing() { return check(10'000'000); }
   [[nodiscard]] runtime::task<log_result<>> check_for_deleting() { return check(1'000'000); }
+  [[nodiscard]] bool has_checked() const { return checked_us_.has_value(); }
   [[nodiscard]] bool has_succeeded() const { return checked_us_ && outcome_; }
   // Valid after a successful check.
   [[nodiscard]] int64_t generation() const { return verified_.first.generation; }

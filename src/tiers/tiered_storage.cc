@@ -51,9 +51,9 @@ task<void> TieredStorage::Parts::run_ticks() {
 task<void> TieredStorage::Parts::check_store() {
   constexpr int64_t retry_interval_ms = 10'000;
   for (int64_t delay_ms = 100; !context.config.is_read_only;
-       delay_ms = metadata.topic_id().is_zero() ? 100 : retry_interval_ms) {
+       delay_ms = ownership.has_checked() ? retry_interval_ms : 250) {
     if (!co_await context.sleep_ms(delay_ms)) co_return;
-    if (!ownership.has_succeeded()) (void)co_await ownership.check_for_writing();
+    if (metadata.is_loaded() && !ownership.has_succeeded()) (void)co_await ownership.check_for_writing();
   }
 }
 

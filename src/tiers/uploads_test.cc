@@ -274,5 +274,24 @@ TEST(Ownership, a_cluster_leaves_the_prefix_of_another_alone_until_told_to_take_
   }
 }
 
+TEST(Ownership, an_empty_store_is_not_taken_for_the_one_with_the_history) {
+  TieredCluster cluster;
+  cluster.write(50);
+  ASSERT_TRUE(cluster.offload());
+  auto real_store = std::exchange(cluster.bucket.objects, {});
+  cluster.restart(1);
+  cluster.write(50);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.has_problem(1, "none of the segments"); }));
+  EXPECT_THAT(cluster.bucket.objects, IsEmpty());
+  cluster.bucket.objects = std::move(real_store);
+  ASSERT_TRUE(cluster.offload());
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+}
+
+TEST(Uploads, that_lack_their_metadata_topic_are_reported) {
+  TieredCluster cluster(1, 1, {}, "offsets.topic.replication.factor=3\n");
+  EXPECT_TRUE(cluster.eventually([&] { return cluster.has_problem(1, "cannot be created"); }));
+}
+
 }  // namespace
 }  // namespace moldau::tiers::test
