@@ -190,8 +190,9 @@ void Cluster::update_brokers(const MetadataResponse& response) {
 }
 
 static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse::MetadataResponseTopic raw) {
-  // Apache Kafka does not flag Moldau's own internal topics as internal.
-  const bool is_internal = raw.is_internal || protocol::is_internal_topic(name);
+  // Apache Kafka does not flag Moldau's own internal topics as internal, and no broker flags __remote_log_metadata.
+  const bool is_internal =
+      raw.is_internal || protocol::is_internal_topic(name) || name == protocol::remote_log_metadata_topic;
   TopicMetadata topic{.name = std::move(name), .id = raw.topic_id, .is_internal = is_internal};
   topic.partitions.resize(raw.partitions.size());
   for (auto& partition : raw.partitions) {

@@ -18,8 +18,10 @@ task<ExitCode> list(const Context& context, bool with_internal, client::Cluster&
   auto metadata = co_await cluster.metadata(std::nullopt);
   if (!metadata) co_return fail_with(context, metadata.error());
   auto& topics = metadata->topics;
-  // Apache Kafka does not mark Moldau-specific topics as internal.
-  for (auto& topic : topics) topic.is_internal |= protocol::is_internal_topic(topic.name.value_or(""));
+  // Apache Kafka does not mark Moldau-specific topics as internal, and no broker marks __remote_log_metadata.
+  for (auto& topic : topics)
+    topic.is_internal |=
+        protocol::is_internal_topic(topic.name.value_or("")) || topic.name == protocol::remote_log_metadata_topic;
   std::erase_if(topics,
                 [with_internal](const auto& topic) { return !topic.name || (topic.is_internal && !with_internal); });
   std::ranges::sort(topics, {}, [](const auto& topic) -> const std::string& { return *topic.name; });
