@@ -307,6 +307,7 @@ ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
       if (options.decoder == "groups") decoder = RecordDecoder::groups;
       if (options.decoder == "transactions") decoder = RecordDecoder::transactions;
       if (options.decoder == "shares") decoder = RecordDecoder::shares;
+      if (options.decoder == "remote") decoder = RecordDecoder::remote;
       if (options.decoder == "none") decoder = RecordDecoder::none;
       switch (file.kind) {
         case LogFile::Kind::segment:
@@ -336,9 +337,9 @@ void add_log_dump(Command log, Context& context) {
   command.add_flag("-r,--records", options->with_records, "Print the records of each batch as well");
   command
       .add_option("--decode", options->decoder,
-                  "Decode records of Kafka's internal topics: metadata, groups, transactions, shares or none; "
+                  "Decode records of Kafka's internal topics: metadata, groups, transactions, shares, remote or none; "
                   "auto chooses by the topic's name")
-      .one_of({"auto", "metadata", "groups", "transactions", "shares", "none"})
+      .one_of({"auto", "metadata", "groups", "transactions", "shares", "remote", "none"})
       .show_default();
   command.add_option("--from-offset", options->from_offset, "Skip everything before this offset").non_negative();
   command.add_option("-n,--limit", options->limit, "Print at most N batches or entries of each file").non_negative();

@@ -32,7 +32,7 @@ boost::json::value json_of(const MessageType& type, protocol::Reader& reader, in
   return std::move(*json);
 }
 
-boost::json::object metadata_record(const std::optional<ByteView>& value) {
+boost::json::object metadata_record(std::string_view group, const std::optional<ByteView>& value) {
   if (!value) return decode_error_json("no value");
   protocol::Reader reader(*value);
   const uint32_t frame_version = reader.unsigned_varint();
@@ -40,7 +40,7 @@ boost::json::object metadata_record(const std::optional<ByteView>& value) {
   const auto version = static_cast<int16_t>(reader.unsigned_varint());
   if (reader.failed()) return decode_error_json("incomplete");
   if (frame_version > 1) return decode_error_json(fmt::format("unknown frame version {}", frame_version));
-  const MessageType* type = find_type("metadata", MessageKind::metadata, key);
+  const MessageType* type = find_type(group, MessageKind::metadata, key);
   if (type == nullptr) return decode_error_json(fmt::format("unknown metadata record type {}", key));
   return {{"type", type->name}, {"version", version}, {"data", json_of(*type, reader, version)}};
 }
@@ -76,6 +76,7 @@ RecordDecoder decoder_for(std::string_view topic) {
   if (topic == "__consumer_offsets") return RecordDecoder::groups;
   if (topic == "__transaction_state") return RecordDecoder::transactions;
   if (topic == "__share_group_state") return RecordDecoder::shares;
+  if (topic == "__remote_log_metadata") return RecordDecoder::remote;
   return RecordDecoder::none;
 }
 
@@ -85,7 +86,9 @@ boost::json::object decode_record_to_json(RecordDecoder decoder, const std::opti
     case RecordDecoder::none:
       return {};
     case RecordDecoder::metadata:
-      return metadata_record(value);
+      return metadata_record("metadata", value);
+    case RecordDecoder::remote:
+      return metadata_record("storage", value);
     case RecordDecoder::groups:
       return coordinator_record("group-coordinator", key, value);
     case RecordDecoder::transactions:

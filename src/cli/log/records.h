@@ -9,10 +9,10 @@
 
 namespace moldau::cli {
 
-enum class RecordDecoder : uint8_t { none, metadata, groups, transactions, shares };
+enum class RecordDecoder : uint8_t { none, metadata, groups, transactions, shares, remote };
 
-// Returns the decoder for __cluster_metadata, __consumer_offsets, __transaction_state or __share_group_state, and
-// `none` for any other topic.
+// Returns the decoder for __cluster_metadata, __consumer_offsets, __transaction_state, __share_group_state or
+// __remote_log_metadata, and `none` for any other topic.
 [[nodiscard]] RecordDecoder decoder_for(std::string_view topic);
 
 // Decodes a record to JSON. Returns {"type": ..., "version": ..., "data": {...}} for a metadata record, {"type": ...,
