@@ -37,18 +37,48 @@ struct SampledRecord {
   bool is_idempotent = false;  // written by an idempotent producer
 };
 
+// What the headers of a few consecutive batches reveal.
+struct BatchSample {
+  int64_t timestamp_ms = -1;      // of the first batch
+  int64_t bytes_per_record = -1;  // as stored
+};
+
+struct UploadAttempt {
+  int64_t time_ms = -1;
+  int64_t base_offset = -1;
+};
+
+// Where the records of a tiered partition are (KIP-405). All fields keep their defaults for other partitions.
+struct TierSnapshot {
+  int64_t local_start = -1;
+  int64_t uploaded_end = -1;  // records from here on are only local; at least `local_start`
+  bool has_uploads = false;
+  protocol::ErrorCode error = protocol::ErrorCode::none;  // why `uploaded_end` is unknown
+  int64_t last_stable = -1;
+  bool is_window_remote = false;  // the lookback window may start in remote storage, so its start is an estimate
+  BatchSample first_unuploaded;
+  int64_t marker_timestamp_ms = -1;     // of the batch at find_upload_marker()
+  std::vector<UploadAttempt> attempts;  // within the lookback window, oldest first
+};
+
 struct PartitionSnapshot {
   int64_t start = -1;                 // the log start offset
   int64_t end = -1;                   // the high watermark
   int64_t window_start_offset = -1;   // first offset in the lookback window; `end` if the window has no records
   int64_t bytes = -1;                 // log size on the leader's disk
   std::vector<SampledRecord> sample;  // the newest records in the lookback window
+  TierSnapshot tiers;
 
+  // Whether reading this offset would need a download.
+  [[nodiscard]] bool is_remote(int64_t offset) const {
+    return start >= 0 && offset >= start && offset < tiers.local_start;
+  }
   [[nodiscard]] int64_t recent_records() const {
     return window_start_offset < 0 || end < 0 ? 0 : end - window_start_offset;
   }
   [[nodiscard]] int64_t bytes_per_record(int64_t fallback) const {
-    return bytes > 0 && start >= 0 && end > start ? bytes / (end - start) + 1 : fallback;
+    const int64_t first = std::max(start, tiers.local_start);
+    return bytes > 0 && first >= 0 && end > first ? bytes / (end - first) + 1 : fallback;
   }
 };
 
@@ -76,6 +106,7 @@ struct UnreadRecord {
   int64_t size_bytes = 0;
   std::optional<Bytes> key;
   Bytes value_prefix;
+  bool is_estimate = false;  // the record is remote and was not read; it is at least as old as `timestamp_ms`
 };
 
 struct ConsumerPosition {
@@ -117,17 +148,27 @@ struct LaggingReplica {
   int64_t first_pass_lag_bytes = -1;  // the lag in the first collection pass
 };
 
+// A log directory with replicas of tiered partitions.
+struct TieredDisk {
+  int32_t broker = -1;
+  std::string path;
+  int64_t usable_bytes = -1;
+  std::vector<client::TopicPartition> replicas;
+};
+
 struct ClusterSnapshot {
-  int64_t now_ms = -1;             // wall-clock time of the second collection pass
-  int64_t window_ms = 0;           // lookback window
-  int64_t pass_interval_ms = 0;    // time between the two reads of committed offsets
-  bool has_group_history = false;  // whether __consumer_offsets could be read
+  int64_t now_ms = -1;              // wall-clock time of the second collection pass
+  int64_t window_ms = 0;            // lookback window
+  int64_t pass_interval_ms = 0;     // time between the two reads of committed offsets
+  bool has_group_history = false;   // whether __consumer_offsets could be read
+  bool has_upload_history = false;  // whether __remote_log_metadata could be read
   std::vector<client::BrokerDescription> brokers;
   std::set<int32_t> unresponsive_brokers;       // unfenced, but not responding
   std::map<int32_t, AlarmLevel> memory_alarms;  // by broker
   bool has_controller = true;
   client::QuorumDescription quorum;  // has no voters if DescribeQuorum failed
   std::vector<LaggingReplica> lagging_replicas;
+  std::vector<TieredDisk> tiered_disks;
   BalanceSnapshot balance;  // empty without a controller, or if a broker is unresponsive
   std::map<std::string, TopicSnapshot> topics;
   std::map<std::string, GroupSnapshot> groups;

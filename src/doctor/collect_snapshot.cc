@@ -48,8 +48,11 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
   const int64_t first_pass_us = runtime::Shard::current().now_us();
   co_await collect_offsets(context, OffsetKind::end);
   co_await collect_offsets(context, OffsetKind::start);
-  co_await collect_offsets(context, OffsetKind::first_in_window);
   co_await collect_configs(context);
+  co_await collect_offsets(context, OffsetKind::local_start);
+  co_await collect_offsets(context, OffsetKind::uploaded_end);
+  co_await find_remote_windows(context);
+  co_await collect_offsets(context, OffsetKind::first_in_window);
   co_await collect_sizes(context);
   co_await collect_group_history(context);
   co_await collect_dead_letters(context);
@@ -63,6 +66,8 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
   co_await recheck_lagging_replicas(context);
   co_await collect_producers(context);
   co_await collect_schedules(context);
+  co_await collect_offsets(context, OffsetKind::uploaded_end);
+  co_await collect_uploads(context);
   co_await collect_unread_records(context);
   co_await sample_records(context);
   co_await collect_quorum(context);

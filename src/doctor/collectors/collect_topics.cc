@@ -4,6 +4,7 @@
 #include "client/admin/log_directories.h"
 #include "doctor/collectors/collectors.h"
 #include "doctor/schedule_settings.h"
+#include "doctor/tier_settings.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 
@@ -23,11 +24,20 @@ int64_t timestamp_of(const CollectorContext& context, OffsetKind kind) {
     case OffsetKind::start:
       return client::earliest_offset;
     case OffsetKind::end:
+    case OffsetKind::last_stable:
       return client::latest_offset;
+    case OffsetKind::local_start:
+      return earliest_local_offset;
+    case OffsetKind::uploaded_end:
+      return latest_tiered_offset;
     case OffsetKind::first_in_window:
       return context.cluster.environment().wall_clock_ms() - context.options.window_ms;
   }
   MOLDAU_UNREACHABLE("unknown offset kind");
+}
+
+bool is_for_tiered_topics(OffsetKind kind) {
+  return kind == OffsetKind::local_start || kind == OffsetKind::uploaded_end || kind == OffsetKind::last_stable;
 }
 
 void record_offset(PartitionSnapshot& partition, OffsetKind kind, int64_t offset) {
@@ -37,6 +47,17 @@ void record_offset(PartitionSnapshot& partition, OffsetKind kind, int64_t offset
       return;
     case OffsetKind::end:
       partition.end = offset;
+      return;
+    case OffsetKind::local_start:
+      partition.tiers.local_start = offset;
+      return;
+    case OffsetKind::uploaded_end:
+      if (partition.tiers.local_start < 0) return;
+      partition.tiers.uploaded_end = std::max(offset + 1, partition.tiers.local_start);
+      partition.tiers.has_uploads = offset >= 0;
+      return;
+    case OffsetKind::last_stable:
+      partition.tiers.last_stable = offset;
       return;
     case OffsetKind::first_in_window:
       partition.window_start_offset = offset >= 0 ? offset : partition.end;
@@ -56,6 +77,10 @@ task<void> fetch_offsets(CollectorContext& context, int32_t leader, std::vector<
                          OffsetKind kind) {
   const auto broker = co_await context.cluster.broker(leader);
   if (!broker) co_return context.record_failure(leader, broker.error());
+  // An older broker would take the sentinels for timestamps.
+  const auto version = (*broker)->choose_version(ListOffsetsRequest::api_key, ListOffsetsRequest::valid_versions);
+  if (is_for_tiered_topics(kind) && version.value_or(0) < first_version_with_tiered_offsets)
+    co_return context.record_skipped("is too old to report on tiered storage", "broker " + std::to_string(leader));
   for (ListOffsetsRequest& request : requests) {
     const auto response = co_await (*broker)->call<ListOffsetsResponse>(std::move(request));
     if (!response) co_return context.record_failure(leader, response.error());
@@ -63,9 +88,16 @@ task<void> fetch_offsets(CollectorContext& context, int32_t leader, std::vector<
       TopicSnapshot& topic = context.snapshot.topics[topic_response.name];
       for (const auto& partition : topic_response.partitions) {
         const auto index = static_cast<size_t>(partition.partition_index);
-        if (partition.error_code == ErrorCode::none && index < topic.partitions.size())
+        if (index >= topic.partitions.size()) continue;
+        // For the other kinds, this error may be about remote storage.
+        const bool is_storage_error = partition.error_code == ErrorCode::kafka_storage_error;
+        const bool is_offline = is_storage_error && (kind == OffsetKind::end || kind == OffsetKind::start);
+        if (partition.error_code == ErrorCode::none)
           record_offset(topic.partitions[index], kind, partition.offset);
-        else if (partition.error_code == ErrorCode::kafka_storage_error && index < topic.metadata.partitions.size())
+        else if (kind == OffsetKind::uploaded_end && topic.partitions[index].tiers.local_start >= 0 &&
+                 (is_storage_error || partition.error_code == ErrorCode::replica_not_available))
+          topic.partitions[index].tiers.error = partition.error_code;
+        else if (is_offline)
           mark_leader_offline(topic.metadata.partitions[index]);
         else if (partition.error_code == ErrorCode::topic_authorization_failed)
           context.record_skipped("not authorized to list its offsets (DESCRIBE)", "topic " + topic_response.name);
@@ -77,14 +109,19 @@ task<void> fetch_offsets(CollectorContext& context, int32_t leader, std::vector<
 task<void> fetch_sizes(CollectorContext& context, int32_t broker) {
   const auto directories = co_await client::describe_broker_log_dirs(context.cluster, broker);
   if (!directories) co_return context.record_failure(broker, directories.error());
-  for (const auto& directory : *directories)
+  for (const auto& directory : *directories) {
+    TieredDisk disk{.broker = broker, .path = directory.path, .usable_bytes = directory.usable_bytes};
     for (const auto& replica : directory.replicas) {
       const auto topic = context.snapshot.topics.find(replica.topic);
       const auto index = static_cast<size_t>(replica.partition);
       if (topic == context.snapshot.topics.end() || index >= topic->second.partitions.size()) continue;
       if (topic->second.metadata.partitions[index].leader_id == broker && !replica.is_future)
         topic->second.partitions[index].bytes = replica.size_bytes;
+      if (topic->second.partitions[index].tiers.local_start >= 0)
+        disk.replicas.push_back({replica.topic, replica.partition});
     }
+    if (!disk.replicas.empty()) context.snapshot.tiered_disks.push_back(std::move(disk));
+  }
 }
 
 }  // namespace
@@ -93,7 +130,10 @@ task<void> collect_offsets(CollectorContext& context, OffsetKind kind) {
   const int64_t timestamp = timestamp_of(context, kind);
   std::map<int32_t, std::vector<ListOffsetsRequest>> requests;
   std::map<int32_t, size_t> partition_counts;  // by leader
+  const auto isolation =
+      kind == OffsetKind::last_stable ? client::Isolation::read_committed : client::Isolation::read_uncommitted;
   for (auto& [name, topic] : context.snapshot.topics) {
+    if (is_for_tiered_topics(kind) && !tier_settings(topic.settings).is_tiered) continue;
     for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
       const int32_t leader = topic.metadata.partitions[index].leader_id;
       if (leader < 0 || context.snapshot.unresponsive_brokers.contains(leader)) continue;
@@ -102,8 +142,10 @@ task<void> collect_offsets(CollectorContext& context, OffsetKind kind) {
         partition.window_start_offset = partition.end;
         continue;
       }
+      if (kind == OffsetKind::first_in_window && partition.tiers.is_window_remote) continue;
       if (partition_counts[leader]++ % partitions_per_request == 0)
-        requests[leader].push_back({.replica_id = -1, .timeout_ms = 5'000});
+        requests[leader].push_back(
+            {.replica_id = -1, .isolation_level = static_cast<int8_t>(isolation), .timeout_ms = 5'000});
       ListOffsetsRequest& request = requests[leader].back();
       if (request.topics.empty() || request.topics.back().name != name) request.topics.emplace_back().name = name;
       auto& query = request.topics.back().partitions.emplace_back();
@@ -126,6 +168,7 @@ task<void> collect_configs(CollectorContext& context) {
                                         "segment.bytes",
                                         std::string(client::dead_letter_enable_config)};
   for (const std::string& name : schedule_config_names()) config_names.push_back(name);
+  for (const std::string& name : tier_config_names()) config_names.push_back(name);
   for (const char* name : retired_delivery_configs) config_names.emplace_back(name);
   std::vector<std::string> unauthorized;
   auto next = context.snapshot.topics.begin();

@@ -3,6 +3,7 @@
 
 #include "base/human_readable.h"
 #include "doctor/collectors/collectors.h"
+#include "doctor/tier_settings.h"
 
 namespace moldau::doctor {
 
@@ -10,6 +11,9 @@ namespace {
 
 constexpr size_t max_positions = 500;
 constexpr int max_fetch_rounds = 20;
+// Reading a remote record makes the broker download megabytes, from a store that may be slow.
+constexpr size_t max_remote_positions = 4;
+constexpr int64_t max_remote_read_us = 2'000'000;
 
 // A consumer position, which several groups often share.
 struct PartitionOffset {
@@ -60,7 +64,8 @@ UnreadRecord to_unread_record(const client::FetchedRecord& record) {
 }
 
 // Fetches the first record at or after each position, with at most one position per partition.
-task<void> read_first_records(CollectorContext& context, std::map<TopicPartition, Backlog> by_partition) {
+task<void> read_first_records(CollectorContext& context, std::map<TopicPartition, Backlog> by_partition,
+                              int64_t deadline_us) {
   client::Fetcher fetcher(context.cluster, client::for_preview({.isolation = client::Isolation::read_committed,
                                                                 .partition_max_bytes = 64 << 10,
                                                                 .first_record_only = true},
@@ -68,6 +73,7 @@ task<void> read_first_records(CollectorContext& context, std::map<TopicPartition
   for (const auto& [partition, backlog] : by_partition) fetcher.assign(partition, backlog.location.offset);
   for (int round = 0; round < max_fetch_rounds && !fetcher.positions().empty();
        round += fetcher.has_buffered_records() ? 0 : 1) {
+    if (runtime::Shard::current().now_us() >= deadline_us) co_return;
     const auto fetched = co_await fetcher.poll(100);
     if (!fetched) co_return;
     for (const client::FetchedPartition& entry : *fetched) {
@@ -80,16 +86,64 @@ task<void> read_first_records(CollectorContext& context, std::map<TopicPartition
   }
 }
 
-}  // namespace
-
-task<void> collect_unread_records(CollectorContext& context) {
-  std::vector<Backlog> pending = find_backlogs(context);
+task<void> read_backlogs(CollectorContext& context, std::vector<Backlog> pending, int64_t deadline_us) {
   while (!pending.empty()) {  // runs more than once only if groups are at different offsets of one partition
     std::map<TopicPartition, Backlog> by_partition;
     std::erase_if(pending,
                   [&](const Backlog& entry) { return by_partition.emplace(entry.location.partition, entry).second; });
-    co_await read_first_records(context, std::move(by_partition));
+    co_await read_first_records(context, std::move(by_partition), deadline_us);
   }
+}
+
+// A remote record is older than the first local one or, if there is none, than the local retention.
+task<void> estimate_remote_records(CollectorContext& context, const std::vector<Backlog>& backlogs) {
+  const ClusterSnapshot& snapshot = context.snapshot;
+  std::set<TopicPartition> partitions;
+  for (const Backlog& backlog : backlogs) partitions.insert(backlog.location.partition);
+  std::vector<LogPosition> local_starts;
+  for (const TopicPartition& partition : partitions)
+    if (const PartitionSnapshot& log = *snapshot.find(partition); log.tiers.local_start < log.end)
+      local_starts.push_back({partition, log.tiers.local_start});
+  auto oldest_local = co_await sample_batches(context, std::move(local_starts));
+  for (const Backlog& backlog : backlogs) {
+    const auto& [partition, offset] = backlog.location;
+    const PartitionSnapshot& log = *snapshot.find(partition);
+    int64_t timestamp_ms = oldest_local[partition].timestamp_ms;
+    if (log.tiers.local_start >= log.end)
+      timestamp_ms =
+          snapshot.now_ms -
+          std::max<int64_t>(0, tier_settings(snapshot.topics.at(partition.topic).settings).local_retention_ms);
+    for (ConsumerPosition* position : backlog.positions)
+      position->next_record = UnreadRecord{
+          .offset = offset, .timestamp_ms = timestamp_ms < 0 ? snapshot.now_ms : timestamp_ms, .is_estimate = true};
+  }
+}
+
+// Keeps the few remote positions that retention.ms will reach first. Only for those does the exact age matter.
+void keep_most_endangered(const ClusterSnapshot& snapshot, std::vector<Backlog>& backlogs) {
+  std::erase_if(backlogs, [&snapshot](const Backlog& backlog) {
+    return tier_settings(snapshot.topics.at(backlog.location.partition.topic).settings).retention_ms < 0;
+  });
+  std::ranges::sort(backlogs, std::greater<>{}, [&snapshot](const Backlog& backlog) {
+    const PartitionSnapshot& log = *snapshot.find(backlog.location.partition);
+    return static_cast<double>(backlog.records) / static_cast<double>(log.end - log.start);
+  });
+  if (backlogs.size() > max_remote_positions) backlogs.resize(max_remote_positions);
+}
+
+}  // namespace
+
+task<void> collect_unread_records(CollectorContext& context) {
+  std::vector<Backlog> local;
+  std::vector<Backlog> remote;
+  for (Backlog& backlog : find_backlogs(context)) {
+    const bool is_remote = context.snapshot.find(backlog.location.partition)->is_remote(backlog.location.offset);
+    (is_remote ? remote : local).push_back(std::move(backlog));
+  }
+  co_await read_backlogs(context, std::move(local), INT64_MAX);
+  co_await estimate_remote_records(context, remote);
+  keep_most_endangered(context.snapshot, remote);
+  co_await read_backlogs(context, std::move(remote), runtime::Shard::current().now_us() + max_remote_read_us);
 }
 
 }  // namespace moldau::doctor

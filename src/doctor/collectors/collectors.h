@@ -30,11 +30,12 @@ struct CollectorContext {
   }
 };
 
-enum class OffsetKind : uint8_t { end, start, first_in_window };
-// Collects offsets for every partition that has a leader. Call in OffsetKind declaration order.
+enum class OffsetKind : uint8_t { end, start, local_start, uploaded_end, first_in_window, last_stable };
+// Collects offsets for every partition that has a leader. Call in OffsetKind declaration order. `local_start`,
+// `uploaded_end` and `last_stable` apply only to tiered topics, so they need collect_configs().
 task<void> collect_offsets(CollectorContext& context, OffsetKind kind);
 task<void> collect_configs(CollectorContext& context);
-// Collects the size of each partition on its leader's disk.
+// Collects the size of each partition on its leader's disk, and the free space for tiered partitions.
 task<void> collect_sizes(CollectorContext& context);
 // Collects out-of-sync replicas on running brokers. recheck_lagging_replicas() later drops the replicas that have
 // rejoined the ISR.
@@ -44,6 +45,11 @@ task<void> recheck_lagging_replicas(CollectorContext& context);
 task<void> collect_producers(CollectorContext& context);
 // Collects the status of schedule topics. Call after collect_configs() and collect_producers().
 task<void> collect_schedules(CollectorContext& context);
+// Estimates the start of each lookback window that reaches into remote storage, where a lookup by timestamp would need
+// a download. Call before collecting OffsetKind::first_in_window.
+task<void> find_remote_windows(CollectorContext& context);
+// Collects the recent upload attempts of tiered partitions, and what upload_backlog.h needs.
+task<void> collect_uploads(CollectorContext& context);
 
 // Collects members and committed offsets of all groups. A second call moves the earlier offsets to
 // `first_pass_committed`.
@@ -63,9 +69,18 @@ inline constexpr size_t max_value_prefix_bytes = 200;  // longer values are trun
 [[nodiscard]] int64_t size_of(const client::FetchedRecord& record);
 inline constexpr const char* unreadable_topic_reason = "not authorized to read its records (READ)";
 
+struct LogPosition {
+  TopicPartition partition;
+  int64_t offset = 0;
+};
+// Samples the batches at these local offsets, in order, within the sampling limits. A partition may appear only once.
+task<std::map<TopicPartition, BatchSample>> sample_batches(CollectorContext& context,
+                                                           std::vector<LogPosition> positions);
+
 // Reads partitions from `start_offsets` to their current end offsets, until the snapshot has grown by `max_bytes` or
 // the sampling time limit is reached. The visitor receives truncated records (client::for_preview) and returns the
-// bytes of memory that it retains for each record. read_records() returns the number of bytes read.
+// bytes of memory that it retains for each record. read_records() returns the number of bytes read. It skips records
+// that are only in remote storage.
 using RecordVisitor = std::function<size_t(const TopicPartition&, client::FetchedRecord&)>;
 task<int64_t> read_records(CollectorContext& context, std::map<TopicPartition, int64_t> start_offsets,
                            int64_t max_bytes, RecordVisitor visit);

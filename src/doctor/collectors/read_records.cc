@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include "doctor/collectors/collectors.h"
@@ -19,7 +20,8 @@ task<int64_t> read_records(CollectorContext& context, std::map<TopicPartition, i
                            int64_t max_bytes, RecordVisitor visit) {
   client::Fetcher fetcher(context.cluster, client::for_preview({.partition_max_bytes = partition_max_bytes}));
   for (const auto& [partition, start] : start_offsets)
-    if (!context.is_leader_unresponsive(partition)) fetcher.assign(partition, start);
+    if (!context.is_leader_unresponsive(partition))
+      fetcher.assign(partition, std::max(start, context.snapshot.find(partition)->tiers.local_start));
   const int64_t deadline_us = runtime::Shard::current().now_us() + context.options.sample_max_ms * 1000;
   int64_t bytes = 0;
   int64_t retained_bytes = 0;

@@ -3,7 +3,6 @@
 
 #include "doctor/collectors/collectors.h"
 #include "doctor/schedule_settings.h"
-#include "protocol/topic_name.h"
 
 namespace moldau::doctor {
 
@@ -50,7 +49,7 @@ task<void> sample_records(CollectorContext& context) {
   ClusterSnapshot& snapshot = context.snapshot;
   std::vector<Candidate> candidates;
   for (const auto& [name, topic] : snapshot.topics) {
-    if (protocol::is_internal_topic(name)) continue;
+    if (topic.metadata.is_internal) continue;
     Candidate candidate{.topic = &name};
     for (const PartitionSnapshot& partition : topic.partitions)
       candidate.recent_bytes += partition.recent_records() * partition.bytes_per_record(default_record_bytes);

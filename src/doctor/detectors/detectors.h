@@ -15,6 +15,10 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings find_memory_alarms(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_stuck_replicas(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_imbalance(const ClusterSnapshot& snapshot);  // reads only `balance`
+[[nodiscard]] Findings find_stalled_uploads(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_remote_metadata_problems(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_missing_local_retention(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_remote_readers(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_dead_letters(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_stalled_schedules(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_ignored_delivery_times(const ClusterSnapshot& snapshot);

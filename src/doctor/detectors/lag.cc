@@ -24,8 +24,9 @@ struct RetentionDeadline {
 // A group's lag in one topic.
 struct TopicLag {
   int64_t records = 0;
-  int64_t deleted = 0;        // records deleted before being consumed
-  int64_t oldest_ms = -1;     // the timestamp of the oldest unread record
+  int64_t deleted = 0;     // records deleted before being consumed
+  int64_t oldest_ms = -1;  // the timestamp of the oldest unread record
+  bool is_oldest_estimated = false;
   int32_t partition = -1;     // the partition that holds the oldest unread record
   size_t partitions = 0;      // number of lagging partitions
   size_t stalled = 0;         // lagging partitions stuck on a poison record, which is reported separately
@@ -94,6 +95,7 @@ std::map<std::string, TopicLag> lags_of(const ClusterSnapshot& snapshot, const G
       lag.retention_deadline = retention_deadline;
     if (lag.oldest_ms >= 0 && lag.oldest_ms <= position.next_record->timestamp_ms) continue;
     lag.oldest_ms = position.next_record->timestamp_ms;
+    lag.is_oldest_estimated = position.next_record->is_estimate;
     lag.partition = partition.partition;
   }
   return lags;
@@ -128,10 +130,10 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
 
   Finding finding{
       .severity = is_abandoned ? Severity::notice : Severity::warning, .pitfall = "lag", .subject = subject};
-  finding.evidence.push_back(fmt::format("Lag: {} in {}; the oldest record, in partition {}, is {} old",
-                                         pluralize(static_cast<size_t>(lag.records), "record"),
-                                         pluralize(lag.partitions, "partition"), lag.partition,
-                                         format_duration(age_ms)));
+  finding.evidence.push_back(fmt::format(
+      "Lag: {} in {}; the oldest record, in partition {}, is {}{} old",
+      pluralize(static_cast<size_t>(lag.records), "record"), pluralize(lag.partitions, "partition"), lag.partition,
+      lag.is_oldest_estimated ? "in remote storage and at least " : "", format_duration(age_ms)));
   if (has_members && group.is_share_group())
     finding.remedies = {"Add members: any number of them can share a partition"};
   else if (has_members)

@@ -21,9 +21,11 @@ Findings find_poison_records(const ClusterSnapshot& snapshot) {
           .subject = {.topic = partition.topic, .partition = partition.partition, .group = id},
           .summary = fmt::format("Group {} has been stuck at offset {} of {} for at least {}", id, position.committed,
                                  format_partition(partition), format_duration(snapshot.now_ms - stall->since_ms))});
-      finding.evidence.push_back(fmt::format(
-          "The record at offset {}: {}, {}, key {}, value {}", record.offset, format_timestamp(record.timestamp_ms),
-          format_size(static_cast<uint64_t>(record.size_bytes)), quoted(record.key), quoted(record.value_prefix, 200)));
+      if (!record.is_estimate)
+        finding.evidence.push_back(fmt::format("The record at offset {}: {}, {}, key {}, value {}", record.offset,
+                                               format_timestamp(record.timestamp_ms),
+                                               format_size(static_cast<uint64_t>(record.size_bytes)),
+                                               quoted(record.key), quoted(record.value_prefix, 200)));
       finding.evidence.push_back(fmt::format(
           "Lag: {}", pluralize(static_cast<size_t>(snapshot.find(partition)->end - record.offset), "record")));
       finding.remedies = {
@@ -44,6 +46,12 @@ Findings find_poison_records(const ClusterSnapshot& snapshot) {
       } else {
         finding.evidence.push_back(
             fmt::format("Members have rejoined {} times since then, which suggests a crash loop", stall->rejoins));
+      }
+      if (snapshot.find(partition)->is_remote(record.offset)) {
+        finding.evidence.emplace_back("The record is only in remote storage, so the cause may be the store");
+        finding.remedies.insert(finding.remedies.begin(),
+                                "First check /health on the partition's leader: skipping records does not help if the "
+                                "store is failing");
       }
     }
   return findings;
