@@ -4,6 +4,7 @@
 #include <map>
 
 #include "client/fetcher.h"
+#include "doctor/tier_settings.h"
 
 namespace moldau::tooling {
 
@@ -14,16 +15,36 @@ namespace {
 
 constexpr int max_fetch_attempts = 20;
 
+// Returns the local start offset of each lagging partition, or -1 if unknown.
+task<client_result<std::map<client::TopicPartition, int64_t>>> find_local_starts(
+    client::Cluster& cluster, const std::vector<PartitionLag>& lags) {
+  std::vector<client::OffsetQuery> queries;
+  for (const PartitionLag& lag : lags)
+    if (lag.lag_records() > 0 && !lag.error) queries.push_back({lag.partition, doctor::earliest_local_offset});
+  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, std::move(queries)));
+  std::map<client::TopicPartition, int64_t> local_starts;
+  // Kafka before 3.5 takes the sentinel for a timestamp, and responds with that of a record.
+  for (const client::ListOffsetsResult& entry : found)
+    local_starts[entry.partition] = entry.error || entry.timestamp >= 0 ? -1 : entry.offset;
+  co_return local_starts;
+}
+
 // Sets age_ms of each partition from the timestamp of the record at the committed offset.
 task<client_result<>> fetch_time_lags(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
   // A 1-byte limit fetches just one batch: the broker returns the first batch even if it exceeds the limit (KIP-74).
   client::Fetcher fetcher(cluster, client::for_preview({.partition_max_bytes = 1, .first_record_only = true}, 0));
+  MOLDAU_CO_TRY(auto local_starts, co_await find_local_starts(cluster, lags));
   std::map<client::TopicPartition, PartitionLag*> pending;
   for (PartitionLag& lag : lags) {
     if (lag.lag_records() == 0) lag.age_ms = 0;
     if (lag.lag_records() <= 0) continue;
+    const int64_t offset = std::max(lag.committed_offset, lag.log_start_offset);
+    const int64_t local_start = local_starts[lag.partition];
+    // Retention may have advanced both start offsets since the first lookup; then the age is a lower bound, too.
+    lag.is_remote = offset < local_start;
+    if (lag.is_remote && local_start >= lag.end_offset) continue;
     pending[lag.partition] = &lag;
-    fetcher.assign(lag.partition, std::max(lag.committed_offset, lag.log_start_offset));
+    fetcher.assign(lag.partition, std::max(offset, local_start));
   }
   const int64_t now_ms = cluster.environment().wall_clock_ms();
   for (int round = 0; round < max_fetch_attempts && !pending.empty(); round += fetcher.has_buffered_records() ? 0 : 1) {
@@ -35,7 +56,7 @@ task<client_result<>> fetch_time_lags(client::Cluster& cluster, std::vector<Part
       if (entry.records.empty() && !entry.error && !is_at_end) continue;  // no data records fetched yet
       if (!entry.records.empty() && entry.records.front().timestamp_ms >= 0)
         it->second->age_ms = std::max<int64_t>(0, now_ms - entry.records.front().timestamp_ms);
-      else if (entry.records.empty() && !entry.error)
+      else if (entry.records.empty() && !entry.error && !it->second->is_remote)
         it->second->age_ms = 0;
       fetcher.unassign(entry.partition);
       pending.erase(it);

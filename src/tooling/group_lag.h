@@ -1,5 +1,5 @@
 // Computes a group's lag on each partition, both in records and in time. The time lag is the age of the first
-// unconsumed record.
+// unconsumed record. It is not read if the broker would have to download it.
 #pragma once
 
 #include <optional>
@@ -17,6 +17,7 @@ struct PartitionLag {
   int64_t log_start_offset = -1;
   int64_t end_offset = -1;
   int64_t age_ms = -1;           // age of the first unconsumed record; -1 if unknown, 0 if caught up
+  bool is_remote = false;        // that record is only in remote storage, and `age_ms` is a lower bound
   std::string member_id;         // current owner; empty if unassigned
   std::string target_member_id;  // owner in the target assignment; differs during a rebalance
   std::optional<client::InFlightRecords> in_flight;  // share groups only, if reported by the leader

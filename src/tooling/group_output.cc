@@ -83,6 +83,7 @@ boost::json::object lag_json(const PartitionLag& lag) {
       {"lag", json_or_null(lag.lag_records())},
       {"lag_seconds",
        lag.age_ms < 0 ? boost::json::value(nullptr) : boost::json::value(static_cast<double>(lag.age_ms) / 1000)}};
+  if (lag.is_remote) json["remote"] = true;
   if (!lag.member_id.empty()) json["member"] = lag.member_id;
   if (lag.in_flight) json["in_flight"] = in_flight_json(*lag.in_flight);
   if (lag.error) json["error"] = lag.error->message;
@@ -90,6 +91,11 @@ boost::json::object lag_json(const PartitionLag& lag) {
 }
 
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
+
+std::string time_lag_text(const PartitionLag& lag) {
+  if (lag.age_ms < 0) return lag.is_remote ? "remote" : "-";
+  return (lag.is_remote ? "> " : "") + format_duration(lag.age_ms);
+}
 
 // Formats a pending change as "current -> target".
 std::string change_text(const std::string& current, const std::string& target) {
@@ -170,8 +176,7 @@ std::string share_group_lags_text(const std::vector<PartitionLag>& lags) {
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
                lag.committed_offset < 0 ? "-" : format_count(lag.committed_offset),
                lag.end_offset < 0 ? "?" : format_count(lag.end_offset), remaining < 0 ? "-" : format_count(remaining),
-               lag.in_flight ? format_count(lag.in_flight->count) : "-",
-               lag.age_ms < 0 ? "-" : format_duration(lag.age_ms)});
+               lag.in_flight ? format_count(lag.in_flight->count) : "-", time_lag_text(lag)});
   }
   return table.to_string() +
          fmt::format("Unprocessed records: {}{}\n", format_count(total),
@@ -197,7 +202,7 @@ std::string lags_text(const std::vector<PartitionLag>& lags) {
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
                lag.committed_offset < 0 ? "-" : format_count(lag.committed_offset),
                lag.end_offset < 0 ? "?" : format_count(lag.end_offset), records < 0 ? "-" : format_count(records),
-               lag.age_ms < 0 ? "-" : format_duration(lag.age_ms), change_text(lag.member_id, lag.target_member_id)});
+               time_lag_text(lag), change_text(lag.member_id, lag.target_member_id)});
   }
   std::string text = fmt::format("Total lag: {} record{}", format_count(total), total == 1 ? "" : "s");
   if (unknown_lag_count > 0)

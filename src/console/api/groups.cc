@@ -102,7 +102,7 @@ task<ApiResult> show_group(client::Cluster& cluster, const ApiRequest& request) 
       co_await client::describe_topic_configs(cluster, {names.begin(), names.end()}, {"retention.ms"}, &unauthorized);
   for (size_t i = 0; settings && i < lags.size(); ++i) {
     const auto topic = settings->find(lags[i].partition.topic);
-    if (topic == settings->end() || lags[i].age_ms <= 0) continue;
+    if (topic == settings->end() || lags[i].age_ms <= 0 || lags[i].is_remote) continue;
     const auto retention_ms = client::config_as_number(topic->second, "retention.ms");
     if (!retention_ms || *retention_ms < 0) continue;
     // Time until retention can delete the group's oldest unconsumed record.

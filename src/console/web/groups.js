@@ -44,21 +44,30 @@ function merged(rebalances) {
   return [...all.values()];
 }
 
-/** A group's lag in records and seconds, for `topic` or for all its topics. */
+/** The largest time lag. Records in the store are not read, so their age and their time left are not exact. */
+function timeLag(partitions) {
+  const seconds = Math.max(0, ...partitions.map((p) => p.lag_seconds ?? 0));
+  if (!partitions.some((p) => p.remote)) return duration(seconds);
+  return seconds > 0 ? `> ${duration(seconds)}` : "in the store";
+}
+const secondsToLoss = (partitions) =>
+  partitions.some((p) => p.remote) ? Infinity : Math.min(...partitions.map((p) => p.seconds_to_loss ?? Infinity));
+
+/** A group's lag in records and time, for `topic` or for all its topics. */
 export function useLag(group, topic) {
   const { data } = usePolling(`groups/${encodeURIComponent(group)}`, 10_000);
   const partitions = (data?.partitions ?? []).filter((p) => !topic || p.topic === topic);
   return {
     isKnown: !!data,
     records: sum(partitions.map((p) => p.lag ?? 0)),
-    seconds: Math.max(0, ...partitions.map((p) => p.lag_seconds ?? 0)),
-    untilLoss: Math.min(...partitions.map((p) => p.seconds_to_loss ?? Infinity)),
+    time: timeLag(partitions),
+    untilLoss: secondsToLoss(partitions),
   };
 }
 
 export function LagTime({ group }) {
   const lag = useLag(group);
-  return lag.isKnown ? duration(lag.seconds) : "…";
+  return lag.isKnown ? lag.time : "…";
 }
 
 const maxTimeLagRows = 50; // Each row sends its own request, so only the top rows show a time lag.
@@ -99,7 +108,7 @@ function Reader({ group, topic }) {
       <td class="extra">${state(group.state)}</td>
       <td class="number extra">${group.members}</td>
       <td class="number">${lag.isKnown ? brief(lag.records) : "…"}</td>
-      <td class="number">${lag.isKnown ? duration(lag.seconds) : "…"}</td>
+      <td class="number">${lag.isKnown ? lag.time : "…"}</td>
       <td class="number ${lag.untilLoss < 3600 ? "critical" : ""}">
         ${Number.isFinite(lag.untilLoss) ? duration(lag.untilLoss) : "–"}
       </td>
@@ -355,7 +364,7 @@ function Positions({ partitions, isShared, memberName }) {
                 <td class="number extra">${p.committed == null ? "–" : count(p.committed)}</td>
                 <td class="number extra">${count(p.end)}</td>
                 <td class="number">${p.lag == null ? "–" : count(p.lag)}</td>
-                <td class="number">${duration(p.lag_seconds)}</td>
+                <td class="number">${p.remote ? timeLag([p]) : duration(p.lag_seconds)}</td>
                 <td class="number extra ${p.seconds_to_loss < 3600 ? "critical" : ""}">
                   ${duration(p.seconds_to_loss)}
                 </td>
@@ -381,8 +390,7 @@ export function Group({ name, tab = "partitions" }) {
   const [isResetting, setResetting] = useState(false);
   const head = html`<p><a href=${to("groups")}>Groups</a></p>`;
   if (!data) return html`${head}<h1>${name}</h1><${Loading} error=${error} />`;
-  const lagSeconds = Math.max(0, ...data.partitions.map((p) => p.lag_seconds ?? 0));
-  const losses = data.partitions.map((p) => p.seconds_to_loss).filter((s) => s != null);
+  const untilLoss = secondsToLoss(data.partitions);
   const findings = doctor.data?.findings.filter((f) => f.group === name) ?? [];
   const members = new Map(data.members.map((m) => [m.member, `${m.client} at ${hostName(m.host)}`]));
   const memberName = (id) => members.get(id) ?? id ?? "–";
@@ -407,8 +415,8 @@ export function Group({ name, tab = "partitions" }) {
       <${Figure} name="State" value=${state(data.state)} />
       <${Figure} name="Members" value=${data.members.length} />
       <${Figure} name="Lag" value=${brief(sum(data.partitions.map((p) => p.lag ?? 0)))} />
-      <${Figure} name="Time lag" value=${duration(lagSeconds)} />
-      ${losses.length > 0 && html`<${Figure} name="Retention left" value=${duration(Math.min(...losses))} />`}
+      <${Figure} name="Time lag" value=${timeLag(data.partitions)} />
+      ${Number.isFinite(untilLoss) && html`<${Figure} name="Retention left" value=${duration(untilLoss)} />`}
     </dl>
     ${
       deadLetterTopic &&
