@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <memory>
@@ -14,6 +15,7 @@
 #include "tooling/settings.h"
 #include "tooling/table.h"
 #include "tooling/topic_schedule.h"
+#include "tooling/topic_tiers.h"
 
 namespace moldau::cli {
 
@@ -33,7 +35,7 @@ struct PartitionOffsets {
 using Settings = std::optional<std::vector<client::ConfigEntry>>;
 
 void show_topic_json(const client::TopicMetadata& topic, const Settings& configs,
-                     const std::vector<PartitionOffsets>& offsets,
+                     const std::vector<PartitionOffsets>& offsets, const std::optional<tooling::TopicTiers>& tiers,
                      const std::optional<tooling::TopicSchedule>& schedule) {
   boost::json::array partitions;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -55,11 +57,33 @@ void show_topic_json(const client::TopicMetadata& topic, const Settings& configs
                            {"partitions", std::move(partitions)},
                            {"settings", configs ? boost::json::value(tooling::settings_json(*configs)) : nullptr}};
   if (schedule) json["schedule"] = tooling::schedule_json(*schedule);
+  if (tiers) tooling::add_tiers_json(json, *tiers);
   print_json(json);
 }
 
+std::string tiers_text(const std::vector<PartitionOffsets>& offsets, const tooling::TopicTiers& tiers) {
+  using enum tooling::Table::Align;
+  const auto offset = [](int64_t value) { return value < 0 ? "?" : format_count(value); };
+  // The offsets are not from the same instant.
+  const auto between = [](int64_t from, int64_t to) {
+    return from < 0 || to < 0 ? "?" : format_count(std::max<int64_t>(0, to - from));
+  };
+  tooling::Table table({{"PARTITION", right},
+                        {"LOCAL START", right},
+                        {"UPLOADED TO", right},
+                        {"REMOTE ONLY", right},
+                        {"BOTH", right},
+                        {"LOCAL ONLY", right}});
+  for (size_t i = 0; i < tiers.size(); ++i) {
+    const auto [local_start, uploaded_end] = tiers[i];
+    table.add({std::to_string(i), offset(local_start), offset(uploaded_end), between(offsets[i].start, local_start),
+               between(local_start, uploaded_end), between(uploaded_end, offsets[i].end)});
+  }
+  return table.to_string();
+}
+
 void show_topic_text(const client::TopicMetadata& topic, const Settings& configs,
-                     const std::vector<PartitionOffsets>& offsets,
+                     const std::vector<PartitionOffsets>& offsets, const std::optional<tooling::TopicTiers>& tiers,
                      const std::optional<tooling::TopicSchedule>& schedule, bool with_all_settings) {
   print(fmt::format("Topic {}\n  id        {}\n", topic.name, topic.id.to_string()));
   if (schedule) print(fmt::format("  target    {}\n", schedule->target.empty() ? "?" : printable(schedule->target)));
@@ -92,6 +116,7 @@ void show_topic_text(const client::TopicMetadata& topic, const Settings& configs
                range.start < 0 || range.end < 0 ? "?" : format_count(range.end - range.start)});
   }
   print(table.to_string());
+  if (tiers) print("\n" + tiers_text(offsets, *tiers));
   if (schedule) print("\n" + tooling::schedule_text(*schedule));
   if (!with_all_settings || !configs) return;
   print("\n");
@@ -134,11 +159,12 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
     }
     const auto* known_configs = configs ? &*configs : nullptr;
     const auto schedule = co_await tooling::describe_schedule(cluster, topic, known_configs);
+    const auto tiers = co_await tooling::describe_tiers(cluster, topic, known_configs);
     if (context.is_json) {
-      show_topic_json(topic, configs, offsets, schedule);
+      show_topic_json(topic, configs, offsets, tiers, schedule);
     } else {
       if (!std::exchange(is_first, false)) print("\n");
-      show_topic_text(topic, configs, offsets, schedule, options.with_all_settings);
+      show_topic_text(topic, configs, offsets, tiers, schedule, options.with_all_settings);
     }
   }
   co_return exit_code;
