@@ -8,8 +8,9 @@ import pytest
 
 from tests.faults.cluster.test_balance import start_stalled, with_empty_broker
 from tests.faults.cluster.test_commands import cluster_command
+from tests.harness import tiering
 from tests.harness.browser import Browser
-from tests.harness.checks import check, equal
+from tests.harness.checks import check, equal, eventually
 from tests.harness.clients import Librdkafka, Record
 from tests.harness.network import loopback_only
 from tests.harness.node import ROOT
@@ -296,3 +297,22 @@ def test_brokers_page_shows_imbalance_moves_and_a_forgotten_throttle(world):
     world.browser.wait("document.querySelector('td progress')", "a progress bar")
     cluster_command(cluster, "reassign", "--cancel")
     expect("Replication is throttled although nothing is moving")
+
+
+def test_tiered_storage(world):
+    """The console shows where a tiered topic's records are, reads remote ones only on request, and shows the store."""
+    store = tiering.directory_store(world.directory / "store")
+    world.node = world.start_node(tiering.settings("moldau", store))
+    world.create("events", remote_storage_enable="true", local_retention_ms=1)
+    Librdkafka().produce(world.node.bootstrap, "events", [Record(None, b"archived")] * 30)
+    eventually(lambda: tiering.local_segments(world.node, "events") == [30], "all records are only remote")
+    browser = world.browser
+    world.open("topics/events")
+    browser.wait("document.body.innerText.includes('Older records are in the store')", "the search stops at the local start offset")
+    browser.press("Older records")
+    browser.wait("document.querySelectorAll('.records tbody tr').length === 30", "the remote records appear")
+    expect_accessible(world, "store", "topics/events/tiers")
+    browser.wait("/Remote only 30/.test(document.querySelector('.legend')?.innerText)", "the records are remote")
+    world.open("store")
+    browser.wait(f"document.body.innerText.includes({store['moldau.remote.store']!r})", "the location is shown")
+    browser.wait("document.querySelector('[aria-label=\"Tiered topics\"] a')?.textContent === 'events'", "the topic is listed")

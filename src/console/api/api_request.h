@@ -13,6 +13,10 @@
 
 #include "client/admin/topics.h"
 
+namespace moldau::server {
+class Node;
+}
+
 namespace moldau::console {
 
 using client::client_result;
@@ -22,8 +26,10 @@ struct ApiRequest {
   std::string method;             // GET, POST, ...
   std::vector<std::string> path;  // decoded segments after /api/
   std::map<std::string, std::string, std::less<>> query;
-  boost::json::object body;  // empty if there is no body
-  std::stop_token canceled;  // signaled when the client disconnects
+  boost::json::object body;      // empty if there is no body
+  std::stop_token canceled;      // signaled when the client disconnects
+  server::Node* node = nullptr;  // only for what the Kafka protocol does not report
+  int64_t node_uptime_ms = 0;
 
   // Returns a query parameter, or an empty string if it is missing.
   [[nodiscard]] std::string_view query_parameter(std::string_view name) const;

@@ -74,7 +74,7 @@ std::string bootstrap_for(const HttpRequest& request, const Access& access) {
 
 class Console final : public http::PageHandler {
  public:
-  explicit Console(server::Node& node) : node_(node) {}
+  explicit Console(server::Node& node) : node_(node), started_ms_(node.broker().replicas.environment.uptime_ms()) {}
 
   ~Console() override {
     if (!thread_.joinable()) return;
@@ -127,6 +127,8 @@ class Console final : public http::PageHandler {
     const bool needs_login = !access.mechanisms.empty();
     const std::string resource = api_request.path.empty() ? "" : api_request.path.front();
     const int64_t now_ms = environment_->uptime_ms();
+    api_request.node = &node_;
+    api_request.node_uptime_ms = now_ms - started_ms_;
     if (resource == "login" && api_request.method == "POST") {
       if (request.body.size() > login_max_bytes) co_return error_response(413, "the username or password is too long");
       if (const auto parsed = parse_body(request.body, api_request); !parsed) co_return error_response(parsed.error());
@@ -143,6 +145,7 @@ class Console final : public http::PageHandler {
                    {"version", program_version},
                    {"needs_login", needs_login},
                    {"read_only", access.is_read_only},
+                   {"has_store", has_store(node_)},
                    {"bootstrap", bootstrap_for(request, access)},
                    {"user", session == nullptr ? boost::json::value(nullptr) : boost::json::value(session->user)}});
     if (needs_login && session == nullptr) co_return error_response(401, "login required");
@@ -228,6 +231,7 @@ class Console final : public http::PageHandler {
   }
 
   server::Node& node_;
+  const int64_t started_ms_;  // on the clock of uptime_ms()
   std::unique_ptr<runtime::RealEnvironment> environment_;
   std::thread thread_;
   // Accessed only on the console thread:

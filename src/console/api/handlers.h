@@ -29,6 +29,10 @@ struct Route {
 [[nodiscard]] task<ApiResult> show_balance(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> run_doctor(client::Cluster& cluster, const ApiRequest& request);
 
+[[nodiscard]] bool has_store(server::Node& node);
+[[nodiscard]] task<ApiResult> show_store(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_store_problems(client::Cluster& cluster, const ApiRequest& request);
+
 [[nodiscard]] task<ApiResult> list_topics(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> create_topic(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> show_topic(client::Cluster& cluster, const ApiRequest& request);

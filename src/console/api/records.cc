@@ -16,6 +16,7 @@
 #include "client/offsets.h"
 #include "client/producer.h"
 #include "console/api/handlers.h"
+#include "doctor/tier_settings.h"
 #include "tooling/partition_list.h"
 #include "tooling/record_format.h"
 
@@ -161,6 +162,7 @@ class RecordScanner {
         isolation_(request.query_parameter("committed") == "1" ? client::Isolation::read_committed
                                                                : client::Isolation::read_uncommitted),
         is_full_record_(request.query_parameter("whole") == "1"),
+        is_local_only_(request.query_parameter("local") == "1"),
         limit_(static_cast<size_t>(request.int_query_parameter("limit", 50, 1, 1000))),
         deadline_us_(runtime::Shard::current().now_us() + max_read_time_us) {}
 
@@ -189,6 +191,7 @@ class RecordScanner {
   Filter filter_;
   client::Isolation isolation_;
   bool is_full_record_;
+  bool is_local_only_;  // a backward read stops before records that the broker would have to download
   size_t limit_;
   int64_t deadline_us_;
   bool is_forward_ = true;
@@ -307,7 +310,11 @@ task<ApiResult> RecordScanner::read_forward(Positions from) {
 
 task<ApiResult> RecordScanner::read_backward(Positions before) {
   is_forward_ = false;
-  MOLDAU_CO_TRY(const auto starts, co_await lookup_offsets(client::earliest_offset, ""));
+  MOLDAU_CO_TRY(const auto log_starts, co_await lookup_offsets(client::earliest_offset, ""));
+  Positions starts = log_starts;
+  if (is_local_only_) {
+    MOLDAU_CO_TRY(starts, co_await lookup_offsets(doctor::earliest_local_offset, ""));
+  }
   MOLDAU_CO_TRY(const auto ends, co_await lookup_offsets(client::latest_offset, ""));
   for (auto& [partition, offset] : before)
     if (const auto end = ends.find(partition); end != ends.end()) offset = std::min(offset, end->second);
@@ -349,7 +356,12 @@ task<ApiResult> RecordScanner::read_backward(Positions before) {
   }
   boost::json::object response = take_json();
   response["before"] = positions_text(before);
-  response["at_start"] = is_at_start;
+  const bool has_remote_records = is_local_only_ && std::ranges::any_of(before, [&log_starts](const auto& position) {
+                                    const auto start = log_starts.find(position.first);
+                                    return start != log_starts.end() && start->second < position.second;
+                                  });
+  response["at_start"] = is_at_start && !has_remote_records;
+  if (is_local_only_) response["at_local_start"] = is_at_start && has_remote_records;
   co_return boost::json::value(std::move(response));
 }
 

@@ -17,6 +17,8 @@ const Route routes[] = {
     {"GET", {"brokers", "*"}, show_broker_settings, small_route_bytes},
     {"GET", {"balance"}, show_balance, large_route_bytes},
     {"GET", {"doctor"}, run_doctor, large_route_bytes},
+    {"GET", {"store"}, show_store, read_route_bytes},
+    {"GET", {"store", "problems"}, show_store_problems, small_route_bytes},
     {"GET", {"topics"}, list_topics, read_route_bytes},
     {"POST", {"topics"}, create_topic, small_route_bytes},
     {"GET", {"topics", "*"}, show_topic, small_route_bytes},

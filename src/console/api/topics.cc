@@ -13,6 +13,7 @@
 #include "console/api/handlers.h"
 #include "tooling/settings.h"
 #include "tooling/topic_schedule.h"
+#include "tooling/topic_tiers.h"
 
 namespace moldau::console {
 
@@ -123,6 +124,8 @@ task<ApiResult> show_topic(client::Cluster& cluster, const ApiRequest& request) 
   const auto* known_configs = configs ? &*configs : nullptr;
   const auto schedule = co_await tooling::describe_schedule(cluster, *topic, known_configs);
   if (schedule) json["schedule"] = tooling::schedule_json(*schedule);
+  const auto tiers = co_await tooling::describe_tiers(cluster, *topic, known_configs);
+  if (tiers) tooling::add_tiers_json(json, *tiers);
   if (!configs) {
     // A user with READ on a topic may still lack DESCRIBE_CONFIGS.
     if (configs.error().code != protocol::ErrorCode::topic_authorization_failed)

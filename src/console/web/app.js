@@ -8,8 +8,9 @@ import { Topics } from "./topics.js";
 import { Topic } from "./topic.js";
 import { Group, Groups } from "./groups.js";
 import { Broker, Brokers } from "./brokers.js";
+import { Store } from "./store.js";
 
-const views = { topics: [Topics, Topic], groups: [Groups, Group], brokers: [Brokers, Broker] };
+const views = { topics: [Topics, Topic], groups: [Groups, Group], brokers: [Brokers, Broker], store: [Store] };
 function currentRoute() {
   const [path, query = ""] = location.hash.slice(2).split("?");
   return { parts: path.split("/").filter(Boolean).map(decodeURIComponent), query };
@@ -93,6 +94,7 @@ function Page() {
         ${link("topics", "Topics")}
         ${link("groups", "Groups")}
         ${link("brokers", "Brokers")}
+        ${session.has_store && link("store", "Store")}
         <span class="rest" />
         ${session.read_only && html`<span class="tag" title="This console cannot make changes">Read-only</span>`}
         ${

@@ -4,6 +4,7 @@ import { Findings, NotExamined } from "./findings.js";
 import { LagTime, noGroup } from "./groups.js";
 import { Command, Field, Figure, Spark, ErrorMessage, Loading, IfWritable, command, html, to } from "./components.js";
 import { historyOf, historyOfAll, updateRates, rateOf } from "./rates.js";
+import { CurrentStoreProblems } from "./store.js";
 import { brief, bytes, count, measured, plural } from "./format.js";
 
 const order = { critical: 0, warning: 1, notice: 2 };
@@ -98,6 +99,7 @@ export function Overview() {
     <h1>Overview</h1>
     <${ErrorMessage} error=${topics.error ?? cluster.error} />
     <p class="verdict ${isExamined ? tone : ""}">${verdict}.${!isExamined && " Diagnostics are still running …"}</p>
+    <${CurrentStoreProblems} />
     <dl class="figures">
       <${Figure} name="Records per second" value=${measured(rate)}>
         <${Spark} values=${historyOfAll(userTopics.map((t) => t.topic))} label="Recent throughput" />

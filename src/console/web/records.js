@@ -169,7 +169,7 @@ function queryOf(criteria) {
 
 const newestFirst = (records) => records.sort((a, b) => b.timestamp - a.timestamp || b.offset - a.offset);
 
-export function Records({ topic, partitions, query: address }) {
+export function Records({ topic, partitions, isTiered, query: address }) {
   const path = `topics/${encodeURIComponent(topic)}/records`;
   const [criteria, setCriteria] = useState(defaultCriteria); // current form values
   const applied = useRef(); // criteria of the displayed records
@@ -191,6 +191,7 @@ export function Records({ topic, partitions, query: address }) {
       ["key", "value", "header"].filter((name) => applied.current?.[name]).map((name) => [name, applied.current[name]]),
     );
   const chosen = () => (applied.current.partitions === "" ? {} : { partitions: applied.current.partitions });
+  const local = isTiered ? { local: 1 } : {}; // downloads need an explicit request
   const isFiltered = Object.keys(filters()).length > 0;
   const get = (query, signal) =>
     callApi(`${path}?${new URLSearchParams({ limit: pageSize, ...filters(), ...query })}`, { signal });
@@ -204,11 +205,12 @@ export function Records({ topic, partitions, query: address }) {
     setResult(found);
     const targetCount = found.records.length + pageSize;
     try {
-      for (let next = query; next && found.records.length < targetCount;) {
+      for (let next = query; found.records.length < targetCount;) {
         const response = await get(next, signal);
         const isBack = "before" in response;
         found = {
           ...found,
+          at_local_start: false,
           ...response,
           next: found.isBack && !isBack ? found.next : (response.next ?? found.next),
           isBack,
@@ -217,7 +219,8 @@ export function Records({ topic, partitions, query: address }) {
           isDone: isBack ? response.at_start : response.at_end,
         };
         setResult(found);
-        next = found.isDone ? null : isBack ? { before: found.before } : { next: found.next };
+        if (found.isDone || found.at_local_start) break;
+        next = isBack ? { before: found.before, ...(query.local && local) } : { next: found.next };
       }
     } catch (failure) {
       if (failure.name === "AbortError") return;
@@ -231,7 +234,7 @@ export function Records({ topic, partitions, query: address }) {
     const from = { start: "start", offset: `@${newCriteria.at}`, time: String(new Date(newCriteria.at).getTime()) }[
       newCriteria.from
     ];
-    search(from ? { ...chosen(), from } : chosen());
+    search(from ? { ...chosen(), from } : { ...chosen(), ...local });
   };
   const submit = (event) => {
     event.preventDefault();
@@ -252,7 +255,7 @@ export function Records({ topic, partitions, query: address }) {
     const signal = begin();
     setBusy(false);
     const follow = async () => {
-      let where = { limit: pageSize, ...chosen() }; // The newest records replace the list, so that it has no gap.
+      let where = { limit: pageSize, ...chosen(), ...local }; // The newest records replace the list, so that it has no gap.
       while (!signal.aborted) {
         try {
           const response = await get({ wait_ms: 10_000, limit: 500, ...where }, signal);
@@ -293,7 +296,11 @@ export function Records({ topic, partitions, query: address }) {
       ? `${applied.current.partitions}:${applied.current.at}`
       : undefined;
   const set = (name) => (event) => setCriteria({ ...criteria, [name]: event.target.value });
-  const more = () => search(result.isBack ? { before: result.before } : { next: result.next }, result);
+  const more = () => {
+    const mayDownload = result.at_local_start || result.mayDownload;
+    const older = { before: result.before, ...(!mayDownload && local) };
+    search(result.isBack ? older : { next: result.next }, { ...result, mayDownload });
+  };
   const searched = isFiltered ? ` Searched ${plural(result.scanned, "record")}.` : "";
   return html`
     <form class="bar" onSubmit=${submit}>
@@ -364,7 +371,9 @@ export function Records({ topic, partitions, query: address }) {
             : result.records.length === 0
               ? isFiltered
                 ? `No records match.${searched}`
-                : "No records found."
+                : result.at_local_start
+                  ? "No records are on the brokers' disks."
+                  : "No records found."
               : `${plural(result.records.length, "record")}.${searched}${
                   result.isDone
                     ? result.isBack
@@ -373,6 +382,7 @@ export function Records({ topic, partitions, query: address }) {
                     : ""
                 }`
       }
+      ${!isBusy && !isFollowing && result.at_local_start && " Older records are in the store, and take longer to read."}
       ${
         !isBusy &&
         !isFollowing &&

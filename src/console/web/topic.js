@@ -18,6 +18,7 @@ import {
 import { updateRates, rateOf, ratesOf } from "./rates.js";
 import { Records } from "./records.js";
 import { Schedule } from "./schedule.js";
+import { Tiers } from "./tiers.js";
 import { recordsIn, spreadOf, total } from "./topics.js";
 import { brief, bytes, count, measured } from "./format.js";
 
@@ -37,7 +38,7 @@ function Partitions({ topic }) {
             <th scope="col" class="number extra">Start offset</th>
             <th scope="col" class="number">End offset</th>
             <th scope="col" class="number">Per second</th>
-            <th scope="col" class="number">Size</th>
+            <th scope="col" class="number">${topic.tiered ? "On disk" : "Size"}</th>
           </tr>
         </thead>
         <tbody>
@@ -108,6 +109,7 @@ export function Topic({ name, tab: chosen, query }) {
     ...(data.schedule && { waiting: "Pending" }),
     ...(isDeadLetterTopic(data) && { "dead-letters": "Dead letters" }),
     ...commonTabs,
+    ...(data.tiered && { tiers: "Tiers" }),
   };
   const tab = chosen ?? Object.keys(tabs)[0];
   const close = () => setDialog();
@@ -137,14 +139,15 @@ export function Topic({ name, tab: chosen, query }) {
     <dl class="figures">
       <${Figure} name="Records" value=${brief(records)} />
       <${Figure} name="Per second" value=${measured(rateOf(name))} />
-      <${Figure} name="Size" value=${bytes(total(data.partitions.map((p) => p.size_bytes)))} />
+      <${Figure} name=${data.tiered ? "On disk" : "Size"} value=${bytes(total(data.partitions.map((p) => p.size_bytes)))} />
       <${Figure} name="Partition distribution"><${Spread} ...${spreadOf(data)} /><//>
     </dl>
     <${Tabs} label="Topic sections" path=${["topics", name]} tabs=${tabs} current=${tab} />
     ${tab === "waiting" && data.schedule && html`<${Schedule} ...${data.schedule} />`}
     ${tab === "dead-letters" && html`<${DeadLetters} topic=${name} />`}
-    ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} query=${query} />`}
+    ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} isTiered=${data.tiered} query=${query} />`}
     ${tab === "partitions" && html`<${Partitions} topic=${data} />`}
+    ${tab === "tiers" && data.tiered && html`<${Tiers} topic=${data} />`}
     ${tab === "groups" && html`<${TopicGroups} topic=${name} />`}
     ${
       tab === "settings" &&

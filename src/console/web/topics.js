@@ -26,11 +26,11 @@ const columns = {
   Topic: (t) => t.topic,
   Partitions: (t) => t.partitions.length,
   Records: (t) => total(t.partitions.map(recordsIn)),
-  Size: (t) => total(t.partitions.map((p) => p.size_bytes)),
+  "On disk": (t) => total(t.partitions.map((p) => p.size_bytes)),
   "Per second": (t) => rateOf(t.topic),
 };
 
-const extra = ["Partitions", "Size", "Per second"]; // hidden on narrow screens
+const extra = ["Partitions", "On disk", "Per second"]; // hidden on narrow screens
 
 export function Topics() {
   const { data, at, error, refresh } = usePolling("topics", 2000);
@@ -90,7 +90,7 @@ export function Topics() {
                 <th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
                 <td class="number extra">${t.partitions.length}</td>
                 <td class="number">${brief(columns.Records(t))}</td>
-                <td class="number extra">${bytes(columns.Size(t))}</td>
+                <td class="number extra">${bytes(columns["On disk"](t))}</td>
                 <td class="number extra">${measured(rateOf(t.topic))}</td>
                 <td class="extra"><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td>
                 <td>
