@@ -100,3 +100,62 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="MoldauDiskAlmostFull", alertstate="firing", directory="/fills", job="moldau", severity="critical"}
             value: 1
+
+  - name: busy uploads and a brief error of the store fire no alerts
+    interval: 1m
+    input_series:
+      - {series: 'moldau_remote_upload_lag_seconds{job="moldau", instance="a", topic="t", partition="0"}', values: '20x10 60+60x4 20x120'}
+      - {series: 'moldau_remote_upload_lag_bytes{job="moldau", instance="a", topic="t", partition="0"}', values: '1000000000x136'}
+      - {series: 'moldau_remote_upload_lag_bytes{job="moldau", instance="b", topic="t", partition="1"}', values: '200000000000-1000000000x136'}
+      - {series: 'moldau_remote_problems{job="moldau", instance="a"}', values: '0x10 1x4 0x120'}
+      - {series: 'moldau_log_directory_free_bytes{job="moldau", instance="a", directory="/d"}', values: '1000-1x136'}
+    promql_expr_test:
+      - expr: count(max_over_time(ALERTS{alertstate="firing"}[3h])) or vector(0)
+        eval_time: 130m
+        exp_samples: [{labels: '{}', value: 0}]
+
+  - name: the store is down, which is critical only where the disks will fill up soon
+    interval: 1m
+    input_series:
+      - {series: 'moldau_remote_upload_lag_seconds{job="moldau", instance="a", topic="t", partition="0"}', values: '0+60x60'}
+      - {series: 'moldau_remote_problems{job="moldau", instance="a"}', values: '1x60'}
+      - {series: 'moldau_remote_problems{job="moldau", instance="b"}', values: '0x60'}
+      - {series: 'moldau_log_directory_free_bytes{job="moldau", instance="a", directory="/d"}', values: '9000-1x60'}
+      - {series: 'moldau_log_directory_free_bytes{job="moldau", instance="b", directory="/d"}', values: '600-1x60'}
+    alert_rule_test:
+      - {alertname: MoldauUploadsStopped, eval_time: 15m, exp_alerts: []}
+      - alertname: MoldauUploadsStopped
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {job: moldau, instance: a, severity: warning}
+            exp_annotations:
+              summary: "A segment on a has waited 30m 0s for its upload. Local segments are kept until they are uploaded"
+              runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
+      - alertname: MoldauStoreErrors
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: moldau, instance: a, severity: warning}
+            exp_annotations:
+              summary: "Errors of tiered storage on a: 1. Its /health describes them"
+              runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
+      - alertname: MoldauDiskFillsWithoutUploads
+        eval_time: 30m
+        exp_alerts:  # b is only a follower, but cannot delete its segments either
+          - exp_labels: {job: moldau, instance: b, directory: /d, severity: critical}
+            exp_annotations:
+              summary: "Uploads have stopped, and /d on b will be full within twelve hours"
+              runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
+
+  - name: uploads work, but are slower than the producers
+    interval: 1m
+    input_series:
+      - {series: 'moldau_remote_upload_lag_bytes{job="moldau", instance="a", topic="t", partition="0"}', values: '0+1073741824x120'}
+    alert_rule_test:
+      - {alertname: MoldauUploadsBehind, eval_time: 50m, exp_alerts: []}
+      - alertname: MoldauUploadsBehind
+        eval_time: 100m
+        exp_alerts:
+          - exp_labels: {job: moldau, instance: a, severity: warning}
+            exp_annotations:
+              summary: "The upload lag on a has been growing for an hour, to 100GiB"
+              runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail

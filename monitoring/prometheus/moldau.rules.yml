@@ -49,6 +49,17 @@ groups:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within four hours"
           runbook_url: https://moldau.example/docs/runbooks/disk.md
 
+      # Only leaders report upload lag, but the disks of their followers fill up too.
+      - alert: MoldauDiskFillsWithoutUploads
+        expr: |
+          predict_linear(moldau_log_directory_free_bytes[1h], 12 * 3600) < 0
+          and on (job) max by (job) (moldau_remote_upload_lag_seconds) > 900
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Uploads have stopped, and {{ $labels.directory }} on {{ $labels.instance }} will be full within twelve hours"
+          runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
+
       # ---- handle the same day: clients still work, but with less redundancy or headroom
 
       - alert: MoldauBrokerDown
@@ -99,6 +110,32 @@ groups:
         annotations:
           summary: "Uncleanable partitions on {{ $labels.instance }}: {{ $value }}. Their logs grow without bound"
           runbook_url: https://moldau.example/docs/operations.md#a-compacted-log-grows
+
+      - alert: MoldauUploadsStopped
+        expr: max by (job, instance) (moldau_remote_upload_lag_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A segment on {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for its upload. Local segments are kept until they are uploaded"
+          runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
+
+      - alert: MoldauUploadsBehind
+        expr: |
+          sum by (job, instance) (moldau_remote_upload_lag_bytes) > 5 * 2^30
+          and sum by (job, instance) (deriv(moldau_remote_upload_lag_bytes[30m])) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The upload lag on {{ $labels.instance }} has been growing for an hour, to {{ $value | humanize1024 }}B"
+          runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
+
+      - alert: MoldauStoreErrors
+        expr: moldau_remote_problems > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Errors of tiered storage on {{ $labels.instance }}: {{ $value }}. Its /health describes them"
+          runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
 
       - alert: MoldauMemoryLow
         expr: moldau_memory_alarm > 0

@@ -1,5 +1,5 @@
 """Checks the dashboards and alert rules in monitoring/ with a real Prometheus that scrapes two nodes with topics, a
-group and TLS.
+group and TLS. Only the first node has an object store.
 """
 import functools
 import json
@@ -10,10 +10,12 @@ import urllib.request
 
 import pytest
 
+from tests.harness import tiering
 from tests.harness.certificates import Authority
 from tests.harness.checks import TIMEOUT, check, equal, eventually, settle
 from tests.harness.node import ROOT, Node, moldau_binary
 from tests.harness.pages import anchors
+from tests.harness.requests import create_topic
 from tests.harness.world import World
 
 MONITORING = ROOT / "monitoring"
@@ -32,13 +34,15 @@ class MonitoredWorld(World):
             "listeners": f"PLAINTEXT://127.0.0.1:{self.port},SSL://127.0.0.1:{self.port + 3},CONTROLLER://127.0.0.1:{self.port + 1}",
             "advertised.listeners": f"PLAINTEXT://127.0.0.1:{self.port},SSL://127.0.0.1:{self.port + 3},CONTROLLER://127.0.0.1:{self.port + 1}",
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
-            "ssl.keystore.type": "PEM", "ssl.keystore.location": str(certificate.both)})
+            "ssl.keystore.type": "PEM", "ssl.keystore.location": str(certificate.both),
+            **tiering.settings("moldau", tiering.directory_store(self.directory / "store"))})
         second = Node("moldau", self.directory / "node-2", self.port + 10, {
             "process.roles": "broker", "node.id": "2", "listeners": f"PLAINTEXT://127.0.0.1:{self.port + 10}",
             "advertised.listeners": f"PLAINTEXT://127.0.0.1:{self.port + 10}",
             "controller.quorum.bootstrap.servers": f"127.0.0.1:{self.port + 1}"})
         for node in (first, second):
             self.enter_context(node).start()
+        equal(create_topic(first.port, "archive", configs={"remote.storage.enable": "true"}, replicas=[[1]]), (0, ""), "the error")
         unread = "".join(f"{n}:plum\n" for n in range(UNREAD))
         for args, stdin in ((("topic", "create", "orders", "-p", "4", "-r", "2"), ""), (("produce", "orders"), "apple\npear\n"),
                             (("consume", "orders", "-g", "billing", "--from-beginning", "-e"), ""), (("produce", "orders", "-K", ":"), unread)):
