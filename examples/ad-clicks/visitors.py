@@ -36,6 +36,8 @@ def main():
     now = time.time()
     for number in range(50000):
         click(now - TWO_DAYS + number * TWO_DAYS / 50000)
+        if number % 1000 == 0:  # about an hour of clicks; a batch cannot span segments
+            producer.flush()
     while not stopping.wait(0.001):
         click(time.time())
     producer.flush()
