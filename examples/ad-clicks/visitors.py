@@ -38,8 +38,9 @@ def main():
         click(now - TWO_DAYS + number * TWO_DAYS / 50000)
         if number % 1000 == 0:  # about an hour of clicks; a batch cannot span segments
             producer.flush()
-    while not stopping.wait(0.001):
+    while not stopping.is_set():  # wait() takes a lock that the signal handler needs
         click(time.time())
+        time.sleep(0.001)
     producer.flush()
     with open(sums, "w") as file:
         file.writelines(f"{minute} {ad} {cents}\n" for (minute, ad), cents in expected.items())
