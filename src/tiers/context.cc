@@ -35,20 +35,21 @@ void Problems::update(const std::string& subject, const log_result<>& outcome) {
     report(subject, outcome.error().message);
 }
 
+// A store that is down fails the same action for every partition. One message stands for all of them.
 void Problems::publish() {
   constexpr int64_t min_duration_ms = 5'000;
-  constexpr size_t max_messages = 5;
-  std::erase_if(by_subject_, [](const auto& entry) { return entry.second.expires_ms <= Shard::current().now_ms(); });
-  std::vector<std::string> messages;
-  size_t omitted = 0;
+  const int64_t now_ms = Shard::current().now_ms();
+  std::erase_if(by_subject_, [now_ms](const auto& entry) { return entry.second.expires_ms <= now_ms; });
+  std::map<std::string, std::pair<std::string, size_t>> by_action;  // the first message, and how many there are
   for (const auto& [subject, problem] : by_subject_) {
-    if (Shard::current().now_ms() - problem.since_ms < min_duration_ms) continue;
-    if (messages.size() < max_messages)
-      messages.push_back(fmt::format("tiered storage: {}: {}", subject, problem.message));
-    else
-      ++omitted;
+    if (now_ms - problem.since_ms < min_duration_ms) continue;
+    auto& [message, count] = by_action[subject.substr(0, subject.rfind(' '))];
+    if (++count == 1) message = fmt::format("tiered storage: {}: {}", subject, problem.message);
   }
-  if (omitted > 0) messages.push_back(fmt::format("tiered storage: {} more errors are in the log", omitted));
+  std::vector<std::string> messages;
+  for (const auto& [action, group] : by_action)
+    messages.push_back(group.second == 1 ? group.first
+                                         : fmt::format("{} (and {} more like it)", group.first, group.second - 1));
   summary_.with([&](std::vector<std::string>& summary) { summary = std::move(messages); });
 }
 

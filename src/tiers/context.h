@@ -27,7 +27,8 @@ class Problems {
   void clear(const std::string& subject);
   void update(const std::string& subject, const log_result<>& outcome);
   [[nodiscard]] size_t count() const { return by_subject_.size(); }
-  // A few of the messages that have lasted for some seconds. Call publish() periodically; summary() is thread-safe.
+  // The messages that have lasted for some seconds, one for all subjects that differ only in their last word. Call
+  // publish() periodically; summary() is thread-safe.
   void publish();
   [[nodiscard]] std::vector<std::string> summary() const;
 

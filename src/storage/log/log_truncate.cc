@@ -50,7 +50,8 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
   if (state_.segments.begin()->first > offset) {
     // Restarting at `offset` would also make it the log start offset, and discard the remote history below it.
     const bool keeps_log_start = state_.remote_start && !MOLDAU_MUTANT("truncation-raises-log-start");
-    MOLDAU_CO_CHECK(co_await truncate_fully(lock, keeps_log_start ? std::min(offset, log_start_offset()) : offset));
+    if (keeps_log_start) offset = std::min(offset, log_start_offset());
+    MOLDAU_CO_CHECK(co_await truncate_fully(lock, offset));
     co_return true;
   }
   ++truncation_count_;
