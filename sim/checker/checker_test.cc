@@ -319,6 +319,16 @@ TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
   EXPECT_TRUE(check(history).empty());
 }
 
+TEST(Checker, accepts_a_log_start_only_up_to_the_offset_of_delete_records) {
+  History history = valid_history();
+  history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);
+  history.log_starts = {{.partition = p, .completed_us = 81, .offset = 3}};
+  history.deleted_before[p] = 3;
+  EXPECT_TRUE(check(history).empty());
+  history.deleted_before[p] = 2;
+  EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::removed_too_early}));
+}
+
 TEST(Checker, finds_values_that_retention_should_have_kept) {
   History history = valid_history();
   history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);

@@ -163,6 +163,8 @@ struct History {
   // The topic's retention settings; -1: unlimited.
   int64_t retention_ms = -1;
   int64_t retention_bytes = -1;
+  // The highest offset of a DeleteRecords request, whatever its outcome.
+  std::map<Partition, int64_t> deleted_before;
   // Offsets at which a follower restarted its log after a full truncation, because the leader had deleted the earlier
   // records. The follower never receives the producer state for those records, so if it becomes leader, it cannot
   // recognize their retries as duplicates.

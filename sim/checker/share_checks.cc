@@ -43,7 +43,8 @@ void check_share_group(const History& history, Findings& findings) {
   if (!history.has_share_group) return;
   // With retention, a record in the final read may never have been delivered: retention may have deleted it, and a
   // power loss may then have undone the deletion.
-  const bool has_retention = history.retention_ms >= 0 || history.retention_bytes >= 0;
+  const bool has_retention =
+      history.retention_ms >= 0 || history.retention_bytes >= 0 || !history.deleted_before.empty();
   RecordLifecycles lifecycles;
   for (const ShareDelivery& event : history.share_deliveries) {
     RecordLifecycle& lifecycle = lifecycles[{event.partition, event.offset}];

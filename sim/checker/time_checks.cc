@@ -7,10 +7,15 @@ namespace moldau::sim {
 
 namespace {
 
+int64_t deleted_before(const History& history, const Partition& partition) {
+  const auto found = history.deleted_before.find(partition);
+  return found == history.deleted_before.end() ? 0 : found->second;
+}
+
 // True if retention may have removed the record before the lookup. It may still be in the final read, because a power
 // loss can bring removed records back.
 bool may_have_been_deleted(const History& history, const ConsumedRecord& read, const TimeLookup& lookup) {
-  return history.retention_bytes >= 0 ||
+  return history.retention_bytes >= 0 || read.offset < deleted_before(history, lookup.partition) ||
          (history.retention_ms >= 0 && read.timestamp_ms + history.retention_ms < lookup.wall_clock_ms);
 }
 
@@ -61,7 +66,7 @@ void check_retention(const History& history, const ObservedLogs& observed, Findi
     for (auto& [offset, time] : times) newest = time = std::max(newest, time);
   }
   for (const LogStart& observation : history.log_starts) {
-    if (observation.offset <= 0) continue;
+    if (observation.offset <= deleted_before(history, observation.partition)) continue;
     if (is_retention_disabled) {
       findings.add(Anomaly::removed_too_early, "{}: the log starts at offset {} at {} us, although retention is off",
                    observation.partition, observation.offset, observation.completed_us);
