@@ -142,8 +142,9 @@ task<std::string> compare_all(Cluster& cluster, const Workload& workload) {
   for (const auto& topic : metadata->topics)
     for (const auto& partition : topic.partitions) {
       const TopicPartition name{topic.name.value_or(""), partition.partition_index};
-      if (partition.replica_nodes.size() != workload.replication_factor() ||
-          partition.isr_nodes.size() != workload.replication_factor())
+      const size_t replicas =
+          name.topic == side_topic_name ? partition.replica_nodes.size() : workload.replication_factor();
+      if (partition.replica_nodes.size() != replicas || partition.isr_nodes.size() != replicas)
         co_return fmt::format("{}-{} has replicas {} and ISR {}", name.topic, name.partition, partition.replica_nodes,
                               partition.isr_nodes);
       std::string problem = co_await compare(cluster, name, topic.topic_id, partition.replica_nodes);

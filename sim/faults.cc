@@ -6,6 +6,8 @@
 #include <span>
 #include <utility>
 
+#include "objects/simulated_store_for_test.h"
+
 namespace moldau::sim {
 
 using runtime::simulated::Random;
@@ -70,6 +72,14 @@ void Faults::schedule(int64_t end_us) {
   repeat(plan_.failed_sync_interval_us, [this] { fail_sync(); });
   repeat(plan_.client_crash_interval_us, [this] { targets_.kill_client(pick_client()); });
   if (plan_.cluster) schedule_in_cluster();
+  if (plan_.tiering) schedule_with_tiering();
+}
+
+void Faults::schedule_with_tiering() {
+  heal_store();
+  repeat(plan_.tiering->store_fault_interval_us, [this] { disturb_store(); });
+  if (plan_.tiering->side_topic == TieringPlan::SideTopic::unclean)
+    repeat(2'500'000, [this] { force_unclean_election(); });
 }
 
 void Faults::schedule_in_cluster() {
@@ -91,6 +101,7 @@ void Faults::heal() {
   world_.wire().faults = {};
   world_.wire().heal();
   world_.wire().clear_misdirections();
+  if (plan_.tiering) heal_store();
   for (Server* server : servers()) {
     server->machine.disk.capacity_bytes = UINT64_MAX;
     server->machine.disk_faults = {};
@@ -223,6 +234,57 @@ void Faults::stop_all() {
     server->keep_down_until(world_.now_us() + world_.random().between(2'000'000, 5'000'000));
     world_.after(world_.random().between(0, 1'500'000), [server] { server->request_stop(); });
   }
+}
+
+// While one broker is down, another is the only in-sync replica of the partitions that have just these two. It then
+// stops, and the first one returns without its last records.
+void Faults::force_unclean_election() {
+  if (world_.now_us() < unclean_election_end_us_) return;
+  const std::vector<Server*>& brokers = targets_.brokers;
+  const size_t first = world_.random().below(brokers.size());
+  Server& lagging = *brokers[first];
+  Server& ahead = *brokers[(first + 1 + world_.random().below(brokers.size() - 1)) % brokers.size()];
+  const int64_t outage_us = world_.random().between(2'500'000, 4'500'000);
+  const int64_t second_outage_us = 2'000'000 + 1000 * plan_.cluster->session_timeout_ms;
+  unclean_election_end_us_ = world_.now_us() + outage_us + second_outage_us;
+  world_.trace("force unclean election", lagging.machine.host + " " + ahead.machine.host);
+  lagging.keep_down_until(world_.now_us() + outage_us);
+  lagging.request_stop();
+  world_.after(outage_us, [this, &ahead, second_outage_us] {
+    ahead.keep_down_until(world_.now_us() + second_outage_us);
+    ahead.request_stop();
+  });
+}
+
+// --- the object store ---
+
+void Faults::heal_store() {
+  targets_.bucket->faults = {.max_late_ms = 4000};
+  if (plan_.tiering->has_distant_store) targets_.bucket->faults.min_latency_ms = 700;
+}
+
+// Faults that overlap add up, and end together.
+void Faults::disturb_store() {
+  objects::BucketFaults& faults = targets_.bucket->faults;
+  Random& random = world_.random();
+  const double probability = random.chance(0.5) ? 0.1 : 0.5;
+  const std::pair<const char*, std::function<void()>> kinds[] = {
+      {"slow store", [&] { faults.max_latency_ms = random.between(100, 3000); }},
+      {"store down", [&] { faults.is_down = true; }},
+      {"store full", [&] { faults.is_full = true; }},
+      {"store denies", [&] { faults.is_denied = true; }},
+      {"store fails before", [&] { faults.fail_before = probability; }},
+      {"store fails after", [&] { faults.fail_after = probability; }},
+      {"store acts late", [&] { faults.late = probability; }},
+      {"short bodies", [&] { faults.short_body = probability; }},
+      {"corrupt bodies", [&] { faults.damaged_body = probability; }}};
+  const auto& [name, start] = kinds[random.below(std::size(kinds) - (plan_.tiering->has_corrupt_downloads ? 0 : 2))];
+  world_.trace(name, "");
+  start();
+  ++store_fault_count_;
+  world_.after(random.between(200'000, 3'000'000), [this] {
+    if (--store_fault_count_ == 0) heal_store();
+  });
 }
 
 // --- the network ---

@@ -23,6 +23,7 @@ struct FaultTargets {
   std::vector<Server*> controllers;  // empty for a single node; same as `brokers` in combined mode
   std::vector<std::string> clients;  // client hosts
   std::function<void(const std::string& host)> kill_client;
+  objects::SimulatedBucket* bucket = nullptr;
 };
 
 class Faults {
@@ -38,6 +39,7 @@ class Faults {
 
  private:
   void schedule_in_cluster();
+  void schedule_with_tiering();
   void repeat(int64_t interval_us, std::function<void()> fault);
   [[nodiscard]] std::vector<Server*> servers() const;
   [[nodiscard]] Server& pick_broker();
@@ -58,6 +60,9 @@ class Faults {
   void replace_disk();
   void cluster_power_loss();
   void lose_sector(const Server& broker);
+  void disturb_store();
+  void heal_store();
+  void force_unclean_election();
 
   const Plan& plan_;
   runtime::simulated::World& world_;
@@ -66,6 +71,8 @@ class Faults {
   std::optional<FaultyNode> faulty_node_;
   int64_t begin_us_ = 0;
   int64_t end_us_ = 0;
+  int64_t unclean_election_end_us_ = 0;
+  int store_fault_count_ = 0;
 };
 
 }  // namespace moldau::sim

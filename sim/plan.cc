@@ -43,6 +43,18 @@ static void add_delayed_records(Plan& plan, Random& random) {
       random.chance(0.3) && plan.clock_jump_interval_us == 0 && plan.large_clock_jump_interval_us == 0;
 }
 
+static std::string describe(const TieringPlan& tiering) {
+  static constexpr const char* side_topics[] = {"none", "recreated", "switched", "unclean"};
+  return fmt::format(
+      "; tiered with local retention {} ms {} bytes, rounds every {} ms, blocks of {} bytes, {} dead metadata "
+      "records, side topic {}{}{}{}; every (ms) store fault {} DeleteRecords {}",
+      tiering.local_retention_ms, tiering.local_retention_bytes, tiering.task_interval_ms, tiering.block_bytes,
+      tiering.max_dead_metadata_records, side_topics[static_cast<size_t>(tiering.side_topic)],
+      tiering.starts_after_uploaded ? ", followers start after the uploaded records" : "",
+      tiering.has_distant_store ? ", distant store" : "", tiering.has_corrupt_downloads ? ", corrupt downloads" : "",
+      tiering.store_fault_interval_us / 1000, tiering.delete_records_interval_us / 1000);
+}
+
 std::string Plan::to_string() const {
   std::string text = fmt::format(
       "{} shards, {} partitions, {} producers{}, {} consumers{}, {} members ({} static), {} s, rolling after {} ms, "
@@ -82,6 +94,7 @@ std::string Plan::to_string() const {
                         cluster->corruption_interval_us / 1000, cluster->slow_disk_interval_us / 1000,
                         cluster->outage_interval_us / 1000, cluster->full_shutdown_interval_us / 1000,
                         cluster->address_swap_interval_us / 1000);
+  if (tiering) text += describe(*tiering);
   return text;
 }
 
@@ -205,6 +218,54 @@ Plan generate_balancer_plan(uint64_t seed) {
   plan.cluster->brokers = 5;
   plan.cluster->has_balancer = true;
   plan.cluster->outage_interval_us = plan.duration_us / 3;
+  return plan;
+}
+
+// Total retention must leave room for records that are only in the store.
+static void choose_tiered_retention(Plan& plan, Random& random) {
+  if (plan.roll_ms == 0 || plan.roll_ms > 2000) plan.roll_ms = random.between(200, 2000);
+  if (plan.cluster && plan.retention_bytes < 0 && random.chance(0.15)) plan.retention_ms = 0;
+  if (plan.retention_ms >= 0) plan.retention_ms = random.between(3000, 12'000);
+  if (plan.retention_bytes >= 0) plan.retention_bytes = random.between(20'000, 150'000);
+  // After a clock jump, records may not expire for years.
+  if (plan.clock_jump_interval_us + plan.large_clock_jump_interval_us == 0 && random.chance(0.5))
+    plan.tiering->local_retention_ms = random.between(100, 2000);
+  else
+    plan.tiering->local_retention_bytes = random.between(1, 20'000);
+}
+
+// A truncated history reaches the store only if its leader can work undisturbed for some seconds.
+static void add_unclean_elections(Plan& plan, Random& random) {
+  plan.tiering->side_topic = TieringPlan::SideTopic::unclean;
+  plan.duration_us = 16'000'000;
+  if (random.chance(0.3)) return;
+  ClusterPlan& cluster = *plan.cluster;
+  plan.crash_interval_us = plan.restart_interval_us = plan.pause_interval_us = 0;
+  cluster.block_link_interval_us = cluster.slow_disk_interval_us = cluster.outage_interval_us = 0;
+  plan.tiering->store_fault_interval_us *= 3;
+}
+
+Plan with_tiering(Plan plan) {
+  using enum TieringPlan::SideTopic;
+  Random random(Random::mix(Random::mix(plan.seed) + (plan.cluster ? 1 : 0)));
+  TieringPlan& tiering = plan.tiering.emplace();
+  choose_tiered_retention(plan, random);
+  plan.index_interval_bytes = random.between(0, 2000);
+  tiering.task_interval_ms = random.between(100, 1000);
+  tiering.has_distant_store = random.chance(0.1);
+  tiering.block_bytes = static_cast<uint32_t>(tiering.has_distant_store ? 1 << 20 : random.between(500, 20'000));
+  if (tiering.has_distant_store) plan.roll_ms = 2000;
+  tiering.max_dead_metadata_records = random.between(8, 100);
+  tiering.starts_after_uploaded = random.chance(0.4);
+  if (random.chance(0.75)) tiering.store_fault_interval_us = random.between(500, 4000) * 1000;
+  tiering.has_corrupt_downloads = tiering.store_fault_interval_us > 0 && random.chance(0.5);
+  if (random.chance(0.25)) tiering.delete_records_interval_us = random.between(1000, 5000) * 1000;
+  if (random.chance(0.5)) tiering.side_topic = random.chance(0.5) ? recreated : switched;
+  if (!plan.cluster) return plan;
+  if (random.chance(0.3)) add_unclean_elections(plan, random);
+  if (random.chance(0.5)) plan.cluster->admin_operation_interval_us = random.between(200, 2000) * 1000;
+  // See Faults::cluster_power_loss(): a blackout is survivable only if all logs have been created.
+  if (tiering.side_topic == recreated) plan.cluster->blackout_interval_us = 0;
   return plan;
 }
 

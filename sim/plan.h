@@ -34,9 +34,29 @@ struct ClusterPlan {
   int64_t address_swap_interval_us = 0;        // two brokers' addresses are temporarily swapped
 };
 
+// Parameters of a run in which the topics are tiered (KIP-405).
+struct TieringPlan {
+  int64_t local_retention_ms = -2;  // exactly one of the two is set; -2 is the same as the total retention
+  int64_t local_retention_bytes = -2;
+  int64_t task_interval_ms = 500;  // remote.log.manager.task.interval.ms
+  uint32_t block_bytes = 4000;
+  int64_t max_dead_metadata_records = 40;
+  bool starts_after_uploaded = false;  // follower.fetch.last.tiered.offset.enable
+  bool has_distant_store = false;      // each request takes longer than a fetch waits, even after the faults
+  bool has_corrupt_downloads = false;  // the store's faults include short and corrupt bodies
+  // What happens to the side topic, whose records may be lost: it is deleted and created again, its tiering is switched
+  // off and on, or it has unclean leader elections.
+  enum class SideTopic : uint8_t { none, recreated, switched, unclean };
+  SideTopic side_topic = SideTopic::none;
+  // Mean time between events of each kind; 0 disables the event.
+  int64_t store_fault_interval_us = 0;
+  int64_t delete_records_interval_us = 0;
+};
+
 struct Plan {
   uint64_t seed = 0;
   std::optional<ClusterPlan> cluster;  // null for a single node
+  std::optional<TieringPlan> tiering;  // null without tiered storage
   int shards = 1;                      // per broker
   int partitions = 1;
   int producers = 2;
@@ -94,5 +114,7 @@ struct Plan {
 [[nodiscard]] Plan generate_cluster_plan(uint64_t seed);
 // Like generate_cluster_plan(), with spare brokers, the balancer, and outages that make it replace brokers.
 [[nodiscard]] Plan generate_balancer_plan(uint64_t seed);
+// Makes the topics of `plan` tiered, and adds the clients and faults that tiered storage needs.
+[[nodiscard]] Plan with_tiering(Plan plan);
 
 }  // namespace moldau::sim

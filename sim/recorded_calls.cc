@@ -54,7 +54,8 @@ void record_watermarks(Workload& workload, Cluster& cluster, const client::Fetch
                                          .completed_us = Shard::current().now_us(),
                                          .high_watermark = fetched.high_watermark,
                                          .last_stable_offset = fetched.last_stable_offset,
-                                         .broker_incarnation = *server});
+                                         .broker_incarnation = *server,
+                                         .log_start_offset = workload.tiering ? fetched.log_start_offset : -1});
   record_log_start(workload, cluster, fetched.partition.partition, fetched.log_start_offset);
 }
 
@@ -77,6 +78,9 @@ task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader) {
       is_ok = false;
       check_client_error(workload, "a consumer", *entry.error);
       if (entry.error->code == protocol::ErrorCode::offset_out_of_range) out_of_range = partition;
+      // To a consumer, the error means that the record at its position was deleted.
+      if (out_of_range == partition && workload.tiering)
+        record_log_start(workload, fetcher.cluster(), partition, entry.next_offset + 1);
     } else {
       record_watermarks(workload, fetcher.cluster(), entry, operation.invoked_us, boots_before);
     }

@@ -11,7 +11,9 @@
 #include "checker/checker.h"
 #include "clients.h"
 #include "faults.h"
+#include "objects/simulated_store_for_test.h"
 #include "plan.h"
+#include "tier_auditor.h"
 #include "workload.h"
 
 namespace moldau::sim {
@@ -34,13 +36,19 @@ std::vector<std::pair<std::string, std::string>> topic_configs(const Plan& plan)
           {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}};
 }
 
+Plan plan_of(const SeedOptions& options) {
+  const Plan plan = options.balancer  ? generate_balancer_plan(options.seed)
+                    : options.cluster ? generate_cluster_plan(options.seed)
+                                      : generate_plan(options.seed);
+  return options.tiered ? with_tiering(plan) : plan;
+}
+
 class Scenario {
  public:
   explicit Scenario(const SeedOptions& options)
-      : plan_(options.balancer  ? generate_balancer_plan(options.seed)
-              : options.cluster ? generate_cluster_plan(options.seed)
-                                : generate_plan(options.seed)),
+      : plan_(plan_of(options)),
         world_(options.seed),
+        bucket_(world_, options.seed),
         clients_(world_),
         workload_{.world = world_,
                   .partitions = plan_.partitions,
@@ -51,9 +59,12 @@ class Scenario {
                   .isolation =
                       plan_.reads_committed ? client::Isolation::read_committed : client::Isolation::read_uncommitted,
                   .has_delayed_topic = plan_.has_delayed_records,
-                  .has_retention = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0,
+                  .has_retention = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0 ||
+                                   (plan_.tiering && plan_.tiering->delete_records_interval_us > 0),
                   .has_disk_corruption =
                       plan_.cluster && plan_.cluster->blackout_interval_us + plan_.cluster->corruption_interval_us > 0,
+                  .tiering = plan_.tiering,
+                  .bucket = &bucket_,
                   .history = {}} {
     workload_.history.retention_ms = plan_.retention_ms;
     workload_.history.retention_bytes = plan_.retention_bytes;
@@ -69,6 +80,7 @@ class Scenario {
     set_log_sink([this, trace = options.trace](LogLevel, std::string_view line) {
       record_full_truncation(line);
       if (line.starts_with("balancer: moving")) ++workload_.moves;
+      if (auditor_ && line.contains("segments")) auditor_->audit();  // around each deletion
       if (!trace) return;
       const Node* node = world_.current_node();
       fmt::print(stderr, "{:>12} log {}: {}\n", world_.now_us(), node == nullptr ? "" : node->host, line);
@@ -81,6 +93,7 @@ class Scenario {
     if (run_load()) stop_load();
     if (plan_.has_transactions()) await("10.0.3.5", "transactions are still open", await_transactions);
     if (plan_.cluster && plan_.cluster->has_balancer) await("10.0.3.7", "the cluster is not balanced", await_balance);
+    if (plan_.tiering) await("10.0.3.8", "tiered storage has not caught up", await_tiers);
     if (!result_.failures.empty()) explain_stall();
     Workload::State before;
     Workload::State after;
@@ -119,7 +132,7 @@ class Scenario {
   void add_servers() {
     const int brokers = plan_.cluster ? plan_.cluster->brokers : 1;
     for (int id = 1; id <= brokers; ++id) {
-      servers_.push_back(std::make_unique<Server>(world_, plan_, id));
+      servers_.push_back(std::make_unique<Server>(world_, plan_, id, bucket_));
       workload_.brokers.push_back(servers_.back().get());
       targets_.brokers.push_back(servers_.back().get());
     }
@@ -128,7 +141,7 @@ class Scenario {
       targets_.controllers = targets_.brokers;
       return;
     }
-    servers_.push_back(std::make_unique<Server>(world_, plan_, controller_id));
+    servers_.push_back(std::make_unique<Server>(world_, plan_, controller_id, bucket_));
     targets_.controllers = {servers_.back().get()};
   }
 
@@ -143,8 +156,10 @@ class Scenario {
     add_clients();
     targets_.clients = clients_.hosts();
     targets_.kill_client = [this](const std::string& host) { clients_.kill(host); };
+    targets_.bucket = &bucket_;
     faults_ = std::make_unique<Faults>(plan_, world_, std::move(targets_));
     faults_->schedule(world_.now_us() + plan_.duration_us);
+    if (plan_.tiering) auditor_.emplace(workload_, faults_->faulty_node());
     world_.run_for(plan_.duration_us);
     return true;
   }
@@ -207,6 +222,19 @@ class Scenario {
         return run_operator(environment, workload_, plan_.cluster->admin_operation_interval_us / 1000,
                             world_.random().next());
       });
+    if (plan_.tiering) add_tiering_clients();
+  }
+  void add_tiering_clients() {
+    const auto add = [this](const char* host, task<void> (*main)(Environment&, Workload&, uint64_t seed)) {
+      clients_.add(host, [this, main](Environment& environment) {
+        return main(environment, workload_, world_.random().next());
+      });
+    };
+    add("10.0.4.1", replay);
+    if (plan_.tiering->delete_records_interval_us > 0) add("10.0.4.2", delete_records);
+    if (plan_.tiering->side_topic == TieringPlan::SideTopic::none) return;
+    add("10.0.4.3", write_side_topic);
+    add("10.0.4.4", replay_side_topic);
   }
   void add_producer(Clients::Main main) {
     producers_.push_back(fmt::format("10.0.2.{}", producers_.size() + 1));
@@ -289,7 +317,8 @@ class Scenario {
   }
 
   void check_replicas(std::string host) {
-    if (!plan_.cluster) return;
+    // A single replica is read too, because no other final check reads the side topic.
+    if (!plan_.cluster && !plan_.tiering) return;
     await(std::move(host), "the replicas are not identical and in sync", compare_replicas);
   }
   // Runs `wait` on a new client machine until it clears its `problem` argument. Records `failure` on timeout.
@@ -307,7 +336,7 @@ class Scenario {
       workload_.history.final_reads.push_back({.partition = partition,
                                                .log_start_offset = log.start_offset,
                                                .read = log.records,
-                                               .size_bytes = log.size_bytes});
+                                               .size_bytes = plan_.tiering ? -1 : log.size_bytes});
   }
 
   void crash_all_servers() {
@@ -333,11 +362,13 @@ class Scenario {
 
   Plan plan_;
   World world_;
+  objects::SimulatedBucket bucket_;
   std::vector<std::unique_ptr<Server>> servers_;
   Clients clients_;
   Workload workload_;
   FaultTargets targets_;
   std::unique_ptr<Faults> faults_;
+  std::optional<TierAuditor> auditor_;
   std::vector<std::string> producers_;  // producer hosts
   std::vector<std::string> groups_;
   // Output arguments of client tasks. They are stored here because a client that timed out still refers to them.

@@ -11,6 +11,7 @@ struct SeedOptions {
   uint64_t seed = 0;
   bool cluster = false;   // three brokers and a controller instead of a single node
   bool balancer = false;  // five brokers, which the controller balances
+  bool tiered = false;    // with tiered storage
   bool trace = false;     // print all events and log lines to standard error
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "checker/history.h"
+#include "objects/simulated_store_for_test.h"
 #include "server/node.h"
 
 namespace moldau::sim {
@@ -83,8 +84,26 @@ std::string cluster_properties(const Plan& plan, int id) {
          fmt::format("num.replica.fetchers={}\n", cluster.replica_fetchers) + broker_properties(plan);
 }
 
+std::string tiering_properties(const Plan& plan, int id) {
+  if (!plan.tiering) return "";
+  if (id == controller_id) return "remote.log.storage.system.enable=true\n";
+  return fmt::format(
+      "moldau.remote.store=s3://simulated/\nremote.log.manager.task.interval.ms={}\n"
+      "rlmm.config.remote.log.metadata.topic.num.partitions={}\nfollower.fetch.last.tiered.offset.enable={}\n",
+      plan.tiering->task_interval_ms, remote_log_metadata_partitions, plan.tiering->starts_after_uploaded);
+}
+
+tiers::TieringOptions tiering_options_of(const Plan& plan) {
+  if (!plan.tiering) return {};
+  return {.block_bytes = plan.tiering->block_bytes,
+          .max_dead_metadata_records = plan.tiering->max_dead_metadata_records,
+          .deleted_topic_delay_ms = 15'000,  // longer than any upload, including pauses and late requests
+          .sweep_interval_ms = 5'000};
+}
+
 metadata::LoadedConfig config_of(const Plan& plan, int id) {
-  const std::string properties = plan.cluster ? cluster_properties(plan, id) : standalone_properties(plan, id);
+  const std::string properties =
+      (plan.cluster ? cluster_properties(plan, id) : standalone_properties(plan, id)) + tiering_properties(plan, id);
   metadata::ConfigInput input{.file_name = "server.properties", .file_bytes = properties, .overrides = {}};
   const bool is_broker = id != controller_id;
   if (plan.roll_ms > 0 && is_broker) input.overrides.push_back(fmt::format("log.roll.ms={}", plan.roll_ms));
@@ -98,12 +117,14 @@ metadata::LoadedConfig config_of(const Plan& plan, int id) {
 
 }  // namespace
 
-Server::Server(World& world, const Plan& plan, int node_id)
+Server::Server(World& world, const Plan& plan, int node_id, objects::SimulatedBucket& bucket)
     : id(node_id),
       machine(world.add_node(host_of(id), id == controller_id ? 1 : plan.shards)),
       world_(world),
       is_standalone_(!plan.cluster),
-      config_(config_of(plan, id)) {}
+      config_(config_of(plan, id)),
+      tiering_(tiering_options_of(plan)),
+      bucket_(bucket) {}
 
 void Server::keep_running() {
   if (!machine.is_running() && world_.now_us() >= down_until_us_) {
@@ -117,7 +138,9 @@ void Server::keep_running() {
 
 // Serves until shutdown is requested, or exits immediately if the node cannot start.
 task<void> Server::serve(Environment& environment, Process& process) {
-  const auto node = std::make_unique<server::Node>(environment, config_);
+  tiers::TieringOptions tiering = tiering_;
+  tiering.store = bucket_.connect(environment);
+  const auto node = std::make_unique<server::Node>(environment, config_, std::move(tiering));
   process.node = node.get();
   // A standalone node keeps running after a fatal error where possible, so that its clients can finish.
   if (!is_standalone_)
@@ -141,9 +164,11 @@ void Server::request_stop() {
   if (!is_standalone_ && process_->node != nullptr) process_->node->abort_startup();
 }
 
-bool Server::is_unhealthy() const {
-  if (has_failed_) return true;
-  return machine.is_running() && process_->node != nullptr && !process_->node->problems().empty();
+bool Server::is_unhealthy() const { return has_failed_ || !problems().empty(); }
+
+std::vector<std::string> Server::problems() const {
+  if (!machine.is_running() || process_->node == nullptr) return {};
+  return process_->node->problems();
 }
 
 metadata::MetadataImagePtr Server::metadata() const {

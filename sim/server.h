@@ -9,12 +9,17 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "metadata/config/load_node_config.h"
 #include "metadata/image.h"
 #include "plan.h"
 #include "runtime/simulated/world.h"
+#include "tiers/tiering_options.h"
 
+namespace moldau::objects {
+class SimulatedBucket;
+}
 namespace moldau::server {
 class Node;
 }
@@ -23,12 +28,13 @@ namespace moldau::sim {
 
 inline constexpr int controller_id = 100;  // the dedicated controller's node id in a cluster
 inline constexpr int offsets_partitions = 4;
+inline constexpr int remote_log_metadata_partitions = 2;
 inline constexpr const char* log_directories[] = {"/data", "/data2"};  // some runs use only the first
 
 class Server {
  public:
-  // Creates a standalone node, or one node of a cluster.
-  Server(runtime::simulated::World& world, const Plan& plan, int id);
+  // Creates a standalone node, or one node of a cluster. It uses `bucket` only if the plan has tiering.
+  Server(runtime::simulated::World& world, const Plan& plan, int id, objects::SimulatedBucket& bucket);
 
   const int id;
   runtime::simulated::Node& machine;
@@ -50,6 +56,8 @@ class Server {
   // Whether the node has hit a fatal error or failed to start since it was last ready, or its health check reports a
   // problem.
   [[nodiscard]] bool is_unhealthy() const;
+  // What the health check reports; empty if the process is down.
+  [[nodiscard]] std::vector<std::string> problems() const;
 
  private:
   struct Process {
@@ -61,6 +69,8 @@ class Server {
   runtime::simulated::World& world_;
   const bool is_standalone_;
   const metadata::LoadedConfig config_;
+  const tiers::TieringOptions tiering_;
+  objects::SimulatedBucket& bucket_;
   std::shared_ptr<Process> process_;
   std::string failure_;
   bool has_failed_ = false;

@@ -1,14 +1,13 @@
 // Runs one simulation per seed, each in its own process, and reports the seeds that failed.
 //
-//   simulate [--cluster | --balancer] [--seeds N | A..B] [--jobs 2] [--again 10] [--until-failure] [--limit-seconds
-//   120] [--hashes]
-//   [--trace]
+//   simulate [--cluster | --balancer] [--tiered] [--seeds N | A..B] [--jobs 2] [--again 10] [--until-failure]
+//            [--limit-seconds 120] [--hashes] [--trace]
 //
 // Each run has a single node or, with --cluster, three brokers and a controller. With --balancer, it has five brokers,
-// which the controller balances. --seeds 200 runs seeds 0 to 199. To check determinism, every seed divisible by --again
-// runs twice and must produce the same trace. --until-failure starts no more seeds after a failure. --hashes prints
-// each seed's trace hash, to compare builds. --trace requires a single seed and prints every event. The exit code is 1
-// if a seed failed.
+// which the controller balances. --tiered adds tiered storage. --seeds 200 runs seeds 0 to 199. To check determinism,
+// every seed divisible by --again runs twice and must produce the same trace. --until-failure starts no more seeds
+// after a failure. --hashes prints each seed's trace hash, to compare builds. --trace requires a single seed and prints
+// every event. The exit code is 1 if a seed failed.
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/time.h>
@@ -32,6 +31,7 @@ namespace {
 struct Settings {
   bool cluster = false;
   bool balancer = false;
+  bool tiered = false;
   uint64_t first_seed = 0;
   uint64_t last_seed = 199;
   int jobs = 2;
@@ -44,7 +44,8 @@ struct Settings {
 
 [[noreturn]] void usage() {
   std::fputs(
-      "usage: simulate [--cluster | --balancer] [--seeds N | A..B] [--jobs 2] [--again 10] [--until-failure] "
+      "usage: simulate [--cluster | --balancer] [--tiered] [--seeds N | A..B] [--jobs 2] [--again 10] "
+      "[--until-failure] "
       "[--limit-seconds 120] "
       "[--hashes] [--trace]\n",
       stderr);
@@ -55,11 +56,10 @@ Settings parse(int argc, char** argv) {
   Settings settings;
   for (int i = 1; i < argc; ++i) {
     const std::string argument = argv[i];
-    const std::map<std::string, bool*> flags{{"--cluster", &settings.cluster},
-                                             {"--balancer", &settings.balancer},
-                                             {"--trace", &settings.trace},
-                                             {"--hashes", &settings.hashes},
-                                             {"--until-failure", &settings.until_failure}};
+    const std::map<std::string, bool*> flags{
+        {"--cluster", &settings.cluster}, {"--balancer", &settings.balancer},
+        {"--tiered", &settings.tiered},   {"--trace", &settings.trace},
+        {"--hashes", &settings.hashes},   {"--until-failure", &settings.until_failure}};
     if (const auto flag = flags.find(argument); flag != flags.end()) {
       *flag->second = true;
       continue;
@@ -117,7 +117,8 @@ Child start(uint64_t seed, const Settings& settings) {
     dup2(pipe_fds[1], STDERR_FILENO);  // a failed assertion's message is part of the result
     const itimerval limit{.it_value = {.tv_sec = settings.limit_seconds}};
     setitimer(ITIMER_PROF, &limit, nullptr);
-    run_in_child({.seed = seed, .cluster = settings.cluster, .balancer = settings.balancer}, pipe_fds[1]);
+    run_in_child({.seed = seed, .cluster = settings.cluster, .balancer = settings.balancer, .tiered = settings.tiered},
+                 pipe_fds[1]);
     _exit(0);
   }
   close(pipe_fds[1]);
@@ -219,11 +220,11 @@ int run_all(const Settings& settings) {
       ++failed;
       fmt::print("seed {}: {}\n", child.seed, outcome.summary_line);
       for (const std::string& failure : outcome.failures) fmt::print("  {}\n", failure);
-      fmt::print("  reproduce with: ./dev sim {0}--seeds {1}..{1} --trace\n",
+      fmt::print("  reproduce with: ./dev sim {0}{1}--seeds {2}..{2} --trace\n",
                  settings.balancer  ? "--balancer "
                  : settings.cluster ? "--cluster "
                                     : "",
-                 child.seed);
+                 settings.tiered ? "--tiered " : "", child.seed);
       std::fflush(stdout);
     }
   }
@@ -237,8 +238,11 @@ int run_all(const Settings& settings) {
 int simulate(int argc, char** argv) {
   const Settings settings = parse(argc, argv);
   if (!settings.trace) return run_all(settings);
-  const SeedResult result = run_seed(
-      {.seed = settings.first_seed, .cluster = settings.cluster, .balancer = settings.balancer, .trace = true});
+  const SeedResult result = run_seed({.seed = settings.first_seed,
+                                      .cluster = settings.cluster,
+                                      .balancer = settings.balancer,
+                                      .tiered = settings.tiered,
+                                      .trace = true});
   for (const std::string& failure : result.failures) fmt::print("{}\n", failure);
   fmt::print("hash {:016x}, {} events, {} acknowledged, {} read, {} boots, {} faults\n", result.trace_hash,
              result.events, result.acknowledged, result.read, result.boots, result.failures.size());

@@ -58,7 +58,9 @@ void check_client_error(Workload& workload, const char* client_name, const clien
       is_violation = true;
       break;
     case ErrorCode::corrupt_message:
-      is_violation = !workload.has_disk_corruption;
+      // The client reports a wrong CRC with the same code, and a broker must never pass on a corrupt download.
+      is_violation = !workload.has_disk_corruption &&
+                     (is_violation || !workload.tiering || !workload.tiering->has_corrupt_downloads);
       break;
     case ErrorCode::offset_out_of_range:
       is_violation = !workload.has_retention;
@@ -76,6 +78,11 @@ namespace {
 using Configs = std::vector<std::pair<std::string, std::string>>;
 
 task<bool> ensure_topic(Cluster& cluster, const Workload& workload, const char* name, Configs configs) {
+  if (const std::optional<TieringPlan>& tiering = workload.tiering)
+    configs.insert(configs.end(), {{"remote.storage.enable", "true"},
+                                   {"local.retention.ms", std::to_string(tiering->local_retention_ms)},
+                                   {"local.retention.bytes", std::to_string(tiering->local_retention_bytes)},
+                                   {"segment.jitter.ms", "200"}});  // so that the replicas' segments differ
   const auto created =
       co_await client::create_topic(cluster, {.name = name,
                                               .partitions = workload.partitions,
@@ -122,6 +129,7 @@ static task<bool> try_prepare_cluster(Cluster& cluster, Workload& workload) {
 }
 
 task<void> prepare_cluster(runtime::Environment& environment, Workload& workload) {
+  workload.wall_clock_origin_ms = environment.wall_clock_ms() - workload.world.now_us() / 1000;
   while (!workload.topic_exists) {
     Cluster cluster(environment, cluster_options(workload));
     workload.topic_exists = co_await try_prepare_cluster(cluster, workload);

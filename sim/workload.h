@@ -10,6 +10,9 @@
 //
 // Some runs use transactions. Writers (writers.cc) commit and abort transactions, and processors (processors.cc) read
 // the main topic and write to the derived topic. Several clients share a transactional id, so they fence each other.
+//
+// Tiered runs add clients that replay the main topic and delete its oldest records (replayers.cc), and clients of a
+// side topic (side_topic.cc).
 #pragma once
 
 #include <cstdint>
@@ -31,6 +34,7 @@ inline constexpr const char* derived_topic_name = "derived";  // the processors'
 
 inline constexpr const char* delayed_topic_name = "delayed";  // a schedule topic
 inline constexpr const char* target_topic_name = "due";
+inline constexpr const char* side_topic_name = "side";  // see TieringPlan::SideTopic
 
 struct DelayedRecord {
   int64_t due_ms = 0;
@@ -51,6 +55,8 @@ struct Workload {
   bool has_delayed_topic = false;
   bool has_retention = false;        // retention is on
   bool has_disk_corruption = false;  // readers may get CORRUPT_MESSAGE until the records are repaired
+  std::optional<TieringPlan> tiering;
+  objects::SimulatedBucket* bucket = nullptr;
 
   [[nodiscard]] bool is_cluster() const { return brokers.size() > 1; }
   [[nodiscard]] size_t replication_factor() const { return is_cluster() ? 3 : 1; }
@@ -58,6 +64,7 @@ struct Workload {
   [[nodiscard]] int total_boot_count() const;
 
   History history;
+  int64_t wall_clock_origin_ms = 0;  // what a correct wall clock showed at simulated time 0
   bool topic_exists = false;
   bool producers_stopping = false;  // producers stop after their current operation
   bool draining = false;            // the producers have stopped; consumers commit their last positions
@@ -69,6 +76,7 @@ struct Workload {
   std::map<Value, DelayedRecord> delayed_records;
   std::set<std::pair<int64_t, int64_t>> deliveries;  // (due time, schedule topic offset) of each delivered record
   int64_t next_delayed_offset = 0;                   // the delayed-record consumer's position
+  int64_t side_topic_settled_us = 0;                 // after this time, no request can still change the side topic
   // Violations detected by clients, such as a rejected sequence number. Each one fails the seed.
   std::vector<std::string> violations;
 
@@ -131,6 +139,16 @@ runtime::task<void> move_partitions(runtime::Environment& environment, Workload&
 // Runs a preferred leader election or a partition reassignment every `interval_ms` on average.
 runtime::task<void> run_operator(runtime::Environment& environment, Workload& workload, int64_t interval_ms,
                                  uint64_t seed);
+// Reads the main topic again and again, from the start or from a random offset.
+runtime::task<void> replay(runtime::Environment& environment, Workload& workload, uint64_t seed);
+// Sends DeleteRecords for a random partition of the main topic, at the interval of the tiering plan.
+runtime::task<void> delete_records(runtime::Environment& environment, Workload& workload, uint64_t seed);
+// The client that creates, writes and changes the side topic, and the client that replays it.
+runtime::task<void> write_side_topic(runtime::Environment& environment, Workload& workload, uint64_t seed);
+runtime::task<void> replay_side_topic(runtime::Environment& environment, Workload& workload, uint64_t seed);
+// Waits until uploads and deletions have caught up, and the objects match their metadata records. For `problem`, see
+// compare_replicas().
+runtime::task<void> await_tiers(runtime::Environment& environment, const Workload& workload, std::string& problem);
 // Describes the first difference between the states before and after a crash, or returns nullopt if they match. Ignores
 // records below either log start offset: retention may have deleted them in the meantime, or the crash may have undone
 // their deletion.

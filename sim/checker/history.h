@@ -61,6 +61,8 @@ struct Watermarks {
   // The responding broker process. A new leader's high watermark may lag the previous leader's, so watermarks are
   // monotonic only within one process.
   int64_t broker_incarnation = 0;
+  // Set if a crash may revert it. It is then no lower bound for later last stable offsets, although it limits this one.
+  int64_t log_start_offset = -1;
 };
 
 // The log start offset in one response. Records below that offset were deleted, but a power loss may undo the deletion.

@@ -139,7 +139,8 @@ void check_watermarks(const History& history, Findings& findings) {
       for (; completed_count < by_end.size() && by_end[completed_count]->completed_us < current->invoked_us;
            ++completed_count) {
         high_watermark = std::max(high_watermark, by_end[completed_count]->high_watermark);
-        last_stable_offset = std::max(last_stable_offset, by_end[completed_count]->last_stable_offset);
+        if (by_end[completed_count]->last_stable_offset > by_end[completed_count]->log_start_offset)
+          last_stable_offset = std::max(last_stable_offset, by_end[completed_count]->last_stable_offset);
       }
       if (current->high_watermark < high_watermark)
         findings.add(Anomaly::watermark_regression, "{}: high watermark {} at {} us after {}", partition,
