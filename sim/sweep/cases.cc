@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "storage/seal.h"
+#include "sweep/ledger.h"
 #include "sweep/three_nodes.h"
 
 namespace moldau::sim {
@@ -64,6 +66,36 @@ std::vector<Case> list_cases(const Files& files, const Files& older, const Files
     for (Corruption& corruption : file_corruptions(path, files.at(path), older))
       if (key.second != "first .log" || corruption.fault != "flip")
         cases.push_back({key.first, key.second, std::move(corruption)});
+  return cases;
+}
+
+std::vector<Case> list_tiered_cases(const Files& files, const Files& older, const Files& objects) {
+  static const Files none;
+  std::vector<Case> cases = list_cases(files, older, none);
+  std::erase_if(cases, [](const Case& candidate) {
+    if (candidate.owner == "volume")
+      return !std::set<std::string>{"volume", "log-start-offset-checkpoint", std::string(storage::seal_file)}.contains(
+          candidate.kind);
+    return !std::set<std::string>{plain_topic, transactional_topic, "__remote_log_metadata"}.contains(candidate.owner);
+  });
+  const auto add_object = [&](const std::string& kind, const std::string& key) {
+    // Before it deletes a local segment, a broker downloads only the manifest, and checks the sizes of the others.
+    const bool is_size_checked = kind == "local .log" || kind == "local .indexes";
+    for (Corruption& corruption : file_corruptions(key, objects.at(key), none))
+      if (!is_size_checked || (corruption.fault != "flip" && corruption.fault != "zero"))
+        cases.push_back({"store", kind, std::move(corruption)});
+  };
+  std::vector<std::string> segments;  // the keys without a suffix, by base offset
+  for (const auto& [key, bytes] : objects) {
+    if (key.starts_with("moldau/owners/")) add_object("owner", key);
+    if (key.starts_with(transactional_topic) && key.ends_with(".log"))
+      segments.push_back(key.substr(0, key.rfind('.')));
+  }
+  for (const std::string suffix : {".log", ".indexes", ".rsm-manifest"}) {
+    add_object("first " + suffix, segments.at(0) + suffix);
+    add_object("cold " + suffix, segments.at(2) + suffix);
+    add_object("local " + suffix, segments.back() + suffix);
+  }
   return cases;
 }
 

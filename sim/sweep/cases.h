@@ -10,7 +10,7 @@
 namespace moldau::sim {
 
 struct Case {
-  std::string owner;  // the topic that the file belongs to, or "volume"
+  std::string owner;  // the topic that the file belongs to, or "volume" or "store"
   std::string kind;   // the file kind, such as "closed .index" or "directory"
   Corruption corruption;
 
@@ -20,5 +20,8 @@ struct Case {
 
 // Derives the file kinds from `files`. For `older` and `foreign`, see directory_corruptions().
 [[nodiscard]] std::vector<Case> list_cases(const Files& files, const Files& older, const Files& foreign);
+// The cases among those that tiered storage affects, and the corruptions of `objects`. The kind of an object starts
+// with "local" if its segment is still on the disks.
+[[nodiscard]] std::vector<Case> list_tiered_cases(const Files& files, const Files& older, const Files& objects);
 
 }  // namespace moldau::sim

@@ -56,6 +56,9 @@ class Ledger {
 
   // Reads each topic from its leader once, stopping at the first error.
   void spot_check();
+  // Reads from many offsets of the tiered topics, and looks up their timestamps, once each. Returns the last error, or
+  // an empty string if there was none.
+  [[nodiscard]] std::string probe_tiered_topics();
   // Checks the records, the group's committed offset, and ListOffsets results on the leaders.
   void check_leaders();
   // Reads every replica in full, except on a node that is out of service, and compares batches and metadata.
@@ -97,6 +100,7 @@ class Ledger {
   [[nodiscard]] std::string read(int broker, const std::string& topic, int64_t from, Batches& batches);
   [[nodiscard]] std::string look_up(const std::string& topic, int64_t timestamp_ms, int64_t min_offset,
                                     int64_t max_offset);
+  [[nodiscard]] std::string look_up_record(const std::string& topic, int64_t offset);
   [[nodiscard]] std::string compare_replicas(const std::string& topic);
   [[nodiscard]] std::string compare_metadata() const;
   [[nodiscard]] bool is_superseded(const std::string& topic, int64_t offset) const;

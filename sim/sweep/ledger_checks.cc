@@ -136,6 +136,32 @@ std::string Ledger::look_up(const std::string& topic, int64_t timestamp_ms, int6
   throw InvariantViolation{"ListOffsets returned a wrong offset: " + found};
 }
 
+std::string Ledger::look_up_record(const std::string& topic, int64_t offset) {
+  const std::map<int64_t, Record>& records = logs_.at(topic).records;
+  // The previous transaction's marker is written after the EndTxn response, so its timestamp may be newer than this
+  // transaction's records.
+  int64_t min_offset = offset;
+  while (topic == transactional_topic && records.contains(min_offset)) --min_offset;
+  return look_up(topic, records.at(offset).timestamp_ms, min_offset, offset);
+}
+
+std::string Ledger::probe_tiered_topics() {
+  constexpr int64_t stride = 5;
+  std::string last_error;
+  for (const std::string topic : {plain_topic, transactional_topic}) {
+    const Log& log = logs_.at(topic);
+    for (const auto& [offset, record] : log.records) {
+      if (offset % stride != 0 && offset != log.records.begin()->first) continue;
+      Batches batches;
+      for (const std::string& error :
+           {read(nodes_.leader_of(topic), topic, offset, batches), look_up_record(topic, offset),
+            look_up(topic, client::earliest_offset, 0, log.start_offset)})
+        if (!error.empty()) last_error = error;
+    }
+  }
+  return last_error;
+}
+
 void Ledger::check_leaders() {
   nodes_.retry_until_ok("the group's offset", [&] {
     const auto offsets = client_.call(client::committed_offsets, group_name, committed_only);
@@ -151,11 +177,7 @@ void Ledger::check_leaders() {
   for (const std::string topic : {plain_topic, transactional_topic})
     for (const auto& [offset, record] : logs_.at(topic).records) {
       if (offset % stride != 0) continue;
-      // The previous transaction's marker is written after the EndTxn response, so its timestamp may be newer than this
-      // transaction's records.
-      int64_t min_offset = offset;
-      while (topic == transactional_topic && logs_.at(topic).records.contains(min_offset)) --min_offset;
-      nodes_.retry_until_ok("a lookup", [&] { return look_up(topic, record.timestamp_ms, min_offset, offset); });
+      nodes_.retry_until_ok("a lookup", [&] { return look_up_record(topic, offset); });
       Batches batches;
       nodes_.retry_until_ok("a read", [&] { return read(nodes_.leader_of(topic), topic, offset, batches); });
     }

@@ -41,8 +41,9 @@ runtime::task<client::client_result<client::DecodedResponse<Response>>> call_tra
 }  // namespace
 
 void Ledger::open() {
-  create_topic(plain_topic, 3);
-  create_topic(transactional_topic, 3);
+  const Configs tiered{{"remote.storage.enable", "true"}, {"local.retention.bytes", "700"}};
+  for (const char* topic : {plain_topic, transactional_topic})
+    create_topic(topic, 3, nodes_.is_tiered ? tiered : Configs());
   create_topic(compacted_topic, 3,
                {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0.01"}, {"delete.retention.ms", "1000"}});
   for (Producer* producer : {&active_producer_, &idle_producer_, &transactional_producer_}) init(*producer);
@@ -53,7 +54,7 @@ void Ledger::open() {
 }
 
 void Ledger::create_topic(const std::string& name, int16_t replicas, Configs configs) {
-  configs.emplace_back("internal.segment.bytes", "1000");
+  configs.emplace_back("internal.segment.bytes", nodes_.is_tiered ? "600" : "1000");
   nodes_.retry_until_ok("a new topic", [&]() -> std::string {
     const auto created = client_.call(
         client::create_topic, {.name = name, .partitions = 1, .replication_factor = replicas, .configs = configs});

@@ -2,14 +2,14 @@
 // time in a fresh copy of the same simulated cluster, and checks that clients and the other nodes are unaffected. See
 // docs/internals/simulation.md.
 //
-//   sweep [--only REGEX] [--every 12] [--list] [--verbose] [--trace]
+//   sweep [--tiered] [--only REGEX] [--every 12] [--list] [--verbose] [--trace]
 //
 // A case is one corruption in one of 12 situations, which combine the corrupted node's role with its process state.
 // --every 1 runs all cases, --every 12 runs each file corruption in one situation, and --every 120 runs a tenth of the
 // file corruptions. --only selects cases by name (an extended regular expression); without --every, all matching cases
 // run. --list only lists the cases, --verbose also prints passing cases, and --trace prints each case's events and logs
 // (including the setup phase, unless --only is given). The output ends with a table of outcomes. The exit code is 1 if
-// a case failed.
+// a case failed. With --tiered, two topics are tiered, and the cases corrupt their files and objects.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <regex.h>
@@ -44,13 +44,14 @@ constexpr int case_limit_seconds = 30;  // CPU time
 struct Settings {
   std::string only;
   size_t every = 0;
+  bool is_tiered = false;
   bool list_only = false;
   bool is_verbose = false;
   bool is_tracing = false;
 };
 
 [[noreturn]] void usage() {
-  std::fputs("usage: sweep [--only REGEX] [--every 12] [--list] [--verbose] [--trace]\n", stderr);
+  std::fputs("usage: sweep [--tiered] [--only REGEX] [--every 12] [--list] [--verbose] [--trace]\n", stderr);
   std::exit(2);
 }
 
@@ -60,6 +61,8 @@ Settings parse(int argc, char** argv) {
     const std::string argument = argv[i];
     if (argument == "--list")
       settings.list_only = true;
+    else if (argument == "--tiered")
+      settings.is_tiered = true;
     else if (argument == "--verbose")
       settings.is_verbose = true;
     else if (argument == "--trace")
@@ -125,7 +128,9 @@ class Table {
   enum Outcome : uint8_t { in_sync, out_of_service, failed };
 
   static std::string line(const Case& test_case, Outcome outcome) {
-    const std::string prefix = test_case.owner == "__cluster_metadata" ? "metadata log: " : "partition: ";
+    const std::string prefix = test_case.owner == "__cluster_metadata" ? "metadata log: "
+                               : test_case.owner == "store"            ? "object: "
+                                                                       : "partition: ";
     return fmt::format("{}{}{}\t{}\n", static_cast<int>(outcome), test_case.owner == "volume" ? "" : prefix,
                        test_case.kind, test_case.corruption.fault);
   }
@@ -176,8 +181,13 @@ std::string run_case(SweepCluster& cluster, const Case& test_case, const Setting
     fmt::print("corrupting node {} at {}\n", cluster.victim(), test_case.corruption.path);
     trace(cluster.world());
   }
-  const std::string problem =
-      cluster.corrupt_and_verify(test_case.corruption.path.empty() ? nullptr : &test_case.corruption);
+  std::string problem;
+  if (test_case.owner != "store")
+    problem = cluster.corrupt_and_verify(test_case.corruption.path.empty() ? nullptr : &test_case.corruption);
+  else if (test_case.kind.starts_with("local "))
+    cluster.corrupt_upload_and_verify(test_case.corruption);
+  else
+    problem = cluster.corrupt_only_copy_and_verify(test_case.corruption);
   return problem.empty() ? "in sync" : "out: " + problem;
 }
 
@@ -196,7 +206,9 @@ std::string run_situation(SweepCluster& cluster, size_t situation_index, const s
   const size_t role = situation_index / std::size(state_names);
   const size_t state = situation_index % std::size(state_names);
   cluster.enter_situation({static_cast<Situation::Role>(role), static_cast<Situation::State>(state)});
-  std::vector<Case> cases = list_cases(cluster.files(), cluster.older_files(), foreign.at(cluster.victim()));
+  std::vector<Case> cases = settings.is_tiered
+                                ? list_tiered_cases(cluster.files(), cluster.older_files(), cluster.objects())
+                                : list_cases(cluster.files(), cluster.older_files(), foreign.at(cluster.victim()));
   cases.insert(cases.begin(), {"volume", "nothing", {.fault = "no damage"}});
 
   std::string lines;
@@ -218,14 +230,19 @@ std::string run_situation(SweepCluster& cluster, size_t situation_index, const s
   return lines;
 }
 
+// The foreign cluster has the same addresses but higher epochs.
+std::map<int, Files> prepare_foreign_volumes() {
+  SweepCluster& cluster = *new SweepCluster("foreign", 2);
+  cluster.prepare(3);
+  return cluster.stop_and_copy_volumes();
+}
+
 int sweep(const Settings& settings) {
   set_log_level(LogLevel::off);
-  SweepCluster& foreign_cluster = *new SweepCluster("foreign", 2);
-  SweepCluster& cluster = *new SweepCluster("own", 1);
+  SweepCluster& cluster = *new SweepCluster("own", 1, settings.is_tiered);
   if (settings.is_tracing && settings.only.empty()) trace(cluster.world());
   cluster.prepare(1);
-  foreign_cluster.prepare(3);  // the foreign cluster has the same addresses but higher epochs
-  const std::map<int, Files> foreign = foreign_cluster.stop_and_copy_volumes();
+  const std::map<int, Files> foreign = settings.is_tiered ? std::map<int, Files>() : prepare_foreign_volumes();
   Table table;
   for (size_t situation_index = 0; situation_index < situation_count; ++situation_index) {
     const std::string lines =
@@ -235,7 +252,9 @@ int sweep(const Settings& settings) {
   }
   if (settings.list_only) return 0;
   table.print();
-  if (table.total[Table::failed] > 0) fmt::print("reproduce a case with: ./dev sim --sweep --only 'NAME$' --trace\n");
+  if (table.total[Table::failed] > 0)
+    fmt::print("reproduce a case with: ./dev sim --sweep {}--only 'NAME$' --trace\n",
+               settings.is_tiered ? "--tiered " : "");
   return table.total[Table::failed] == 0 && table.total != Table::Counts{} ? 0 : 1;
 }
 

@@ -26,6 +26,7 @@ void SweepCluster::prepare(int restarts) {
   write_rounds(1);
   for (const char* topic : {"__consumer_offsets", "__transaction_state", "__share_group_state"})
     configure(topic, {"internal.segment.bytes", "700"});
+  if (nodes_.is_tiered) configure("__remote_log_metadata", {"segment.ms", "8000"});
   write_rounds(5);
   for (int i = 0; i < restarts; ++i)
     for (const int id : node_ids) {
@@ -161,11 +162,16 @@ void SweepCluster::verify_victim() {
   ledger_.check_replicas();
 }
 
-std::string SweepCluster::corrupt_and_verify(const Corruption* corruption) {
-  if (corruption != nullptr) inject(*corruption, nodes_.machine(victim_));
+void SweepCluster::start_all_nodes() {
   nodes_.start(victim_);
   if (situation_.role == Role::last_to_stop) nodes_.run_for(second_us);
   for (const int id : node_ids) nodes_.start(id);
+}
+
+std::string SweepCluster::corrupt_and_verify(const Corruption* corruption) {
+  const Files uploaded = objects();
+  if (corruption != nullptr) inject(*corruption, nodes_.machine(victim_));
+  start_all_nodes();
   if (situation_.state == State::running) {
     ledger_.spot_check();
     verify_victim();
@@ -182,7 +188,69 @@ std::string SweepCluster::corrupt_and_verify(const Corruption* corruption) {
   }
   nodes_.retry_until_ok("a reported problem to clear or persist",
                         [&] { return nodes_.is_out_of_service(victim_) ? "" : nodes_.reported_problem(); });
+  check_objects_kept(uploaded, nullptr);
   return nodes_.reported_problem();
+}
+
+// --- corrupt objects ---
+
+Files SweepCluster::objects() const {
+  Files objects;
+  for (const auto& [key, object] : nodes_.bucket.objects) objects[key] = object.bytes;
+  return objects;
+}
+
+// Also makes all objects old enough to be swept as orphans.
+void SweepCluster::inject_into_store(const Corruption& corruption) {
+  auto& objects = nodes_.bucket.objects;
+  Files changed{{corruption.path, objects.extract(corruption.path).mapped().bytes}};
+  corruption.change(changed);
+  for (auto& [key, bytes] : changed) objects[key].bytes = std::move(bytes);
+  for (auto& [key, object] : objects) object.modified_ms = 0;
+}
+
+// Nothing expires, and a cached block would hide a deleted object from the reads. Only the objects of the segment that
+// `corruption` hits may go.
+void SweepCluster::check_objects_kept(const Files& before, const Corruption* corruption) const {
+  const auto stem_of = [](const std::string& key) { return key.substr(0, key.rfind('.')); };
+  for (const auto& [key, bytes] : before)
+    if (!nodes_.bucket.objects.contains(key) && (corruption == nullptr || stem_of(key) != stem_of(corruption->path)))
+      throw InvariantViolation{"a needed object was deleted: " + key};
+}
+
+std::string SweepCluster::corrupt_only_copy_and_verify(const Corruption& corruption) {
+  const Files uploaded = objects();
+  inject_into_store(corruption);
+  if (situation_.state == State::running) nodes_.stop(victim_);  // empties its cache
+  start_all_nodes();
+  wait_for_all_nodes();
+  make_leader(victim_);
+  ledger_.abort_open_transaction();
+  std::string error;
+  for (int i = 0; i < 2; ++i) {
+    nodes_.run_for(4 * second_us);
+    error = ledger_.probe_tiered_topics();
+  }
+  if (!error.empty())
+    nodes_.retry_until_ok("the health check to report the error",
+                          [&] { return nodes_.reported_problem().empty() ? error : ""; });
+  const std::string problem = nodes_.reported_problem();
+  nodes_.bucket.objects[corruption.path].bytes = uploaded.at(corruption.path);
+  ledger_.check_leaders();
+  check_objects_kept(uploaded, nullptr);
+  return problem;
+}
+
+void SweepCluster::corrupt_upload_and_verify(const Corruption& corruption) {
+  const Files uploaded = objects();
+  inject_into_store(corruption);
+  start_all_nodes();
+  wait_for_all_nodes();
+  write_rounds(5);
+  nodes_.run_for(15 * second_us);
+  verify_victim();
+  nodes_.retry_until_ok("a reported problem to clear", [&] { return nodes_.reported_problem(); });
+  check_objects_kept(uploaded, &corruption);
 }
 
 }  // namespace moldau::sim

@@ -30,8 +30,8 @@ struct Situation {
 
 class SweepCluster {
  public:
-  SweepCluster(std::string name, uint64_t seed)
-      : nodes_(seed), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
+  SweepCluster(std::string name, uint64_t seed, bool is_tiered = false)
+      : nodes_(seed, is_tiered), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
 
   // Populates the cluster. Restarts each node `restarts` times while doing so, which bumps the epochs.
   void prepare(int restarts);
@@ -45,10 +45,17 @@ class SweepCluster {
   [[nodiscard]] int victim() const { return victim_; }
   [[nodiscard]] Files files() const { return copy_files(nodes_.machine(victim_).disk, volume_path); }
   [[nodiscard]] const Files& older_files() const { return older_files_.at(victim_); }
+  // The objects in the store, by key.
+  [[nodiscard]] Files objects() const;
 
   // Returns the victim's reported problem if it cannot rejoin, or an empty string if it is back in sync. A null
   // `corruption` runs the control case.
   [[nodiscard]] std::string corrupt_and_verify(const Corruption* corruption);
+  // Corrupts an object that is the only copy of its data, and restores it later. Returns the problem that the victim
+  // reports in between as the leader, or an empty string if it served everything.
+  [[nodiscard]] std::string corrupt_only_copy_and_verify(const Corruption& corruption);
+  // Corrupts an object of a segment that is still on the disks, and writes until local retention wants to delete it.
+  void corrupt_upload_and_verify(const Corruption& corruption);
 
  private:
   void configure(const std::string& topic, client::ConfigChange change);
@@ -59,6 +66,9 @@ class SweepCluster {
   void make_active_controller(int id);
   [[nodiscard]] int active_controller();
   void verify_victim();
+  void start_all_nodes();
+  void inject_into_store(const Corruption& corruption);
+  void check_objects_kept(const Files& before, const Corruption* corruption) const;
 
   ThreeNodes nodes_;
   BlockingClient client_;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "protocol/record_batch.h"
 #include "server/node.h"
 
 namespace moldau::sim {
@@ -17,8 +18,8 @@ constexpr int64_t check_interval_us = 2000;
 constexpr int64_t persistent_problem_us = 15 * second_us;
 
 // Uses small files and short intervals. All durability-related configs keep their defaults.
-metadata::LoadedConfig config_of(int id) {
-  const std::string properties = fmt::format(
+metadata::LoadedConfig config_of(int id, bool is_tiered) {
+  std::string properties = fmt::format(
       "process.roles=broker,controller\nnode.id={0}\nlog.dirs={1}\n"
       "listeners=PLAINTEXT://10.0.0.{0}:9092,CONTROLLER://10.0.0.{0}:9093\ncontroller.listener.names=CONTROLLER\n"
       "controller.quorum.voters=1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093\n"
@@ -31,6 +32,10 @@ metadata::LoadedConfig config_of(int id) {
       "log.cleaner.backoff.ms=2000\nlog.cleaner.dedupe.buffer.size=1100000\n"
       "log.retention.check.interval.ms=5000\nlog.segment.delete.delay.ms=500\n",
       id, volume_path, index_max_bytes);
+  if (is_tiered)
+    properties +=
+        "moldau.remote.store=s3://simulated/\nremote.log.manager.task.interval.ms=1000\n"
+        "rlmm.config.remote.log.metadata.topic.num.partitions=1\n";
   auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = properties});
   if (!loaded) throw InvariantViolation{fmt::format("invalid configuration: {}", loaded.error())};
   return std::move(*loaded);
@@ -56,17 +61,30 @@ bool is_replaced_by_snapshot(const runtime::simulated::Disk& disk, const std::st
   return first_segment > path && newest_snapshot >= first_segment->substr(0, first_segment->rfind('.'));
 }
 
+bool is_uploaded(const objects::SimulatedBucket& bucket, const Bytes& segment) {
+  protocol::BatchCursor cursor(segment);
+  for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
+    if (std::ranges::none_of(bucket.objects, [&](const auto& object) {
+          return as_text(object.second.bytes).contains(as_text((*batch)->bytes));
+        }))
+      return false;
+  return !bucket.objects.empty();
+}
+
 }  // namespace
 
-ThreeNodes::ThreeNodes(uint64_t seed) : world(seed) {
-  for (const int id : node_ids) members_.push_back({&world.add_node(fmt::format("10.0.0.{}", id)), config_of(id), {}});
+ThreeNodes::ThreeNodes(uint64_t seed, bool has_store) : world(seed), bucket(world, seed), is_tiered(has_store) {
+  for (const int id : node_ids)
+    members_.push_back({&world.add_node(fmt::format("10.0.0.{}", id)), config_of(id, is_tiered), {}});
   for (const int id : node_ids) machine(id).disk.max_preallocation_bytes = index_max_bytes;
 }
 
 // --- processes ---
 
 runtime::task<void> ThreeNodes::serve(runtime::Environment& environment, const Member& member, Process& process) {
-  const auto node = std::make_unique<server::Node>(environment, member.config);
+  const auto node = std::make_unique<server::Node>(
+      environment, member.config,
+      tiers::TieringOptions{.store = bucket.connect(environment), .block_bytes = 250, .sweep_interval_ms = 10'000});
   process.node = node.get();
   node->on_fatal = [&process](const std::string& reason) {
     process.failure = reason;
@@ -84,7 +102,7 @@ void ThreeNodes::start(int id) {
   if (target_member.machine->is_running()) return;
   target_member.process = std::make_shared<Process>();
   world.boot(*target_member.machine,
-             [&target_member, process = target_member.process](runtime::Environment& environment) {
+             [this, &target_member, process = target_member.process](runtime::Environment& environment) {
                return serve(environment, target_member, *process);
              });
 }
@@ -118,7 +136,7 @@ void ThreeNodes::check_segments() const {
   for (const Segment& segment : committed_segments_) {
     runtime::simulated::InodePtr file;
     const bool exists = machine(segment.node_id).disk.find(segment.path, file) == 0 && file == segment.file;
-    if (!exists && !is_in_compacted_topic(segment.path) &&
+    if (!exists && !is_in_compacted_topic(segment.path) && !is_uploaded(bucket, segment.file->cached) &&
         !is_replaced_by_snapshot(machine(segment.node_id).disk, segment.path))
       throw InvariantViolation{
           fmt::format("a healthy node discarded committed data: node {} removed {}", segment.node_id, segment.path)};

@@ -13,6 +13,7 @@
 
 #include "metadata/config/load_node_config.h"
 #include "metadata/image.h"
+#include "objects/simulated_store_for_test.h"
 #include "runtime/simulated/world.h"
 
 namespace moldau::server {
@@ -34,9 +35,11 @@ struct InvariantViolation {
 
 class ThreeNodes {
  public:
-  explicit ThreeNodes(uint64_t seed);
+  ThreeNodes(uint64_t seed, bool has_store);
 
   runtime::simulated::World world;
+  objects::SimulatedBucket bucket;
+  const bool is_tiered;  // the nodes use `bucket` for tiered storage
 
   [[nodiscard]] runtime::simulated::Node& machine(int id) const { return *member(id).machine; }
   // Starts the node without waiting for it to become ready. Does nothing if it is already running.
@@ -49,7 +52,8 @@ class ThreeNodes {
   // other nodes must keep every record that they hold now, so call this only when all of those records are committed.
   void set_victim(int id);
   // Throws if a healthy node has deleted a segment that it had when set_victim() was called, other than through
-  // compaction or a metadata snapshot. Truncation of those segments is detected continuously while the simulation runs.
+  // compaction, a metadata snapshot or an upload. Truncation of those segments is detected continuously while the
+  // simulation runs.
   void check_segments() const;
 
   void run_until(const std::function<bool()>& done);
@@ -90,7 +94,7 @@ class ThreeNodes {
 
   [[nodiscard]] const Member& member(int id) const { return members_.at(static_cast<size_t>(id - 1)); }
   [[nodiscard]] server::Node* node(int id) const;
-  static runtime::task<void> serve(runtime::Environment& environment, const Member& member, Process& process);
+  runtime::task<void> serve(runtime::Environment& environment, const Member& member, Process& process);
   void check_healthy_nodes() const;
   void check_victim();
 
