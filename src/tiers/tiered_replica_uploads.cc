@@ -21,12 +21,16 @@ struct TieredReplica::Upload {
   log_result<> outcome;
 };
 
+// `verified` is the segment of the previous call, if there was one. Fails if a repair has replaced it since.
 static task<log_result<SegmentUpload>> prepare_as_leader(const replicas::Replicas& replicas, Partition& partition,
-                                                         LeaderEpoch epoch, OffsetRange offsets) {
+                                                         LeaderEpoch epoch, OffsetRange offsets,
+                                                         std::optional<std::weak_ptr<storage::Segment>>& verified) {
   storage::Log& log = partition.log();
   const std::vector<storage::SegmentPtr> segments = log.segments_between(offsets.from, offsets.from + 1);
-  if (!partition.is_leader_in(epoch) || segments.empty() || segments.front()->base_offset() != offsets.from)
+  if (!partition.is_leader_in(epoch) || segments.empty() || segments.front()->base_offset() != offsets.from ||
+      (verified && verified->lock() != segments.front()))
     co_return fail(interrupted_error());
+  verified = segments.front();
   const storage::SegmentVerificationOptions options{
       .is_low_priority = true, .should_stop = [&] { return replicas.is_stopping || !partition.is_leader_in(epoch); }};
   co_return co_await log.prepare_upload(segments.front(), options);
@@ -35,8 +39,9 @@ static task<log_result<SegmentUpload>> prepare_as_leader(const replicas::Replica
 task<log_result<>> TieredReplica::copy_segment(Upload& upload) {
   const Slots::Guard slot = co_await services_.upload_slots.acquire();
   MOLDAU_CO_CHECK(co_await services_.ownership.check_for_writing());
+  std::optional<std::weak_ptr<storage::Segment>> verified;
   const auto prepare = [&, epoch = view_.leader_epoch](ReplicaShard& shard, Partition& partition) {
-    return prepare_as_leader(shard.replicas, partition, epoch, upload.offsets);
+    return prepare_as_leader(shard.replicas, partition, epoch, upload.offsets, verified);
   };
   MOLDAU_CO_TRY(const SegmentUpload prepared, co_await context_.on_partition(partition_, prepare));
   if (!prepared.epochs.latest())
@@ -63,7 +68,11 @@ task<log_result<>> TieredReplica::copy_segment(Upload& upload) {
   MOLDAU_CO_CHECK(co_await services_.metadata.publish(announced, SegmentState::copy_started));
   if (MOLDAU_MUTANT("copied-before-manifest"))
     MOLDAU_CO_CHECK(co_await services_.metadata.publish(announced, SegmentState::copied));
-  co_return to_log_result(co_await put_segment(*context_.store, *upload.segment, prepared));
+  MOLDAU_CO_CHECK(to_log_result(co_await put_segment(*context_.store, *upload.segment, prepared)));
+  // The store has read the file again, perhaps minutes later, and every replica will drop its copy for that one.
+  if (!MOLDAU_MUTANT("upload-verified-only-before"))
+    MOLDAU_CO_CHECK(co_await context_.on_partition(partition_, prepare));
+  co_return log_result<>{};
 }
 
 task<void> TieredReplica::run_upload(Upload& upload) { upload.outcome = co_await copy_segment(upload); }

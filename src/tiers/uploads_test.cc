@@ -115,6 +115,28 @@ TEST(Uploads, never_include_a_corrupt_segment) {
   EXPECT_THAT(cluster.keys(ObjectKind::log), IsEmpty());
 }
 
+TEST(Uploads, do_not_count_if_the_segment_is_corrupted_after_its_verification) {
+  TieredCluster cluster(2, 2);
+  cluster.write(10);
+  cluster.world.run_for(5 * second_us);
+  // The announcement lies between the verification and the upload.
+  const auto announced_bytes = [&] {
+    runtime::simulated::InodePtr file;
+    EXPECT_EQ(cluster.machine(1).disk.find("/data/__remote_log_metadata-0/00000000000000000000.log", file), 0);
+    return file->cached.size();
+  };
+  bool is_corrupted = false;
+  std::function<void()> corrupt_once_announced = [&] {
+    is_corrupted = announced_bytes() > 0;
+    if (is_corrupted) return cluster.machine(1).disk.flip_bit("/data/orders-0/00000000000000000000.log", 100, 0);
+    cluster.world.after(50, corrupt_once_announced);
+  };
+  corrupt_once_announced();
+  cluster.write(20);
+  ASSERT_TRUE(cluster.offload(1) && cluster.offload(2) && is_corrupted);
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+}
+
 TEST(Uploads, are_repeated_if_the_objects_vanish_before_the_local_segment_is_deleted) {
   TieredCluster cluster(1, 1, {{"local.retention.bytes", "-2"}});
   cluster.write(50);
