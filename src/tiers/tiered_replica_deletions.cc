@@ -95,6 +95,9 @@ task<log_result<>> TieredReplica::delete_segments(std::vector<RemoteSegmentPtr> 
 
 task<log_result<>> TieredReplica::delete_local_segments() {
   if (!view_.policy.is_tiered || context_.config.is_read_only) co_return log_result<>{};
+  // A follower uploads no replacement, so it has to look at the objects again.
+  if (Catalog* catalog = services_.metadata.catalog_of(partition_); catalog != nullptr && !view_.is_leader)
+    catalog->unmark_missing(partition_);
   MOLDAU_CO_TRY(const RemoteLog* log, remote());
   const std::vector<Span> spans = log->whole_spans(view_.local_start, view_.history);
   // The leader of a schedule topic keeps the records that wait for their delivery time.
@@ -116,16 +119,20 @@ task<log_result<>> TieredReplica::delete_local_segments() {
   Offset reachable = view_.local_start;
   log_result<> outcome;
   for (auto span = spans.begin(); outcome && reachable < wanted; ++span) {
-    const auto found = co_await context_.store->head(object_key(*span->segment, ObjectKind::manifest));
-    if (found || MOLDAU_MUTANT("manifest-not-checked")) {
+    const log_result<> checked = co_await check_objects(*context_.store, *span->segment);
+    if (checked || MOLDAU_MUTANT("manifest-not-checked")) {
       reachable = span->to;
       continue;
     }
-    outcome = fail(to_storage_error(found.error()));
-    if (found.error().kind != objects::ErrorKind::not_found) continue;
-    outcome.error().message += "; the local segments are kept. Check that all brokers use the same store";
-    if (Catalog* catalog = services_.metadata.catalog_of(partition_); catalog != nullptr && view_.is_leader)
-      catalog->mark_missing(*span->segment);
+    outcome = checked;
+    const bool is_missing = is_not_found(outcome.error());
+    if (!is_missing && outcome.error().code != protocol::ErrorCode::corrupt_message) continue;
+    outcome.error().message += "; the local segments are kept";
+    if (is_missing) outcome.error().message += ". Check that all brokers use the same store";
+    // The corruption may have happened in transit, so a segment that consumers need must stay readable.
+    const bool is_replaceable = is_missing || span->segment->base_offset >= view_.local_start;
+    Catalog* const catalog = services_.metadata.catalog_of(partition_);
+    if (catalog != nullptr && view_.is_leader && is_replaceable) catalog->mark_missing(*span->segment);
   }
   MOLDAU_CO_CHECK(co_await context_.on_partition(
       partition_, [this, offset = boundary_below(reachable)](ReplicaShard&, Partition& partition) {

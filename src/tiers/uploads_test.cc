@@ -148,6 +148,19 @@ TEST(Uploads, are_repeated_if_the_objects_vanish_before_the_local_segment_is_del
   EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
 
+TEST(Uploads, are_repeated_if_an_object_is_truncated_before_the_local_segment_is_deleted) {
+  TieredCluster cluster(2, 2, {{"local.retention.bytes", "-2"}});
+  cluster.write(70);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.keys(ObjectKind::manifest).size() == 3; }));
+  cluster.world.run_for(2 * second_us);
+  for (const ObjectKind kind : {ObjectKind::log, ObjectKind::indexes, ObjectKind::manifest})
+    cluster.bucket.objects[cluster.keys(kind)[static_cast<size_t>(kind)]].bytes.pop_back();
+  cluster.alter({{"local.retention.bytes", "1"}});
+  ASSERT_TRUE(cluster.offload(1) && cluster.offload(2));
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+  EXPECT_TRUE(cluster.eventually([&] { return cluster.keys(ObjectKind::log).size() == 3; }));
+}
+
 TEST(Uploads, stay_within_the_copy_quota) {
   TieredCluster cluster(1, 1, {}, "remote.log.manager.copy.max.bytes.per.second=1000\n");
   const int64_t start_us = cluster.world.now_us();

@@ -1,6 +1,7 @@
 #include "tiers/bucket/segment_objects.h"
 
 #include "base/log.h"
+#include "base/mutant.h"
 #include "runtime/scope.h"
 #include "storage/checkpoints.h"
 #include "storage/producers/producer_snapshot.h"
@@ -62,6 +63,18 @@ task<log_result<Manifest>> get_manifest(ObjectStore& store, std::string key) {
     return manifest;
   };
   return get_decoded<Manifest>(store, key, max_manifest_bytes, decode);
+}
+
+task<log_result<>> check_objects(ObjectStore& store, const RemoteSegment& segment) {
+  MOLDAU_CO_TRY(const Manifest manifest, co_await get_manifest(store, object_key(segment, ObjectKind::manifest)));
+  for (const ObjectKind kind : {ObjectKind::indexes, ObjectKind::log}) {
+    const uint64_t size_bytes = kind == ObjectKind::log ? segment.size_bytes : manifest.indexes_size_bytes();
+    MOLDAU_CO_TRY(const objects::ObjectInfo found, to_log_result(co_await store.head(object_key(segment, kind))));
+    if (found.size_bytes != size_bytes && !MOLDAU_MUTANT("object-sizes-not-checked"))
+      co_return fail(
+          corrupt_object_error(store, found.key, fmt::format("{} bytes instead of {}", found.size_bytes, size_bytes)));
+  }
+  co_return log_result<>{};
 }
 
 static task<void> read_next_manifests(ObjectStore& store, std::vector<std::string>& keys,

@@ -36,6 +36,9 @@ runtime::task<objects::store_result<>> remove_segment(objects::ObjectStore& stor
 // Also checks that the manifest describes the segment that `key` names.
 runtime::task<log_result<Manifest>> get_manifest(objects::ObjectStore& store, std::string key);
 
+// Checks that the manifest is intact, and that the other two objects have the right size. Takes three small requests.
+runtime::task<log_result<>> check_objects(objects::ObjectStore& store, const RemoteSegment& segment);
+
 // Downloads several at a time, and omits those that are corrupt or have been deleted. Sorted by base offset.
 runtime::task<log_result<std::vector<RemoteSegment>>> read_manifests(objects::ObjectStore& store,
                                                                      std::vector<std::string> keys);

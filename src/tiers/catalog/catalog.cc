@@ -53,6 +53,10 @@ void Catalog::mark_missing(const RemoteSegment& segment) {
   if (const auto log = logs_.find(segment.partition); log != logs_.end()) log->second.mark_missing(segment.id);
 }
 
+void Catalog::unmark_missing(const PartitionId& partition) {
+  if (const auto log = logs_.find(partition); log != logs_.end()) log->second.unmark_missing();
+}
+
 void Catalog::forget(const PartitionId& partition) {
   if (log_of(partition).entries().empty()) logs_.erase(partition);
 }

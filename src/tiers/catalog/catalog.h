@@ -25,6 +25,7 @@ class Catalog {
   [[nodiscard]] const RemoteLog& log_of(const PartitionId& partition) const;
   [[nodiscard]] const std::map<PartitionId, RemoteLog>& logs() const { return logs_; }
   void mark_missing(const RemoteSegment& segment);
+  void unmark_missing(const PartitionId& partition);
   // Forgets a partition of a deleted topic, if it has no segments left.
   void forget(const PartitionId& partition);
 

@@ -33,6 +33,11 @@ void RemoteLog::mark_missing(const Uuid& segment_id) {
   ++version_;
 }
 
+void RemoteLog::unmark_missing() {
+  for (auto& [id, entry] : entries_)
+    if (std::exchange(entry.is_missing, false)) ++version_;
+}
+
 const std::vector<RemoteLog::Ordered>& RemoteLog::ordered() const {
   if (std::exchange(ordered_version_, version_) == version_) return ordered_;
   ordered_.clear();

@@ -44,8 +44,10 @@ class RemoteLog {
   // Replay. Repeated records, and changes to unknown segments or to an earlier state, do not alter any state.
   void add(RemoteSegment segment, Offset record_offset);
   void change_state(const Uuid& segment_id, SegmentState state);
-  // Stops counting a copied segment whose objects are gone, so that it is uploaded again. Not recorded anywhere.
+  // Stops counting a copied segment whose objects are gone or corrupt, so that it is uploaded again. Not recorded
+  // anywhere.
   void mark_missing(const Uuid& segment_id);
+  void unmark_missing();
 
   [[nodiscard]] const std::string& topic() const { return topic_; }
   // All segments that are not deleted, by id.
