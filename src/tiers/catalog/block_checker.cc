@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
+
 namespace moldau::tiers {
 
 static constexpr uint32_t mark_interval_bytes = 32 << 10;
@@ -25,6 +27,7 @@ BlockChecker::BlockChecker(const RemoteSegment& segment, const BlockBounds& boun
 
 void BlockChecker::start_at(const IndexPoint& point) {
   start_ = point;
+  is_offset_unconfirmed_ = false;
   // The CRC covers neither offsets nor leader epochs. In a dense segment, the verifier checks both exactly.
   const storage::BatchVerifier::Bounds bounds{
       .start_position = point.position,
@@ -41,6 +44,8 @@ void BlockChecker::on_batch(const protocol::RecordBatchHeader& header, uint64_t 
   const bool is_first = position == start_.position;
   // Readers would skip records if they trusted such an index entry. Before magic 2, the header has the last offset.
   if (is_first && position > 0 && header.base_offset > start_.offset) contradicts_index_ = true;
+  is_offset_unconfirmed_ = is_dense_ && is_first && position > 0 && header.last_offset() != start_.offset &&
+                           !MOLDAU_MUTANT("first-offset-of-block-trusted");
   const auto relative = static_cast<uint32_t>(position - bounds_.position());
   if (is_first || relative - contents_.marks.back().position >= mark_interval_bytes)
     contents_.marks.push_back({is_first || header.magic >= 2 ? header.base_offset : contents_.end_offset, relative});
@@ -59,7 +64,7 @@ void BlockChecker::mark_corrupt(uint64_t position, Offset first_offset, const st
 }
 
 void BlockChecker::check_verifier() {
-  if (std::exchange(contradicts_index_, false))
+  if (std::exchange(contradicts_index_, false) || (is_offset_unconfirmed_ && verifier_->is_corrupt()))
     mark_corrupt(start_.position, segment_.base_offset, "a batch that contradicts the offset index");
   else if (verifier_->is_corrupt())
     mark_corrupt(verifier_->valid_end(), verifier_->next_offset(), verifier_->corruption());
@@ -87,7 +92,7 @@ BlockContents BlockChecker::finish() && {
     verifier_->finish();
     check_verifier();
   }
-  if (verifier_ && contents_.end_offset <= start_.offset)
+  if (verifier_ && (contents_.end_offset <= start_.offset || is_offset_unconfirmed_))
     mark_corrupt(start_.position, segment_.base_offset, "a batch that contradicts the offset index");
   return std::move(contents_);
 }

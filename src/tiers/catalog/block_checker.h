@@ -58,6 +58,7 @@ class BlockChecker {
   IndexPoint start_;                                // where the verifier started
   std::optional<storage::BatchVerifier> verifier_;  // null within corrupt bytes
   bool contradicts_index_ = false;
+  bool is_offset_unconfirmed_ = false;  // neither the index nor a second batch confirms the first batch's offset
   BlockContents contents_;
 };
 

@@ -62,6 +62,19 @@ TEST(BlockChecker, never_offers_a_flipped_bit_and_resumes_at_the_next_index_poin
   }
 }
 
+// The CRC does not cover the base offset, and an index entry only has to lie within the batch or after it.
+TEST(BlockChecker, never_offers_a_first_batch_whose_offset_is_off_by_one) {
+  for (const size_t batches : {size_t{1}, size_t{2}})
+    for (const int64_t base_offset : {99, 101}) {
+      TestBlock block;
+      block.bytes.resize(batches * block.batch_bytes());
+      block.bounds.points.resize(1);
+      block.bounds.end_position = 5000 + static_cast<uint32_t>(block.bytes.size());
+      protocol::patch_base_offset(block.bytes, Offset(base_offset));
+      EXPECT_FALSE(block.check(block.bytes, 100).run_from(Offset(100))) << batches << " " << base_offset;
+    }
+}
+
 TEST(BlockChecker, takes_missing_bytes_for_corruption) {
   const TestBlock block;
   for (size_t size = 0; size < block.bytes.size(); ++size) {
