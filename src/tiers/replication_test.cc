@@ -165,6 +165,23 @@ TEST(LostState, leader_epochs_are_recovered_from_the_remote_segments) {
   EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
 
+// Consumers may read from a follower (KIP-392).
+TEST(LostState, a_follower_recovers_its_leader_epochs_too) {
+  TieredCluster cluster(2, 2);
+  cluster.write(50);
+  ASSERT_TRUE(cluster.offload(2));
+  const auto epochs = [&] {
+    runtime::simulated::InodePtr file;
+    const bool exists = cluster.machine(2).disk.find("/data/orders-0/leader-epoch-checkpoint", file) == 0;
+    return exists ? std::string(as_text(file->cached)) : "";
+  };
+  const std::string before = epochs();
+  cluster.shut_down(2);
+  ASSERT_EQ(cluster.machine(2).disk.remove("/data/orders-0/leader-epoch-checkpoint"), 0);
+  cluster.start(2);
+  EXPECT_TRUE(cluster.eventually([&] { return epochs() == before; })) << epochs();
+}
+
 TEST(LostState, metadata_records_are_recovered_from_the_manifests) {
   TieredCluster cluster;
   cluster.write(100);

@@ -68,7 +68,8 @@ class TieredReplica {
   // tiered_replica_repair.cc
   runtime::task<log_result<>> repair_gaps();
   runtime::task<log_result<>> infer_lost_epochs();
-  runtime::task<log_result<>> record_manifests(std::vector<OffsetRange> gaps);
+  runtime::task<log_result<std::vector<RemoteSegment>>> find_unrecorded_segments(Offset from);
+  runtime::task<log_result<>> record_segments(std::vector<RemoteSegment> segments);
   runtime::task<log_result<>> check_for_gaps();
 
   TieringServices& services_;

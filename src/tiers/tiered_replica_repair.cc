@@ -1,6 +1,7 @@
 // Offsets below the local start offset for which no remote segment is known. Either the metadata records or this
 // replica's leader epochs were lost, and both can be recovered from the store.
 #include "base/log.h"
+#include "base/mutant.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/tiered_replica.h"
 
@@ -25,17 +26,25 @@ task<log_result<>> TieredReplica::repair_gaps() {
   MOLDAU_CO_TRY(log, remote());
   std::vector<OffsetRange> gaps = log->gaps(view_.remote_range(), view_.history);
   if (gaps.empty()) co_return log_result<>{};
+  // Only a local record tells a follower which history is its own.
+  if (!view_.is_leader && (view_.local_start == view_.history.end || MOLDAU_MUTANT("follower-keeps-lost-epochs")))
+    co_return log_result<>{};
   if (gaps != searched_gaps_ || context_.now_us() >= next_search_us_) {
-    // A follower waits for the leader's records: without them, it could infer the epochs of a truncated history.
-    if (!view_.is_leader) co_return log_result<>{};
-    MOLDAU_CO_CHECK(co_await record_manifests(gaps));
+    MOLDAU_CO_TRY(std::vector<RemoteSegment> segments, co_await find_unrecorded_segments(gaps.front().from));
+    if (view_.is_leader) {
+      MOLDAU_CO_CHECK(co_await record_segments(std::move(segments)));
+    } else if (!segments.empty() && segments.front().base_offset < gaps.back().to) {
+      // A follower waits for the leader's records: without them, it could infer the epochs of a truncated history.
+      co_return log_result<>{};
+    }
     searched_gaps_ = std::move(gaps);
     next_search_us_ = context_.now_us() + gap_search_interval_us;
   }
   co_return co_await infer_lost_epochs();
 }
 
-task<log_result<>> TieredReplica::record_manifests(std::vector<OffsetRange> gaps) {
+// The complete segments in the store that end after `from` and are not recorded as copied, by base offset.
+task<log_result<std::vector<RemoteSegment>>> TieredReplica::find_unrecorded_segments(Offset from) {
   const Slots::Guard slot = co_await services_.request_slots.acquire();
   MOLDAU_CO_TRY(const objects::Listing listing,
                 to_log_result(co_await context_.store->list(partition_prefix(view_.topic, partition_),
@@ -44,8 +53,12 @@ task<log_result<>> TieredReplica::record_manifests(std::vector<OffsetRange> gaps
   MOLDAU_CO_TRY(std::vector<RemoteSegment> segments,
                 co_await read_manifests(*context_.store, unrecorded_manifests(*log, listing.objects)));
   std::erase_if(segments, [&](const RemoteSegment& segment) {
-    return segment.end_offset <= gaps.front().from || !has_all_objects(segment, listing.objects);
+    return segment.end_offset <= from || !has_all_objects(segment, listing.objects);
   });
+  co_return segments;
+}
+
+task<log_result<>> TieredReplica::record_segments(std::vector<RemoteSegment> segments) {
   if (segments.empty()) co_return log_result<>{};
   log_warning("{}-{}: {} lacks the records of {} remote segments; writing them again from the manifests", view_.topic,
               partition_.index, remote_log_metadata_topic, segments.size());
