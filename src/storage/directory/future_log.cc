@@ -100,8 +100,12 @@ task<log_result<>> align_future(Log& current, Log& future) {
 }
 
 task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t max_bytes, Bytes& buffer) {
-  if (future.log_end_offset() < current.local_start_offset())
+  // Local retention may delete more during a reset. The future log would then have a gap above its log start offset.
+  for (Offset start = no_offset; std::max(start, future.log_end_offset()) < current.local_start_offset();) {
+    start = current.local_start_offset();
     MOLDAU_CO_CHECK(co_await reset_future_log(current, future));
+    if (!current.config().is_tiered || MOLDAU_MUTANT("move-leaves-a-gap")) break;
+  }
   // The future log may start below the log start offset, with the batch that contains that offset.
   const Offset fetch_offset = std::max(future.log_end_offset(), current.local_start_offset());
   const uint32_t limit = std::min(max_bytes, future.config().segment_bytes);

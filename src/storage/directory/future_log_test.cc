@@ -215,6 +215,27 @@ TEST(FutureLog, truncates_to_the_divergence_point_before_resuming) {
   });
 }
 
+TEST(FutureLog, has_no_gap_if_local_retention_deletes_segments_while_it_starts) {
+  run_move_scenario([](Node& node, Directories& dirs) -> task<void> {
+    for (int i = 0; i < 30; ++i) co_await dirs.append(7, i);
+    LogConfig config = dirs.current->config();
+    config.is_tiered = true;
+    dirs.current->update_config(config);
+    const auto offload = [](Log& log, Offset end) -> task<void> {
+      EXPECT_GT((co_await log.delete_local_segments({Offset(0), end, *log.latest_epoch()})).value_or(0), 0);
+    };
+    co_await offload(*dirs.current, Offset(10));
+    node.disk_faults = {.deferred = 1, .slow = 0};
+    runtime::Scope retention;
+    retention.spawn(offload(*dirs.current, Offset(20)));
+    Bytes buffer;
+    EXPECT_TRUE(co_await copy_to_future(*dirs.current, *dirs.future, 1, buffer));
+    co_await retention.join();
+    EXPECT_EQ(dirs.future->log_start_offset(), Offset(0));
+    EXPECT_EQ(dirs.future->log_end_offset(), dirs.future->local_start_offset() + 1);
+  });
+}
+
 // The whole first batch is copied verbatim, although consumers see only part of it.
 TEST(FutureLog, copies_a_log_whose_start_offset_is_inside_a_batch) {
   run_move_scenario([](Node&, Directories& dirs) -> task<void> {
