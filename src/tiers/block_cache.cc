@@ -1,5 +1,6 @@
 #include "tiers/block_cache.h"
 
+#include "base/mutant.h"
 #include "replicas/directories/directory_set.h"
 #include "tiers/bucket/segment_objects.h"
 
@@ -20,6 +21,12 @@ constexpr uint64_t min_map_cost = 8 << 10;        // bounds the number of entrie
 
 std::string reading_subject(const RemoteSegment& segment) {
   return fmt::format("reading {}-{}", segment.topic, segment.partition.index);
+}
+
+Uuid cache_id_of(const RemoteSegment& segment) {
+  if (MOLDAU_MUTANT("recreated-topic-hits-old-blocks"))
+    return {static_cast<int64_t>(std::hash<std::string>()(reading_subject(segment))), segment.base_offset.value()};
+  return segment.id;
 }
 
 int max_block_downloads(const runtime::Environment& environment) {
@@ -55,7 +62,7 @@ BlockCache::Entry* BlockCache::use(Pool& pool, const Key& key, Demand demand) {
 }
 
 log_result<SegmentMapPtr> BlockCache::find_map(const RemoteSegmentPtr& segment, Demand demand) {
-  const Key key(segment->id, 0);
+  const Key key(cache_id_of(*segment), 0);
   if (const Entry* entry = use(maps_, key, demand)) {
     if (entry->error) return fail(storage::Error(*entry->error));
     return entry->map;
@@ -70,7 +77,7 @@ log_result<SegmentMapPtr> BlockCache::find_map(const RemoteSegmentPtr& segment, 
 
 log_result<BlockPtr> BlockCache::find_block(const RemoteSegmentPtr& segment, const SegmentMapPtr& map, size_t index,
                                             Demand demand) {
-  const Key key(segment->id, index);
+  const Key key(cache_id_of(*segment), index);
   if (const Entry* entry = use(blocks_, key, demand)) {
     if (entry->error) return fail(storage::Error(*entry->error));
     return entry->block;
@@ -85,14 +92,14 @@ log_result<BlockPtr> BlockCache::find_block(const RemoteSegmentPtr& segment, con
 }
 
 void BlockCache::mark_finished(const RemoteSegment& segment, size_t index) {
-  const auto found = blocks_.entries.find({segment.id, index});
+  const auto found = blocks_.entries.find({cache_id_of(segment), index});
   if (found == blocks_.entries.end() || found->second.is_loading) return;
   found->second.protected_until_us = 0;
   found->second.is_sequential = true;
 }
 
 bool BlockCache::is_read_sequentially(const RemoteSegment& segment, size_t index) const {
-  const auto found = blocks_.entries.find({segment.id, index});
+  const auto found = blocks_.entries.find({cache_id_of(segment), index});
   return found != blocks_.entries.end() && found->second.is_sequential;
 }
 
@@ -187,7 +194,7 @@ task<void> BlockCache::load_map(RemoteSegmentPtr segment) {
   if (indexes)
     co_await context_.environment().run_low_priority(
         [&] { map = SegmentMap::build(indexes->manifest, indexes->files, context_.options.block_bytes); });
-  Entry& entry = maps_.entries.at({segment->id, 0});
+  Entry& entry = maps_.entries.at({cache_id_of(*segment), 0});
   std::optional<storage::Error> error;
   if (!indexes) {
     error = std::move(indexes.error());
@@ -203,10 +210,13 @@ task<void> BlockCache::load_map(RemoteSegmentPtr segment) {
 
 task<void> BlockCache::load_block(RemoteSegmentPtr segment, SegmentMapPtr map, size_t index) {
   const Slots::Guard slot = co_await block_slots_.acquire();
+  const int64_t started_us = context_.now_us();
   log_result<Block> block = co_await download(*segment, *map, index);
+  if (MOLDAU_MUTANT("timed-out-fetch-cancels-download") && context_.now_us() - started_us > 500'000)
+    block = fail(interrupted_error());
   // The corruption may have happened in transit.
   if (block && !block->contents.corruption.empty()) block = co_await download(*segment, *map, index);
-  Entry& entry = blocks_.entries.at({segment->id, index});
+  Entry& entry = blocks_.entries.at({cache_id_of(*segment), index});
   std::optional<storage::Error> error;
   if (!block) {
     error = std::move(block.error());
@@ -236,6 +246,11 @@ task<log_result<Block>> BlockCache::download(const RemoteSegment& segment, const
       written = file->write_blocking(done, bytes);
     });
     MOLDAU_CO_CHECK(std::move(written));
+    if (is_short && MOLDAU_MUTANT("short-body-cached")) {
+      BlockContents contents = std::move(checker).finish();
+      contents.corruption.clear();
+      co_return Block{file, std::move(contents)};
+    }
     if (is_short) break;
     done += range.size_bytes;
   }

@@ -105,6 +105,36 @@ TEST(ColdReads, never_return_what_was_damaged_in_transit) {
   EXPECT_EQ(cluster.consume(0, 110'000).records, cluster.acknowledged);
 }
 
+TEST(ColdReads, download_a_short_body_again) {
+  TieredCluster cluster;
+  cluster.write(30);
+  ASSERT_TRUE(cluster.offload());
+  cluster.bucket.on_request = [&](objects::RequestKind, const std::string& key) {
+    cluster.bucket.faults.short_body = key.ends_with(".log") ? 1 : 0;
+    return std::nullopt;
+  };
+  EXPECT_THAT(cluster.consume(0, 3000).errors, ElementsAre(ErrorCode::corrupt_message));
+  cluster.bucket.on_request = nullptr;
+  cluster.bucket.faults = {};
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+}
+
+TEST(ColdReads, of_a_recreated_topic_never_hit_the_blocks_of_the_old_one) {
+  TieredCluster cluster;
+  cluster.write(30);
+  ASSERT_TRUE(cluster.offload());
+  ASSERT_EQ(cluster.consume().records, std::exchange(cluster.acknowledged, {}));
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    EXPECT_TRUE(co_await client::delete_topic(client, topic));
+    Configs configs{
+        {"remote.storage.enable", "true"}, {"internal.segment.bytes", "4000"}, {"local.retention.bytes", "1"}};
+    co_await server::create_orders_topic(client, 1, 1, std::move(configs));
+  });
+  cluster.write(30);
+  ASSERT_TRUE(cluster.offload());
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+}
+
 TEST(ColdReads, make_progress_with_a_cache_of_one_block) {
   TieredCluster cluster;
   cluster.write(100);
