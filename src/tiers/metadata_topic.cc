@@ -234,7 +234,10 @@ task<void> MetadataTopic::read_remote(int32_t broker, std::vector<Read>& reads) 
     read->high_watermark = Offset(data.high_watermark);
     read->has_diverged = data.diverging_epoch.epoch >= 0;
     read->log_start = Offset(data.log_start_offset);
-    if (read->error == ErrorCode::offset_out_of_range) co_await find_log_start(broker, *read);
+    if (read->error != ErrorCode::offset_out_of_range) continue;
+    co_await find_log_start(broker, *read);
+    // A follower serves consumers too, so only ListOffsets shows that a stale address has led to the wrong broker.
+    if (read->error == ErrorCode::not_leader_or_follower) (*connection)->close();
   }
 }
 
