@@ -76,7 +76,13 @@ task<log_result<>> TieredReplica::infer_lost_epochs() {
   MOLDAU_CO_TRY(const RemoteLog* log, remote());
   const OffsetRange range = view_.remote_range();
   const LeaderEpoch last_epoch = view_.history.epochs.epoch_of(range.to).value_or(view_.leader_epoch);
-  const History inferred{log->infer_epochs(range, last_epoch), range.to};
+  History inferred{log->infer_epochs(range, last_epoch), range.to};
+  // If the records before the earliest epoch were never all uploaded, they were deleted on purpose, and a crash has
+  // reverted the log start offset. Older segments must not bring back their epochs: the gap would then stay forever.
+  const auto earliest = view_.history.epochs.earliest();
+  for (const OffsetRange& gap : log->gaps(range, inferred))
+    if (earliest && gap.to <= earliest->start_offset && !MOLDAU_MUTANT("deleted-epochs-inferred"))
+      (void)inferred.epochs.truncate_from_start(gap.to);
   if (count_offsets(log->gaps(range, inferred)) >= count_offsets(log->gaps(range, view_.history)))
     co_return log_result<>{};
   log_warning("{}-{}: the leader epochs below offset {} do not match the remote segments; taking them from those",

@@ -228,6 +228,31 @@ TEST(Retention, delete_records_takes_effect_at_once_and_survives_a_power_loss) {
   EXPECT_EQ(cluster.consume(start).records, cluster.acknowledged_from(start));
 }
 
+TEST(Retention, a_crash_after_deleting_records_that_were_never_uploaded_leaves_no_gap) {
+  TieredCluster cluster;
+  cluster.write(30);
+  ASSERT_TRUE(cluster.offload());
+  cluster.bucket.faults.is_down = true;
+  cluster.write(70);
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    protocol::DeleteRecordsRequest request{.timeout_ms = 5000};
+    request.topics.push_back({.name = topic, .partitions = {{.partition_index = 0, .offset = 70}}});
+    EXPECT_TRUE(co_await client.call_any<protocol::DeleteRecordsResponse>(std::move(request)));
+  });
+  runtime::simulated::Disk& disk = cluster.machine(1).disk;
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.local_segments(1).front() > 50; }));
+  cluster.kill(1);
+  for (const char* checkpoint : {"/data/log-start-offset-checkpoint", "/data/.moldau_seal"})
+    (void)disk.remove(checkpoint);  // in case they were written just now
+  cluster.bucket.faults.is_down = false;
+  cluster.start(1);
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.world.run_for(10 * second_us);
+  const int64_t start = cluster.list_offset(storage::earliest_timestamp);
+  EXPECT_LE(start, 70);
+  EXPECT_EQ(cluster.consume(start).records, cluster.acknowledged_from(start));
+}
+
 TEST(Retention, switching_tiering_off_moves_the_log_start_and_deletes_the_objects) {
   TieredCluster cluster(2, 2);
   cluster.write(100);
