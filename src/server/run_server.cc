@@ -4,8 +4,10 @@
 
 #include "base/human_readable.h"
 #include "base/log.h"
+#include "metadata/config/tiering_rules.h"
 #include "quorum/raft/format.h"
 #include "runtime/real/environment.h"
+#include "runtime/real/exit_deadline.h"
 #include "runtime/real/resource_limits.h"
 #include "runtime/signal.h"
 
@@ -30,7 +32,8 @@ struct StopRequest {
 };
 
 task<void> serve(runtime::Environment& environment, metadata::LoadedConfig config, const RunOptions& options,
-                 StopRequest& stop, Outcome& outcome) {
+                 StopRequest& stop, Outcome& outcome, runtime::ExitDeadline& exit_deadline) {
+  const bool has_store = metadata::is_tiering_enabled(config.static_config);
   Node node(environment, std::move(config));
   const std::shared_ptr<void> keep_alive = options.on_starting ? options.on_starting(node) : nullptr;
   node.on_fatal = [&stop](const std::string& reason) {
@@ -50,6 +53,8 @@ task<void> serve(runtime::Environment& environment, metadata::LoadedConfig confi
   co_await node.stop();
   if (outcome && !stop.failure.empty()) outcome = fail(stop.failure);
   if (outcome) log_info("stopped cleanly");
+  // The directory of tiered storage is the only one whose operations a node abandons.
+  if (has_store) exit_deadline.start(std::chrono::seconds(5), outcome ? 0 : 1);
 }
 
 }  // namespace
@@ -74,7 +79,8 @@ Outcome run_server(metadata::LoadedConfig config, RunOptions options) {
                                                            .memory_limit_bytes = memory_bytes,
                                                            .on_signal = on_signal,
                                                            .is_private = raft::may_hold_secrets});
-  environment->run([&] { return serve(*environment, std::move(config), options, stop, outcome); });
+  runtime::ExitDeadline exit_deadline;
+  environment->run([&] { return serve(*environment, std::move(config), options, stop, outcome, exit_deadline); });
   return outcome;
 }
 

@@ -117,6 +117,21 @@ def test_a_consumer_waits_for_the_store_instead_of_skipping(world):
     equal(received, list(range(49)), "the offsets received")
 
 
+def test_a_node_stops_although_its_directory_hangs(world):
+    store = DirectoryStore(world).start()
+    node = start_node(world, store.settings())
+    fill(node, 2)
+    offload(node)
+    hanging = store.directory / next(key for key in store.list(TOPIC) if key.endswith(".log"))
+    hanging.unlink()
+    os.mkfifo(hanging)  # opening it blocks, as on a mount whose server is gone
+    consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "reader", **FAST_RECONNECT})
+    world.callback(consumer.close)
+    consumer.assign([TopicPartition(TOPIC, 0, 0)])
+    eventually(lambda: node.metric("moldau_remote_cache_size_bytes") > 0, "the download has started")
+    node.stop()
+
+
 def test_a_share_group_works_off_remote_records(world):
     node = start_node(world, DirectoryStore(world).start().settings())
     values = fill(node, 3)
