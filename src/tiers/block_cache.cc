@@ -13,8 +13,8 @@ namespace {
 
 constexpr int64_t failure_lifetime_us = 1'000'000;
 constexpr int64_t corruption_lifetime_us = 10'000'000;
-constexpr int64_t first_use_timeout_us = 30'000'000;  // a reader that stays away longer has gone
-constexpr int64_t next_use_timeout_us = 10'000'000;
+constexpr int64_t first_use_timeout_us = 10'000'000;  // a reader that stays away longer has gone
+constexpr int64_t next_use_timeout_us = 3'000'000;
 constexpr int64_t idle_lifetime_us = 600'000'000;
 constexpr uint64_t max_request_bytes = 16 << 20;  // a block is larger only with huge batches or a sparse index
 constexpr uint64_t min_map_cost = 8 << 10;        // bounds the number of entries
@@ -143,6 +143,11 @@ void BlockCache::erase(Pool& pool, std::map<Key, Entry>::iterator entry) {
   pool.entries.erase(entry);
 }
 
+BlockPtr BlockCache::cached_block(const RemoteSegment& segment, size_t index) const {
+  const auto found = blocks_.entries.find({cache_id_of(segment), index});
+  return found == blocks_.entries.end() ? nullptr : found->second.block;
+}
+
 storage::DirectoryHealthPtr BlockCache::directory() const {
   for (const auto& candidate : context_.replicas.directories->directories())
     if (!candidate->is_offline()) return candidate->files->health();
@@ -231,7 +236,7 @@ task<void> BlockCache::load_block(RemoteSegmentPtr segment, SegmentMapPtr map, s
 task<log_result<Block>> BlockCache::download(const RemoteSegment& segment, const SegmentMap& map, size_t index) {
   const BlockBounds& bounds = map.blocks[index];
   if (!co_await context_.throttle(context_.fetch_throttle, bounds.size_bytes())) co_return fail(interrupted_error());
-  MOLDAU_CO_TRY(const runtime::FilePtr file, co_await create_file());
+  MOLDAU_CO_TRY(const runtime::FilePtr file, co_await create_file(bounds.size_bytes()));
   const std::string key = object_key(segment, ObjectKind::log);
   BlockChecker checker(segment, bounds, map.is_dense);
   for (uint64_t done = 0; done < bounds.size_bytes();) {
@@ -258,10 +263,13 @@ task<log_result<Block>> BlockCache::download(const RemoteSegment& segment, const
 }
 
 // A crash leaves at most one empty file behind, which the next download reuses.
-task<log_result<runtime::FilePtr>> BlockCache::create_file() {
+task<log_result<runtime::FilePtr>> BlockCache::create_file(uint64_t size_bytes) {
   const runtime::Mutex::Guard lock = co_await file_mutex_.lock();
   runtime::FileSystem& files = context_.environment().files();
-  const std::string path = directory()->path() + "/moldau.block";
+  const std::string parent = directory()->path();
+  const std::string path = parent + "/moldau.block";
+  MOLDAU_CO_TRY(const runtime::DiskSpace space, co_await files.space(parent));
+  if (space.free_bytes < size_bytes) co_return fail(storage::Error(runtime::IoError(ENOSPC, "write", path)));
   MOLDAU_CO_TRY(runtime::FilePtr file, co_await files.open(path, runtime::OpenMode::truncate));
   MOLDAU_CO_CHECK(co_await files.remove(path));
   co_return file;

@@ -30,6 +30,8 @@ class BlockCache {
   [[nodiscard]] log_result<SegmentMapPtr> find_map(const RemoteSegmentPtr& segment, Demand demand);
   [[nodiscard]] log_result<BlockPtr> find_block(const RemoteSegmentPtr& segment, const SegmentMapPtr& map, size_t index,
                                                 Demand demand);
+  // The block if it is in the cache; starts no download.
+  [[nodiscard]] BlockPtr cached_block(const RemoteSegment& segment, size_t index) const;
   // Records that a reader has reached the end of the block, which makes it the first choice for eviction.
   void mark_finished(const RemoteSegment& segment, size_t index);
   // Whether the block's reader appears to be sequential.
@@ -69,7 +71,7 @@ class BlockCache {
   runtime::task<void> load_map(RemoteSegmentPtr segment);
   runtime::task<void> load_block(RemoteSegmentPtr segment, SegmentMapPtr map, size_t index);
   runtime::task<log_result<Block>> download(const RemoteSegment& segment, const SegmentMap& map, size_t index);
-  runtime::task<log_result<runtime::FilePtr>> create_file();
+  runtime::task<log_result<runtime::FilePtr>> create_file(uint64_t size_bytes);
   runtime::task<void> finish(Entry& entry, RemoteSegmentPtr segment, std::optional<storage::Error> error);
   [[nodiscard]] storage::DirectoryHealthPtr directory() const;
 

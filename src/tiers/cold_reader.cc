@@ -102,7 +102,13 @@ task<RemoteResult<ColdReader::Records>> ColdReader::read(const ColdLog& log, Off
     if (place.map == nullptr) co_return std::nullopt;
     const OffsetRange range{next, std::min(place.span.to, limit)};
     const RemoteSegment& segment = *place.span.segment;
-    for (place.index = place.map->block_of(next); place.index < place.map->blocks.size(); ++place.index) {
+    place.index = place.map->block_of(next);
+    // The index only says where a block's first batch ends. A small cache cannot also hold the block before it.
+    if (const BlockPtr later = cache_.cached_block(segment, place.index + 1);
+        later != nullptr && !later->contents.marks.front().is_corrupt &&
+        later->contents.marks.front().first_offset <= next)
+      ++place.index;
+    for (; place.index < place.map->blocks.size(); ++place.index) {
       MOLDAU_CO_TRY(place.block, cache_.find_block(place.span.segment, place.map, place.index, Demand::read));
       std::optional<storage::ReadInfo> batches;
       if (place.block != nullptr) {

@@ -137,12 +137,21 @@ TEST(ColdReads, of_a_recreated_topic_never_hit_the_blocks_of_the_old_one) {
 
 TEST(ColdReads, make_progress_with_a_cache_of_one_block) {
   TieredCluster cluster;
-  cluster.write(100);
+  // With several records in a batch, the index does not say which block has the first of them.
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    client::Producer producer(client, {});
+    for (size_t offset = 0; offset < 100; ++offset) {
+      const std::string& value = cluster.acknowledged[static_cast<int64_t>(offset)] = TieredCluster::value_of(offset);
+      EXPECT_TRUE(co_await producer.send({.topic = topic, .partition = 0, .value = to_bytes(value)}));
+      if (offset % 2 == 1) co_await producer.flush();
+    }
+    co_await producer.close();
+  });
   ASSERT_TRUE(cluster.offload());
   runtime::simulated::Disk& disk = cluster.machine(1).disk;
   disk.capacity_bytes = disk.used_bytes() + 4000;
   cluster.world.run_for(3 * one_second_us);
-  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+  EXPECT_EQ(cluster.consume(0, 5000).records, cluster.acknowledged);
 }
 
 // Each transaction spans several segments, and the marker of the last one is still local.

@@ -19,7 +19,7 @@ void Problems::report(const std::string& subject, std::string message) {
 }
 
 void Problems::report_briefly(const std::string& subject, std::string message) {
-  constexpr int64_t lifetime_ms = 60'000;
+  constexpr int64_t lifetime_ms = 120'000;  // longer than a request to a store that hangs
   report(subject, std::move(message));
   by_subject_[subject].expires_ms = Shard::current().now_ms() + lifetime_ms;
 }

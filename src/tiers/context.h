@@ -22,7 +22,7 @@ using storage::log_result;
 class Problems {
  public:
   void report(const std::string& subject, std::string message);
-  // For an error that nothing will clear: it expires a minute after its last report.
+  // For an error that nothing will clear: it expires two minutes after its last report.
   void report_briefly(const std::string& subject, std::string message);
   void clear(const std::string& subject);
   void update(const std::string& subject, const log_result<>& outcome);
