@@ -17,7 +17,12 @@ metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::Me
     config.cleanup_compact = false;
     config.cleanup_delete = true;
   }
-  if (topic == protocol::remote_log_metadata_topic) config.retention_bytes = -1;  // its leaders delete what is obsolete
+  if (topic ==
+      protocol::remote_log_metadata_topic) {  // its leaders delete what is obsolete, and its records have no keys
+    config.retention_bytes = -1;
+    config.cleanup_compact = false;
+    config.cleanup_delete = true;
+  }
   if (topic == protocol::schedule_state_topic) {  // even the oldest schedule state may still be needed
     config.cleanup_compact = true;
     config.cleanup_delete = false;

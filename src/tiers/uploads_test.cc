@@ -278,7 +278,8 @@ TEST(Retention, a_broker_default_of_compaction_does_not_end_tiering) {
     std::vector<client::ConfigChange> changes{{"log.cleanup.policy", "compact"}};
     EXPECT_TRUE(co_await client::alter_broker_configs(client, std::nullopt, std::move(changes)));
   });
-  cluster.world.run_for(5 * second_us);
+  cluster.write(50);
+  EXPECT_TRUE(cluster.offload());
   EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
 

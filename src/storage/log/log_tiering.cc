@@ -48,8 +48,10 @@ task<log_result<SegmentUpload>> Log::prepare_upload(SegmentPtr segment, const Se
   if (const auto& corrupt = segment->integrity().corrupt_ranges();
       !corrupt.empty() && !MOLDAU_MUTANT("damage-uploaded"))
     co_return fail(Error(ErrorCode::corrupt_message,
-                         fmt::format("offsets {} to {} in {} are corrupt", corrupt.front().first_offset,
-                                     corrupt.front().end_offset - 1, segment->path(FileKind::log))));
+                         fmt::format("offsets {} to {} in {} are corrupt. Unless another replica repairs them, salvage "
+                                     "the log or delete the records before offset {}",
+                                     corrupt.front().first_offset, corrupt.front().end_offset - 1,
+                                     segment->path(FileKind::log), upload.end_offset)));
   auto snapshot = co_await producers_at(upload.end_offset);
 
   const CheckedLockGuard lock(*this, co_await mutex_.lock());
@@ -69,7 +71,7 @@ task<log_result<SegmentUpload>> Log::prepare_upload(SegmentPtr segment, const Se
 task<log_result<Offset>> Log::find_local_retention_start() {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  if (is_closed_ || !config().is_tiered || !config().has_delete_policy) co_return state_.local_start;
+  if (is_closed_ || !config().is_tiered) co_return state_.local_start;
   MOLDAU_CO_TRY(const size_t oversized, co_await count_oversized(config().local_retention_bytes));
   MOLDAU_CO_TRY(const size_t expired, co_await count_expired(config().local_retention_ms));
   const size_t count = std::max(oversized, expired);
