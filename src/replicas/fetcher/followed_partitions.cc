@@ -19,6 +19,7 @@ using storage::log_result;
 namespace {
 
 constexpr int64_t throttle_backoff_ms = 100;
+constexpr int64_t remote_prefix_poll_ms = 50;
 
 replication::LogView view_of(const storage::Log& log) {
   return {.start = log.log_start_offset(),
@@ -342,12 +343,14 @@ task<log_result<>> FollowedPartitions::start_after_remote(Partition& partition, 
   if (follower = find(key, epoch); follower == nullptr) co_return log_result<>{};
   if (!pending->has_value()) {
     follower->remote_prefix = std::move(pending);
-    back_off(key, epoch, ErrorCode::offset_moved_to_tiered_storage);
+    // A growing backoff would let a busy leader delete the segments after the prefix before it is applied.
+    back_off_until(*follower, Shard::current().now_ms() + remote_prefix_poll_ms);
     co_return log_result<>{};
   }
   const log_result<storage::RemotePrefix>& prefix = **pending;
   // The leader may not know of its election yet, so that error must also lead to a backoff.
   if (!prefix) co_return fail(storage::Error(ErrorCode::kafka_storage_error, prefix.error().message));
+  shard_.fetch_stalls.erase(key);
   if (prefix->end <= partition.log().log_end_offset()) co_return log_result<>{};
   const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
   co_return co_await partition.shared_log()->start_after(*prefix, epoch);
