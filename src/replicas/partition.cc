@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "protocol/batch_validation.h"
+#include "replicas/remote_tier.h"
 
 namespace moldau::replicas {
 
@@ -89,6 +90,10 @@ task<void> Partition::fence_earlier_epochs(const metadata::Partition& registrati
 void Partition::become_leader(const replication::PartitionState& state) {
   log_->begin_leader_epoch(state.leader_epoch);
   log_->assign_epoch_start_in_memory(state.leader_epoch);
+  const bool may_have_lost_log = awaits_remote_history_ || state.is_recovering || !log_->corruption_reason().empty();
+  awaits_remote_history_ = may_have_lost_log && log_->config().is_tiered && context_.remote_tier->has_store() &&
+                           log_->log_start_offset() == log_->log_end_offset() &&
+                           !MOLDAU_MUTANT("lost-log-reuses-offsets");
   if (state.is_recovering) log_->mark_complete();  // an unclean leader election has accepted the data loss
   leader_state_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
   leader_since_ms_ = Shard::current().now_ms();
@@ -97,7 +102,7 @@ void Partition::become_leader(const replication::PartitionState& state) {
 }
 
 bool Partition::may_serve_as_leader() const {
-  if (!leader_state_) return false;
+  if (!leader_state_ || awaits_remote_history()) return false;
   const int64_t contact_cutoff_ms = Shard::current().now_ms() - context_.session_timeout_ms;
   if (context_.metadata_caught_up_us == nullptr || *context_.metadata_caught_up_us >= contact_cutoff_ms * 1000 ||
       leader_since_ms_ >= contact_cutoff_ms)
@@ -395,6 +400,7 @@ task<bool> Partition::confirm_leadership() {
 
 task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   const auto self = shared_from_this();
+  if (leader_state_ && awaits_remote_history()) co_return ReadResult{.error = unavailable_error()};
   // A consumer that is ahead of this log may have read from a new leader that this broker does not know about yet.
   // OFFSET_OUT_OF_RANGE would make the consumer reset its position, so confirm leadership first.
   if (!options.follower && leader_state_ && offset > log_->log_end_offset() && !co_await confirm_leadership())

@@ -24,6 +24,7 @@
 #include "runtime/keyed_mutex.h"
 #include "storage/directory/group_commit.h"
 #include "storage/log/log.h"
+#include "storage/log/tiering.h"
 
 namespace moldau::replicas {
 
@@ -233,6 +234,14 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // NOT_LEADER_OR_FOLLOWER.
   runtime::task<protocol::ErrorCode> wait_for_low_watermark(Offset offset, int64_t deadline_us);
 
+  // Whether this leader has lost its tiered log, and serves nobody until resume_after() is called. It would otherwise
+  // reuse the offsets of the records in remote storage, and make them unreadable.
+  [[nodiscard]] bool awaits_remote_history() const { return awaits_remote_history_ && log_->config().is_tiered; }
+  // Continues the log after `prefix`, or leaves it empty if there is none. Aborts the transactions whose markers were
+  // lost.
+  runtime::task<storage::log_result<>> resume_after(const std::optional<storage::RemotePrefix>& prefix,
+                                                    LeaderEpoch epoch);
+
   // --- as follower ---
   // Advances the high watermark after a fetch response. `high_watermark` must not exceed the local log end offset.
   void update_follower_high_watermark(Offset high_watermark);
@@ -316,6 +325,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   CommitWaiters waiters_;
   bool has_directory_ = true;
   bool is_beyond_repair_ = false;
+  bool awaits_remote_history_ = false;
   bool is_retired_ = false;
   uint64_t truncation_count_ = 0;
   runtime::Mutex truncation_mutex_;

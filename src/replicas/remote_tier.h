@@ -32,6 +32,9 @@ class RemoteTier {
  public:
   virtual ~RemoteTier() = default;
 
+  // Whether a store is configured. Without one, all other calls fail.
+  [[nodiscard]] virtual bool has_store() const = 0;
+
   // Like storage::Log::read(), for an offset below the local start offset.
   virtual runtime::task<RemoteResult<storage::ReadInfo>> read(Partition& partition, Offset offset,
                                                               RemoteReadOptions options) = 0;

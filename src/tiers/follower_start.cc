@@ -73,11 +73,7 @@ task<log_result<storage::RemotePrefix>> find_follower_start(Context& context, Me
     for (const RemoteSegmentPtr& segment : (*log)->ending_from(start)) {
       MOLDAU_CO_TRY(const bool is_usable, co_await is_in_leader_history(context, peers, query, *segment));
       if (!is_usable && !MOLDAU_MUTANT("follower-starts-in-other-history")) continue;
-      MOLDAU_CO_TRY(const SegmentIndexes indexes, co_await get_indexes(*context.store, *segment));
-      auto prefix = prefix_after(indexes, log_start);
-      if (!prefix)
-        co_return fail(corrupt_object_error(*context.store, object_key(*segment, ObjectKind::indexes), prefix.error()));
-      co_return std::move(*prefix);
+      co_return co_await get_prefix_after(*context.store, *segment, log_start);
     }
   }
   co_return fail(storage::Error(

@@ -45,7 +45,7 @@ task<RemoteResult<std::vector<AbortedTransaction>>> complete_search(const LogSna
 
 template <class Work>
 auto RemoteReads::on_first_shard(Work work) -> std::invoke_result_t<Work&> {
-  if (context_.store == nullptr)
+  if (!has_store())
     co_return fail(storage::Error(ErrorCode::kafka_storage_error, "moldau.remote.store is not set on this broker"));
   co_return co_await runtime::call_on(context_.replicas.first_shard().shard, std::move(work));
 }

@@ -16,6 +16,7 @@ class RemoteReads final : public replicas::RemoteTier {
         reader_(context, metadata, cache),
         leaders_(context.replicas, peer_options) {}
 
+  [[nodiscard]] bool has_store() const override { return context_.store != nullptr; }
   runtime::task<RemoteResult<storage::ReadInfo>> read(replicas::Partition& partition, Offset offset,
                                                       replicas::RemoteReadOptions options) override;
   runtime::task<RemoteResult<std::vector<storage::AbortedTransaction>>> aborted_transactions_between(

@@ -29,6 +29,7 @@ task<log_result<ReplicaView>> take_view(replicas::ReplicaShard& shard, replicas:
                    .partition = {partition.topic_id(), partition.index()},
                    .policy = policy_of(replicas::topic_config(shard, *shard.image, partition.topic()), log->config()),
                    .is_leader = partition.may_serve_as_leader(),
+                   .has_lost_log = partition.is_leader() && partition.awaits_remote_history(),
                    .leader_epoch = LeaderEpoch(partition.leader_epoch()),
                    .history = history_of(*log),
                    .log_start = log->log_start_offset(),

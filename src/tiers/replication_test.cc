@@ -83,6 +83,19 @@ TEST(NewReplicas, learn_of_a_transaction_that_began_in_remote_segments) {
   EXPECT_EQ(cluster.consume(0, 30'000, {.isolation = client::Isolation::read_committed}).records, cluster.acknowledged);
 }
 
+TEST(NewReplicas, catch_up_with_a_leader_that_deletes_a_segment_every_second) {
+  TieredCluster cluster(2, 1);
+  cluster.write(50);
+  ASSERT_TRUE(cluster.offload());
+  cluster.bucket.faults.is_down = true;  // so that the backoff grows
+  cluster.world.after(5 * a_second_us, [&] { cluster.bucket.faults.is_down = false; });
+  server::ProduceResults sent;
+  cluster.spawn_client([&](Cluster& client) { return server::produce(client, 0, 100'000, sent, 5); });
+  const int64_t start_us = cluster.world.now_us();
+  cluster.assign({1, 2});
+  EXPECT_LT(cluster.world.now_us() - start_us, 8 * a_second_us);
+}
+
 TEST(NewReplicas, wait_for_a_store_that_is_down) {
   TieredCluster cluster(2, 1);
   cluster.write(100);
@@ -193,6 +206,36 @@ TEST(LostState, metadata_records_are_recovered_from_the_manifests) {
   const Consumed consumed = cluster.consume();
   EXPECT_EQ(consumed.records, cluster.acknowledged);
   EXPECT_FALSE(consumed.errors.contains(ErrorCode::offset_out_of_range));
+}
+
+// The marker of the last transaction was only in the local log.
+TEST(LostState, an_only_replica_that_lost_its_log_continues_after_the_remote_segments) {
+  const std::string directory = "/data/orders-0";
+  TieredCluster cluster;
+  cluster.write(50);
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    client::TransactionalProducer producer(client, {.transactional_id = "writer"});
+    EXPECT_TRUE(co_await producer.init());
+    producer.begin();
+    for (size_t i = 0; i < 20; ++i) {
+      EXPECT_TRUE(
+          co_await producer.send({.topic = topic, .partition = 0, .value = to_bytes(TieredCluster::value_of(i))}));
+      EXPECT_TRUE(co_await producer.flush());
+    }
+    EXPECT_TRUE(co_await producer.abort());
+    co_await producer.close();
+  });
+  ASSERT_TRUE(cluster.offload());
+  const int64_t remote_end = cluster.local_segments(1).front();
+  cluster.shut_down(1);
+  runtime::simulated::Disk& disk = cluster.machine(1).disk;
+  for (const std::string& path : disk.files(directory)) ASSERT_EQ(disk.remove(path), 0);
+  ASSERT_EQ(disk.remove(directory), 0);
+  cluster.start(1);
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.write(1);
+  EXPECT_EQ(cluster.acknowledged.rbegin()->first, remote_end + 1);
+  EXPECT_EQ(cluster.consume(0, 30'000, {.isolation = client::Isolation::read_committed}).records, cluster.acknowledged);
 }
 
 TEST(MetadataTopic, consumers_are_told_to_wait_while_it_is_unavailable) {

@@ -71,6 +71,7 @@ class TieredReplica {
   runtime::task<log_result<std::vector<RemoteSegment>>> find_unrecorded_segments(Offset from);
   runtime::task<log_result<>> record_segments(std::vector<RemoteSegment> segments);
   runtime::task<log_result<>> check_for_gaps();
+  runtime::task<log_result<>> resume_lost_log();
 
   TieringServices& services_;
   Context& context_;

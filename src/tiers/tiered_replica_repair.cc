@@ -108,4 +108,31 @@ task<log_result<>> TieredReplica::check_for_gaps() {
           gaps.front().from, gaps.front().to - 1, gaps.front().to)));
 }
 
+task<log_result<>> TieredReplica::resume_lost_log() {
+  MOLDAU_CO_CHECK(co_await services_.metadata.catch_up(partition_));
+  // The metadata records may have been on the same disk.
+  MOLDAU_CO_TRY(std::vector<RemoteSegment> unrecorded, co_await find_unrecorded_segments(view_.history.end));
+  MOLDAU_CO_CHECK(co_await record_segments(std::move(unrecorded)));
+  MOLDAU_CO_TRY(const RemoteLog* log, remote());
+  std::vector<RemoteSegmentPtr> segments = log->ending_from(view_.history.end + 1);
+  std::erase_if(segments,
+                [this](const RemoteSegmentPtr& segment) { return segment->last_epoch() >= view_.leader_epoch; });
+  std::optional<storage::RemotePrefix> prefix;
+  if (!segments.empty()) {
+    const RemoteSegmentPtr newest = std::ranges::max(segments, {}, [](const RemoteSegmentPtr& segment) {
+      return std::pair(segment->last_epoch(), segment->end_offset);
+    });
+    MOLDAU_CO_TRY(prefix, co_await get_prefix_after(*context_.store, *newest, view_.log_start));
+    MOLDAU_CO_TRY(log, remote());
+    const std::vector<Span> spans = log->spans({view_.log_start, prefix->end}, {prefix->epochs, prefix->end});
+    if (spans.empty()) co_return fail(interrupted_error());
+    prefix->log_start = std::max(spans.front().from, prefix->epochs.earliest()->start_offset);
+    log_warning("{}-{}: the local log was lost; continuing after offset {}, the last one in remote storage",
+                view_.topic, partition_.index, prefix->end - 1);
+  }
+  co_return co_await context_.on_partition(partition_, [&](replicas::ReplicaShard&, replicas::Partition& partition) {
+    return partition.resume_after(prefix, view_.leader_epoch);
+  });
+}
+
 }  // namespace moldau::tiers

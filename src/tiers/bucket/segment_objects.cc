@@ -127,4 +127,12 @@ result<storage::RemotePrefix, std::string> prefix_after(const SegmentIndexes& in
   return storage::RemotePrefix{log_start, segment.end_offset, std::move(epochs), indexes.files.producer_snapshot};
 }
 
+task<log_result<storage::RemotePrefix>> get_prefix_after(ObjectStore& store, const RemoteSegment& segment,
+                                                         Offset log_start) {
+  MOLDAU_CO_TRY(const SegmentIndexes indexes, co_await get_indexes(store, segment));
+  auto prefix = prefix_after(indexes, log_start);
+  if (!prefix) co_return fail(corrupt_object_error(store, object_key(segment, ObjectKind::indexes), prefix.error()));
+  co_return std::move(*prefix);
+}
+
 }  // namespace moldau::tiers

@@ -52,5 +52,8 @@ runtime::task<log_result<SegmentIndexes>> get_indexes(objects::ObjectStore& stor
 
 // The state of a log that ends with this segment. Fails if the leader epochs or the producer snapshot are corrupt.
 [[nodiscard]] result<storage::RemotePrefix, std::string> prefix_after(const SegmentIndexes& indexes, Offset log_start);
+// Downloads the indexes for prefix_after().
+runtime::task<log_result<storage::RemotePrefix>> get_prefix_after(objects::ObjectStore& store,
+                                                                  const RemoteSegment& segment, Offset log_start);
 
 }  // namespace moldau::tiers

@@ -32,6 +32,7 @@ struct ReplicaView {
   PartitionId partition;
   TieringPolicy policy;
   bool is_leader = false;
+  bool has_lost_log = false;  // Partition::awaits_remote_history(); the replica does not act as leader yet
   LeaderEpoch leader_epoch;
   History history;
   Offset log_start;
