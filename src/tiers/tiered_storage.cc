@@ -3,6 +3,7 @@
 #include "base/ascii_case.h"
 #include "base/log.h"
 #include "objects/open_store.h"
+#include "tiers/backup.h"
 #include "tiers/housekeeper.h"
 #include "tiers/remote_reads.h"
 #include "tiers/round_scheduler.h"
@@ -34,6 +35,7 @@ struct TieredStorage::Parts {
   RemoteReads reads;
   RoundScheduler scheduler{context, metadata, ownership};
   Housekeeper housekeeper{context, metadata, ownership};
+  Backup backup{context, metadata, ownership};
   runtime::Scope tasks;
 };
 
@@ -70,10 +72,15 @@ void TieredStorage::start() {
   if (parts.context.store == nullptr) return;
   log_info("tiered storage is on, with the store {}{}", parts.context.store->location(),
            parts.context.config.is_read_only ? "; moldau.remote.read.only is set, so nothing is written to it" : "");
+  if (is_restored_read_only(*parts.context.image())) {
+    parts.context.config.is_read_only = true;
+    log_info("tiered storage: this cluster comes from moldau restore --read-only, so it writes nothing to the store");
+  }
   parts.tasks.spawn(parts.metadata.run());
   parts.tasks.spawn(parts.run_ticks());
   parts.tasks.spawn(parts.check_store());
   parts.tasks.spawn(parts.housekeeper.run());
+  parts.tasks.spawn(parts.backup.run());
 }
 
 task<void> TieredStorage::stop() {
@@ -117,8 +124,10 @@ std::vector<std::string> TieredStorage::problems(const metadata::MetadataImage& 
 
 std::vector<MetricFamily> TieredStorage::collect_metrics() const {
   if (parts_->context.store == nullptr) return {};
-  return tiering_metrics(parts_->context, parts_->scheduler.statuses(), parts_->cache.size_bytes(),
-                         parts_->cache.error_count());
+  std::vector<MetricFamily> families = tiering_metrics(parts_->context, parts_->scheduler.statuses(),
+                                                       parts_->cache.size_bytes(), parts_->cache.error_count());
+  families.push_back(parts_->backup.lag_metric());
+  return families;
 }
 
 }  // namespace moldau::tiers
