@@ -44,10 +44,11 @@ moldau_module(queues LIBRARIES moldau_coordinators moldau_delivery TEST_LIBRARIE
 moldau_module(schedules LIBRARIES moldau_coordinators moldau_delivery TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(tiers/catalog LIBRARIES moldau_storage moldau_client moldau_metadata moldau_raft Boost::json)
 moldau_module(tiers/bucket LIBRARIES moldau_catalog moldau_objects)
+moldau_module(tiers/restore LIBRARIES moldau_coordinators moldau_bucket TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(tiers LIBRARIES moldau_coordinators moldau_bucket TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(broker LIBRARIES moldau_queues moldau_schedules moldau_telemetry moldau_re2 TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(server LIBRARIES moldau_broker moldau_tiers moldau_balancer moldau_http TEST_LIBRARIES moldau_protocol_json)
-foreach(module quorum replicas coordinators queues schedules tiers broker server)
+foreach(module quorum replicas coordinators queues schedules restore tiers broker server)
   moldau_link_hot_first(${module}_test simulated)
 endforeach()
 # Sanitizer builds cover these modules inside a node (tests/programs/moldau_node), and skip the many sources of the other subcommands.

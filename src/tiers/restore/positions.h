@@ -1,0 +1,48 @@
+// Positions: replays a partition of __consumer_offsets or __share_group_state, and lowers the positions that lie beyond
+// the restored logs. Otherwise groups would skip the new records that get those offsets. Pure.
+#pragma once
+
+#include <map>
+
+#include "base/leader_epochs.h"
+#include "groups/offsets/offset_store.h"
+#include "share/share_partition_state.h"
+#include "tiers/restore/report.h"
+
+namespace moldau::tiers {
+
+struct RestoredOffsets {
+  Offset log_start;
+  Offset end;
+  LeaderEpochs epochs;
+};
+struct RestoredTopicOffsets {
+  Uuid id;
+  std::vector<RestoredOffsets> partitions;
+};
+using RestoredLogs = std::map<std::string, RestoredTopicOffsets, std::less<>>;
+
+class Positions {
+ public:
+  explicit Positions(bool is_share_state) : is_share_state_(is_share_state) {}
+
+  // Takes the batches in order. Invalid records are skipped, as the coordinators do.
+  void replay(ByteView batch);
+  // The records to append. Offsets of transactions that are still open do not count.
+  [[nodiscard]] std::vector<groups::CoordinatorRecord> lower(const RestoredLogs& logs,
+                                                             std::vector<LoweredOffset>& lowered) const;
+
+ private:
+  using Offsets = std::map<groups::OffsetKey, groups::CommittedOffset>;
+
+  void replay_offset(ByteView key, std::optional<ByteView> value, Offset offset, ProducerId transaction);
+  void replay_share_state(ByteView key, std::optional<ByteView> value);
+  void end_transaction(ProducerId producer, bool is_commit);
+
+  bool is_share_state_;
+  Offsets committed_;
+  std::map<ProducerId, Offsets> pending_;
+  std::map<share::SharePartitionKey, share::SharePartitionState> shares_;
+};
+
+}  // namespace moldau::tiers
