@@ -45,6 +45,7 @@ moldau_module(schedules LIBRARIES moldau_coordinators moldau_delivery TEST_LIBRA
 moldau_module(tiers/catalog LIBRARIES moldau_storage moldau_client moldau_metadata moldau_raft Boost::json)
 moldau_module(tiers/bucket LIBRARIES moldau_catalog moldau_objects)
 moldau_module(tiers/restore LIBRARIES moldau_coordinators moldau_bucket TEST_LIBRARIES ${moldau_node_for_test})
+moldau_module(tiers/verify LIBRARIES moldau_bucket)
 moldau_module(tiers LIBRARIES moldau_coordinators moldau_bucket TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(broker LIBRARIES moldau_queues moldau_schedules moldau_telemetry moldau_re2 TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(server LIBRARIES moldau_broker moldau_tiers moldau_balancer moldau_http TEST_LIBRARIES moldau_protocol_json)
