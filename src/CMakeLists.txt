@@ -57,7 +57,7 @@ moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_balancer moldau_groups 
 moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor Boost::json)
 include(page)
 moldau_module(console NO_SANITIZED_TESTS LIBRARIES moldau_server moldau_tooling moldau_page Boost::url)
-moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_console moldau_record_json CLI11::CLI11)
+moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_console moldau_restore moldau_verify moldau_record_json CLI11::CLI11)
 
 add_executable(moldau cli/main.cc)
 moldau_link_hot_first(moldau tooling cli)

@@ -72,6 +72,8 @@ int run_command_line(int argc, const char* const* argv) {
   add_directory(app, context);
   add_log(app, context);
   add_storage(app, context);
+  add_tiers(app, context);
+  add_restore(app, context);
   add_api_versions(app, context);
 
   // Strings in the Kafka protocol are limited to 32767 bytes, so a longer argument could not be encoded in a request.
