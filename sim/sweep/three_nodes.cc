@@ -35,6 +35,7 @@ metadata::LoadedConfig config_of(int id, bool is_tiered) {
   if (is_tiered)
     properties +=
         "moldau.remote.store=s3://simulated/\nremote.log.manager.task.interval.ms=1000\n"
+        "moldau.remote.backup.interval.ms=0\n"
         "rlmm.config.remote.log.metadata.topic.num.partitions=1\n";
   auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = properties});
   if (!loaded) throw InvariantViolation{fmt::format("invalid configuration: {}", loaded.error())};
