@@ -41,6 +41,10 @@ task<RemoteResult<std::vector<AbortedTransaction>>> complete_search(const LogSna
   co_return std::move(search.found);
 }
 
+bool skips_uploaded_segments(const metadata::EffectiveConfig& config) {
+  return metadata::node_boolean(config, "follower.fetch.last.tiered.offset.enable");
+}
+
 }  // namespace
 
 template <class Work>
@@ -133,12 +137,11 @@ task<int64_t> RemoteReads::segment_timestamp_ms(Partition& partition, Offset off
 task<replicas::RemoteTier::PendingPrefix> RemoteReads::load_prefix(Partition& partition) {
   const PendingPrefix pending = std::make_shared<PendingPrefix::element_type>();
   const replicas::ReplicaShard& shard = context_.replicas.shard_of(partition.topic_id(), partition.index());
-  const FollowerQuery query{
-      .topic = partition.topic(),
-      .partition = {partition.topic_id(), partition.index()},
-      .leader = partition.leader_id(),
-      .leader_epoch = partition.leader_epoch(),
-      .skips_uploaded = metadata::node_boolean(shard.config, "follower.fetch.last.tiered.offset.enable")};
+  const FollowerQuery query{.topic = partition.topic(),
+                            .partition = {partition.topic_id(), partition.index()},
+                            .leader = partition.leader_id(),
+                            .leader_epoch = partition.leader_epoch(),
+                            .skips_uploaded = skips_uploaded_segments(shard.config)};
   const log_result<> started = co_await on_first_shard([&] {
     if (!context_.is_stopping) prefix_loads_.spawn(run_prefix_load(query, pending));
     return runtime::ready(log_result<>{});

@@ -45,6 +45,12 @@ void reject(ListOffsetsResult& partition_result, ErrorCode error) {
   partition_result.offset = -1;
 }
 
+// Only lookups in remote storage can time out (KIP-1075).
+int64_t lookup_timeout_ms(const ListOffsetsRequest& request, const metadata::EffectiveConfig& config) {
+  if (request.timeout_ms > 0) return request.timeout_ms;
+  return metadata::node_integer(config, "remote.list.offsets.request.timeout.ms");
+}
+
 enum class OffsetRequester : uint8_t { consumer, read_committed_consumer, follower };
 
 task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested,
@@ -100,11 +106,7 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
   const ErrorCode not_available_error = context.version >= first_version_with_offset_not_available
                                             ? ErrorCode::offset_not_available
                                             : ErrorCode::leader_not_available;
-  // Only lookups in remote storage can time out (KIP-1075).
-  const int64_t timeout_ms = request.timeout_ms > 0
-                                 ? request.timeout_ms
-                                 : metadata::node_integer(context.broker.replicas.shards.of(context.shard.shard).config,
-                                                          "remote.list.offsets.request.timeout.ms");
+  const int64_t timeout_ms = lookup_timeout_ms(request, context.broker.replicas.shards.of(context.shard.shard).config);
   ListOffsetsResponse response;
   response.topics.resize(request.topics.size());
   std::vector<PartitionCall> calls;
