@@ -64,7 +64,7 @@ TEST(CommandLine, an_invalid_value_is_explained) {
   expect_usage_error({"produce", "t", "--rate", "0"}, "--rate: 0 is too small\n");
   expect_usage_error(
       {"log", "dump", "t-0", "--decode", "all"},
-      "--decode: invalid value 'all'; expected one of auto, metadata, groups, transactions, shares, none\n");
+      "--decode: invalid value 'all'; expected one of auto, metadata, groups, transactions, shares, remote, none\n");
   expect_usage_error({"topic", "list", "-b", "a:1", "-b", "b:2"}, "--bootstrap-server was given more than once\n");
   expect_usage_error({"topic", "list", "--timeout", "soon"},
                      "invalid timeout 'soon'\n        Use --timeout 30s, 500ms or 2m\n");

@@ -115,9 +115,9 @@ TEST_F(FollowerReplicaTest, backs_off_exponentially) {
   for (const int64_t backoff_ms : {50, 100, 200, 400, 500, 500})
     EXPECT_EQ(step<BackOff>(make_response(ErrorCode::not_leader_or_follower)).until_ms, 1000 + backoff_ms);
   step<Append>(make_response());
-  const auto backoff = step<BackOff>(make_response(ErrorCode::offset_moved_to_tiered_storage));
+  const auto backoff = step<BackOff>(make_response(ErrorCode::kafka_storage_error));
   EXPECT_EQ(backoff.until_ms, 1050);
-  EXPECT_EQ(backoff.reason, ErrorCode::offset_moved_to_tiered_storage);
+  EXPECT_EQ(backoff.reason, ErrorCode::kafka_storage_error);
 }
 
 }  // namespace
