@@ -78,9 +78,14 @@ task<log_result<>> ProducerStateManager::persist_before_deletion(const LockGuard
     MOLDAU_CO_CHECK(co_await write_snapshot(lock, false));
   const auto kept = std::ranges::lower_bound(snapshots_, first_retained_offset);
   if (kept == snapshots_.end()) co_return log_result<>{};
-  MOLDAU_CO_TRY(const FilePtr file,
-                co_await options_.open_files->open(snapshot_path(*kept), runtime::OpenMode::read_write));
-  MOLDAU_CO_CHECK(co_await file->sync());
+  // A power loss during the deletion may leave any of the segments as the first one, so each needs its snapshot.
+  const std::vector<Offset> offsets(snapshots_.begin(), std::next(kept));
+  for (const Offset offset : offsets) {
+    const auto file = co_await options_.open_files->open(snapshot_path(offset), runtime::OpenMode::read_write);
+    if (!file && offset < first_retained_offset && file.error().error_number == ENOENT) continue;
+    if (!file) co_return fail(Error(file.error()));
+    MOLDAU_CO_CHECK(co_await (*file)->sync());
+  }
   MOLDAU_CO_CHECK(co_await files().sync_directory(options_.directory));
   co_return log_result<>{};
 }
