@@ -22,17 +22,6 @@ task<log_result<>> BackupServices::check_for_deleting() {
   co_return checked ? checked : fail(interrupted_error());
 }
 
-bool is_position_topic(std::string_view topic) {
-  return topic == protocol::offsets_topic || topic == protocol::share_group_state_topic ||
-         topic == protocol::schedule_state_topic;
-}
-
-// A restore aborts all open transactions, so it has no use for their coordinator's state.
-bool is_backed_up(std::string_view topic, const storage::LogConfig& config) {
-  if (topic == protocol::transaction_state_topic || topic == protocol::remote_log_metadata_topic) return false;
-  return config.is_tiered || config.is_compacted || is_position_topic(topic);
-}
-
 bool TailWriter::is_listing_due() const {
   return !listed_us_ || context_.now_us() - *listed_us_ >= context_.options.sweep_interval_ms * 1000;
 }

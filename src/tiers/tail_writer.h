@@ -22,11 +22,6 @@ struct BackupServices {
   runtime::task<log_result<>> check_for_deleting();
 };
 
-// Whether the topic holds how far groups and schedules have got in other topics.
-[[nodiscard]] bool is_position_topic(std::string_view topic);
-// Whether the partitions of this topic have tails.
-[[nodiscard]] bool is_backed_up(std::string_view topic, const storage::LogConfig& config);
-
 class TailWriter {
  public:
   TailWriter(BackupServices& services, PartitionId partition, LeaderEpoch leader_epoch)

@@ -62,6 +62,7 @@ class TieredReplica {
   runtime::task<log_result<>> apply_retention();
   runtime::task<log_result<>> delete_remote_segments();
   runtime::task<log_result<>> delete_segments(std::vector<RemoteSegmentPtr> segments);
+  runtime::task<log_result<>> delete_tails_before(const std::vector<RemoteSegmentPtr>& segments);
   runtime::task<log_result<>> delete_local_segments();
   runtime::task<log_result<>> sweep_orphans();
 

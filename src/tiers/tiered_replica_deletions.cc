@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "tiers/bucket/segment_objects.h"
+#include "tiers/catalog/tail.h"
 #include "tiers/tiered_replica.h"
 
 namespace moldau::tiers {
@@ -65,6 +66,27 @@ task<log_result<>> TieredReplica::delete_remote_segments() {
   co_return log_result<>{};
 }
 
+// Otherwise a restore would find a tail, then a gap where the expired segments were, and take that for an interrupted
+// upload. The backup removes such tails too, but only once per interval.
+task<log_result<>> TieredReplica::delete_tails_before(const std::vector<RemoteSegmentPtr>& segments) {
+  Offset expired_end{0};
+  for (const RemoteSegmentPtr& segment : segments)
+    if (segment->end_offset <= view_.log_start) expired_end = std::max(expired_end, segment->end_offset);
+  if (expired_end == Offset(0)) co_return log_result<>{};
+  MOLDAU_CO_TRY(const RemoteLog* log, remote());
+  const Offset unneeded_end =
+      view_.policy.is_tiered ? uploaded_end(*log, view_.local_start, view_.history) : view_.log_start;
+  MOLDAU_CO_TRY(const objects::Listing listing,
+                to_log_result(co_await context_.store->list(tails_prefix(partition_), objects::ListDepth::recursive)));
+  for (const objects::ObjectInfo& object : listing.objects) {
+    const std::optional<Tail> tail = parse_tail(object);
+    if (!tail || tail->writer > view_.leader_epoch || tail->from >= expired_end || tail->to > unneeded_end) continue;
+    MOLDAU_CO_CHECK(co_await services_.ownership.check_for_deleting());
+    MOLDAU_CO_CHECK(to_log_result(co_await context_.store->remove(object.key)));
+  }
+  co_return log_result<>{};
+}
+
 // A segment stays in the state deletion_started until its objects are gone, so a failure is not forgotten.
 task<log_result<>> TieredReplica::delete_segments(std::vector<RemoteSegmentPtr> segments) {
   const Slots::Guard slot = co_await services_.request_slots.acquire();
@@ -76,6 +98,7 @@ task<log_result<>> TieredReplica::delete_segments(std::vector<RemoteSegmentPtr> 
     return runtime::ready(partition.log().config().is_tiered == was_tiered ? log_result<>{}
                                                                            : fail(interrupted_error()));
   }));
+  MOLDAU_CO_CHECK(co_await delete_tails_before(segments));
   MOLDAU_CO_TRY(const RemoteLog* log, remote());
   std::vector<RemoteSegmentPtr> unmarked;
   for (const RemoteSegmentPtr& segment : segments)

@@ -3,7 +3,20 @@
 #include <algorithm>
 #include <set>
 
+#include "protocol/topic_name.h"
+
 namespace moldau::tiers {
+
+bool is_position_topic(std::string_view topic) {
+  return topic == protocol::offsets_topic || topic == protocol::share_group_state_topic ||
+         topic == protocol::schedule_state_topic;
+}
+
+// A restore aborts all open transactions, so it has no use for their coordinator's state.
+bool is_backed_up(std::string_view topic, const storage::LogConfig& config) {
+  if (topic == protocol::transaction_state_topic || topic == protocol::remote_log_metadata_topic) return false;
+  return config.is_tiered || config.is_compacted || is_position_topic(topic);
+}
 
 static bool should_rewrite_tails(const TailSource& log, const std::vector<Tail>& chain, uint64_t max_tail_bytes) {
   constexpr size_t max_small_tails = 64;

@@ -1,9 +1,15 @@
 // What the leader of a partition should do with its tails. A pure function. See docs/internals/backup.md.
 #pragma once
 
+#include "storage/log_config.h"
 #include "tiers/catalog/tail.h"
 
 namespace moldau::tiers {
+
+// Whether the topic holds how far groups and schedules have got in other topics.
+[[nodiscard]] bool is_position_topic(std::string_view topic);
+// Whether the partitions of this topic have tails.
+[[nodiscard]] bool is_backed_up(std::string_view topic, const storage::LogConfig& config);
 
 // A snapshot of the leader's log.
 struct TailSource {

@@ -3,6 +3,7 @@
 #include "base/human_readable.h"
 #include "base/mutant.h"
 #include "tiers/bucket/patient_store.h"
+#include "tiers/catalog/tail_plan.h"
 #include "tiers/restore/cluster_plan.h"
 #include "tiers/restore/former_cluster.h"
 #include "tiers/restore/partition_restore.h"
@@ -52,6 +53,7 @@ class ClusterRestore {
   task<log_result<metadata::MetadataRecords>> read_snapshot();
   task<log_result<>> take_over();
   task<log_result<>> check_ownership();
+  void set_aside_stale_tails(const PlannedTopic& topic);
   task<log_result<>> restore_partitions();
   task<log_result<>> restore(Job job, const RestoredLogs* logs);
   void record(const Job& job, const StoredPartition& stored, RestoredPartition restored);
@@ -199,9 +201,7 @@ void ClusterRestore::record(const Job& job, const StoredPartition& stored, Resto
   for (const Tail& tail : stored.tails) summary.newest_object_ms = std::max(summary.newest_object_ms, tail.modified_ms);
   for (const objects::ObjectInfo& object : stored.objects)
     summary.newest_object_ms = std::max(summary.newest_object_ms, object.modified_ms);
-  const bool has_tails = job.config.is_tiered || job.config.is_compacted || protocol::is_internal_topic(topic.name);
-  summary.is_backed_up =
-      summary.newest_object_ms >= 0 || (has_tails && topic.name != protocol::transaction_state_topic);
+  summary.is_backed_up = summary.newest_object_ms >= 0 || is_backed_up(topic.name, job.config);
   for (const std::string& text : restored.damage)
     report_.damage.push_back(fmt::format("{}-{}: {}", topic.name, job.index, text));
   for (const std::string& text : restored.notes)
@@ -214,6 +214,23 @@ void ClusterRestore::record(const Job& job, const StoredPartition& stored, Resto
   segments_[{topic.id, job.index}] = std::move(restored.segments);
 }
 
+// A topic that is no longer backed up keeps its tails for a while, with records that may have been deleted since.
+void ClusterRestore::set_aside_stale_tails(const PlannedTopic& topic) {
+  std::vector<StoredPartition*> partitions;
+  for (int32_t index = 0; index < std::ssize(topic.partitions); ++index)
+    partitions.push_back(&inventory_.partitions[{topic.id, index}]);
+  const auto is_newer = [this](const Tail& tail) { return tail.modified_ms >= report_.snapshot_ms; };
+  for (const StoredPartition* stored : partitions)
+    if (!stored->objects.empty() || std::ranges::any_of(stored->tails, is_newer)) return;
+  const size_t before = unrestored_.size();
+  for (StoredPartition* stored : partitions)
+    for (const Tail& tail : std::exchange(stored->tails, {}))
+      unrestored_.push_back({tail.key(), tail.size_bytes, tail.crc32c});
+  if (unrestored_.size() > before)
+    report_.notes.push_back(fmt::format(
+        "The topic {} was no longer tiered or compacted, so its outdated backup is not restored.", topic.name));
+}
+
 // Positions come last, because they are lowered to the ends of the other logs.
 task<log_result<>> ClusterRestore::restore_partitions() {
   std::vector<Job> records;
@@ -223,6 +240,7 @@ task<log_result<>> ClusterRestore::restore_partitions() {
     if (name == remote_log_metadata_topic) continue;
     const bool has_positions = name == protocol::offsets_topic || name == protocol::share_group_state_topic;
     const storage::LogConfig config = plan_.log_config(topic);
+    if (!is_backed_up(name, config)) set_aside_stale_tails(topic);
     for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) {
       (has_positions ? positions : records).push_back({&topic, index, config});
       for (const Tail& tail : inventory_.partitions[{topic.id, index}].tails) progress_.total_bytes += tail.size_bytes;

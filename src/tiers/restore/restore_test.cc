@@ -52,6 +52,14 @@ std::string topic_config(LostCluster& cluster, const std::string& topic, const s
   return value;
 }
 
+void delete_records(LostCluster& cluster, int64_t start) {
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    protocol::DeleteRecordsRequest request{.timeout_ms = 5000};
+    request.topics.push_back({.name = "events", .partitions = {{.partition_index = 0, .offset = start}}});
+    EXPECT_TRUE(co_await client.call_any<protocol::DeleteRecordsResponse>(std::move(request)));
+  });
+}
+
 Values values_below(const Values& values, int64_t end) { return {values.begin(), values.lower_bound(end)}; }
 
 TEST(Restore, aborts_open_transactions_and_their_offsets) {
@@ -103,11 +111,7 @@ TEST(Restore, deleted_records_stay_deleted) {
   const Values written = cluster.write("events", 50);
   cluster.back_up();
   for (const int64_t start : {7, 45, 50}) {
-    cluster.run_client([&](Cluster& client) -> task<void> {
-      protocol::DeleteRecordsRequest request{.timeout_ms = 5000};
-      request.topics.push_back({.name = "events", .partitions = {{.partition_index = 0, .offset = start}}});
-      EXPECT_TRUE(co_await client.call_any<protocol::DeleteRecordsResponse>(std::move(request)));
-    });
+    delete_records(cluster, start);
     cluster.back_up();
     cluster.recover();
     EXPECT_THAT(cluster.report->damage, IsEmpty());
@@ -115,6 +119,37 @@ TEST(Restore, deleted_records_stay_deleted) {
     ASSERT_EQ(replay.start, start);
     EXPECT_EQ(replay.values, Values(written.lower_bound(start), written.end()));
   }
+}
+
+TEST(Restore, segments_that_expired_since_the_last_backup_do_not_hide_later_ones) {
+  LostCluster cluster(1, 1, "moldau.remote.backup.interval.ms=60000\n");
+  Values written = cluster.write("events", 5);
+  ASSERT_TRUE(cluster.world.run_until([&] { return !cluster.keys("tails/").empty(); }, 130 * LostCluster::second_us));
+  written.merge(cluster.write("events", 65));
+  cluster.world.run_for(3 * LostCluster::second_us);
+  delete_records(cluster, 30);
+  cluster.world.run_for(3 * LostCluster::second_us);
+  ASSERT_EQ(cluster.keys(".rsm-manifest").size(), 2U);
+  cluster.recover();
+  const Replay replay = cluster.read("events");
+  EXPECT_GT(replay.start, 5);
+  EXPECT_GT(replay.end, 50);
+  EXPECT_EQ(replay.values, Values(written.lower_bound(replay.start), written.lower_bound(replay.end)));
+}
+
+TEST(Restore, topic_that_is_no_longer_backed_up_returns_empty) {
+  LostCluster cluster;
+  cluster.write("table", 5);
+  cluster.back_up();
+  cluster.run_client([](Cluster& client) -> task<void> {
+    const std::vector<client::ConfigChange> changes{{"cleanup.policy", "delete"}};
+    EXPECT_TRUE(co_await client::alter_topic_configs(client, "table", changes, false));
+  });
+  cluster.world.run_for(3 * LostCluster::interval_us / 2);
+  cluster.recover();
+  EXPECT_THAT(cluster.report->notes, Contains(HasSubstr("table was no longer tiered or compacted")));
+  EXPECT_FALSE(cluster.report->topics["table"].is_backed_up);
+  EXPECT_THAT(cluster.read("table").values, IsEmpty());
 }
 
 TEST(Restore, restored_cluster_grows_and_can_be_restored_again) {
