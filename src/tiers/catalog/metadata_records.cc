@@ -95,9 +95,10 @@ result<MetadataRecord, std::string> decode_metadata_record(ByteView value) {
 
 int32_t metadata_partition_of(const PartitionId& partition, int32_t partition_count) {
   // Java's Objects.hash() of two longs and an int.
-  const auto fold = [](int64_t bits) { return static_cast<uint32_t>(bits ^ (bits >> 32)); };
+  const auto hash_code = [](int64_t bits) { return static_cast<uint32_t>(bits ^ (bits >> 32)); };
   const uint32_t hash =
-      ((31 + fold(partition.topic_id.least_significant)) * 31 + fold(partition.topic_id.most_significant)) * 31 +
+      ((31 + hash_code(partition.topic_id.least_significant)) * 31 + hash_code(partition.topic_id.most_significant)) *
+          31 +
       static_cast<uint32_t>(partition.index);
   std::array<std::byte, sizeof hash> key;
   store_be(key.data(), hash);
