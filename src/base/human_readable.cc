@@ -75,6 +75,8 @@ std::string printable(std::string_view text) {
       escaped += "\\t";
     else if (code < 0x20 || code == 0x7F || length == 0)
       escaped += fmt::format("\\x{:02x}", code);
+    else if (code == 0xC2 && static_cast<unsigned char>(text[1]) < 0xA0)  // a C1 control, which terminals obey too
+      escaped += fmt::format("\\xc2\\x{:02x}", static_cast<unsigned char>(text[1]));
     else
       escaped += text.substr(0, length);
     text.remove_prefix(std::max<size_t>(length, 1));

@@ -18,8 +18,18 @@ namespace moldau::cli {
 void print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
 
 void print_json(const boost::json::value& v) {
-  print(to_utf8(boost::json::serialize(v)));
-  print("\n");
+  // JSON allows DEL and the C1 controls in strings, but a terminal would obey them.
+  const std::string text = to_utf8(boost::json::serialize(v));
+  std::string line;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const bool is_c1_control = text[i] == '\xC2' && static_cast<unsigned char>(text[i + 1]) < 0xA0;
+    if (is_c1_control) ++i;
+    if (is_c1_control || text[i] == '\x7F')
+      line += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[i]));
+    else
+      line += text[i];
+  }
+  print(line += '\n');
 }
 
 namespace {
