@@ -42,6 +42,14 @@ moldau_system_library(moldau_lz4 lz4frame.h lz4)
 moldau_system_library(moldau_snappy snappy.h snappy)
 moldau_system_library(moldau_xxhash xxhash.h xxhash)
 moldau_system_library(moldau_pugixml pugixml.hpp pugixml)
+moldau_system_library(moldau_protobuf google/protobuf/compiler/parser.h protobuf)
+find_library(moldau_avro_path avro REQUIRED)  # its headers are found below
+add_library(moldau_avro INTERFACE)
+target_link_libraries(moldau_avro INTERFACE ${moldau_avro_path})
+if(MOLDAU_STATIC_LIBRARIES)
+  moldau_system_library(moldau_jansson jansson.h jansson)
+  target_link_libraries(moldau_avro INTERFACE moldau_jansson)
+endif()
 
 # Releases of RE2 since 2023 depend on Abseil, which their CMake configuration links.
 find_package(re2 CONFIG QUIET)
@@ -51,10 +59,11 @@ else()
   moldau_system_library(moldau_re2 re2/re2.h re2)
 endif()
 
-# Only the headers of these libraries are needed: protozero is header-only, and the others are loaded at run time. The
-# symlinks let a toolchain with its own C library use these headers without seeing the rest of /usr/include.
+# These headers may come from the system even with another toolchain: they belong to C or header-only libraries, and curl
+# and GSSAPI are loaded at run time. The symlinks let a toolchain with its own C library use them without seeing the
+# rest of /usr/include.
 file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/include)
-foreach(header protozero/pbf_reader.hpp curl/curl.h gssapi/gssapi_ext.h)
+foreach(header avro/value.h protozero/pbf_reader.hpp valijson/validator.hpp curl/curl.h gssapi/gssapi_ext.h)
   get_filename_component(library ${header} DIRECTORY)
   find_path(moldau_${library}_include ${header} REQUIRED)
   if(NOT moldau_${library}_include IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)

@@ -32,6 +32,7 @@ moldau_module(share LIBRARIES moldau_protocol)
 moldau_module(schedules/delivery LIBRARIES moldau_protocol)
 include(access)
 moldau_module(security LIBRARIES moldau_metadata moldau_sasl SOURCES ${access_generated})
+moldau_module(schemas LIBRARIES moldau_runtime moldau_avro moldau_protobuf moldau_re2 Boost::json Boost::url)
 moldau_module(telemetry LIBRARIES moldau_metadata)
 # The tests of these modules run a complete node (server/node_for_test.h).
 set(moldau_node_for_test moldau_server moldau_protocol_json)
@@ -60,6 +61,6 @@ moldau_module(console NO_SANITIZED_TESTS LIBRARIES moldau_server moldau_tooling 
 moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_console moldau_restore moldau_verify moldau_record_json CLI11::CLI11)
 
 add_executable(moldau cli/main.cc)
-moldau_link_hot_first(moldau tooling cli)
+moldau_link_hot_first(moldau schemas tooling cli)
 target_link_libraries(moldau PRIVATE moldau_cli)
 set_target_properties(moldau PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -1,4 +1,4 @@
-# A current GCC and Moldau's dependencies from conda-forge. Only protozero must come from the system (docs/building.md).
+# A current GCC and Moldau's dependencies from conda-forge. protozero, valijson and Avro C must come from the system (docs/building.md).
 channels: [conda-forge]
 dependencies:
   - gxx_linux-64>=15
@@ -11,6 +11,7 @@ dependencies:
   - krb5
   - libboost-devel
   - libcurl
+  - libprotobuf=3.21
   - lz4-c
   - openssl
   - prometheus-cpp

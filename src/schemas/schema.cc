@@ -1,0 +1,48 @@
+#include "schemas/schema.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/human_readable.h"
+
+namespace moldau::schemas {
+
+std::string_view name_of(Format format) {
+  switch (format) {
+    case Format::avro:
+      return "avro";
+    case Format::protobuf:
+      return "protobuf";
+    case Format::json:
+      return "json";
+  }
+  std::unreachable();
+}
+
+result<void, std::string> Schema::check_type(std::string_view type) const {
+  if (type.empty()) return {};
+  return fail(std::string("only a Protobuf schema has message types to choose from"));
+}
+
+CompiledSchema compile_schema(const SchemaSource& source) {
+  switch (source.format) {
+    case Format::avro:
+      return fail(std::string("Avro is not supported"));
+    case Format::protobuf:
+      return fail(std::string("Protobuf is not supported"));
+    case Format::json:
+      return fail(std::string("JSON Schema is not supported"));
+  }
+  std::unreachable();
+}
+
+std::string expands_too_far(size_t max_bytes) {
+  return fmt::format("it expands to more than {}", format_size(max_bytes));
+}
+
+std::string schema_too_large() {
+  return fmt::format("it needs more than {} of memory", format_size(max_schema_memory_bytes));
+}
+
+}  // namespace moldau::schemas
