@@ -28,7 +28,7 @@ result<void, std::string> Schema::check_type(std::string_view type) const {
 CompiledSchema compile_schema(const SchemaSource& source) {
   switch (source.format) {
     case Format::avro:
-      return fail(std::string("Avro is not supported"));
+      return compile_avro(source);
     case Format::protobuf:
       return fail(std::string("Protobuf is not supported"));
     case Format::json:
