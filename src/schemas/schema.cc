@@ -30,7 +30,7 @@ CompiledSchema compile_schema(const SchemaSource& source) {
     case Format::avro:
       return compile_avro(source);
     case Format::protobuf:
-      return fail(std::string("Protobuf is not supported"));
+      return compile_protobuf(source);
     case Format::json:
       return fail(std::string("JSON Schema is not supported"));
   }

@@ -1,0 +1,116 @@
+#include <fmt/format.h>
+
+#include "base/base64.h"
+#include "schemas/protobuf_json.h"
+#include "schemas/schema_for_test.h"
+
+namespace moldau::schemas {
+namespace {
+
+SchemaSource proto3(std::string_view text) {
+  return {.format = Format::protobuf, .text = fmt::format(R"(syntax = "proto3"; package shop; {})", text)};
+}
+
+SchemaSource with_field(std::string_view type, std::string_view file = "") {
+  const std::string import = file.empty() ? "" : fmt::format(R"(import "{}.proto";)", file);
+  return proto3(fmt::format("{} message M {{ {} f = 1; }} enum E {{ A = 0; B = 1; }}", import, type));
+}
+
+const SchemaSource several_types = proto3(R"(
+  message First { string name = 1; map<string, int32> counts = 2; message Late { string late = 1; } }
+  message Second { string second = 1; message Inner { string inner = 1; } })");
+
+TEST(Protobuf, converts_each_type_in_both_directions) {
+  expect_pair(with_field("uint64"), "08d295fcd8ceb1aaaaab01", R"({"f":"12345678901234567890"})");
+  expect_pair(with_field("sint32"), "0803", R"({"f":-2})");
+  expect_pair(with_field("float"), "0dcdcccc3d", R"({"f":0.1})");
+  expect_pair(with_field("bytes"), "0a02ff00", R"({"f":"/wA="})");
+  expect_pair(with_field("E"), "0801", R"({"f":"B"})");
+  expect_pair(with_field("repeated string"), "0a01610a011b", R"({"f":["a","\u001b"]})");
+  expect_pair(with_field("map<int32, bool>"), "0a0408071001", R"({"f":{"7":true}})");
+  EXPECT_EQ(encoded(with_field("uint64"), R"({"f":12345678901234567890})"), "08d295fcd8ceb1aaaaab01");
+}
+
+TEST(Protobuf, prints_fields_without_presence_and_unknown_fields) {
+  EXPECT_EQ(decoded(with_field("bool"), ""), R"({"f":false})");
+  EXPECT_EQ(decoded(with_field("optional bool"), ""), "{}");
+  EXPECT_EQ(decoded(with_field("E"),
+                    "0809"
+                    "1203666967"),
+            R"({"f":9,"2":"fig"})");
+}
+
+TEST(Protobuf, knows_the_well_known_types_without_references) {
+  const auto well_known = [](std::string_view type, std::string_view file) {
+    return with_field(fmt::format("google.protobuf.{}", type), fmt::format("google/protobuf/{}", file));
+  };
+  expect_pair(well_known("Timestamp", "timestamp"), "0a06080110c0843d", R"({"f":"1970-01-01T00:00:01.001Z"})");
+  expect_pair(well_known("Duration", "duration"), "0a04083c1000", R"({"f":"60s"})");
+  expect_pair(well_known("Int64Value", "wrappers"), "0a020805", R"({"f":"5"})");
+  expect_pair(well_known("Struct", "struct"), "0a090a070a016112022001", R"({"f":{"a":true}})");
+  const SchemaSource any = well_known("Any", "any");
+  const std::string nested = R"({"f":{"@type":"type.googleapis.com/shop.M"}})";
+  EXPECT_EQ(decoded(any, encoded(any, nested)), nested);
+  expect_pair(with_field("google.type.Decimal", "google/type/decimal"), "0a030a0131", R"({"f":{"value":"1"}})");
+}
+
+TEST(Protobuf, finds_the_type_by_indexes_or_by_name) {
+  const std::string fig = "0a03666967";
+  for (const char* prefix : {"00", "0200", "070a054669727374", "0200070a054669727374"})
+    EXPECT_EQ(decoded(several_types, prefix + fig, true), R"({"name":"fig","counts":{}})") << prefix;
+  EXPECT_EQ(decoded(several_types, "0202" + fig, true), R"({"second":"fig"})");
+  for (const char* prefix : {"040200", "070a05496e6e6572"})
+    EXPECT_EQ(decoded(several_types, prefix + fig, true), R"({"inner":"fig"})") << prefix;
+  for (const char* prefix : {"040002", "040000"})  // with and without counting the map's entry type
+    EXPECT_EQ(decoded(several_types, prefix + fig, true), R"({"late":"fig"})") << prefix;
+  EXPECT_THAT(decoded(several_types, "0208" + fig, true), HasSubstr("error"));
+
+  EXPECT_EQ(encoded(several_types, R"({"name":"fig"})", true), "00" + fig);
+  EXPECT_EQ(encoded(several_types, R"({"inner":"fig"})", true, "shop.Second.Inner"), "040200" + fig);
+  EXPECT_EQ(encoded(several_types, "{}", true, "Third"),
+            "error: the schema has no message type 'Third', but has shop.First, shop.Second");
+  EXPECT_THAT(encoded(several_types, R"({"nme":"fig"})"), HasSubstr("nme"));
+}
+
+TEST(Protobuf, reads_descriptors_editions_and_imports) {
+  // message M { string f = 1; }
+  const std::string descriptor = to_base64(from_hex("220e0a014d12090a0166180120012809"));
+  expect_pair({.format = Format::protobuf, .text = descriptor}, "0a0178", R"({"f":"x"})");
+  expect_pair({.format = Format::protobuf, .text = R"(// A comment.
+    edition = "2023"; option features.utf8_validation = NONE;
+    message M { int32 f = 1 [features.field_presence = EXPLICIT, (my.rule) = { min: 1 }]; })"},
+              "0800", R"({"f":0})");
+
+  SchemaSource source = with_field("geo.Place", "geo/place");
+  EXPECT_EQ(decoded(source, "0a030a0178"), R"({"f":{"1":"x"}})");
+  source.references = {{"geo/place.proto", R"(syntax = "proto3"; package geo; message Place { string city = 1; })"}};
+  expect_pair(source, "0a030a0178", R"({"f":{"city":"x"}})");
+  source.references[0].text = R"(syntax = "proto3"; import "geo/place.proto";)";
+  EXPECT_THAT(decoded(source, ""), HasSubstr("it imports itself"));
+  EXPECT_THAT(decoded(proto3("message M { int32 f }"), ""), HasSubstr("line 1, column"));
+}
+
+TEST(Protobuf, bounds_depth_and_size) {
+  EXPECT_THAT(decoded(proto3(repeated("message M {", 40) + repeated("}", 40)), ""), HasSubstr("nested more than 32"));
+  std::string fields;
+  for (int number = 1; number <= 200; ++number) fields += fmt::format("optional int64 f{0} = {0};", number);
+  const SchemaSource wide = proto3(fmt::format("message M {{ repeated Wide f = 1; }} message Wide {{ {} }}", fields));
+  EXPECT_EQ(decoded(wide, "0a00"), R"({"f":[{}]})");
+  EXPECT_THAT(decoded(wide, repeated("0a00", 1000)), HasSubstr("expands to more than 1.0 MiB"));
+  const SchemaSource long_name =
+      proto3(fmt::format("message M {{ repeated M m = 1; bool {} = 2; }}", repeated("n", 5000)));
+  EXPECT_THAT(decoded(long_name, repeated("0a00", 1000)), HasSubstr("expands to more than 1.0 MiB"));
+}
+
+TEST(Protobuf, shows_field_numbers_without_a_schema) {
+  EXPECT_EQ(protobuf_field_numbers(from_hex("0a03666967"
+                                            "1001"
+                                            "1002"
+                                            "1a020807"
+                                            "2501000000")),
+            R"({"1":"fig","2":[1,2],"3":{"1":7},"4":"0x00000001"})");
+  EXPECT_EQ(protobuf_field_numbers(from_hex("06666967")), std::nullopt);
+}
+
+}  // namespace
+}  // namespace moldau::schemas
