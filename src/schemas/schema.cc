@@ -32,7 +32,7 @@ CompiledSchema compile_schema(const SchemaSource& source) {
     case Format::protobuf:
       return compile_protobuf(source);
     case Format::json:
-      return fail(std::string("JSON Schema is not supported"));
+      return compile_json_schema(source);
   }
   std::unreachable();
 }
