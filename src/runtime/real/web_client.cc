@@ -29,7 +29,9 @@ int is_stopped(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return stop && *stop ? 1 : 0;
 }
 
-result<WebResponse, std::string> perform(const WebRequest& request) {
+}  // namespace
+
+result<WebResponse, std::string> fetch_blocking(const WebRequest& request) {
   const Curl& curl = loaded_curl();
   if (!curl.load_error.empty()) return fail(std::string(curl.load_error));
   const std::unique_ptr<CURL, decltype(curl.easy_cleanup)> handle(curl.easy_init(), curl.easy_cleanup);
@@ -80,10 +82,8 @@ result<WebResponse, std::string> perform(const WebRequest& request) {
   return std::move(transfer.response);
 }
 
-}  // namespace
-
 task<result<WebResponse, std::string>> WebClient::fetch(WebRequest request) {
-  co_return co_await on_io_thread(threads_, Lane::quick, [&request] { return perform(request); });
+  co_return co_await on_io_thread(threads_, Lane::quick, [&request] { return fetch_blocking(request); });
 }
 
 }  // namespace moldau::runtime::real

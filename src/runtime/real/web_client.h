@@ -10,6 +10,9 @@
 
 namespace moldau::runtime::real {
 
+// Sends one request on the calling thread. The error describes only the cause.
+[[nodiscard]] result<WebResponse, std::string> fetch_blocking(const WebRequest& request);
+
 class WebClient {
  public:
   [[nodiscard]] task<result<WebResponse, std::string>> fetch(WebRequest request);
