@@ -55,7 +55,7 @@ foreach(module quorum replicas coordinators queues schedules restore tiers broke
 endforeach()
 # Sanitizer builds cover these modules inside a node (tests/programs/moldau_node), and skip the many sources of the other subcommands.
 moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_balancer moldau_groups moldau_delivery moldau_re2)
-moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor Boost::json)
+moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor moldau_schemas Boost::json)
 include(page)
 moldau_module(console NO_SANITIZED_TESTS LIBRARIES moldau_server moldau_tooling moldau_page Boost::url)
 moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_console moldau_restore moldau_verify moldau_record_json CLI11::CLI11)

@@ -171,7 +171,8 @@ constexpr std::pair<std::string_view, std::string_view> librdkafka_keys[] = {
 
 std::optional<std::string> check_client_key(std::string_view key) {
   if (std::ranges::binary_search(client_keys, key) || key.starts_with("metrics.context.") ||
-      key.starts_with("config.providers."))
+      key.starts_with("config.providers.") || key.starts_with("schema.registry.") || key.starts_with("basic.auth.") ||
+      key.starts_with("bearer.auth."))
     return std::nullopt;
   const auto alias = std::ranges::find(librdkafka_keys, key, &std::pair<std::string_view, std::string_view>::first);
   metadata::NearestName nearest(key);

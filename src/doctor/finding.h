@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,14 @@ struct Subject {
   std::string group;
 };
 
+// A record that a finding shows as bytes, and that the tools may decode.
+struct QuotedRecord {
+  std::string topic;
+  int32_t partition = -1;
+  int64_t offset = -1;
+  size_t evidence_index = 0;  // of the line that shows it
+};
+
 struct Finding {
   Severity severity = Severity::warning;
   std::string_view pitfall;  // the category of the problem, such as "hot partition"
@@ -29,6 +38,7 @@ struct Finding {
   std::string summary;                // one sentence
   std::vector<std::string> evidence;  // observations, with numbers and names
   std::vector<std::string> remedies;  // commands, settings or other actions
+  std::optional<QuotedRecord> record;
 };
 
 }  // namespace moldau::doctor

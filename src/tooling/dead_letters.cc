@@ -5,6 +5,7 @@
 #include "base/human_readable.h"
 #include "client/admin/configs.h"
 #include "client/groups/groups.h"
+#include "tooling/decoded_records.h"
 
 namespace moldau::tooling {
 
@@ -80,7 +81,8 @@ task<bool> DeadLetterReader::may_skip_invalid_records() {
   co_return is_dead_letter_topic_;
 }
 
-boost::json::object dead_letter_json(const DeadLetter& dead_letter) {
+boost::json::object dead_letter_json(const DeadLetter& dead_letter, schemas::RecordCodec& codec,
+                                     size_t max_field_bytes) {
   boost::json::object json{{"partition", dead_letter.topic.partition},
                            {"offset", dead_letter.offset},
                            {"timestamp", dead_letter.timestamp_ms},
@@ -91,8 +93,13 @@ boost::json::object dead_letter_json(const DeadLetter& dead_letter) {
                             {{"topic", dead_letter.source.topic},
                              {"partition", dead_letter.source.partition},
                              {"offset", dead_letter.source_offset}}}};
-  if (dead_letter.record.key) json["key"] = printable(as_text(*dead_letter.record.key));
-  if (dead_letter.record.value) json["value"] = printable(as_text(*dead_letter.record.value));
+  for (const schemas::Side side : {schemas::Side::key, schemas::Side::value}) {
+    const std::optional<Bytes>& bytes = side == schemas::Side::key ? dead_letter.record.key : dead_letter.record.value;
+    if (!bytes) continue;
+    const schemas::Decoded decoded = codec.decode(dead_letter.source.topic, side, *bytes, dead_letter.record.headers);
+    json[name_of(side)] = shortened(readable_text(decoded, *bytes), max_field_bytes);
+    if (!decoded.error.empty()) json[fmt::format("{}_error", name_of(side))] = decoded.error;
+  }
   return json;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/dead_letter.h"
+#include "schemas/record_codec.h"
 
 namespace moldau::tooling {
 
@@ -41,6 +42,8 @@ class DeadLetterReader {
   bool is_dead_letter_topic_ = false;  // cached from the topic config
 };
 
-[[nodiscard]] boost::json::object dead_letter_json(const client::DeadLetter& dead_letter);
+// The key and value are decoded if possible, and shortened. Blocks, like RecordCodec::decode().
+[[nodiscard]] boost::json::object dead_letter_json(const client::DeadLetter& dead_letter, schemas::RecordCodec& codec,
+                                                   size_t max_field_bytes);
 
 }  // namespace moldau::tooling

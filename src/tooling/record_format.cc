@@ -2,11 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <boost/json/array.hpp>
-#include <boost/json/serialize.hpp>
+#include <algorithm>
 
-#include "base/base64.h"
 #include "base/human_readable.h"
+#include "schemas/json_text.h"
 
 namespace moldau::tooling {
 
@@ -14,7 +13,15 @@ namespace {
 
 constexpr std::string_view placeholder_codes = "tpoTIkvhKV";
 
-std::string_view text_of(const std::optional<Bytes>& bytes) { return bytes ? as_text(*bytes) : std::string_view{}; }
+void append_field(std::string& text, const std::optional<Bytes>& bytes, const schemas::Decoded& decoded,
+                  bool is_for_terminal) {
+  if (!decoded.json.empty())
+    text += decoded.json;
+  else if (bytes && is_for_terminal)
+    text += readable_text(decoded, *bytes);
+  else if (bytes)
+    text += as_text(*bytes);
+}
 
 std::string headers_text(const client::FetchedRecord& record) {
   std::string text;
@@ -23,36 +30,46 @@ std::string headers_text(const client::FetchedRecord& record) {
   return text;
 }
 
-std::string json_text(const client::TopicPartition& partition, const client::FetchedRecord& record) {
-  boost::json::object json{{"topic", partition.topic},
-                           {"partition", partition.partition},
-                           {"offset", record.offset},
-                           {"timestamp", record.timestamp_ms}};
-  if (record.timestamp_type == protocol::TimestampType::log_append_time) json["timestamp_type"] = "log_append_time";
-  put_bytes(json, "key", record.key);
-  put_bytes(json, "value", record.value);
-  if (!record.headers.empty()) {
-    boost::json::array headers;
-    for (const auto& [name, value] : record.headers) {
-      boost::json::object header{{"name", name}};
-      put_bytes(header, "value", value);
-      headers.push_back(std::move(header));
-    }
-    json["headers"] = std::move(headers);
+// Appends the member `name` with the decoded JSON, the text or null, or else `name`_base64; then what else is known.
+void append_json_field(std::string& json, std::string_view name, const std::optional<Bytes>& bytes,
+                       const schemas::Decoded& decoded) {
+  const auto begin = [&json, name](std::string_view suffix) -> std::string& {
+    return json.append(",\"").append(name).append(suffix).append("\":");
+  };
+  if (!bytes)
+    begin("") += "null";
+  else if (!decoded.json.empty())
+    begin("") += decoded.json;
+  else if (is_utf8(as_text(*bytes)))
+    schemas::append_string(begin(""), as_text(*bytes));
+  else
+    schemas::append_base64(begin("_base64"), *bytes);
+  if (const std::string schema = schemas::describe_schema(decoded); !schema.empty()) begin("_schema") += schema;
+  if (!decoded.error.empty()) schemas::append_string(begin("_error"), to_utf8(decoded.error));
+  if (decoded.json.empty())
+    if (const auto guess = schemas::guess_json(decoded)) begin("_guess") += *guess;
+}
+
+std::string json_text(const client::TopicPartition& partition, const client::FetchedRecord& record,
+                      const DecodedRecord& decoded) {
+  std::string json = R"({"topic":)";
+  schemas::append_string(json, to_utf8(partition.topic));
+  json += fmt::format(R"(,"partition":{},"offset":{},"timestamp":{})", partition.partition, record.offset,
+                      record.timestamp_ms);
+  if (record.timestamp_type == protocol::TimestampType::log_append_time)
+    json += R"(,"timestamp_type":"log_append_time")";
+  append_json_field(json, "key", record.key, decoded.key);
+  append_json_field(json, "value", record.value, decoded.value);
+  for (const auto& header : record.headers) {
+    json += &header == record.headers.data() ? R"(,"headers":[{"name":)" : R"(,{"name":)";
+    schemas::append_string(json, to_utf8(header.first));
+    append_json_field(json, "value", header.second, {});
+    json += '}';
   }
-  return boost::json::serialize(json) + "\n";
+  return json += record.headers.empty() ? "}\n" : "]}\n";
 }
 
 }  // namespace
-
-void put_bytes(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes) {
-  if (!bytes)
-    json[name] = nullptr;
-  else if (is_utf8(as_text(*bytes)))
-    json[name] = as_text(*bytes);
-  else
-    json[std::string(name) + "_base64"] = to_base64(*bytes);
-}
 
 std::optional<RecordFormat> RecordFormat::parse(std::string_view text) {
   RecordFormat format;
@@ -107,9 +124,13 @@ std::optional<RecordFormat> RecordFormat::parse(std::string_view text) {
   return format;
 }
 
-std::string RecordFormat::operator()(const client::TopicPartition& partition,
-                                     const client::FetchedRecord& record) const {
-  if (is_json_) return json_text(partition, record);
+bool RecordFormat::prints(char code) const {
+  return is_json_ || std::ranges::any_of(parts_, [code](const auto& part) { return part.second == code; });
+}
+
+std::string RecordFormat::operator()(const client::TopicPartition& partition, const client::FetchedRecord& record,
+                                     const DecodedRecord& decoded, bool is_for_terminal) const {
+  if (is_json_) return json_text(partition, record, decoded);
   std::string text;
   const auto size_of = [](const std::optional<Bytes>& bytes) {
     return bytes ? static_cast<int64_t>(bytes->size()) : -1;
@@ -133,13 +154,13 @@ std::string RecordFormat::operator()(const client::TopicPartition& partition,
         text += format_timestamp(record.timestamp_ms);
         break;
       case 'k':
-        text += text_of(record.key);
+        append_field(text, record.key, decoded.key, is_for_terminal);
         break;
       case 'v':
-        text += text_of(record.value);
+        append_field(text, record.value, decoded.value, is_for_terminal);
         break;
       case 'h':
-        text += headers_text(record);
+        text += is_for_terminal ? printable(headers_text(record)) : headers_text(record);
         break;
       case 'K':
         text += std::to_string(size_of(record.key));

@@ -6,13 +6,13 @@
 // empty text and have size -1.
 #pragma once
 
-#include <boost/json/object.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/fetcher.h"
+#include "tooling/decoded_records.h"
 
 namespace moldau::tooling {
 
@@ -22,17 +22,18 @@ class RecordFormat {
   // placeholder or escape sequence.
   [[nodiscard]] static std::optional<RecordFormat> parse(std::string_view text);
 
-  // Formats one record. A newline is appended unless the template already contains \n or \0.
-  [[nodiscard]] std::string operator()(const client::TopicPartition& partition,
-                                       const client::FetchedRecord& record) const;
+  // Formats one record, with the JSON of a decoded key or value in place of its bytes. A newline is appended unless
+  // the template already contains \n or \0. With `is_for_terminal`, the record's control characters are escaped.
+  [[nodiscard]] std::string operator()(const client::TopicPartition& partition, const client::FetchedRecord& record,
+                                       const DecodedRecord& decoded = {}, bool is_for_terminal = false) const;
+
+  [[nodiscard]] bool is_json() const { return is_json_; }
+  // Whether the output includes the field of this placeholder, such as 'k'.
+  [[nodiscard]] bool prints(char code) const;
 
  private:
   bool is_json_ = false;
   std::vector<std::pair<std::string, char>> parts_;  // literal text and the field after it ('\0': none)
 };
-
-// Sets json[name] to `bytes` as a string, or to null if `bytes` is absent. Data that is not valid UTF-8 is
-// base64-encoded and stored in json[name + "_base64"] instead.
-void put_bytes(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes);
 
 }  // namespace moldau::tooling

@@ -44,5 +44,25 @@ TEST(RecordFormat, json_distinguishes_null_text_and_binary_values) {
             "\n");
 }
 
+TEST(RecordFormat, a_terminal_gets_no_control_characters) {
+  client::FetchedRecord hostile = record();
+  hostile.key = to_bytes("\x1b[2J");
+  hostile.value = to_bytes("\xc2\x9b\x7f\r");
+  hostile.headers = {{"\a", to_bytes("\b")}};
+  EXPECT_EQ((*RecordFormat::parse("%k %v %h"))(partition, hostile, {}, true), R"(\x1b[2J \xc2\x9b\x7f\x0d \x07=\x08)"
+                                                                              "\n");
+  EXPECT_TRUE((*RecordFormat::parse("json"))(partition, hostile).contains(R"("value":"\u009b\u007f\r")"));
+}
+
+TEST(RecordFormat, decoded_json_replaces_the_bytes) {
+  const DecodedRecord decoded{.key = {.error = "why", .id = {{.number = 3}}},
+                              .value = {.json = "[1]", .format = "avro"}};
+  EXPECT_EQ((*RecordFormat::parse("%k %v %V"))(partition, record(), decoded), "k [1] 2\n");
+  EXPECT_TRUE(
+      (*RecordFormat::parse("json"))(partition, record(), decoded)
+          .contains(
+              R"("key":"k","key_schema":{"id":3},"key_error":"why","value":[1],"value_schema":{"format":"avro"})"));
+}
+
 }  // namespace
 }  // namespace moldau::tooling

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "cli/commands.h"
+#include "cli/schema_options.h"
 #include "cli/session.h"
 #include "cli/units.h"
 
@@ -121,6 +122,8 @@ struct ConsumeArgs {
   std::string format = "value";
   std::string isolation = "read_uncommitted";
   bool is_quiet = false;
+  SchemaArgs schemas;
+  bool is_raw = false;
 };
 
 ExitCode fail_with_usage(const Context& context, std::string_view message, std::string_view advice) {
@@ -168,7 +171,10 @@ ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_o
   if (!format)
     return fail_with_usage(context, fmt::format("invalid format '{}'", args.format),
                            "Use value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");
-  RecordOutput output(options, std::move(*format), args.is_quiet || !is_output_terminal());
+  client::client_result<std::unique_ptr<schemas::RecordCodec>> codec;
+  if (!args.is_raw) codec = make_codec(context, args.schemas);
+  if (!codec) return fail_with(context, codec.error());
+  RecordOutput output(context, options, std::move(*format), std::move(*codec), args.is_quiet || !is_output_terminal());
   if (!options.group.empty()) {
     if (has_offset || has_tail || !args.since.empty() || !options.source.partitions.empty())
       return fail_with_usage(
@@ -208,6 +214,9 @@ void add_consume(Command app, Context& context) {
                   "read_uncommitted, or read_committed to skip open and aborted transactions")
       .show_default();
   command.add_flag("-q,--quiet", args->is_quiet, "Count the records without printing them");
+  add_schema_sources(command, args->schemas);
+  add_schema_choices(command, args->schemas, "a file ending in .avsc, .proto or .json");
+  command.add_flag("--raw", args->is_raw, "Do not decode keys and values");
   command.set_handler([args, offset, tail, count, &context] {
     return run_consume(context, *args, offset.is_given(), tail.is_given(), count.is_given());
   });

@@ -31,8 +31,9 @@ struct ConsumeOptions {
 // Prints records, and tells the caller to stop once --count records have been printed.
 class RecordOutput {
  public:
-  RecordOutput(const ConsumeOptions& options, tooling::RecordFormat format, bool show_progress)
-      : options_(options), format_(std::move(format)), progress_(show_progress) {}
+  // Without a `codec`, nothing is decoded.
+  RecordOutput(const Context& context, const ConsumeOptions& options, tooling::RecordFormat format,
+               std::unique_ptr<schemas::RecordCodec> codec, bool show_progress);
 
   // Prints one record. Returns false if the caller should stop, because --count has been reached or the output cannot
   // be written.
@@ -48,10 +49,17 @@ class RecordOutput {
 
  private:
   bool is_output_ok();
+  void explain(const client::TopicPartition& partition, int64_t offset, schemas::Side side,
+               const schemas::Decoded& decoded);
 
+  const Context& context_;
   const ConsumeOptions& options_;
   tooling::RecordFormat format_;
+  std::unique_ptr<schemas::RecordCodec> codec_;
+  bool is_terminal_;
   Progress progress_;
+  int64_t undecoded_count_ = 0;
+  bool has_suggested_registry_ = false;
   int64_t record_count_ = 0;
   int64_t total_bytes_ = 0;
   int write_error_ = 0;  // errno of the first write that failed

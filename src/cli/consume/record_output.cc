@@ -3,15 +3,51 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <utility>
 
 #include "cli/consume/consume.h"
 #include "cli/units.h"
 
 namespace moldau::cli {
 
+static constexpr int64_t max_explained_records = 10;
+
+RecordOutput::RecordOutput(const Context& context, const ConsumeOptions& options, tooling::RecordFormat format,
+                           std::unique_ptr<schemas::RecordCodec> codec, bool show_progress)
+    : context_(context),
+      options_(options),
+      format_(std::move(format)),
+      codec_(std::move(codec)),
+      is_terminal_(is_output_terminal()),
+      progress_(show_progress) {}
+
+// Says why a key or value is printed as bytes.
+void RecordOutput::explain(const client::TopicPartition& partition, int64_t offset, schemas::Side side,
+                           const schemas::Decoded& decoded) {
+  if (!decoded.error.empty() && ++undecoded_count_ <= max_explained_records) {
+    progress_.clear();
+    warn(context_, fmt::format("cannot decode the {} of {}-{}@{}: {}", name_of(side), partition.topic,
+                               partition.partition, offset, decoded.error));
+    if (undecoded_count_ == max_explained_records)
+      warn(context_, "further decoding errors are only counted; --format json shows each");
+  }
+  if (is_terminal_ && decoded.id && !codec_->options().has_schemas() && !std::exchange(has_suggested_registry_, true))
+    warn(context_, "these records seem to have schema ids; to decode them, add --schema-registry URL");
+}
+
 bool RecordOutput::print_record(const client::TopicPartition& partition, const client::FetchedRecord& record) {
-  const std::string text = format_(partition, record);
-  if (!options_.is_quiet) print(text);
+  using enum schemas::Side;
+  tooling::DecodedRecord decoded;
+  // Unless the user names schemas, a pipe gets exactly the record's bytes.
+  const bool may_replace = codec_ != nullptr && (is_terminal_ || codec_->options().has_schemas());
+  if (may_replace || (codec_ != nullptr && format_.is_json())) {
+    decoded = tooling::decode_record(*codec_, partition.topic, record);
+    if (!may_replace && !decoded.key.json.empty()) decoded.key = {};
+    if (!may_replace && !decoded.value.json.empty()) decoded.value = {};
+    if (format_.prints('k')) explain(partition, record.offset, key, decoded.key);
+    if (format_.prints('v')) explain(partition, record.offset, value, decoded.value);
+  }
+  if (!options_.is_quiet) print(format_(partition, record, decoded, is_terminal_));
   ++record_count_;
   total_bytes_ +=
       static_cast<int64_t>((record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0));
@@ -45,6 +81,8 @@ ExitCode RecordOutput::final_exit_code(const Context& context) const {
 
 void RecordOutput::print_summary() {
   progress_.clear();
+  if (undecoded_count_ > max_explained_records)
+    warn(context_, fmt::format("{} keys and values could not be decoded", format_count(undecoded_count_)));
   if (!is_error_terminal() || (is_output_terminal() && !options_.is_quiet)) return;
   fmt::print(stderr, "Read {} record{} ({}) in {}.\n", format_count(record_count_), record_count_ == 1 ? "" : "s",
              format_size(static_cast<uint64_t>(total_bytes_)),

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "cli/commands.h"
+#include "cli/schema_options.h"
 #include "cli/session.h"
 #include "cli/units.h"
 #include "tooling/dead_letters.h"
@@ -19,6 +20,7 @@ struct ListOptions {
   std::string topic;
   bool include_resent = false;
   int64_t count = 100;
+  SchemaArgs schemas;
 };
 
 constexpr size_t max_shown_value_bytes = 60;
@@ -27,14 +29,15 @@ std::string record_position_text(const client::TopicPartition& partition, int64_
   return fmt::format("{}-{}@{}", partition.topic, partition.partition, offset);
 }
 
-std::string value_text(const DeadLetter& dead_letter) {
+std::string value_text(const DeadLetter& dead_letter, schemas::RecordCodec& codec) {
   if (!dead_letter.has_record_copy()) return "(not copied)";
-  if (!dead_letter.record.value) return "(null)";
-  std::string text(as_text(*dead_letter.record.value).substr(0, max_shown_value_bytes));
-  return dead_letter.record.value->size() > max_shown_value_bytes ? text + "…" : text;
+  const auto json = tooling::dead_letter_json(dead_letter, codec, max_shown_value_bytes);
+  return json.contains("value") ? std::string(json.at("value").get_string()) : "(null)";
 }
 
 task<ExitCode> list_dead_letters(const Context& context, const ListOptions& options, client::Cluster& cluster) {
+  const auto codec = make_codec(context, options.schemas);
+  if (!codec) co_return fail_with(context, codec.error());
   tooling::DeadLetterReader reader(cluster, options.topic, {});
   if (const auto started = co_await reader.begin(options.include_resent); !started)
     co_return fail_with(context, started.error());
@@ -48,12 +51,12 @@ task<ExitCode> list_dead_letters(const Context& context, const ListOptions& opti
     for (const DeadLetter& dead_letter : *dead_letters) {
       if (++count > options.count) continue;
       if (context.is_json) {
-        print_json(tooling::dead_letter_json(dead_letter));
+        print_json(tooling::dead_letter_json(dead_letter, **codec, SIZE_MAX));
         continue;
       }
       table.add({fmt::format("{}@{}", dead_letter.topic.partition, dead_letter.offset),
                  record_position_text(dead_letter.source, dead_letter.source_offset), dead_letter.group,
-                 dead_letter.delivery_count, dead_letter.reason, value_text(dead_letter)});
+                 dead_letter.delivery_count, dead_letter.reason, value_text(dead_letter, **codec)});
     }
   }
   if (context.is_json) co_return ExitCode::ok;
@@ -76,6 +79,7 @@ void add_dead_letter_list(Command dead_letter, Context& context) {
   command.add_option("topic", options->topic, "The dead-letter topic").required();
   command.add_flag("--all", options->include_resent, "Include dead letters that were already resent");
   command.add_option("-n,--count", options->count, "Show at most N dead letters").non_negative().show_default();
+  add_schema_sources(command, options->schemas);
   command.set_handler([options, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return list_dead_letters(context, *options, cluster); });

@@ -6,9 +6,11 @@
 #include "base/version.h"
 #include "cli/commands.h"
 #include "cli/doctor/metrics.h"
+#include "cli/schema_options.h"
 #include "cli/session.h"
 #include "cli/units.h"
 #include "doctor/collect_snapshot.h"
+#include "tooling/decoded_records.h"
 #include "tooling/doctor_report.h"
 
 namespace moldau::cli {
@@ -19,6 +21,12 @@ struct DoctorArgs {
   std::string since = "10m";
   std::string watch;
   std::string metrics;
+  SchemaArgs schemas;
+};
+
+struct DoctorOptions {
+  doctor::CollectorOptions collector;
+  schemas::RecordCodec& codec;
 };
 
 constexpr int64_t default_watch_interval_ms = 60'000;
@@ -26,11 +34,12 @@ constexpr int64_t default_watch_interval_ms = 60'000;
 // a finding.
 constexpr int64_t max_doctor_timeout_ms = 5'000;
 
-task<ExitCode> diagnose_once(const Context& context, const doctor::CollectorOptions& options, client::Cluster& cluster,
+task<ExitCode> diagnose_once(const Context& context, const DoctorOptions& options, client::Cluster& cluster,
                              DoctorMetrics& metrics) {
-  const auto snapshot = co_await doctor::collect_snapshot(cluster, options);
+  const auto snapshot = co_await doctor::collect_snapshot(cluster, options.collector);
   if (!snapshot) co_return fail_with(context, snapshot.error());
-  const doctor::Findings findings = doctor::diagnose(*snapshot);
+  doctor::Findings findings = doctor::diagnose(*snapshot);
+  co_await tooling::add_decoded_evidence(cluster, options.codec, findings);
   metrics.update(*snapshot, findings);
   if (context.is_json)
     print_json(tooling::doctor_json(*snapshot, findings));
@@ -39,7 +48,7 @@ task<ExitCode> diagnose_once(const Context& context, const doctor::CollectorOpti
   co_return doctor::is_healthy(findings) ? ExitCode::ok : ExitCode::unhealthy;
 }
 
-task<ExitCode> diagnose_until_stopped(const Context& context, doctor::CollectorOptions options, int64_t interval_ms,
+task<ExitCode> diagnose_until_stopped(const Context& context, DoctorOptions options, int64_t interval_ms,
                                       DoctorMetrics& metrics, client::Cluster& cluster, StopRequest& stop) {
   while (true) {
     if (!context.is_json) print(fmt::format("--- {}\n", format_timestamp(cluster.environment().wall_clock_ms())));
@@ -52,7 +61,7 @@ task<ExitCode> diagnose_until_stopped(const Context& context, doctor::CollectorO
   }
 }
 
-ExitCode watch(const Context& context, const doctor::CollectorOptions& options, int64_t interval_ms,
+ExitCode watch(const Context& context, const DoctorOptions& options, int64_t interval_ms,
                const std::optional<HostPort>& address, DoctorMetrics& metrics) {
   std::unique_ptr<http::HttpServer> server;
   if (address) {
@@ -86,7 +95,9 @@ ExitCode run_doctor(Context context, const DoctorArgs& args) {
   if (const auto timeout_ms = parse_duration_ms(context.timeout); timeout_ms && *timeout_ms > max_doctor_timeout_ms)
     context.timeout = std::to_string(max_doctor_timeout_ms);
 
-  const doctor::CollectorOptions options{.window_ms = *window_ms};
+  const auto codec = make_codec(context, args.schemas);
+  if (!codec) return fail_with(context, codec.error());
+  const DoctorOptions options{.collector = {.window_ms = *window_ms}, .codec = **codec};
   DoctorMetrics metrics;
   if (!args.watch.empty() || address) return watch(context, options, *interval_ms, address, metrics);
   return run_with_cluster(context,
@@ -103,6 +114,7 @@ void add_doctor(Command app, Context& context) {
   command.add_option("--watch", args->watch, "Run repeatedly at this interval, such as 60s");
   command.add_option("--metrics", args->metrics,
                      "Serve the findings as Prometheus metrics at this address (127.0.0.1:9650); implies --watch 60s");
+  add_schema_sources(command, args->schemas);
   command.set_handler([&context, args] { return run_doctor(context, *args); });
 }
 

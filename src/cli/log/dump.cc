@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 #include <memory>
 
+#include "base/base64.h"
 #include "cli/commands.h"
 #include "cli/context.h"
 #include "cli/log/check.h"
@@ -17,7 +18,6 @@
 #include "storage/segment/offset_index.h"
 #include "storage/segment/time_index.h"
 #include "storage/segment/transaction_index.h"
-#include "tooling/record_format.h"
 #include "tooling/table.h"
 
 namespace moldau::cli {
@@ -63,8 +63,14 @@ std::string display_bytes(const std::optional<ByteView>& bytes) {
   return is_utf8(as_text(*bytes)) ? printable(as_text(*bytes)) : "0x" + to_hex(*bytes);
 }
 
-std::optional<Bytes> copy_of(const std::optional<ByteView>& bytes) {
-  return bytes ? std::optional<Bytes>(to_bytes(*bytes)) : std::nullopt;
+// Sets json[name] to the text or null, or json[name + "_base64"] if the bytes are not UTF-8.
+void put_bytes(boost::json::object& json, std::string_view name, const std::optional<ByteView>& bytes) {
+  if (!bytes)
+    json[name] = nullptr;
+  else if (is_utf8(as_text(*bytes)))
+    json[name] = as_text(*bytes);
+  else
+    json[std::string(name) + "_base64"] = to_base64(*bytes);
 }
 
 void dump_record(DumpPrinter& printer, RecordDecoder decoder, const protocol::RecordBatchHeader& batch,
@@ -78,14 +84,14 @@ void dump_record(DumpPrinter& printer, RecordDecoder decoder, const protocol::Re
     json["decoded"] = decoded;
   } else {
     text += fmt::format(" key: {} value: {}", display_bytes(record.key), display_bytes(record.value));
-    tooling::put_bytes(json, "key", copy_of(record.key));
-    tooling::put_bytes(json, "value", copy_of(record.value));
+    put_bytes(json, "key", record.key);
+    put_bytes(json, "value", record.value);
   }
   boost::json::array headers;
   for (const auto& header : record.headers) {
     text += fmt::format(" {}: {}", printable(header.key), display_bytes(header.value));
     boost::json::object entry{{"name", header.key}};
-    tooling::put_bytes(entry, "value", copy_of(header.value));
+    put_bytes(entry, "value", header.value);
     headers.push_back(std::move(entry));
   }
   if (!headers.empty()) json["headers"] = std::move(headers);
@@ -162,8 +168,8 @@ void dump_legacy(DumpPrinter& printer, const LogDumpOptions& options, uint64_t p
   for (const auto& record : batch->records) {
     if (!options.with_records || record.offset.value() < options.from_offset) continue;
     boost::json::object json{{"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}};
-    tooling::put_bytes(json, "key", copy_of(record.key));
-    tooling::put_bytes(json, "value", copy_of(record.value));
+    put_bytes(json, "key", record.key);
+    put_bytes(json, "value", record.value);
     printer.print_entry(
         fmt::format("    {} {} key: {} value: {}", record.offset.value(), format_timestamp(record.timestamp_ms),
                     display_bytes(record.key), display_bytes(record.value)),

@@ -6,6 +6,7 @@
 
 #include "cli/commands.h"
 #include "cli/key_value.h"
+#include "cli/produce/line_encoder.h"
 #include "cli/produce/line_source.h"
 #include "cli/progress.h"
 #include "cli/session.h"
@@ -31,6 +32,7 @@ struct ProduceOptions {
   int64_t batch_bytes = 64 * 1024;
   int64_t linger_ms = 5;
   bool no_create = false;
+  SchemaArgs schemas;
 };
 
 struct ProduceStats {
@@ -46,14 +48,15 @@ std::optional<Bytes> bytes_or_null(const ProduceOptions& options, std::string_vi
   return to_bytes(text);
 }
 
-client::OutgoingRecord record_of(const ProduceOptions& options,
+client::OutgoingRecord record_of(const ProduceOptions& options, const LineEncoder& encoder,
                                  const std::vector<std::pair<std::string, std::string>>& headers,
                                  std::string_view line) {
   client::OutgoingRecord record{.topic = options.topic};
   if (options.partition >= 0) record.partition = options.partition;
   if (!options.key_separator.empty()) {
     // As in kcat, a line without the separator is a value without a key.
-    if (const size_t separator = line.find(options.key_separator); separator != std::string_view::npos) {
+    if (const size_t separator = encoder.find_separator(line, options.key_separator);
+        separator != std::string_view::npos) {
       record.key = bytes_or_null(options, line.substr(0, separator));
       line.remove_prefix(separator + options.key_separator.size());
     }
@@ -96,6 +99,8 @@ task<void> warn_about_ignored_header(const Context& context, const std::string& 
 task<ExitCode> produce(const Context& context, const ProduceOptions& options, client::ProducerOptions producer_options,
                        std::vector<std::pair<std::string, std::string>> headers, client::Cluster& cluster,
                        StopRequest& stop) {
+  const auto encoder = LineEncoder::make(context, options.schemas, options.topic);
+  if (!encoder) co_return fail_with(context, encoder.error());
   // Report a missing topic before the user types the first line.
   const auto topic = co_await cluster.topic(options.topic, producer_options.allow_auto_create);
   if (!topic) co_return fail_with(context, topic.error());
@@ -109,6 +114,7 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
   Progress progress(!context.is_json && ::isatty(STDIN_FILENO) != 1);
   runtime::Shard& shard = runtime::Shard::current();
   double next_send_us = static_cast<double>(shard.now_us());
+  client::client_result<> encoded;
   while (!stats.first_error) {
     const std::optional<std::string> line = co_await lines.next();
     if (!line) break;
@@ -118,7 +124,9 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
         co_await runtime::sleep_ms(static_cast<int64_t>((next_send_us - now_us) / 1000));
       next_send_us = std::max(next_send_us, now_us - 1e6) + 1e6 / options.rate;
     }
-    client::OutgoingRecord record = record_of(options, headers, *line);
+    client::OutgoingRecord record = record_of(options, *encoder, headers, *line);
+    encoded = encoder->encode(record, stats.sent + 1);
+    if (!encoded) break;
     const auto size = static_cast<int64_t>(line->size());
     const auto queued = co_await producer.send(std::move(record), [&stats, size](const auto& outcome) {
       if (outcome) {
@@ -146,6 +154,7 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
   progress.clear();
   print_produce_summary(context, options, stats, progress.elapsed_seconds());
   if (stats.first_error) co_return fail_with(context, *stats.first_error);
+  if (!encoded) co_return fail_with(context, encoded.error());
   co_return stop.is_requested ? ExitCode::interrupted : ExitCode::ok;
 }
 
@@ -207,6 +216,8 @@ void add_produce(Command app, Context& context) {
       .show_default();
   command.add_flag("--no-create", options->no_create,
                    "Fail if the topic does not exist, even if the broker would create it");
+  add_schema_sources(command, options->schemas);
+  add_schema_choices(command, options->schemas, "latest, an id, SUBJECT[:VERSION] or a file; the input is JSON");
   command.set_handler([options, null_marker, &context] {
     options->has_null_marker = null_marker.is_given();
     const auto producer = producer_options_of(context, *options);

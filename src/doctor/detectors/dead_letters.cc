@@ -39,9 +39,11 @@ Finding finding_of(const ClusterSnapshot& snapshot, const Origin& origin, const 
                                format_partition(newest.source), newest.delivery_count)},
       .remedies = {fmt::format("List them: moldau dead-letter list {}", origin.dead_letter_topic),
                    fmt::format("Once the cause is fixed: moldau dead-letter resend {}", origin.dead_letter_topic)}};
-  if (newest.has_record_copy())
+  if (newest.has_record_copy()) {
+    finding.record = {newest.topic.topic, newest.topic.partition, newest.offset, finding.evidence.size() - 1};
     finding.evidence.back() +=
         fmt::format(", key {}, value {}", quoted(newest.record.key), quoted(newest.record.value, 200));
+  }
   return finding;
 }
 

@@ -21,11 +21,13 @@ Findings find_poison_records(const ClusterSnapshot& snapshot) {
           .subject = {.topic = partition.topic, .partition = partition.partition, .group = id},
           .summary = fmt::format("Group {} has been stuck at offset {} of {} for at least {}", id, position.committed,
                                  format_partition(partition), format_duration(snapshot.now_ms - stall->since_ms))});
-      if (!record.is_estimate)
+      if (!record.is_estimate) {
+        finding.record = {partition.topic, partition.partition, record.offset};
         finding.evidence.push_back(fmt::format("The record at offset {}: {}, {}, key {}, value {}", record.offset,
                                                format_timestamp(record.timestamp_ms),
                                                format_size(static_cast<uint64_t>(record.size_bytes)),
                                                quoted(record.key), quoted(record.value_prefix, 200)));
+      }
       finding.evidence.push_back(fmt::format(
           "Lag: {}", pluralize(static_cast<size_t>(snapshot.find(partition)->end - record.offset), "record")));
       finding.remedies = {

@@ -1,0 +1,64 @@
+#include "cli/schema_options.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "cli/session.h"
+#include "schemas/schema_files.h"
+
+namespace moldau::cli {
+
+void add_schema_sources(Command command, SchemaArgs& args) {
+  command
+      .add_option("-r,--schema-registry", args.registry,
+                  "URL of a schema registry with Confluent's API (default: the property schema.registry.url)")
+      .from_environment("MOLDAU_SCHEMA_REGISTRY");
+  command.add_option("--schema-dir", args.directory,
+                     "Directory with schema files named TOPIC-key or TOPIC-value, ending in .avsc, .proto or .json");
+}
+
+void add_schema_choices(Command command, SchemaArgs& args, std::string_view kinds) {
+  command.add_option("--key-schema", args.key.schema, fmt::format("Schema of the keys: {}", kinds));
+  command.add_option("--value-schema", args.value.schema, fmt::format("Schema of the values: {}", kinds));
+  command.add_option("--key-type", args.key.type, "Protobuf message type of the keys (default: the schema's first)");
+  command.add_option("--value-type", args.value.type,
+                     "Protobuf message type of the values (default: the schema's first)");
+}
+
+client::client_result<std::unique_ptr<schemas::RecordCodec>> make_codec(const Context& context,
+                                                                        const SchemaArgs& args) {
+  const auto invalid = [](std::string message, std::string advice) {
+    return fail(client::Error{
+        .kind = client::Error::Kind::invalid, .message = std::move(message), .advice = std::move(advice)});
+  };
+  MOLDAU_TRY(const ClientProperties properties, client_properties(context));
+  const auto property = [&properties](std::string_view key) {
+    const std::string* value = properties.find(fmt::format("schema.registry.{}", key));
+    if (value == nullptr && key.contains(".auth.")) value = properties.find(key);
+    return value == nullptr ? std::string() : *value;
+  };
+  schemas::CodecOptions options{.directory = args.directory, .key = args.key, .value = args.value};
+  schemas::RegistryOptions& registry = options.registry;
+  registry.url = args.registry.empty() ? property("url") : args.registry;
+  // The credentials of one registry must not reach another.
+  if (property("url").empty() || property("url") == registry.url) {
+    registry.user_info = property("basic.auth.user.info");
+    registry.bearer_token = property("bearer.auth.token");
+  }
+  if (const std::string path = property("ssl.truststore.location"); !path.empty()) {
+    auto certificates = schemas::read_trusted_certificates(path);
+    if (!certificates) return invalid(certificates.error(), "Correct schema.registry.ssl.truststore.location");
+    registry.trusted_certificates = *std::move(certificates);
+  }
+  if (const auto checked = schemas::check_registry_url(registry.url); !checked)
+    return invalid(checked.error(), "Correct --schema-registry or the property schema.registry.url");
+  if (std::error_code error; !args.directory.empty() && !std::filesystem::is_directory(args.directory, error))
+    return invalid(fmt::format("{} is not a directory", args.directory), "Correct --schema-dir");
+  auto codec = std::make_unique<schemas::RecordCodec>(std::move(options));
+  if (const auto checked = codec->check_files(); !checked)
+    return invalid(checked.error(), "Correct --key-schema, --value-schema, --key-type or --value-type");
+  return codec;
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,30 @@
+// The options that tell a command where schemas are: a registry, a directory or files.
+#pragma once
+
+#include <memory>
+
+#include "cli/arguments.h"
+#include "cli/context.h"
+#include "schemas/record_codec.h"
+
+namespace moldau::cli {
+
+struct SchemaArgs {
+  std::string registry;
+  std::string directory;
+  schemas::SchemaChoice key;
+  schemas::SchemaChoice value;
+};
+
+// Adds --schema-registry and --schema-dir.
+void add_schema_sources(Command command, SchemaArgs& args);
+
+// Adds --key-schema, --value-schema, --key-type and --value-type. `kinds` says what a schema may be.
+void add_schema_choices(Command command, SchemaArgs& args, std::string_view kinds);
+
+// Combines `args` with the schema.registry.* client properties. Fails if an option, a property or a schema file is
+// invalid. Does not contact the registry.
+[[nodiscard]] client::client_result<std::unique_ptr<schemas::RecordCodec>> make_codec(const Context& context,
+                                                                                      const SchemaArgs& args);
+
+}  // namespace moldau::cli
