@@ -39,7 +39,7 @@ std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfi
   const metadata::MoldauConfig& extensions = config.node.extensions;
   auto http = std::make_shared<HttpComponents>();
   http->source = server::make_metrics_source(node);
-  http->console = console::make_console(node);
+  http->console = console::make_console(node, config.static_config);
   auto server = http::HttpServer::start(extensions.http_host, *extensions.http_port, *http->source,
                                         std::string(program_version), http->console.get(), allowed_host_names(config));
   if (!server) {

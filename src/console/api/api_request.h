@@ -13,6 +13,9 @@
 
 #include "client/admin/topics.h"
 
+namespace moldau::schemas {
+class RecordCodec;
+}
 namespace moldau::server {
 class Node;
 }
@@ -30,6 +33,7 @@ struct ApiRequest {
   std::stop_token canceled;      // signaled when the client disconnects
   server::Node* node = nullptr;  // only for what the Kafka protocol does not report
   int64_t node_uptime_ms = 0;
+  schemas::RecordCodec* codec = nullptr;
 
   // Returns a query parameter, or an empty string if it is missing.
   [[nodiscard]] std::string_view query_parameter(std::string_view name) const;

@@ -7,6 +7,7 @@
 #include "console/api/handlers.h"
 #include "doctor/collect_snapshot.h"
 #include "doctor/rebalances.h"
+#include "tooling/decoded_records.h"
 #include "tooling/doctor_report.h"
 #include "tooling/settings.h"
 
@@ -115,9 +116,11 @@ task<ApiResult> show_balance(client::Cluster& cluster, const ApiRequest&) {
       {"findings", tooling::doctor_json(snapshot, findings).at("findings")}, {"moves", std::move(moves)}});
 }
 
-task<ApiResult> run_doctor(client::Cluster& cluster, const ApiRequest&) {
+task<ApiResult> run_doctor(client::Cluster& cluster, const ApiRequest& request) {
   MOLDAU_CO_TRY(const auto snapshot, co_await doctor::collect_snapshot(cluster, doctor_options));
-  boost::json::object json = tooling::doctor_json(snapshot, doctor::diagnose(snapshot));
+  doctor::Findings findings = doctor::diagnose(snapshot);
+  co_await tooling::add_decoded_evidence(cluster, *request.codec, findings);
+  boost::json::object json = tooling::doctor_json(snapshot, findings);
   json["rebalances"] = rebalances_json(snapshot);
   co_return boost::json::value(std::move(json));
 }

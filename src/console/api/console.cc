@@ -12,6 +12,7 @@
 #include "console/api/access.h"
 #include "console/api/handlers.h"
 #include "console/api/page_files.h"
+#include "console/api/record_json.h"
 #include "console/api/request_budget.h"
 #include "console/api/sessions.h"
 #include "runtime/real/environment.h"
@@ -74,7 +75,8 @@ std::string bootstrap_for(const HttpRequest& request, const Access& access) {
 
 class Console final : public http::PageHandler {
  public:
-  explicit Console(server::Node& node) : node_(node), started_ms_(node.broker().replicas.environment.uptime_ms()) {}
+  Console(server::Node& node, const metadata::ConfigMap& config)
+      : node_(node), started_ms_(node.broker().replicas.environment.uptime_ms()), codec_(codec_options_of(config)) {}
 
   ~Console() override {
     if (!thread_.joinable()) return;
@@ -128,6 +130,7 @@ class Console final : public http::PageHandler {
     const std::string resource = api_request.path.empty() ? "" : api_request.path.front();
     const int64_t now_ms = environment_->uptime_ms();
     api_request.node = &node_;
+    api_request.codec = &codec_;
     api_request.node_uptime_ms = now_ms - started_ms_;
     if (resource == "login" && api_request.method == "POST") {
       if (request.body.size() > login_max_bytes) co_return error_response(413, "the username or password is too long");
@@ -146,6 +149,7 @@ class Console final : public http::PageHandler {
                    {"needs_login", needs_login},
                    {"read_only", access.is_read_only},
                    {"has_store", has_store(node_)},
+                   {"has_schemas", codec_.options().has_schemas()},
                    {"bootstrap", bootstrap_for(request, access)},
                    {"user", session == nullptr ? boost::json::value(nullptr) : boost::json::value(session->user)}});
     if (needs_login && session == nullptr) co_return error_response(401, "login required");
@@ -232,6 +236,7 @@ class Console final : public http::PageHandler {
 
   server::Node& node_;
   const int64_t started_ms_;  // on the clock of uptime_ms()
+  schemas::RecordCodec codec_;
   std::unique_ptr<runtime::RealEnvironment> environment_;
   std::thread thread_;
   // Accessed only on the console thread:
@@ -245,6 +250,8 @@ class Console final : public http::PageHandler {
 
 }  // namespace
 
-std::unique_ptr<http::PageHandler> make_console(server::Node& node) { return std::make_unique<Console>(node); }
+std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::ConfigMap& config) {
+  return std::make_unique<Console>(node, config);
+}
 
 }  // namespace moldau::console

@@ -8,11 +8,12 @@
 #include <memory>
 
 #include "http/page_handler.h"
+#include "metadata/config/config_map.h"
 #include "server/node.h"
 
 namespace moldau::console {
 
 // `node` must outlive the console. The console thread starts on the first API request.
-[[nodiscard]] std::unique_ptr<http::PageHandler> make_console(server::Node& node);
+[[nodiscard]] std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::ConfigMap& config);
 
 }  // namespace moldau::console

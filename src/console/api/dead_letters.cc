@@ -6,16 +6,14 @@
 #include <boost/json/array.hpp>
 
 #include "console/api/handlers.h"
+#include "tooling/decoded_records.h"
 #include "tooling/resend_dead_letters.h"
 
 namespace moldau::console {
 
 static constexpr int64_t time_limit_ms = 3'000;
 
-static void truncate_for_preview(std::optional<Bytes>& bytes) {
-  constexpr size_t max_preview_bytes = 200;
-  if (bytes && bytes->size() > max_preview_bytes) bytes->resize(max_preview_bytes);
-}
+static constexpr size_t max_letter_preview_bytes = 200;
 
 task<ApiResult> list_dead_letters(client::Cluster& cluster, const ApiRequest& request) {
   constexpr size_t max_listed = 200;
@@ -28,11 +26,12 @@ task<ApiResult> list_dead_letters(client::Cluster& cluster, const ApiRequest& re
     MOLDAU_CO_TRY(auto dead_letters, co_await reader.read(deadline_ms));
     if (dead_letters.empty()) break;
     count += std::ssize(dead_letters);
-    for (client::DeadLetter& dead_letter : dead_letters) {
-      if (entries.size() == max_listed) break;
-      truncate_for_preview(dead_letter.record.key);
-      truncate_for_preview(dead_letter.record.value);
-      entries.push_back(tooling::dead_letter_json(dead_letter));
+    runtime::Environment& environment = cluster.environment();
+    for (const client::DeadLetter& dead_letter : dead_letters) {
+      if (entries.size() == max_listed || environment.uptime_ms() >= deadline_ms + 3 * time_limit_ms) break;
+      co_await tooling::run_with_codec(environment, *request.codec, [&] {
+        entries.push_back(tooling::dead_letter_json(dead_letter, *request.codec, max_letter_preview_bytes));
+      });
     }
     if (cluster.environment().uptime_ms() >= deadline_ms) break;
   }

@@ -1,4 +1,4 @@
-// Reads and produces records. A request reads forward from given offsets, or backward from the end. The response
+// Reads records. A request reads forward from given offsets, or backward from the end. The response
 // includes the offsets for the next request, so that the UI can tail a topic or search all of it. Each request is
 // bounded in bytes and time.
 #include <fmt/format.h>
@@ -6,19 +6,17 @@
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <charconv>
+#include <chrono>
 #include <map>
 #include <tuple>
 #include <utility>
 
-#include "base/base64.h"
-#include "base/human_readable.h"
 #include "client/fetcher.h"
 #include "client/offsets.h"
-#include "client/producer.h"
 #include "console/api/handlers.h"
+#include "console/api/record_json.h"
 #include "doctor/tier_settings.h"
 #include "tooling/partition_list.h"
-#include "tooling/record_format.h"
 
 namespace moldau::console {
 
@@ -28,11 +26,10 @@ using client::FetchedRecord;
 using client::TopicPartition;
 
 constexpr int64_t max_read_time_us = 3'000'000;
+constexpr int64_t max_overtime_us = 7'000'000;    // for slow schemas; it ends a read within a fetch response
 constexpr int64_t max_searched_bytes = 32 << 20;  // key and value bytes searched per read
 constexpr size_t max_result_bytes = 2 << 20;      // per response; at least one record is always returned
-constexpr size_t max_preview_headers = 100;       // headers per record; ten times as many for a full record
 constexpr int64_t tail_poll_interval_ms = 200;
-constexpr size_t preview_bytes = 8 * 1024;     // per key or value, unless the full record is requested
 constexpr int64_t max_backward_step = 20'000;  // records per partition in one backward step
 
 // Offsets by partition, encoded as "0:120,2:7" in requests and responses.
@@ -65,14 +62,22 @@ std::string positions_text(const Positions& positions) {
   return text;
 }
 
-// A record filter. A record matches if its key, value and headers contain the respective strings; empty strings match
-// anything.
+// A record filter. A record matches if its key, value and headers contain the respective strings, as bytes or once
+// decoded; empty strings match anything.
 struct Filter {
   std::string_view key;
   std::string_view value;
   std::string_view header;  // a name, or NAME=VALUE
 
-  [[nodiscard]] bool matches(const FetchedRecord& record) const {
+  // The page shows `"name": "fig"`, but decoded JSON has no spaces.
+  [[nodiscard]] static bool json_contains(std::string_view json, std::string_view part) {
+    if (json.empty() || json.contains(part)) return !json.empty();
+    std::string compact(part);
+    for (size_t at = 0; (at = compact.find("\": ", at)) != std::string::npos;) compact.erase(at += 2, 1);
+    return compact.size() < part.size() && json.contains(compact);
+  }
+
+  [[nodiscard]] bool matches(const FetchedRecord& record, const tooling::DecodedRecord& decoded) const {
     const auto contains = [](const std::optional<Bytes>& bytes, std::string_view part) {
       return part.empty() || (bytes && as_text(*bytes).contains(part));
     };
@@ -81,52 +86,11 @@ struct Filter {
       return entry.first == header.substr(0, equals) &&
              (equals == std::string_view::npos || contains(entry.second, header.substr(equals + 1)));
     };
-    return contains(record.key, key) && contains(record.value, value) &&
+    return (contains(record.key, key) || json_contains(decoded.key.json, key)) &&
+           (contains(record.value, value) || json_contains(decoded.value.json, value)) &&
            (header.empty() || std::ranges::any_of(record.headers, matches_header));
   }
 };
-
-// Returns up to `size` leading bytes without splitting a UTF-8 character.
-Bytes utf8_prefix(ByteView bytes, size_t size) {
-  for (size_t trimmed = 0; trimmed <= std::min<size_t>(3, size); ++trimmed)
-    if (is_utf8(as_text(bytes.first(size - trimmed)))) return to_bytes(bytes.first(size - trimmed));
-  return to_bytes(bytes.first(size));
-}
-
-// Adds a record key or value to `json`, truncated for a preview, along with its original size. Returns the number of
-// bytes added.
-size_t put_field(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes,
-                 size_t omitted_bytes, bool is_full_record) {
-  const size_t max_bytes = is_full_record ? SIZE_MAX : preview_bytes;
-  const size_t included_bytes = bytes ? std::min(bytes->size(), max_bytes) : 0;
-  if (bytes && included_bytes < bytes->size() + omitted_bytes)
-    tooling::put_bytes(json, name, utf8_prefix(*bytes, included_bytes));
-  else
-    tooling::put_bytes(json, name, bytes);
-  json[fmt::format("{}_size", name)] = bytes ? boost::json::value(bytes->size() + omitted_bytes) : nullptr;
-  return included_bytes;
-}
-
-// Converts a record to JSON, and adds the JSON object's estimated size to `memory_bytes`.
-boost::json::object record_json(int32_t partition, const FetchedRecord& record, bool is_full_record,
-                                size_t& memory_bytes) {
-  constexpr size_t object_bytes = 512;
-  boost::json::object json{
-      {"partition", partition}, {"offset", record.offset}, {"timestamp", number_or_null(record.timestamp_ms)}};
-  memory_bytes += object_bytes + put_field(json, "key", record.key, record.omitted_key_bytes, is_full_record);
-  memory_bytes += put_field(json, "value", record.value, record.omitted_value_bytes, is_full_record);
-  boost::json::array headers;
-  for (const auto& [name, value] : record.headers) {
-    if (headers.size() == max_preview_headers * (is_full_record ? 10 : 1)) break;
-    const std::string header_name = printable(std::string_view(name).substr(0, preview_bytes));
-    boost::json::object header{{"name", header_name}};
-    memory_bytes += object_bytes + header_name.size() + put_field(header, "value", value, 0, is_full_record);
-    headers.push_back(std::move(header));
-  }
-  json["headers"] = std::move(headers);
-  json["header_count"] = record.headers.size() + record.omitted_headers;
-  return json;
-}
 
 struct ScanRange {
   int64_t next = 0;
@@ -154,6 +118,7 @@ class RecordScanner {
  public:
   RecordScanner(client::Cluster& cluster, const ApiRequest& request)
       : cluster_(cluster),
+        codec_(*request.codec),
         canceled_(request.canceled),
         topic_(request.path[1]),
         filter_{.key = request.query_parameter("key"),
@@ -164,7 +129,8 @@ class RecordScanner {
         is_full_record_(request.query_parameter("whole") == "1"),
         is_local_only_(request.query_parameter("local") == "1"),
         limit_(static_cast<size_t>(request.int_query_parameter("limit", 50, 1, 1000))),
-        deadline_us_(runtime::Shard::current().now_us() + max_read_time_us) {}
+        shard_(runtime::Shard::current()),
+        deadline_us_(shard_.now_us() + max_read_time_us) {}
 
   task<ApiResult> read_forward(Positions from);
   task<ApiResult> read_backward(Positions before);
@@ -182,10 +148,11 @@ class RecordScanner {
   void trim_matches(ScanRanges& ranges);
   // Moves `matches_` into the response.
   void append_matches_to_response(ScanRanges& ranges);
-  [[nodiscard]] bool is_past_deadline() const { return runtime::Shard::current().read_clock_us() >= deadline_us_; }
+  [[nodiscard]] bool is_past_deadline() const { return shard_.read_clock_us() >= deadline_us_; }
   [[nodiscard]] boost::json::object take_json();
 
   client::Cluster& cluster_;
+  schemas::RecordCodec& codec_;
   std::stop_token canceled_;
   std::string topic_;
   Filter filter_;
@@ -193,6 +160,7 @@ class RecordScanner {
   bool is_full_record_;
   bool is_local_only_;  // a backward read stops before records that the broker would have to download
   size_t limit_;
+  runtime::Shard& shard_;
   int64_t deadline_us_;
   bool is_forward_ = true;
   std::vector<Match> matches_;  // collected by the current scan()
@@ -228,11 +196,20 @@ task<client_result<bool>> RecordScanner::scan(ScanRanges& ranges) {
       // The records may have been deleted since the range was chosen.
       const bool is_deleted = entry.error && entry.error->code == protocol::ErrorCode::offset_out_of_range;
       if (entry.error && !is_deleted) co_return fail(client::Error(*entry.error));
-      const auto unread = std::ranges::find_if(entry.records, [&](const FetchedRecord& record) {
-        return !scan_record(ranges, entry.partition.partition, record);
+      const std::chrono::microseconds time_left(deadline_us_ + max_overtime_us - shard_.read_clock_us());
+      auto unread = entry.records.begin();
+      bool is_interrupted = false;
+      co_await tooling::run_with_codec(cluster_.environment(), codec_, [&] {
+        const auto limit = std::chrono::steady_clock::now() + time_left;
+        while (!is_interrupted && unread != entry.records.end() &&
+               scan_record(ranges, entry.partition.partition, *unread))
+          is_interrupted = ++unread != entry.records.end() &&
+                           (std::chrono::steady_clock::now() > limit || canceled_.stop_requested());
       });
       const bool has_enough = unread != entry.records.end();
       range.next = is_deleted ? range.end : std::min(has_enough ? unread->offset : entry.next_offset, range.end);
+      if (is_interrupted || (shard_.read_clock_us() > deadline_us_ + max_overtime_us && range.next < range.end))
+        co_return false;
       if (has_enough || range.next == range.end || (is_forward_ && range.match_count >= limit_))
         fetcher.unassign(entry.partition);
     }
@@ -244,11 +221,12 @@ bool RecordScanner::scan_record(ScanRanges& ranges, int32_t partition, const Fet
   ScanRange& range = ranges.at(partition);
   if (record.offset >= range.end || (is_forward_ && (range.resume_offset || range.match_count >= limit_))) return false;
   scanned_bytes_ += static_cast<int64_t>(record.key_bytes() + record.value_bytes());
-  if (filter_.matches(record)) {
+  const tooling::DecodedRecord decoded = tooling::decode_record(codec_, topic_, record);
+  if (filter_.matches(record, decoded)) {
     range.time_ms = std::max(range.time_ms, record.timestamp_ms);
     Match entry{
         .partition = partition, .offset = record.offset, .time_ms = range.time_ms, .scanned_before = range.scanned};
-    entry.json = record_json(partition, record, is_full_record_, entry.memory_bytes);
+    entry.json = record_json(partition, record, decoded, is_full_record_, entry.memory_bytes);
     match_bytes_ += entry.memory_bytes;
     matches_.push_back(std::move(entry));
     ++range.match_count;
@@ -385,14 +363,6 @@ task<client_result<Positions>> RecordScanner::lookup_offsets(int64_t timestamp, 
   co_return positions;
 }
 
-std::optional<Bytes> bytes_field(const boost::json::object& json, const std::string& name) {
-  if (const auto* text = json.if_contains(name); text != nullptr && text->is_string())
-    return to_bytes(std::string_view(text->get_string()));
-  if (const auto* encoded = json.if_contains(name + "_base64"); encoded != nullptr && encoded->is_string())
-    return from_base64(std::string_view(encoded->get_string()));
-  return std::nullopt;
-}
-
 }  // namespace
 
 // Waits up to `wait_ms` for a record at the `next` positions. Polls ListOffsets, because a long-polling Fetch would
@@ -454,29 +424,6 @@ task<ApiResult> read_records(client::Cluster& cluster, const ApiRequest& request
     }
   }
   co_return co_await scanner.read_forward(std::move(starts));
-}
-
-task<ApiResult> produce_record(client::Cluster& cluster, const ApiRequest& request) {
-  client::OutgoingRecord record{
-      .topic = request.path[1], .key = bytes_field(request.body, "key"), .value = bytes_field(request.body, "value")};
-  if (const auto* partition = request.body.if_contains("partition"); partition != nullptr && partition->is_int64())
-    record.partition = static_cast<int32_t>(std::clamp<int64_t>(partition->get_int64(), INT32_MIN, INT32_MAX));
-  if (const auto* headers = request.body.if_contains("headers"); headers != nullptr && headers->is_array())
-    for (const auto& header : headers->get_array()) {
-      const auto* name = header.is_object() ? header.get_object().if_contains("name") : nullptr;
-      if (name == nullptr || !name->is_string()) co_return fail(bad_request("a header has no name"));
-      record.headers.emplace_back(std::string(name->get_string()), bytes_field(header.get_object(), "value"));
-    }
-  std::optional<client_result<client::RecordMetadata>> outcome;
-  client::Producer producer(cluster, {.linger_ms = 0, .delivery_timeout_ms = 10'000, .allow_auto_create = false});
-  const auto queued =
-      co_await producer.send(std::move(record), [&outcome](const auto& send_result) { outcome = send_result; });
-  co_await producer.close();
-  if (!queued) co_return fail(client::Error(queued.error()));
-  MOLDAU_ASSERT_MSG(outcome.has_value(), "the producer closed without invoking the delivery callback");
-  if (!*outcome) co_return fail(client::Error(outcome->error()));
-  co_return boost::json::value(
-      boost::json::object{{"partition", (*outcome)->partition}, {"offset", number_or_null((*outcome)->offset)}});
 }
 
 }  // namespace moldau::console

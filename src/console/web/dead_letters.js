@@ -82,7 +82,10 @@ export function DeadLetters({ topic }) {
                     <td class="number extra">${letter.deliveries}</td>
                     <td>${letter.reason}</td>
                     <td class="value cut extra">${letter.key ?? "–"}</td>
-                    <td class="value">${letter.value ?? "–"}</td>
+                    <td class="value">
+                      ${letter.value ?? "–"}
+                      ${letter.value_error && html`<br /><small class="warning">Not decoded: ${letter.value_error}</small>`}
+                    </td>
                   </tr>
                 `,
               )}

@@ -3,63 +3,19 @@
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 import { callApi } from "./api.js";
 import { Command, Field, ErrorMessage, html, to, useSlash } from "./components.js";
-import { bytes, plural, time } from "./format.js";
+import { plural, time } from "./format.js";
+import { Part, Summary, contentOf, partOf } from "./values.js";
 
 const pageSize = 50;
 const maxShown = 2000;
 const emptyResult = { records: [], scanned: 0 };
 
-const raw = (encoded) => Uint8Array.from(atob(encoded), (c) => c.charCodeAt(0));
-function hex(data) {
-  const rows = [];
-  for (let i = 0; i < data.length; i += 16) {
-    const row = [...data.slice(i, i + 16)];
-    const text = row.map((b) => (b > 31 && b < 127 ? String.fromCharCode(b) : ".")).join("");
-    rows.push(
-      `${i.toString(16).padStart(6, "0")}  ${row
-        .map((b) => b.toString(16).padStart(2, "0"))
-        .join(" ")
-        .padEnd(47)}  ${text}`,
-    );
-  }
-  return rows.join("\n");
-}
-
-/** A key or value as text. `part` is "key" or "value" of a record, or "value" of a header. */
-function show(holder, part, format) {
-  const encoded = holder[`${part}_base64`];
-  if (holder[part] == null && encoded == null) return null;
-  if (format === "hex" || encoded != null)
-    return hex(encoded != null ? raw(encoded) : new TextEncoder().encode(holder[part]));
-  if (format === "text") return holder[part];
-  try {
-    return JSON.stringify(JSON.parse(holder[part]), null, 2);
-  } catch {
-    return holder[part];
-  }
-}
-const brief = (holder, part) =>
-  (holder[part] ?? (holder[`${part}_base64`] ? `${bytes(holder[`${part}_size`])} of binary data` : null))?.slice(
-    0,
-    300,
-  );
 const id = (r) => `${r.partition}:${r.offset}`;
-
-function Part({ label, holder, part, format }) {
-  const text = show(holder, part, format);
-  return html`
-    <h3>${label} <small>${holder[`${part}_size`] == null ? "" : bytes(holder[`${part}_size`])}</small></h3>
-    ${text == null ? html`<p class="quiet">none (null)</p>` : html`<pre tabindex="0">${text}</pre>`}
-  `;
-}
 
 function Details({ topic, record, format }) {
   const [whole, setWhole] = useState();
   const [error, setError] = useState();
   const shown = whole ?? record;
-  const maxBytes = whole ? 1 << 20 : 8192;
-  const isTruncated =
-    shown.value_size > maxBytes || shown.key_size > maxBytes || shown.header_count > shown.headers.length;
   const load = async () => {
     try {
       const query = new URLSearchParams({ next: id(record), limit: 1, whole: 1 });
@@ -69,10 +25,10 @@ function Details({ topic, record, format }) {
     }
   };
   return html`
-    <${Part} label="Key" holder=${shown} part="key" format=${format} />
-    <${Part} label="Value" holder=${shown} part="value" format=${format} />
+    <${Part} label="Key" part=${partOf(shown, "key")} format=${format} />
+    <${Part} label="Value" part=${partOf(shown, "value")} format=${format} />
     ${
-      isTruncated &&
+      shown.truncated &&
       html`
         <p>
           The record is truncated.${" "}
@@ -90,7 +46,7 @@ function Details({ topic, record, format }) {
       html`
         <h3>Headers</h3>
         <dl class="headers">
-          ${shown.headers.map((h) => html`<dt>${h.name}</dt><dd>${show(h, "value", format) ?? "null"}</dd>`)}
+          ${shown.headers.map((h) => html`<dt>${h.name}</dt><dd>${contentOf(partOf(h, "value"), format) ?? "null"}</dd>`)}
         </dl>
       `
     }
@@ -131,8 +87,8 @@ function Table({ topic, records, format, first }) {
                 </td>
                 <td class="number">${r.partition}</td>
                 <td class="number">${r.offset}</td>
-                <td class="cut">${brief(r, "key") ?? html`<i>null</i>`}</td>
-                <td class="cut">${brief(r, "value") ?? html`<i>null</i>`}</td>
+                <td class="cut"><${Summary} part=${partOf(r, "key")} /></td>
+                <td class="cut"><${Summary} part=${partOf(r, "value")} /></td>
               </tr>
               ${
                 open === id(r) &&
@@ -351,7 +307,7 @@ export function Records({ topic, partitions, isTiered, query: address }) {
       <span class="rest" />
       <${Field} label="Show as">
         <select value=${format} onInput=${(e) => setFormat(e.target.value)}>
-          <option value="auto">text or JSON</option>
+          <option value="auto">formatted</option>
           <option value="text">text</option>
           <option value="hex">hex</option>
         </select>

@@ -17,6 +17,7 @@ import {
 } from "./components.js";
 import { updateRates, rateOf, ratesOf } from "./rates.js";
 import { Records } from "./records.js";
+import { Produce } from "./produce.js";
 import { Schedule } from "./schedule.js";
 import { Tiers } from "./tiers.js";
 import { recordsIn, spreadOf, total } from "./topics.js";
@@ -59,41 +60,6 @@ function Partitions({ topic }) {
         </tbody>
       </table>
     </div>
-  `;
-}
-
-function Write({ topic, onClose }) {
-  const [sent, setSent] = useState();
-  const write = async ({ key, value, headers, partition, is_null }) => {
-    setSent();
-    const body = { key: key || null, value: is_null ? null : value, headers: [] };
-    if (partition) body.partition = Number(partition);
-    for (const line of headers.split("\n").filter((l) => l.trim())) {
-      const equals = line.indexOf("=");
-      body.headers.push(
-        equals < 0 ? { name: line, value: null } : { name: line.slice(0, equals), value: line.slice(equals + 1) },
-      );
-    }
-    const { partition: p, offset } = await callApi(`topics/${encodeURIComponent(topic)}/records`, {
-      method: "POST",
-      body,
-    });
-    setSent(`Produced to partition ${p} at offset ${count(offset)}.`);
-    return false; // keep the dialog open for the next record
-  };
-  return html`
-    <${Dialog} title="Produce to ${topic}" action="Produce" onSubmit=${write} onClose=${onClose}>
-      <${Field} label="Key" hint="Records with the same key stay in order."><input name="key" /><//>
-      <${Field} label="Value"><textarea name="value" rows="6" autofocus /><//>
-      <label>
-        <input type="checkbox" name="is_null" /> Null value (tombstone): deletes the key in a compacted topic
-      </label>
-      <${Field} label="Headers" hint="One name=value per line."><textarea name="headers" rows="2" /><//>
-      <${Field} label="Partition" hint="Leave empty to partition by key.">
-        <input name="partition" type="number" min="0" />
-      <//>
-      ${sent && html`<p class="good" role="status">${sent}</p>`}
-    <//>
   `;
 }
 
@@ -155,7 +121,7 @@ export function Topic({ name, tab: chosen, query }) {
         ? html`<${Settings} settings=${data.settings} own="topic" onChange=${change} />`
         : html`<p class="quiet">Viewing the topic's settings requires the DESCRIBE_CONFIGS permission.</p>`)
     }
-    ${dialog === "write" && html`<${Write} topic=${name} onClose=${close} />`}
+    ${dialog === "write" && html`<${Produce} topic=${name} onClose=${close} />`}
     ${
       dialog === "delete" &&
       html`
