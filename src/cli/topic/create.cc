@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "cli/commands.h"
-#include "cli/key_value.h"
+#include "cli/config_changes.h"
 #include "cli/session.h"
 #include "client/admin/topics.h"
 #include "doctor/schedule_settings.h"
@@ -101,15 +101,9 @@ void add_topic_create(Command topic, Context& context) {
                                .partitions = options->partitions,
                                .replication_factor = options->replication_factor,
                                .validate_only = options->is_dry_run};
-    for (const std::string& setting : options->settings) {
-      auto parsed = parse_key_value(setting);
-      if (!parsed) {
-        print_error(context, fmt::format("invalid setting '{}'", setting),
-                    "Use --set key=value, such as --set retention.ms=60000");
-        return ExitCode::usage;
-      }
-      new_topic.configs.push_back(std::move(*parsed));
-    }
+    const auto settings = parse_config_changes(context, options->settings, {});
+    if (!settings) return ExitCode::usage;
+    for (const auto& [name, value] : *settings) new_topic.configs.emplace_back(name, *value);
     if (!options->target.empty()) new_topic.configs.emplace_back(doctor::schedule_target_config, options->target);
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return create(context, *options, new_topic, cluster); });

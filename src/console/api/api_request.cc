@@ -7,6 +7,8 @@
 #include <charconv>
 #include <ranges>
 
+#include "tooling/config_units.h"
+
 namespace moldau::console {
 
 // Percent-decodes one URL component; a component with a malformed escape is taken literally. Components are decoded
@@ -70,8 +72,11 @@ client_result<std::vector<client::ConfigChange>> parse_config_changes(const ApiR
   for (const auto& [name, value] : settings->get_object()) {
     if (!value.is_string() && !value.is_null())
       return fail(bad_request(fmt::format("the value of {} must be a string or null", std::string_view(name))));
-    changes.push_back({.name = std::string(name),
-                       .value = value.is_null() ? std::nullopt : std::optional(std::string(value.get_string()))});
+    changes.push_back({.name = std::string(name)});
+    if (value.is_null()) continue;
+    auto plain = tooling::plain_config_value(name, value.get_string());
+    if (!plain) return fail(std::move(plain).error());
+    changes.back().value = *std::move(plain);
   }
   return changes;
 }

@@ -51,7 +51,7 @@ using ApiResult = client_result<boost::json::value>;
 
 [[nodiscard]] client::Error bad_request(std::string message);
 
-// Parses the body's "settings": {"retention.ms": "1000"}. A null value restores the default.
+// Parses the body's "settings": {"retention.ms": "1000"}, or "1s". A null value restores the default.
 [[nodiscard]] client_result<std::vector<client::ConfigChange>> parse_config_changes(const ApiRequest& request);
 
 // Maps negative numbers, which mean unknown, to JSON null.

@@ -1,10 +1,10 @@
-#include "cli/units.h"
+#include "tooling/units.h"
 
 #include <gtest/gtest.h>
 
 #include "tooling/table.h"
 
-namespace moldau::cli {
+namespace moldau::tooling {
 namespace {
 
 TEST(Units, durations_have_units_or_iso_8601_syntax) {
@@ -75,4 +75,4 @@ TEST(Table, control_characters_in_cells_are_escaped) {
 }
 
 }  // namespace
-}  // namespace moldau::cli
+}  // namespace moldau::tooling

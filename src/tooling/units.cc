@@ -1,9 +1,9 @@
-#include "cli/units.h"
+#include "tooling/units.h"
 
 #include <charconv>
 #include <chrono>
 
-namespace moldau::cli {
+namespace moldau::tooling {
 
 namespace {
 
@@ -202,4 +202,4 @@ std::optional<HostPort> parse_host_port(std::string_view text) {
   return parsed;
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::tooling
