@@ -5,8 +5,8 @@
 // the handler, so handlers capture them by shared_ptr. Command and Argument are handles: cheap to copy, and valid as
 // long as their CommandLine.
 //
-// CLI11 does the parsing. Only arguments.cc and usage_error.cc include it, because it is header-only and adds ten
-// seconds of compile time to each source file that includes it.
+// After a first pass (normalize_arguments.h), CLI11 does the parsing. Only arguments.cc and usage_error.cc include it,
+// because it is header-only and adds ten seconds of compile time to each source file that includes it.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "cli/command_spec.h"
 #include "cli/exit_code.h"
 #include "cli/usage_error.h"
 
@@ -29,11 +30,12 @@ namespace moldau::cli {
 // An option or a positional argument. Its chainable methods refine the declaration.
 class Argument {
  public:
-  explicit Argument(CLI::Option& option) : option_(&option) {}
+  Argument(CLI::Option& option, OptionSpec& spec) : option_(&option), spec_(&spec) {}
 
   Argument required();
   Argument show_default();  // --help shows the variable's value at the time of this call
   Argument from_environment(std::string_view variable);
+  Argument one_value_each();  // a list option takes only the next argument each time it is given
   Argument non_negative();
   Argument positive();
   Argument between(int min, int max);
@@ -44,6 +46,7 @@ class Argument {
 
  private:
   CLI::Option* option_;
+  OptionSpec* spec_;
 };
 
 // Runs the chosen command.
@@ -51,13 +54,16 @@ using CommandHandler = std::function<ExitCode()>;
 
 class Command {
  public:
-  Command(CLI::App& app, CommandHandler& selected_handler) : app_(&app), selected_handler_(&selected_handler) {}
+  Command(CLI::App& app, CommandSpec& spec, CommandHandler& selected_handler)
+      : app_(&app), spec_(&spec), selected_handler_(&selected_handler) {}
 
   // Adds a subcommand, and makes choosing a subcommand mandatory.
   Command add_command(std::string_view name, std::string_view description);
 
-  // `names` is "-p,--partitions" for an option, or a name without dashes for a positional argument. A list option
-  // consumes all arguments up to the next option, and may be repeated.
+  // `names` is "-p,--partitions" for an option, or a name without dashes for a positional argument. What --help calls
+  // the value may follow after a space, as in "--set KEY=VALUE"; the default is N for an integer option, and otherwise
+  // the last name in capitals. A list option consumes all arguments up to the next option, and may be repeated. An
+  // option without a description is hidden.
   Argument add_option(std::string_view names, std::string& value, std::string_view description);
   Argument add_option(std::string_view names, std::vector<std::string>& values, std::string_view description);
   Argument add_option(std::string_view names, int16_t& value, std::string_view description);
@@ -70,6 +76,7 @@ class Command {
 
  private:
   CLI::App* app_;
+  CommandSpec* spec_;
   CommandHandler* selected_handler_;
 };
 
@@ -89,7 +96,8 @@ class CommandLine {
   CommandLine(const CommandLine&) = delete;
   CommandLine& operator=(const CommandLine&) = delete;
 
-  [[nodiscard]] Command root() { return {*app_, selected_handler_}; }
+  [[nodiscard]] Command root() { return {*app_, spec_, selected_handler_}; }
+  [[nodiscard]] const CommandSpec& spec() const { return spec_; }
 
   // Returns the handler of the selected command, or a usage error. For --help and --version, prints the requested
   // output and returns an empty handler.
@@ -97,7 +105,8 @@ class CommandLine {
 
  private:
   std::unique_ptr<CLI::App> app_;
-  std::string footer_;
+  Program program_;
+  CommandSpec spec_;
   CommandHandler selected_handler_;
 };
 

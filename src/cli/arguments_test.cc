@@ -73,6 +73,14 @@ TEST_F(Arguments, parsing_returns_the_chosen_command_without_running_it) {
   EXPECT_TRUE(is_verbose);
 }
 
+TEST_F(Arguments, short_options_may_be_joined_and_precede_positional_arguments) {
+  ASSERT_TRUE(parse({"-athere", "copy", "-vn5", "help", "--how", "fast", "-7", "list"}));
+  EXPECT_THAT(from, ElementsAre("help", "-7", "list"));
+  EXPECT_EQ(at, "there");
+  EXPECT_EQ(limit_bytes, 5);
+  EXPECT_TRUE(is_verbose);
+}
+
 TEST_F(Arguments, is_given_is_false_for_an_omitted_option) {
   const auto handler = parse({"copy", "x"});
   ASSERT_TRUE(handler);
@@ -115,11 +123,13 @@ TEST_F(Arguments, an_error_names_the_command_and_the_argument) {
 }
 
 TEST_F(Arguments, help_and_version_do_not_run_a_command) {
-  // The layouts of CLI11 2.1 and 2.7.
-  const char* const option_line = R"(-a,(--at TEXT=here| {5}--at TEXT \[here\] ) \(Env:MOLDAU_TEST_AT\))";
+  const char* const option_line = R"(-a, --at AT +Where \(default: here\))";
   for (const auto& [args, expected] : {std::pair{std::vector<const char*>{"--help"}, option_line},
                                        {{"--help"}, "\n  The end[.]"},
                                        {{"copy", "--help"}, "See p[.]"},
+                                       {{"help", "copy"}, R"(Usage: p copy FROM\.\.\. \[OPTIONS\])"},
+                                       {{"list", "help", "all"}, "Usage: p list all"},
+                                       {{"copy", "-h"}, "-n, --limit N +At most"},
                                        {{"--version"}, "p 1[.]2\n"}}) {
     testing::internal::CaptureStdout();
     const auto handler = parse(args);

@@ -80,7 +80,7 @@ void add_certificate(Command app, Context& context) {
       "--host", options->hosts,
       "A hostname or IP address of the node; may be repeated (default: those of the existing certificate, or NAME)");
   command.add_option(
-      "--folder", options->directory,
+      "--folder DIRECTORY", options->directory,
       "Directory of the signing CA (ca.pem and ca.key.pem); the CA is created if missing (default: moldau-secure)");
   command.set_handler([options, &context] { return run_certificate_command(context, *options); });
 }

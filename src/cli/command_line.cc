@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <boost/json/object.hpp>
 #include <cstdio>
 
 #include "base/version.h"
@@ -33,6 +34,16 @@ Examples:
 constexpr const char* command_footer = R"(
 'moldau --help' lists the global options, such as --bootstrap-server and --json, and the exit codes.)";
 
+void add_version(Command app, const Context& context) {
+  app.add_command("version", "Print the version of this program").set_handler([&context] {
+    if (context.is_json)
+      print_json(boost::json::object{{"version", program_version}});
+    else
+      print(fmt::format("moldau {}\n", program_version));
+    return ExitCode::ok;
+  });
+}
+
 }  // namespace
 
 int run_command_line(int argc, const char* const* argv) {
@@ -44,15 +55,16 @@ int run_command_line(int argc, const char* const* argv) {
                             .command_footer = command_footer});
   Command app = command_line.root();
   const Argument bootstrap =
-      app.add_option("-b,--bootstrap-server", context.bootstrap, "Brokers to connect to, as host:port[,host:port]...")
+      app.add_option("-b,--bootstrap-server HOST:PORT", context.bootstrap, "Brokers to connect to, separated by commas")
           .from_environment("MOLDAU_BOOTSTRAP_SERVER")
           .show_default();
-  app.add_option("-C,--command-config", context.command_config,
+  app.add_option("-C,--command-config FILE", context.command_config,
                  "Kafka client properties file with TLS and SASL settings")
       .from_environment("MOLDAU_COMMAND_CONFIG");
-  app.add_option("--timeout", context.timeout, "Time limit for a request, including retries, such as 500ms or 2m")
+  app.add_option("--timeout DURATION", context.timeout,
+                 "Time limit for a request, including retries, such as 500ms or 2m")
       .show_default();
-  app.add_option("--client-id", context.client_id, "Client id to send to brokers").show_default();
+  app.add_option("--client-id ID", context.client_id, "Client id to send to brokers").show_default();
   app.add_flag("--json", context.is_json, "Print results and errors as JSON, one value per line");
 
   add_server(app);
@@ -75,6 +87,7 @@ int run_command_line(int argc, const char* const* argv) {
   add_tiers(app, context);
   add_restore(app, context);
   add_api_versions(app, context);
+  add_version(app, context);
 
   // Strings in the Kafka protocol are limited to 32767 bytes, so a longer argument could not be encoded in a request.
   constexpr size_t max_argument_bytes = 32'000;
@@ -85,7 +98,9 @@ int run_command_line(int argc, const char* const* argv) {
     }
   const auto handler = command_line.parse(argc, argv);
   if (!handler) {
-    print_error(context, handler.error().message, fmt::format("See: {} --help", handler.error().command));
+    const UsageError& error = handler.error();
+    print_error(context, error.message,
+                error.advice.empty() ? fmt::format("See: {} --help", error.command) : error.advice);
     return static_cast<int>(ExitCode::usage);
   }
   if (!*handler) return static_cast<int>(ExitCode::ok);  // parse() has already handled --help or --version

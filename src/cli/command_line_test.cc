@@ -49,10 +49,28 @@ TEST(CommandLine, reports_a_missing_argument) {
 }
 
 TEST(CommandLine, reports_the_first_unknown_argument) {
-  expect_usage_error({"topic", "create", "t", "--config", "retention.ms=5"}, "topic create: unknown option --config\n");
-  expect_usage_error({"topic", "create", "t", "--config=retention.ms=5"}, "topic create: unknown option --config\n");
+  expect_usage_error({"topic", "create", "t", "--color", "red"}, "topic create: unknown option --color\n");
+  expect_usage_error({"topic", "create", "--color=red"}, "topic create: unknown option --color\n");
   expect_usage_error({"consume", "t", "-x"}, "consume: unknown option -x\n");
   expect_usage_error({"topic", "create", "t", "u"}, "topic create: unexpected argument 'u'\n");
+}
+
+void expect_advice(std::vector<const char*> args, const std::string& advice) {
+  const Outcome outcome = run(std::move(args));
+  EXPECT_EQ(outcome.exit_code, 2) << advice;
+  EXPECT_THAT(outcome.stderr_output, HasSubstr("\n        " + advice));
+}
+
+TEST(CommandLine, suggests_a_similar_command_or_option) {
+  expect_advice({"topics", "list"}, "Did you mean moldau topic?");
+  expect_advice({"help", "topic", "lsit"}, "Did you mean moldau topic list?");
+  expect_advice({"describe", "group", "g"}, "Did you mean moldau group describe?");
+  expect_advice({"balance"}, "Did you mean moldau cluster balance?");
+  expect_advice({"topic", "--list"}, "Did you mean moldau topic list?");
+  expect_advice({"topic", "create", "t", "--partitons", "3"}, "Did you mean --partitions?");
+  expect_advice({"topic", "list", "--jsno"}, "Did you mean --json?");
+  expect_advice({"topic", "list", "-json"}, "Did you mean --json?");
+  expect_advice({"topic", "list", "--color"}, "See: moldau topic list --help");
 }
 
 TEST(CommandLine, an_invalid_value_is_explained) {
@@ -92,6 +110,7 @@ TEST(CommandLine, reports_a_missing_directory) {
 }
 
 TEST(CommandLine, json_flag_prints_errors_as_one_line_of_json) {
+  EXPECT_THAT(run({"topic", "lsit", "--json"}).stderr_output, HasSubstr("\"advice\":\"Did you mean"));
   const Outcome outcome = run({"--json", "topic", "create"});
   EXPECT_EQ(outcome.exit_code, 2);
   EXPECT_THAT(outcome.stderr_output, HasSubstr("\"message\":\"topic create: missing argument 'name'\""));

@@ -1,7 +1,6 @@
 #include "cli/usage_error.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -30,22 +29,6 @@ std::string prefix_of(const CLI::App& app) {
   return path.substr(path.find(' ') + 1) + ": ";
 }
 
-// Returns the first non-option argument after the command name.
-std::string argument_after(const CLI::App& command, const std::vector<std::string>& args) {
-  auto it = command.get_parent() == nullptr ? args.begin() : std::ranges::find(args, command.get_name());
-  if (it != args.end()) it = std::find_if(it + 1, args.end(), [](const auto& arg) { return !arg.starts_with('-'); });
-  return it == args.end() ? "" : *it;
-}
-
-std::string missing_command_message(const CLI::App& command, const std::vector<std::string>& args) {
-  std::vector<std::string> names;
-  for (const CLI::App* subcommand : command.get_subcommands({})) names.push_back(subcommand->get_name());
-  const std::string arg = argument_after(command, args);
-  return fmt::format("{}{}; available: {}", prefix_of(command),
-                     arg.empty() ? "missing command" : fmt::format("unknown command '{}'", arg),
-                     fmt::join(names, ", "));
-}
-
 // Reports the first argument that was not consumed by any option or positional parameter.
 std::string unexpected_argument_message(const CLI::App& command, const std::vector<std::string>& args) {
   const CLI::App* root = &command;
@@ -54,8 +37,6 @@ std::string unexpected_argument_message(const CLI::App& command, const std::vect
   const auto first = std::ranges::find_if(
       args, [&unparsed](const auto& arg) { return std::ranges::find(unparsed, arg) != unparsed.end(); });
   const std::string arg = first == args.end() ? "" : *first;
-  if (arg.starts_with('-') && arg.size() > 1)
-    return fmt::format("{}unknown option {}", prefix_of(command), arg.substr(0, arg.find('=')));
   return fmt::format("{}unexpected argument '{}'", prefix_of(command), arg);
 }
 
@@ -69,7 +50,6 @@ std::string message_of(const CLI::ParseError& error, const CLI::App& command, co
   const std::string name = raw_message.substr(0, raw_message.find(':'));
   switch (static_cast<CLI::ExitCodes>(error.get_exit_code())) {
     case CLI::ExitCodes::RequiredError:
-      if (!command.get_subcommands({}).empty()) return missing_command_message(command, args);
       return missing_argument_message(command, raw_message.substr(0, raw_message.find(" is required")));
     case CLI::ExitCodes::ExtrasError:
       return unexpected_argument_message(command, args);

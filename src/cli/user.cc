@@ -119,7 +119,9 @@ void add_user(Command app, Context& context) {
   const auto options = std::make_shared<UserOptions>();
   const auto add_user_arguments = [&](Command command) {
     command.add_option("name", options->name, "The user's name").required();
-    command.add_option("--mechanism", options->mechanism, "Only for this mechanism (default: both)")
+    command
+        .add_option("--mechanism SCRAM-SHA-256|SCRAM-SHA-512", options->mechanism,
+                    "Only for this mechanism (default: both)")
         .one_of({"SCRAM-SHA-256", "SCRAM-SHA-512"});
     return command;
   };

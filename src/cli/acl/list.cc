@@ -64,7 +64,7 @@ void add_acl_list(Command acl, Context& context) {
   command.add_option("principal", options->principal, "Only ACLs for this username or TYPE:NAME");
   command.add_option("--topic", options->topic, "ACLs that apply to this topic, including prefixed ones");
   command.add_option("--group", options->group, "ACLs that apply to this group");
-  command.add_option("--transactional-id", options->transactional_id, "ACLs that apply to this transactional id");
+  command.add_option("--transactional-id ID", options->transactional_id, "ACLs that apply to this transactional id");
   command.add_flag("--cluster", options->is_cluster, "ACLs that apply to the cluster resource");
   command.set_handler([options, &context] {
     return run_with_cluster(

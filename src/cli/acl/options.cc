@@ -134,11 +134,11 @@ int8_t pattern_of(const AclOptions& options) {
 
 void add_acl_options(Command command, AclOptions& options) {
   command.add_option("principal", options.principal, "A username, TYPE:NAME, or '*' for all users").required();
-  command.add_option("operations", options.operations,
+  command.add_option("operations OPERATION", options.operations,
                      "Operations, such as read, write, describe, alter-configs or all");
   command.add_option("--topic", options.topics, "Topics; '*' for all");
   command.add_option("--group", options.groups, "Groups; '*' for all");
-  command.add_option("--transactional-id", options.transactional_ids, "Transactional ids; '*' for all");
+  command.add_option("--transactional-id ID", options.transactional_ids, "Transactional ids; '*' for all");
   command.add_flag("--cluster", options.is_cluster, "The cluster resource");
   command.add_flag("--prefix", options.is_prefix, "Treat the resource names as prefixes");
   command.add_option("--host", options.hosts, "Restrict to these IP addresses or subnets, such as 10.1.0.0/16");

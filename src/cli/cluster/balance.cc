@@ -322,21 +322,24 @@ void add_cluster_balance(Command cluster, Context& context) {
   auto options = std::make_shared<BalanceOptions>();
   Command command =
       cluster.add_command("balance", "Even out replicas, leaders, disk usage and traffic; shows the plan first");
-  command.add_option("--drain", options->drain, "Also move all replicas off these brokers, such as 4,5,6");
-  command.add_option("--throttle", options->throttle, "Replication throttle per broker in bytes per second")
+  command.add_option("--drain BROKERS", options->drain, "Also move all replicas off these brokers, such as 4,5,6");
+  command.add_option("--throttle SIZE", options->throttle, "Replication throttle per broker in bytes per second")
       .show_default();
   command.add_option("--max-moves", options->limits.max_moves, "Partitions to copy at a time")
       .between(1, 500)
       .show_default();
-  command.add_option("--tolerance", options->goals.tolerance.percent, "Accepted deviation from the mean, in percent")
+  command
+      .add_option("--tolerance PERCENT", options->goals.tolerance.percent,
+                  "Accepted deviation from the mean, in percent")
       .between(1, 100)
       .show_default();
   command
-      .add_option("--max-disk-percent", options->goals.max_disk_percent,
+      .add_option("--max-disk-percent PERCENT", options->goals.max_disk_percent,
                   "Relieve fuller disks, and keep the others below this usage")
       .between(10, 100)
       .show_default();
-  command.add_option("--sample", options->sample, "How long to measure traffic; 0 ignores traffic").show_default();
+  command.add_option("--sample DURATION", options->sample, "How long to measure traffic; 0 ignores traffic")
+      .show_default();
   command.add_flag("--dry-run", options->move_options.is_dry_run, "Only show the plan");
   command.add_flag("-y,--yes", options->move_options.assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {

@@ -87,9 +87,10 @@ void add_cluster_config(Command cluster, Context& context) {
   auto options = std::make_shared<ClusterConfigOptions>();
   Command command = cluster.add_command(
       "config", "Show or change dynamic broker settings, cluster-wide or for one broker with --broker");
-  command.add_option("--broker", options->broker, "Broker id").non_negative();
-  command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
-  command.add_option("--unset", options->unset, "Remove a setting, so that server.properties or the default applies");
+  command.add_option("--broker ID", options->broker, "Broker id").non_negative();
+  command.add_option("--set KEY=VALUE", options->set, "Change a setting, key=value; may be repeated");
+  command.add_option("--unset KEY", options->unset,
+                     "Remove a setting, so that server.properties or the default applies");
   command.add_flag("--all", options->with_defaults, "Also list defaults");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.set_handler([options, &context] {

@@ -230,7 +230,7 @@ void add_cluster_drain(Command cluster, Context& context) {
   command.add_option("broker", options->broker, "Broker id; the broker may be running or down")
       .required()
       .non_negative();
-  command.add_option("--throttle", options->throttle,
+  command.add_option("--throttle SIZE", options->throttle,
                      "Replication throttle per broker in bytes per second, such as 50MB");
   command.add_flag("--unregister", options->should_unregister,
                    "After draining, wait until the broker is stopped, then unregister it");

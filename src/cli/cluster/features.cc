@@ -121,7 +121,7 @@ void add_cluster_features(Command cluster, Context& context) {
       "features", "Show the cluster's feature levels, or change them after all nodes have been upgraded");
   command.add_option("--release", options->release,
                      "Upgrade all features to the levels of this Kafka release, such as 4.4");
-  command.add_option("--set", options->set, "Upgrade or downgrade one feature, NAME=LEVEL; may be repeated");
+  command.add_option("--set NAME=LEVEL", options->set, "Upgrade or downgrade one feature, NAME=LEVEL; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.set_handler([options, &context] {
     auto changes = parse_levels(context, *options);

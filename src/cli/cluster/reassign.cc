@@ -245,10 +245,11 @@ void add_cluster_reassign(Command cluster, Context& context) {
   auto options = std::make_shared<ReassignOptions>();
   Command command = cluster.add_command("reassign", "Reassign replicas to other brokers; shows the plan first");
   command.add_option("--topic", options->topics, "Topics to reassign; may be repeated");
-  command.add_option("--to", options->target_brokers, "Target brokers, such as 1,2,3 (default: all running brokers)");
-  command.add_option("--from", options->source_broker, "Move only the replicas of this broker").non_negative();
+  command.add_option("--to BROKERS", options->target_brokers,
+                     "Target brokers, such as 1,2,3 (default: all running brokers)");
+  command.add_option("--from BROKER", options->source_broker, "Move only the replicas of this broker").non_negative();
   command.add_option("--replication-factor", options->replication_factor, "New replication factor").between(1, 100);
-  command.add_option("--throttle", options->throttle,
+  command.add_option("--throttle SIZE", options->throttle,
                      "Replication throttle per broker in bytes per second, such as 50MB; waits for completion, then "
                      "removes the throttle");
   command.add_flag("--wait", options->move_options.should_wait, "Wait until the reassignments are complete");

@@ -196,21 +196,21 @@ void add_consume(Command app, Context& context) {
   command.add_option("-g,--group", args->group, "Join this consumer group, and commit the offsets of printed records");
   command.add_flag("--from-beginning", args->from_beginning,
                    "Start at the first record (default: print only new records)");
-  const Argument offset =
-      command.add_option("-o,--offset", args->offset, "Start at this offset; -N starts N records before the end");
-  command.add_option("--since", args->since, "Start at a time, such as 2h (ago) or 2026-11-22T16:00:00Z");
+  const Argument offset = command.add_option("-o,--offset OFFSET", args->offset,
+                                             "Start at this offset; -N starts N records before the end");
+  command.add_option("--since TIME", args->since, "Start at a time, such as 2h (ago) or 2026-11-22T16:00:00Z");
   const Argument tail =
       command.add_option("--tail", args->tail, "Start N records before the end of each partition").non_negative();
   const Argument count = command.add_option("-n,--count", args->count, "Stop after N records").non_negative();
   command.add_flag("-e,--until-end", args->until_end, "Stop at the current end of the partitions");
-  command.add_option("--idle", args->idle, "Stop if no record arrives for this long, such as 10s");
+  command.add_option("--idle DURATION", args->idle, "Stop if no record arrives for this long, such as 10s");
   command
       .add_option("-f,--format", args->format,
                   "value, key-value, full, json, or a template: %t topic, %p partition, %o offset, "
                   "%T timestamp in ms, %I timestamp as text, %k key, %v value, %h headers, \\n, \\t")
       .show_default();
   command
-      .add_option("--isolation", args->isolation,
+      .add_option("--isolation LEVEL", args->isolation,
                   "read_uncommitted, or read_committed to skip open and aborted transactions")
       .show_default();
   command.add_flag("-q,--quiet", args->is_quiet, "Count the records without printing them");

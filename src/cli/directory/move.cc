@@ -87,7 +87,7 @@ void add_directory_move(Command directory, Context& context) {
   Command command = directory.add_command("move", "Move a partition to another log directory of its node");
   command.add_option("topic", options->topic, "The topic").required();
   command.add_option("partition", options->partition, "The partition").required().non_negative();
-  command.add_option("to", options->target, "Target directory, as written in log.dirs").required();
+  command.add_option("to DIRECTORY", options->target, "Target directory, as written in log.dirs").required();
   command.add_flag("--wait", options->should_wait, "Wait until the move is complete");
   command.set_handler([options, &context] {
     return run_with_cluster(context,

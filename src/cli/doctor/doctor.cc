@@ -110,9 +110,9 @@ void add_doctor(Command app, Context& context) {
   const auto args = std::make_shared<DoctorArgs>();
   Command command = app.add_command(
       "doctor", "Diagnose problems in a cluster and its clients, and suggest fixes; exit code 10 if there are any");
-  command.add_option("--since", args->since, "How far back to look, such as 10m");
-  command.add_option("--watch", args->watch, "Run repeatedly at this interval, such as 60s");
-  command.add_option("--metrics", args->metrics,
+  command.add_option("--since DURATION", args->since, "How far back to look, such as 10m");
+  command.add_option("--watch DURATION", args->watch, "Run repeatedly at this interval, such as 60s");
+  command.add_option("--metrics HOST:PORT", args->metrics,
                      "Serve the findings as Prometheus metrics at this address (127.0.0.1:9650); implies --watch 60s");
   add_schema_sources(command, args->schemas);
   command.set_handler([&context, args] { return run_doctor(context, *args); });

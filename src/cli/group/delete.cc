@@ -6,6 +6,7 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
+#include "cli/unknown_names.h"
 #include "client/groups/groups.h"
 
 namespace moldau::cli {
@@ -23,7 +24,7 @@ task<ExitCode> delete_named_groups(const Context& context, const GroupDeleteOpti
   for (const std::string& name : options.names) {
     const auto deleted = co_await client::delete_group(cluster, name);
     if (!deleted) {
-      exit_code = fail_with(context, deleted.error());
+      exit_code = co_await fail_for_group(context, cluster, name, deleted.error());
       if (exit_code == ExitCode::cannot_connect) co_return exit_code;
       continue;
     }
@@ -40,7 +41,7 @@ task<ExitCode> delete_named_groups(const Context& context, const GroupDeleteOpti
 void add_group_delete(Command group, Context& context) {
   auto options = std::make_shared<GroupDeleteOptions>();
   Command command = group.add_command("delete", "Delete empty groups and their committed offsets");
-  command.add_option("name", options->names, "Groups to delete").required();
+  command.add_option("name GROUP", options->names, "Groups to delete").required();
   command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {
     if (!confirm(options->assume_yes,

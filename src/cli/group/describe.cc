@@ -5,6 +5,7 @@
 #include "base/human_readable.h"
 #include "cli/commands.h"
 #include "cli/session.h"
+#include "cli/unknown_names.h"
 #include "tooling/group_output.h"
 #include "tooling/settings.h"
 
@@ -26,7 +27,7 @@ task<ExitCode> describe_named_groups(const Context& context, const std::vector<s
   for (const std::string& name : names) {
     const auto group = co_await client::describe_group(cluster, name);
     if (!group) {
-      exit_code = fail_with(context, group.error());
+      exit_code = co_await fail_for_group(context, cluster, name, group.error());
       if (exit_code == ExitCode::cannot_connect) co_return exit_code;
       if (group.error().code == protocol::ErrorCode::group_id_not_found && !context.is_json)
         co_await show_preconfigured_settings(cluster, name);
@@ -53,7 +54,7 @@ task<ExitCode> describe_named_groups(const Context& context, const std::vector<s
 void add_group_describe(Command group, Context& context) {
   auto names = std::make_shared<std::vector<std::string>>();
   Command command = group.add_command("describe", "Show members, settings, offsets, lag and in-flight records");
-  command.add_option("name", *names, "Groups to describe").required();
+  command.add_option("name GROUP", *names, "Groups to describe").required();
   command.set_handler([names, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return describe_named_groups(context, *names, cluster); });

@@ -92,15 +92,15 @@ task<ExitCode> seek(const Context& context, const GroupSeekOptions& options, too
 void add_group_seek(Command group, Context& context) {
   auto options = std::make_shared<GroupSeekOptions>();
   Command command = group.add_command("seek", "Reset the committed offsets of a group that has no members");
-  command.add_option("name", options->group, "The group").required();
-  command.add_option("--topic", options->topics,
+  command.add_option("name GROUP", options->group, "The group").required();
+  command.add_option("--topic TOPIC[:PARTITIONS]", options->topics,
                      "Topic, or topic:0,2,5-7, to change; may be repeated (default: all with committed offsets)");
   command.add_flag("--to-earliest", options->to_earliest, "Reset to the earliest offset");
   command.add_flag("--to-latest", options->to_latest, "Reset to the latest offset");
-  command.add_option("--to-offset", options->to_offset, "Reset to this offset").non_negative();
-  command.add_option("--to-time", options->to_time,
+  command.add_option("--to-offset OFFSET", options->to_offset, "Reset to this offset").non_negative();
+  command.add_option("--to-time TIME", options->to_time,
                      "Reset to the first record at or after this time, such as 2026-11-22T16:00:00Z");
-  command.add_option("--back", options->rewind_duration,
+  command.add_option("--back DURATION", options->rewind_duration,
                      "Reset to the current time minus this duration, such as 2h or 90s");
   const Argument shift = command.add_option("--by", options->shift, "Shift the offsets by N, which may be negative");
   command.add_flag("--dry-run", options->is_dry_run, "Show the changes without applying them");

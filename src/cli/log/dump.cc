@@ -342,12 +342,12 @@ void add_log_dump(Command log, Context& context) {
   command.add_option("path", options->paths, "Files, partition directories or log directories").required();
   command.add_flag("-r,--records", options->with_records, "Print the records of each batch as well");
   command
-      .add_option("--decode", options->decoder,
+      .add_option("--decode KIND", options->decoder,
                   "Decode records of Kafka's internal topics: metadata, groups, transactions, shares, remote or none; "
                   "auto chooses by the topic's name")
       .one_of({"auto", "metadata", "groups", "transactions", "shares", "remote", "none"})
       .show_default();
-  command.add_option("--from-offset", options->from_offset, "Skip everything before this offset").non_negative();
+  command.add_option("--from-offset OFFSET", options->from_offset, "Skip everything before this offset").non_negative();
   command.add_option("-n,--limit", options->limit, "Print at most N batches or entries of each file").non_negative();
   command.set_handler([options, &context] { return dump_all(context, *options); });
 }

@@ -200,7 +200,7 @@ void add_log_salvage(Command log, Context& context) {
       "salvage",
       "Copy the valid batches of a corrupt partition to a new directory; exit code 4 if any batch was corrupt");
   command.add_option("partition", options->from, "The source partition directory, which is not modified").required();
-  command.add_option("--to", options->to, "The directory to create").required();
+  command.add_option("--to DIRECTORY", options->to, "The directory to create").required();
   command.set_handler([options, &context] {
     return run_offline(context, options->from, [&](runtime::Environment& environment, ExitCode& code) {
       return salvage(environment, context, absolute_path(options->from), absolute_path(options->to), code);

@@ -11,6 +11,7 @@
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "cli/units.h"
+#include "cli/unknown_names.h"
 #include "client/producer.h"
 #include "doctor/schedule_settings.h"
 
@@ -103,7 +104,7 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
   if (!encoder) co_return fail_with(context, encoder.error());
   // Report a missing topic before the user types the first line.
   const auto topic = co_await cluster.topic(options.topic, producer_options.allow_auto_create);
-  if (!topic) co_return fail_with(context, topic.error());
+  if (!topic) co_return co_await fail_for_topic(context, cluster, options.topic, topic.error());
   co_await warn_about_ignored_header(context, options.topic, headers, cluster);
   if (::isatty(STDIN_FILENO) == 1 && is_error_terminal())
     fmt::print(stderr, "Producing to {}. Type one record per line; Ctrl-D ends the input.\n", options.topic);
@@ -191,27 +192,28 @@ void add_produce(Command app, Context& context) {
   auto options = std::make_shared<ProduceOptions>();
   Command command = app.add_command("produce", "Write each line of standard input as a record");
   command.add_option("topic", options->topic, "The topic").required();
-  command.add_option("-K,--key-separator", options->key_separator,
+  command.add_option("-K,--key-separator SEPARATOR", options->key_separator,
                      "Separator between the key and the value in each line");
   const Argument null_marker =
-      command.add_option("--null", options->null_marker, "Send null for keys and values equal to this string");
-  command.add_option("-H,--header", options->headers, "Add the header name=value to each record; may be repeated");
+      command.add_option("--null MARKER", options->null_marker, "Send null for keys and values equal to this string");
+  command.add_option("-H,--header NAME=VALUE", options->headers,
+                     "Add the header name=value to each record; may be repeated");
   command
       .add_option("-p,--partition", options->partition,
                   "Write to this partition only (default: chosen by the key, as Java clients do)")
       .non_negative();
   command
-      .add_option("-a,--acks", options->acks,
+      .add_option("-a,--acks all|1|0", options->acks,
                   "Acknowledgments to wait for: all (in-sync replicas), 1 (the leader) or 0 (none)")
       .show_default();
   command.add_flag("--no-idempotence", options->disable_idempotence,
                    "Disable idempotence, so that retries may write duplicates (implied by --acks 1 and 0)");
   command.add_option("-z,--codec", options->codec, "Compression: none, gzip, snappy, lz4 or zstd").show_default();
-  command.add_option("--rate", options->rate, "Maximum number of records per second").positive();
-  command.add_option("--batch-bytes", options->batch_bytes, "Maximum size of a batch before compression")
+  command.add_option("--rate N", options->rate, "Maximum number of records per second").positive();
+  command.add_option("--batch-bytes BYTES", options->batch_bytes, "Maximum size of a batch before compression")
       .between(1, 1 << 30)
       .show_default();
-  command.add_option("--linger-ms", options->linger_ms, "How long a batch waits for more records, in milliseconds")
+  command.add_option("--linger-ms MS", options->linger_ms, "How long a batch waits for more records, in milliseconds")
       .between(0, 60'000)
       .show_default();
   command.add_flag("--no-create", options->no_create,

@@ -6,8 +6,8 @@ namespace moldau::cli {
 
 void add_quota_entity_options(Command command, QuotaEntityOptions& options) {
   command.add_option("--user", options.user, "User principal; covers all of its clients");
-  command.add_option("--client", options.client, "Client id; with --user, only for that user");
-  command.add_option("--ip", options.ip, "An IP address");
+  command.add_option("--client CLIENT_ID", options.client, "Client id; with --user, only for that user");
+  command.add_option("--ip ADDRESS", options.ip, "An IP address");
   command.add_flag("--every-user", options.every_user, "Default quota for users");
   command.add_flag("--every-client", options.every_client, "Default quota for client ids");
   command.add_flag("--every-ip", options.every_ip, "Default quota for IP addresses");

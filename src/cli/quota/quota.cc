@@ -134,7 +134,7 @@ void add_quota(Command app, Context& context) {
     auto options = std::make_shared<QuotaOptions>();
     Command command = quota.add_command(name, description);
     add_quota_entity_options(command, options->entity);
-    Argument argument = command.add_option("quotas", options->args, args_help);
+    Argument argument = command.add_option("quotas QUOTA", options->args, args_help);
     if (is_set_command) argument.required();
     command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
     command.set_handler(

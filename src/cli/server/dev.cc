@@ -146,8 +146,8 @@ void add_dev(Command app) {
   Command command = app.add_command(
       "dev",
       "Run a throwaway broker for tests: prints its address, keeps its data in memory, exits with its parent process");
-  command.add_option("--port", options->port, "Listener port (default: any free port)").between(0, 65535);
-  command.add_option("--override", options->overrides, "Override a node setting, KEY=VALUE; may be repeated");
+  command.add_option("--port PORT", options->port, "Listener port (default: any free port)").between(0, 65535);
+  command.add_option("--override KEY=VALUE", options->overrides, "Override a node setting, KEY=VALUE; may be repeated");
   command.set_handler([options] { return run_dev(*options); });
 }
 

@@ -118,7 +118,7 @@ void add_server(Command app) {
   command.add_flag("--secure", arguments->is_secure,
                    "Accept remote clients, with TLS and SCRAM authentication; sets everything up in ./moldau-secure, "
                    "or in the directory given instead of a file");
-  command.add_option("--override", arguments->config.overrides,
+  command.add_option("--override KEY=VALUE", arguments->config.overrides,
                      "Override a setting from the file, KEY=VALUE; may be repeated");
   command.add_flag("--strict", arguments->config.strict, "Refuse to start if the configuration has unknown keys");
   command.add_option("--shards", arguments->shards, "Number of threads that serve clients (default: one per core)")

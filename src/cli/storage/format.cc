@@ -101,19 +101,19 @@ void add_storage_format(Command storage, Context& context) {
   StorageOptions& options = arguments->storage;
   Command command =
       storage.add_command("format", "Format log directories; takes the same options as kafka-storage format");
-  command.add_option("-t,--cluster-id", options.cluster_id, "Cluster id; must be the same on all nodes").required();
-  command.add_option("-c,--config", arguments->config.file, "Node configuration file").required();
-  command.add_option("-r,--release-version", options.release,
+  command.add_option("-t,--cluster-id ID", options.cluster_id, "Cluster id; must be the same on all nodes").required();
+  command.add_option("-c,--config FILE", arguments->config.file, "Node configuration file").required();
+  command.add_option("-r,--release-version RELEASE", options.release,
                      "Kafka release that determines the initial feature levels, from 3.3 to 4.4 (default: 4.4, limited "
                      "to what Moldau supports in multi-node clusters)");
-  command.add_option("-f,--feature", options.features, "Initial feature level, NAME=LEVEL; may be repeated");
+  command.add_option("-f,--feature NAME=LEVEL", options.features, "Initial feature level, NAME=LEVEL; may be repeated");
   command.add_flag("-s,--standalone", options.is_standalone, "This node is the only controller of a new cluster");
   command.add_flag("-N,--no-initial-controllers", options.has_no_initial_controllers,
                    "The node joins an existing cluster");
-  command.add_option("-I,--initial-controllers", options.initial_controllers,
+  command.add_option("-I,--initial-controllers LIST", options.initial_controllers,
                      "The controllers of a new cluster, as ID@HOST:PORT:DIRECTORY_ID[,...]");
   command.add_flag("-g,--ignore-formatted", arguments->ignore_formatted, "Skip directories that are already formatted");
-  command.add_option("-S,--add-scram", options.scram_users,
+  command.add_option("-S,--add-scram CREDENTIAL", options.scram_users,
                      "Initial SCRAM credential, as 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'; may be repeated");
   command.set_handler([arguments, &context] { return run_format(context, *arguments); });
 }

@@ -65,7 +65,7 @@ void add_storage_info(Command storage, Context& context) {
   auto source = std::make_shared<ConfigSource>();
   Command command =
       storage.add_command("info", "Show which log directories are formatted; exit code 1 if any is unformatted");
-  command.add_option("-c,--config", source->file, "Node configuration file").required();
+  command.add_option("-c,--config FILE", source->file, "Node configuration file").required();
   command.set_handler([source, &context] { return show_storage_info(context, *source); });
 }
 

@@ -80,7 +80,7 @@ void add_storage_take_over(Command storage, Context& context) {
   Command command = storage.add_command("take-over",
                                         "Recover from the permanent loss of a controller majority: make this "
                                         "controller the only voter at its next startup");
-  command.add_option("-c,--config", options->source.file, "Node configuration file").required();
+  command.add_option("-c,--config FILE", options->source.file, "Node configuration file").required();
   command.add_flag("--yes", options->assume_yes, "Do not ask for confirmation");
   command.add_flag("--cancel", options->should_cancel,
                    "Cancel a pending takeover; possible only until the node's next startup");

@@ -105,17 +105,18 @@ ExitCode run_restore(const Context& context, RestoreArguments& arguments) {
 void add_restore(Command app, Context& context) {
   auto arguments = std::make_shared<RestoreArguments>();
   Command command = app.add_command("restore", "Restore a lost cluster from its object store, onto one new node");
-  command.add_option("--from", arguments->from, "The store: s3://BUCKET/PREFIX/ or a directory").required();
-  command.add_option("-c,--config", arguments->config.file, "Configuration file of the new node, with the same store")
+  command.add_option("--from STORE", arguments->from, "The store: s3://BUCKET/PREFIX/ or a directory").required();
+  command
+      .add_option("-c,--config FILE", arguments->config.file, "Configuration file of the new node, with the same store")
       .required();
   command.add_flag("--dry-run", arguments->options.is_dry_run, "Check the backup and show what would come back");
   command.add_flag("--read-only", arguments->options.is_read_only,
                    "A drill: neither this command nor the restored cluster ever writes to the store");
   command.add_flag("--force", arguments->options.is_forced,
                    "Take the store over even if its cluster seems to be running");
-  command.add_option("--quiet-time", arguments->quiet_time, "How long the store must stay unchanged first")
+  command.add_option("--quiet-time DURATION", arguments->quiet_time, "How long the store must stay unchanged first")
       .show_default();
-  command.add_option("-S,--add-scram", arguments->users,
+  command.add_option("-S,--add-scram CREDENTIAL", arguments->users,
                      "A SCRAM credential, as 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'; may be repeated");
   command.set_handler([arguments, &context] { return run_restore(context, *arguments); });
 }

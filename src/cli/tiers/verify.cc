@@ -107,9 +107,9 @@ void add_tiers(Command app, Context& context) {
   auto arguments = std::make_shared<TiersVerifyArguments>();
   Command command = app.add_command("tiers", "Inspect tiered storage")
                         .add_command("verify", "Check that the object store holds every segment and the backup");
-  command.add_option("topics", arguments->options.topics, "Topics to check (default: all)");
+  command.add_option("topics TOPIC", arguments->options.topics, "Topics to check (default: all)");
   command.add_option("--store", arguments->store, "The store: s3://BUCKET/PREFIX/ or a directory");
-  command.add_option("-c,--config", arguments->config.file,
+  command.add_option("-c,--config FILE", arguments->config.file,
                      "A broker's configuration file, for the store, its endpoint and its credentials");
   command.add_flag("--deep", arguments->options.is_deep, "Download every object and check its contents");
   command.add_flag("--repair", arguments->options.should_repair,

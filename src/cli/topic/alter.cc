@@ -6,6 +6,7 @@
 #include "cli/commands.h"
 #include "cli/config_changes.h"
 #include "cli/session.h"
+#include "cli/unknown_names.h"
 #include "client/admin/topics.h"
 #include "doctor/schedule_settings.h"
 
@@ -28,12 +29,15 @@ task<ExitCode> alter(const Context& context, const TopicAlterOptions& options,
   if (!changes.empty()) {
     const auto altered =
         co_await client::alter_topic_configs(cluster, options.name, std::move(changes), options.is_dry_run);
-    if (!altered) co_return fail_with(context, altered.error());
+    if (!altered)
+      co_return co_await fail_for_topic(
+          context, cluster, options.name,
+          with_config_suggestion(altered.error(), metadata::ConfigTable::topic, options.set));
   }
   if (options.partitions > 0) {
     const auto expanded =
         co_await client::set_partition_count(cluster, options.name, options.partitions, options.is_dry_run);
-    if (!expanded) co_return fail_with(context, expanded.error());
+    if (!expanded) co_return co_await fail_for_topic(context, cluster, options.name, expanded.error());
   }
   if (context.is_json) {
     boost::json::object json{
@@ -55,13 +59,13 @@ task<ExitCode> alter(const Context& context, const TopicAlterOptions& options,
 void add_topic_alter(Command topic, Context& context) {
   auto options = std::make_shared<TopicAlterOptions>();
   Command command = topic.add_command("alter", "Change a topic's settings, or add partitions");
-  command.add_option("name", options->name, "The topic").required();
+  command.add_option("name TOPIC", options->name, "The topic").required();
   command.add_option("-p,--partitions", options->partitions, "New number of partitions, higher than the current one")
       .between(1, 1'000'000);
-  command.add_option("--deliver-to", options->target,
+  command.add_option("--deliver-to TOPIC", options->target,
                      "Target topic that receives each record once the record is due; also applies to existing records");
-  command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
-  command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
+  command.add_option("--set KEY=VALUE", options->set, "Change a setting, key=value; may be repeated");
+  command.add_option("--unset KEY", options->unset, "Reset a setting to its default; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.set_handler([options, &context] {
     auto changes = parse_config_changes(context, options->set, options->unset);

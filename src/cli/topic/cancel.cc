@@ -7,6 +7,7 @@
 #include "base/human_readable.h"
 #include "cli/commands.h"
 #include "cli/session.h"
+#include "cli/unknown_names.h"
 #include "client/admin/schedules.h"
 
 namespace moldau::cli {
@@ -25,7 +26,7 @@ struct TopicCancelOptions {
 
 task<ExitCode> cancel_records(const Context& context, const TopicCancelOptions& options, client::Cluster& cluster) {
   const auto topic = co_await cluster.topic(options.name, false, false);
-  if (!topic) co_return fail_with(context, topic.error());
+  if (!topic) co_return co_await fail_for_topic(context, cluster, options.name, topic.error());
   const int64_t start_offset = options.cancel_all ? 0 : options.offset;
   const int64_t end_offset = options.cancel_all || start_offset == INT64_MAX ? INT64_MAX : start_offset + 1;
   const int64_t last_partition = options.partition < 0 ? std::ssize((*topic)->partitions) - 1 : options.partition;
@@ -53,10 +54,11 @@ task<ExitCode> cancel_records(const Context& context, const TopicCancelOptions& 
 void add_topic_cancel(Command topic, Context& context) {
   auto options = std::make_shared<TopicCancelOptions>();
   Command command = topic.add_command("cancel", "Cancel pending records in a schedule topic");
-  command.add_option("name", options->name, "The schedule topic").required();
+  command.add_option("name TOPIC", options->name, "The schedule topic").required();
   command.add_flag("--all", options->cancel_all, "Cancel all pending records in the topic, or in --partition");
   command.add_option("-p,--partition", options->partition, "The partition").non_negative();
-  command.add_option("-o,--offset", options->offset, "Cancel the record at this offset of --partition").non_negative();
+  command.add_option("-o,--offset OFFSET", options->offset, "Cancel the record at this offset of --partition")
+      .non_negative();
   command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {
     if (options->cancel_all ? options->offset >= 0 : options->offset < 0 || options->partition < 0) {

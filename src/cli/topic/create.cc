@@ -6,6 +6,7 @@
 #include "cli/commands.h"
 #include "cli/config_changes.h"
 #include "cli/session.h"
+#include "cli/unknown_names.h"
 #include "client/admin/topics.h"
 #include "doctor/schedule_settings.h"
 
@@ -53,7 +54,9 @@ task<ExitCode> create(const Context& context, const TopicCreateOptions& options,
   const auto created = co_await std::move(creation);
   if (!created) {
     const bool already_exists = created.error().code == protocol::ErrorCode::topic_already_exists;
-    if (!already_exists || !options.if_not_exists) co_return fail_with(context, created.error());
+    if (!already_exists || !options.if_not_exists)
+      co_return fail_with(context,
+                          with_config_suggestion(created.error(), metadata::ConfigTable::topic, options.settings));
     if (context.is_json)
       print_json(boost::json::object{{"topic", options.name}, {"created", false}});
     else
@@ -81,7 +84,7 @@ task<ExitCode> create(const Context& context, const TopicCreateOptions& options,
 void add_topic_create(Command topic, Context& context) {
   auto options = std::make_shared<TopicCreateOptions>();
   Command command = topic.add_command("create", "Create a topic");
-  command.add_option("name", options->name, "The topic's name").required();
+  command.add_option("name TOPIC", options->name, "The topic's name").required();
   command
       .add_option("-p,--partitions", options->partitions,
                   "Number of partitions (default: same as the --deliver-to topic, or the broker's num.partitions)")
@@ -91,9 +94,9 @@ void add_topic_create(Command topic, Context& context) {
                   "Number of replicas per partition (default: the controller's default.replication.factor)")
       .between(1, 32767);
   command.add_option(
-      "--deliver-to", options->target,
+      "--deliver-to TOPIC", options->target,
       "Create a schedule topic, which holds each record until it is due and then delivers it to the given topic");
-  command.add_option("--set", options->settings, "Topic config, key=value; may be repeated");
+  command.add_option("--set KEY=VALUE", options->settings, "Topic config, key=value; may be repeated");
   command.add_flag("--if-not-exists", options->if_not_exists, "Succeed if the topic already exists");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the request without creating the topic");
   command.set_handler([options, &context] {

@@ -6,6 +6,7 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
+#include "cli/unknown_names.h"
 #include "client/admin/topics.h"
 
 namespace moldau::cli {
@@ -25,7 +26,7 @@ task<ExitCode> delete_named_topics(const Context& context, const TopicDeleteOpti
     const auto deleted = co_await client::delete_topic(cluster, name);
     const bool is_missing = !deleted && deleted.error().code == protocol::ErrorCode::unknown_topic_or_partition;
     if (!deleted && !(is_missing && options.if_exists)) {
-      exit_code = fail_with(context, deleted.error());
+      exit_code = co_await fail_for_topic(context, cluster, name, deleted.error());
       if (exit_code == ExitCode::cannot_connect) co_return exit_code;
       continue;
     }
@@ -42,7 +43,7 @@ task<ExitCode> delete_named_topics(const Context& context, const TopicDeleteOpti
 void add_topic_delete(Command topic, Context& context) {
   auto options = std::make_shared<TopicDeleteOptions>();
   Command command = topic.add_command("delete", "Delete topics and their records");
-  command.add_option("name", options->names, "Topics to delete").required();
+  command.add_option("name TOPIC", options->names, "Topics to delete").required();
   command.add_flag("--if-exists", options->if_exists, "Succeed if a topic does not exist");
   command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {

@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "cli/units.h"
+#include "cli/unknown_names.h"
 #include "client/admin/topics.h"
 #include "client/offsets.h"
 #include "tooling/settings.h"
@@ -132,7 +133,7 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
   for (const std::string& name : options.names) {
     const auto topic_metadata = co_await cluster.topic(name, false, false);
     if (!topic_metadata) {
-      exit_code = fail_with(context, topic_metadata.error());
+      exit_code = co_await fail_for_topic(context, cluster, name, topic_metadata.error());
       if (exit_code == ExitCode::cannot_connect) co_return exit_code;
       continue;
     }
@@ -175,7 +176,7 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
 void add_topic_describe(Command topic, Context& context) {
   auto options = std::make_shared<TopicDescribeOptions>();
   Command command = topic.add_command("describe", "Show a topic's partitions, offsets and settings");
-  command.add_option("name", options->names, "Topics to describe").required();
+  command.add_option("name TOPIC", options->names, "Topics to describe").required();
   command.add_flag("--all", options->with_all_settings, "Also list all settings, and the source of each value");
   command.set_handler([options, &context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return describe(context, *options, cluster); });

@@ -120,7 +120,8 @@ void add_transaction_find_hanging(Command transaction, Context& context) {
   auto older_than = std::make_shared<std::string>("20m");
   Command command = transaction.add_command(
       "find-hanging", "Find transactions that are open in a partition but unknown to their coordinator");
-  command.add_option("--older-than", *older_than, "Only transactions that have been idle for this long").show_default();
+  command.add_option("--older-than DURATION", *older_than, "Only transactions that have been idle for this long")
+      .show_default();
   command.set_handler([older_than, &context] {
     const auto older_than_ms = parse_duration_ms(*older_than);
     if (!older_than_ms || *older_than_ms < 0) {
@@ -138,7 +139,7 @@ void add_transaction_abort(Command transaction, Context& context) {
   Command command = transaction.add_command("abort", "Abort a hanging transaction in one partition");
   command.add_option("topic", options->topic, "Topic").required();
   command.add_option("partition", options->partition, "Partition").required().non_negative();
-  command.add_option("start-offset", options->start_offset, "Offset of the transaction's first record")
+  command.add_option("start-offset OFFSET", options->start_offset, "Offset of the transaction's first record")
       .required()
       .non_negative();
   command.add_flag("--force", options->is_forced, "Abort even if the coordinator still tracks the transaction");

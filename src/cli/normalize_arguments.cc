@@ -1,0 +1,167 @@
+#include "cli/normalize_arguments.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <ranges>
+
+#include "cli/suggestion.h"
+
+namespace moldau::cli {
+
+namespace {
+
+// Negative numbers are values.
+bool looks_like_option(std::string_view arg) {
+  return arg.size() > 1 && arg[0] == '-' && (arg[1] < '0' || arg[1] > '9');
+}
+
+std::vector<std::string> subcommand_names(const CommandSpec& command) {
+  std::vector<std::string> names;
+  for (const CommandSpec& subcommand : command.subcommands) names.push_back(subcommand.name);
+  return names;
+}
+
+std::string suggest_command(const CommandSpec& command, const std::string& typed, std::string_view next_arg) {
+  // The words may be swapped, as in `create topic`, or the first may be missing.
+  const CommandSpec* outer = command.find_subcommand(next_arg);
+  if (outer != nullptr && outer->find_subcommand(typed) != nullptr)
+    return fmt::format("Did you mean {} {}?", outer->full_name(), typed);
+  for (const CommandSpec& each : command.subcommands)
+    if (each.find_subcommand(typed) != nullptr) return fmt::format("Did you mean {} {}?", each.full_name(), typed);
+  return did_you_mean(typed, subcommand_names(command), command.full_name() + " ");
+}
+
+std::string suggest_option(const CommandSpec& command, std::string_view typed) {
+  if (!typed.starts_with("--")) return "";
+  typed.remove_prefix(2);
+  if (const CommandSpec* subcommand = command.find_subcommand(typed))
+    return fmt::format("Did you mean {}?", subcommand->full_name());
+  std::vector<std::string> names = {"help"};
+  for (const CommandSpec* each = &command; each != nullptr; each = each->parent)
+    for (const OptionSpec& option : each->options)
+      for (const std::string& name : option.names)
+        if (name.starts_with("--") && !option.description.empty()) names.push_back(name.substr(2));
+  return did_you_mean(typed, names, "--");
+}
+
+class ArgumentScanner {
+ public:
+  ArgumentScanner(const CommandSpec& root, std::span<const std::string> args) : rest_(args) { result_.command = &root; }
+
+  NormalizedArguments scan() && {
+    while (!rest_.empty() && rest_.front() != "--") {
+      const std::string& arg = take();
+      if (!looks_like_option(arg))
+        scan_word(arg);
+      else if (arg.starts_with("--"))
+        scan_long_option(arg);
+      else
+        scan_short_options(arg);
+    }
+    for (const CommandSpec* each = &command(); each->parent != nullptr; each = each->parent)
+      result_.args.insert(result_.args.begin(), each->name);
+    result_.args.insert(result_.args.end(), options_.begin(), options_.end());
+    result_.args.insert(result_.args.end(), rest_.begin(), rest_.end());
+    if (!command().subcommands.empty() && !result_.wants_help && !has_option("--version"))
+      report(fmt::format("missing command; available: {}", fmt::join(subcommand_names(command()), ", ")), "");
+    return std::move(result_);
+  }
+
+ private:
+  [[nodiscard]] const CommandSpec& command() const { return *result_.command; }
+  [[nodiscard]] std::string_view peek() const { return rest_.empty() ? std::string_view() : rest_.front(); }
+  [[nodiscard]] bool has_option(std::string_view name) const {
+    return std::ranges::find(options_, name) != options_.end();
+  }
+
+  const std::string& take() {
+    const std::string& arg = rest_.front();
+    rest_ = rest_.subspan(1);
+    return arg;
+  }
+
+  void report(std::string_view message, std::string advice) {
+    if (result_.error) return;
+    const std::string path = command().path();
+    result_.error = {.message = fmt::format("{}{}{}", path, path.empty() ? "" : ": ", message),
+                     .command = command().full_name(),
+                     .advice = std::move(advice)};
+  }
+
+  void scan_word(const std::string& word) {
+    if (command().has_positionals()) {
+      result_.args.push_back(word);
+    } else if (const CommandSpec* subcommand = command().find_subcommand(word)) {
+      result_.command = subcommand;
+    } else if (word == "help") {
+      result_.wants_help = true;
+    } else if (command().subcommands.empty()) {
+      report(fmt::format("unexpected argument '{}'", word), "");
+    } else {
+      report(fmt::format("unknown command '{}'; available: {}", word, fmt::join(subcommand_names(command()), ", ")),
+             suggest_command(command(), word, peek()));
+    }
+  }
+
+  void scan_long_option(const std::string& arg) {
+    const size_t equals = arg.find('=');
+    std::optional<std::string> value;
+    if (equals != std::string::npos) value = arg.substr(equals + 1);
+    const std::string name = arg.substr(0, equals);
+    // A flag may have a value too, as in --json=false.
+    if (!scan_option(name, value) && value && has_option(name)) options_.back() += "=" + *value;
+  }
+
+  // Short options may be joined, as in -en5.
+  void scan_short_options(const std::string& arg) {
+    if (arg.size() > 3 && command().find_option(arg.substr(0, 2)) == nullptr &&
+        command().find_option("-" + arg) != nullptr)
+      return report("unknown option " + arg, fmt::format("Did you mean -{}?", arg));
+    for (size_t i = 1; i < arg.size(); ++i) {
+      std::optional<std::string> value;
+      if (i + 1 < arg.size()) value = arg.substr(i + 1);
+      if (scan_option({'-', arg[i]}, value)) return;
+    }
+  }
+
+  // `attached` is the text after the name in the same argument. Returns false if the option takes no value.
+  bool scan_option(const std::string& name, const std::optional<std::string>& attached) {
+    if (name == "--help" || name == "-h") {
+      result_.wants_help = true;
+      return false;
+    }
+    const OptionSpec* option = command().find_option(name);
+    if (option == nullptr) {
+      report("unknown option " + name, suggest_option(command(), name));
+      return true;
+    }
+    options_.push_back(name);
+    if (option->value_name.empty()) return false;
+    take_value(*option, attached, options_);
+    // CLI11 decides whether the last of these is a positional argument.
+    while (option->takes_many && !rest_.empty() && !looks_like_option(peek())) options_.push_back(take());
+    return true;
+  }
+
+  void take_value(const OptionSpec& option, const std::optional<std::string>& attached, std::vector<std::string>& to) {
+    if (attached)
+      to.push_back(*attached);
+    else if (!rest_.empty())
+      to.push_back(take());
+    else if (!result_.error)
+      result_.error = {.message = option.names.back() + " needs a value", .command = command().full_name()};
+  }
+
+  std::span<const std::string> rest_;
+  std::vector<std::string> options_;
+  NormalizedArguments result_;
+};
+
+}  // namespace
+
+NormalizedArguments normalize_arguments(const CommandSpec& root, std::span<const std::string> args) {
+  return ArgumentScanner(root, args).scan();
+}
+
+}  // namespace moldau::cli
