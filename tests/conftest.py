@@ -39,6 +39,7 @@ def pytest_configure():
     # Installers may need the environment's proxy, but requests to nodes must bypass it.
     urllib.request.install_opener(urllib.request.build_opener(urllib.request.ProxyHandler({})))
     os.environ["no_proxy"] = ",".join(filter(None, ["127.0.0.1", "localhost", os.environ.get("no_proxy")]))
+    os.environ["MOLDAU_PROFILE"] = ""  # never connect to the cluster of a developer's profile
 
 
 def changed_options(config):

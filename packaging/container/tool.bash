@@ -82,7 +82,7 @@ connect() {
   need bootstrap-server
   # Kafka's tools accept spaces, a protocol and an empty host.
   MOLDAU_BOOTSTRAP_SERVER=$(sed -E 's#\s|\w+://##g; s#(^|,):#\1localhost:#g' <<<"${option[bootstrap-server]}")
-  export MOLDAU_BOOTSTRAP_SERVER
+  export MOLDAU_BOOTSTRAP_SERVER MOLDAU_PROFILE=
   ! given command-config || use_command_config "${option[command-config]}"
   until error=$(moldau api-versions 2>&1 >/dev/null); do
     # The exit codes 3 and 5 mean unreachable and timed out. Waiting does not repair a certificate.

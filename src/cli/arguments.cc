@@ -58,11 +58,6 @@ Argument Argument::show_default() {
   return *this;
 }
 
-Argument Argument::from_environment(std::string_view variable) {
-  option_->envname(std::string(variable));
-  return *this;
-}
-
 Argument Argument::one_value_each() {
   option_->allow_extra_args(false);
   spec_->takes_many = false;

@@ -33,15 +33,14 @@ class Argument {
   Argument(CLI::Option& option, OptionSpec& spec) : option_(&option), spec_(&spec) {}
 
   Argument required();
-  Argument show_default();  // --help shows the variable's value at the time of this call
-  Argument from_environment(std::string_view variable);
+  Argument show_default();    // --help shows the variable's value at the time of this call
   Argument one_value_each();  // a list option takes only the next argument each time it is given
   Argument non_negative();
   Argument positive();
   Argument between(int min, int max);
   Argument one_of(std::vector<std::string> choices);
 
-  // Whether the argument was set on the command line or in the environment. Valid after parsing.
+  // Whether the argument is on the command line. Valid after parsing.
   [[nodiscard]] bool is_given() const;
 
  private:

@@ -4,7 +4,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,7 +21,7 @@ class Arguments : public ::testing::Test {
  protected:
   Arguments() {
     Command root = command_line.root();
-    root.add_option("-a,--at", at, "Where").from_environment("MOLDAU_TEST_AT").show_default();
+    root.add_option("-a,--at", at, "Where").show_default();
     Command copy = root.add_command("copy", "Copy files");
     copy.add_option("from", from, "The files").required();
     const Argument limit = copy.add_option("-n,--limit", limit_bytes, "At most").non_negative();
@@ -94,15 +93,6 @@ TEST_F(Arguments, global_options_are_accepted_after_any_subcommand) {
   ASSERT_TRUE(handler);
   EXPECT_EQ((*handler)(), ExitCode::corrupt);
   EXPECT_EQ(at, "there");
-}
-
-TEST_F(Arguments, omitted_option_falls_back_to_the_environment) {
-  ::setenv("MOLDAU_TEST_AT", "outside", 1);
-  EXPECT_TRUE(parse({"list", "all"}));
-  EXPECT_EQ(at, "outside");
-  EXPECT_TRUE(parse({"list", "all", "-a", "there"}));
-  EXPECT_EQ(at, "there");
-  ::unsetenv("MOLDAU_TEST_AT");
 }
 
 TEST_F(Arguments, an_error_names_the_command_and_the_argument) {

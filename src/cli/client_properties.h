@@ -18,7 +18,9 @@ class ClientProperties {
   // Uses the PLAINTEXT security protocol.
   ClientProperties() = default;
   // Reads and parses the properties file. Errors name the file and, where applicable, the offending line or key.
-  [[nodiscard]] static client::client_result<ClientProperties> read(const std::string& path);
+  // An empty `file` stands for an empty file. `settings` override the file; see client_settings.h.
+  [[nodiscard]] static client::client_result<ClientProperties> read(const std::string& file,
+                                                                    const std::vector<std::string>& settings = {});
 
   // Null if the key is not set.
   [[nodiscard]] const std::string* find(std::string_view key) const { return metadata::find_raw_value(values_, key); }
@@ -38,5 +40,8 @@ class ClientProperties {
   std::vector<std::string> warnings_;
   metadata::SecurityProtocol protocol_ = metadata::SecurityProtocol::plaintext;
 };
+
+// Reads a properties file without resolving its ${provider:...} variables, which may stand for secrets.
+[[nodiscard]] client::client_result<metadata::ConfigMap> read_unresolved_properties(const std::string& path);
 
 }  // namespace moldau::cli

@@ -9,8 +9,8 @@
 #include "cli/arguments.h"
 #include "cli/commands.h"
 #include "cli/context.h"
+#include "cli/profiles.h"
 #include "cli/quota/quota.h"
-#include "cli/session.h"
 
 namespace moldau::cli {
 
@@ -19,8 +19,8 @@ namespace {
 constexpr const char* footer = R"(
 Exit codes: 0 success; 1 rejected or failed; 2 invalid command line; 3 no broker reachable; 4 corrupt data found;
             5 timed out; 10 doctor has findings; 130 interrupted.
-Environment: MOLDAU_BOOTSTRAP_SERVER and MOLDAU_COMMAND_CONFIG set the defaults of --bootstrap-server and
-             --command-config.
+Environment: MOLDAU_BOOTSTRAP_SERVER, MOLDAU_COMMAND_CONFIG and MOLDAU_PROFILE set the defaults of
+             --bootstrap-server, --command-config and --profile.
 
 Examples:
   moldau topic create orders --partitions 3
@@ -56,11 +56,14 @@ int run_command_line(int argc, const char* const* argv) {
   Command app = command_line.root();
   const Argument bootstrap =
       app.add_option("-b,--bootstrap-server HOST:PORT", context.bootstrap, "Brokers to connect to, separated by commas")
-          .from_environment("MOLDAU_BOOTSTRAP_SERVER")
           .show_default();
-  app.add_option("-C,--command-config FILE", context.command_config,
-                 "Kafka client properties file with TLS and SASL settings")
-      .from_environment("MOLDAU_COMMAND_CONFIG");
+  const Argument command_config = app.add_option("-C,--command-config FILE", context.command_config,
+                                                 "Kafka client properties file with TLS and SASL settings");
+  const Argument profile =
+      app.add_option("--profile NAME", context.profile, "Connect with this profile; see: moldau help profile");
+  app.add_option("-X,--client-setting KEY=VALUE", context.client_settings,
+                 "Override a connection setting, under the name that Kafka, kcat or rpk use; may be repeated")
+      .one_value_each();
   app.add_option("--timeout DURATION", context.timeout,
                  "Time limit for a request, including retries, such as 500ms or 2m")
       .show_default();
@@ -77,6 +80,7 @@ int run_command_line(int argc, const char* const* argv) {
   add_transaction(app, context);
   add_acl(app, context);
   add_cluster(app, context);
+  add_profile(app, context);
   add_user(app, context);
   add_certificate(app, context);
   add_quota(app, context);
@@ -104,7 +108,10 @@ int run_command_line(int argc, const char* const* argv) {
     return static_cast<int>(ExitCode::usage);
   }
   if (!*handler) return static_cast<int>(ExitCode::ok);  // parse() has already handled --help or --version
-  if (!bootstrap.is_given()) load_bootstrap_from_config(context);
+  context.given = {.has_bootstrap = bootstrap.is_given(),
+                   .has_command_config = command_config.is_given(),
+                   .has_profile = profile.is_given()};
+  select_connection(context);
   const ExitCode exit_code = (*handler)();
   if (std::fflush(stdout) != 0 && exit_code == ExitCode::ok) return static_cast<int>(ExitCode::failed);
   return static_cast<int>(exit_code);

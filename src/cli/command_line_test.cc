@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct Outcome {
 };
 
 Outcome run(std::vector<const char*> args) {
+  ::setenv("MOLDAU_PROFILE", "", 1);  // ignore the developer's own profiles
   args.insert(args.begin(), "moldau");
   testing::internal::CaptureStderr();
   const int exit_code = run_command_line(static_cast<int>(args.size()), args.data());

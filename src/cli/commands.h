@@ -50,6 +50,7 @@ void add_cluster_drain(Command cluster, Context& context);
 void add_cluster_config(Command cluster, Context& context);
 void add_cluster_features(Command cluster, Context& context);
 void add_user(Command app, Context& context);
+void add_profile(Command app, Context& context);
 void add_certificate(Command app, Context& context);
 void add_doctor(Command app, Context& context);
 void add_directory(Command app, Context& context);  // also adds the subcommands below

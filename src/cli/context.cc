@@ -1,6 +1,7 @@
 #include "cli/context.h"
 
 #include <fmt/format.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include <boost/json/object.hpp>
@@ -55,6 +56,11 @@ std::string_view kind_name(client::Error::Kind kind) {
   return "unknown";
 }
 
+std::string cluster_name(const Context& context) {
+  return printable(context.profile.empty() ? context.bootstrap
+                                           : fmt::format("profile {} ({})", context.profile, context.bootstrap));
+}
+
 void print_diagnostic(const Context& context, std::string_view message, std::string_view advice,
                       boost::json::object json, std::string_view severity = "error") {
   std::fflush(stdout);
@@ -76,7 +82,10 @@ void print_error(const Context& context, const client::Error& error) {
     json["code"] = static_cast<int>(error.code);
     json["name"] = protocol::error_name(error.code);
   }
-  print_diagnostic(context, error.message, error.advice, std::move(json));
+  const bool blames_profile = error.kind == client::Error::Kind::cannot_connect && !context.profile.empty();
+  print_diagnostic(context,
+                   blames_profile ? fmt::format("profile {}: {}", context.profile, error.message) : error.message,
+                   error.advice, std::move(json));
 }
 
 void print_error(const Context& context, std::string_view message, std::string_view advice) {
@@ -90,11 +99,13 @@ ExitCode fail_with(const Context& context, const client::Error& error) {
   return exit_code_of(error);
 }
 
+bool can_prompt() { return ::isatty(STDIN_FILENO) == 1 && is_error_terminal(); }
 bool is_output_terminal() { return ::isatty(STDOUT_FILENO) == 1; }
 bool is_error_terminal() { return ::isatty(STDERR_FILENO) == 1; }
 
 bool confirm(bool assume_yes, std::string_view prompt) {
-  if (assume_yes || ::isatty(STDIN_FILENO) != 1 || !is_error_terminal()) return true;
+  if (assume_yes || !can_prompt()) return true;
+  std::fflush(stdout);
   fmt::print(stderr, "{} [y/N] ", prompt);
   // Commands that shut down gracefully block SIGINT and SIGTERM. There is nothing to clean up at the prompt, so unblock
   // both signals and let them terminate the process.
@@ -108,6 +119,38 @@ bool confirm(bool assume_yes, std::string_view prompt) {
   std::getline(std::cin, answer);
   pthread_sigmask(SIG_SETMASK, &previous_mask, nullptr);
   return answer == "y" || answer == "Y" || answer == "yes";
+}
+
+bool confirm(const Context& context, bool assume_yes, std::string_view prompt) {
+  if (!assume_yes && can_prompt()) return confirm(false, fmt::format("Cluster: {}\n{}", cluster_name(context), prompt));
+  announce_profile(context);
+  return true;
+}
+
+void announce_profile(const Context& context) {
+  if (context.profile.empty() || context.given.has_profile || context.is_json) return;
+  std::fflush(stdout);
+  fmt::print(stderr, "Cluster: {}\n", cluster_name(context));
+}
+
+std::string read_password() {
+  const bool is_terminal = isatty(STDIN_FILENO) != 0;
+  termios original{};
+  if (is_terminal) {
+    std::fputs("Password: ", stderr);
+    tcgetattr(STDIN_FILENO, &original);
+    termios no_echo = original;
+    no_echo.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &no_echo);
+  }
+  std::string password;
+  for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar()) password += static_cast<char>(c);
+  if (is_terminal) {
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &original);
+    std::fputs("\n", stderr);
+  }
+  if (password.ends_with('\r')) password.pop_back();
+  return password;
 }
 
 }  // namespace moldau::cli

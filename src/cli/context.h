@@ -15,9 +15,20 @@
 
 namespace moldau::cli {
 
+// Which of the global options are on the command line.
+struct ConnectionArguments {
+  bool has_bootstrap = false;
+  bool has_command_config = false;
+  bool has_profile = false;
+};
+
 struct Context {
   std::string bootstrap = "127.0.0.1:9092";  // host:port[,host:port]...
   std::string command_config;                // Kafka client properties file; if empty, PLAINTEXT is used
+  std::string profile;                       // if set, `command_config` is its file
+  std::vector<std::string> client_settings;  // -X KEY=VALUE
+  ConnectionArguments given;
+  std::optional<client::Error> connection_error;  // see select_connection()
   std::string timeout = "30s";
   std::string client_id = "moldau-cli";
   bool is_json = false;
@@ -35,9 +46,19 @@ void warn(const Context& context, std::string_view message);
 // Reports the error and returns its exit code.
 [[nodiscard]] ExitCode fail_with(const Context& context, const client::Error& error);
 
+[[nodiscard]] bool can_prompt();  // standard input and standard error are terminals
 [[nodiscard]] bool is_output_terminal();
 [[nodiscard]] bool is_error_terminal();
 // Prompts for confirmation. Returns true without prompting if `assume_yes` is set or no terminal is attached (scripts).
 [[nodiscard]] bool confirm(bool assume_yes, std::string_view prompt);
+// Like confirm(), for a change to the cluster. The prompt names the cluster; without a prompt, calls
+// announce_profile().
+[[nodiscard]] bool confirm(const Context& context, bool assume_yes, std::string_view prompt);
+// Says which cluster is about to be changed, if a profile decided that and the command line does not show it.
+void announce_profile(const Context& context);
+
+// Reads one line from standard input, with terminal echo disabled. A command-line option would expose the password to
+// other users of this machine.
+[[nodiscard]] std::string read_password();
 
 }  // namespace moldau::cli

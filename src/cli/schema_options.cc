@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cstdlib>
 #include <filesystem>
 
 #include "cli/session.h"
@@ -10,19 +11,19 @@
 namespace moldau::cli {
 
 void add_schema_sources(Command command, SchemaArgs& args) {
-  command
-      .add_option("-r,--schema-registry", args.registry,
-                  "URL of a schema registry with Confluent's API (default: the property schema.registry.url)")
-      .from_environment("MOLDAU_SCHEMA_REGISTRY");
-  command.add_option("--schema-dir", args.directory,
+  command.add_option("-r,--schema-registry URL", args.registry,
+                     "A schema registry with Confluent's API (default: that of the profile, MOLDAU_SCHEMA_REGISTRY, or "
+                     "the property schema.registry.url)");
+  command.add_option("--schema-dir DIRECTORY", args.directory,
                      "Directory with schema files named TOPIC-key or TOPIC-value, ending in .avsc, .proto or .json");
 }
 
 void add_schema_choices(Command command, SchemaArgs& args, std::string_view kinds) {
-  command.add_option("--key-schema", args.key.schema, fmt::format("Schema of the keys: {}", kinds));
-  command.add_option("--value-schema", args.value.schema, fmt::format("Schema of the values: {}", kinds));
-  command.add_option("--key-type", args.key.type, "Protobuf message type of the keys (default: the schema's first)");
-  command.add_option("--value-type", args.value.type,
+  command.add_option("--key-schema SCHEMA", args.key.schema, fmt::format("Schema of the keys: {}", kinds));
+  command.add_option("--value-schema SCHEMA", args.value.schema, fmt::format("Schema of the values: {}", kinds));
+  command.add_option("--key-type MESSAGE", args.key.type,
+                     "Protobuf message type of the keys (default: the schema's first)");
+  command.add_option("--value-type MESSAGE", args.value.type,
                      "Protobuf message type of the values (default: the schema's first)");
 }
 
@@ -40,7 +41,12 @@ client::client_result<std::unique_ptr<schemas::RecordCodec>> make_codec(const Co
   };
   schemas::CodecOptions options{.directory = args.directory, .key = args.key, .value = args.value};
   schemas::RegistryOptions& registry = options.registry;
-  registry.url = args.registry.empty() ? property("url") : args.registry;
+  registry.url = property("url");
+  // Schema ids mean something else in another registry, so the environment does not override a profile's.
+  const char* from_environment = std::getenv("MOLDAU_SCHEMA_REGISTRY");
+  if (from_environment != nullptr && *from_environment != '\0' && (context.profile.empty() || registry.url.empty()))
+    registry.url = from_environment;
+  if (!args.registry.empty()) registry.url = args.registry;
   // The credentials of one registry must not reach another.
   if (property("url").empty() || property("url") == registry.url) {
     registry.user_info = property("basic.auth.user.info");

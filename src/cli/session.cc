@@ -56,14 +56,8 @@ client::client_result<ClusterOptions> cluster_options(const Context& context) {
 }
 
 client::client_result<ClientProperties> client_properties(const Context& context) {
-  if (context.command_config.empty()) return ClientProperties();
-  return ClientProperties::read(context.command_config);
-}
-
-void load_bootstrap_from_config(Context& context) {
-  const auto properties = client_properties(context);  // errors are reported when the command runs
-  if (!properties) return;
-  if (const std::string* servers = properties->find("bootstrap.servers")) context.bootstrap = *servers;
+  if (context.connection_error) return fail(Error(*context.connection_error));
+  return ClientProperties::read(context.command_config, context.client_settings);
 }
 
 namespace {

@@ -22,10 +22,8 @@ struct StopRequest {
 // Builds the client options from `context`. Returns an error if --bootstrap-server or --timeout is invalid.
 [[nodiscard]] client::client_result<client::ClusterOptions> cluster_options(const Context& context);
 
-// Reads the --command-config file.
+// Reads the selected profile or the --command-config file, if any, and applies -X.
 [[nodiscard]] client::client_result<ClientProperties> client_properties(const Context& context);
-// Sets `context.bootstrap` from bootstrap.servers in the --command-config file, if present.
-void load_bootstrap_from_config(Context& context);
 
 using ClusterWork = std::function<task<ExitCode>(client::Cluster&)>;
 // Runs `work`, then closes the connections. SIGINT kills the process, as it does by default.

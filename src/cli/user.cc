@@ -1,6 +1,4 @@
 #include <fmt/format.h>
-#include <termios.h>
-#include <unistd.h>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -26,28 +24,6 @@ struct UserOptions {
 std::vector<sasl::ScramMechanism> mechanisms_of(const UserOptions& options) {
   if (const auto mechanism = sasl::find_scram_mechanism(options.mechanism)) return {*mechanism};
   return {sasl::ScramMechanism::sha256, sasl::ScramMechanism::sha512};
-}
-
-// Reads one line from standard input, with terminal echo disabled. A command-line option would expose the password to
-// other users of this machine.
-std::string read_password() {
-  const bool is_terminal = isatty(STDIN_FILENO) != 0;
-  termios original{};
-  if (is_terminal) {
-    std::fputs("Password: ", stderr);
-    tcgetattr(STDIN_FILENO, &original);
-    termios no_echo = original;
-    no_echo.c_lflag &= ~static_cast<tcflag_t>(ECHO);
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &no_echo);
-  }
-  std::string password;
-  for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar()) password += static_cast<char>(c);
-  if (is_terminal) {
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &original);
-    std::fputs("\n", stderr);
-  }
-  if (password.ends_with('\r')) password.pop_back();
-  return password;
 }
 
 task<ExitCode> list_users(const Context& context, client::Cluster& cluster) {

@@ -23,7 +23,8 @@ static task<ExitCode> remove_acls(const Context& context, std::vector<client::Ac
     co_return ExitCode::failed;
   }
   if (!assume_yes && !context.is_json) print(acls_table(found));
-  if (!confirm(assume_yes, fmt::format("Remove {}?", pluralize(found.size(), "ACL")))) co_return ExitCode::failed;
+  if (!confirm(context, assume_yes, fmt::format("Remove {}?", pluralize(found.size(), "ACL"))))
+    co_return ExitCode::failed;
   const auto removed = co_await client::delete_acls(cluster, filters);
   if (!removed) co_return fail_with(context, removed.error());
   if (context.is_json)

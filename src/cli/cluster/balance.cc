@@ -77,7 +77,7 @@ class BalanceCommand {
       if (options_.move_options.is_dry_run) co_return client_result<>{};
       if (plan.moves.empty()) break;
       if (is_first) co_await warn_about_standing_rates();
-      if (is_first && !confirm(options_.move_options.assume_yes,
+      if (is_first && !confirm(context_, options_.move_options.assume_yes,
                                fmt::format("Start, at up to {} per second and broker?", options_.throttle)))
         co_return fail(balance_error({"nothing was moved", ""}));
       executor_.set_pending(plan.moves);

@@ -69,6 +69,7 @@ task<ExitCode> config_command(const Context& context, const ClusterConfigOptions
     show_settings(context, options, *entries);
     co_return ExitCode::ok;
   }
+  announce_profile(context);
   const size_t count = changes.size();
   const auto altered =
       co_await client::alter_broker_configs(cluster, options.broker_id(), std::move(changes), options.is_dry_run);

@@ -144,7 +144,7 @@ task<ExitCode> elect_unclean(const Context& context, const ElectOptions& options
                           "leader does not have",
                           name),
               unclean_election_advice(*description, partition, *last_isr));
-  if (!confirm(options.assume_yes, "Elect another replica anyway?")) co_return ExitCode::failed;
+  if (!confirm(context, options.assume_yes, "Elect another replica anyway?")) co_return ExitCode::failed;
   const client::TopicPartition topic_partition{options.topic, options.partition};
   std::vector<int32_t> reordered_replicas =
       co_await largest_replica_first(cluster, topic_partition, partition.replicas);

@@ -215,7 +215,7 @@ task<ExitCode> execute_moves(const Context& context, MoveOptions options, client
     co_return reject_move(context, has_leaders.error());
   show_plan(context, moves, options.is_dry_run);
   if (moves.empty() || options.is_dry_run) co_return ExitCode::ok;
-  if (!confirm(options.assume_yes, fmt::format("Move {}?", pluralize(moves.size(), "partition"))))
+  if (!confirm(context, options.assume_yes, fmt::format("Move {}?", pluralize(moves.size(), "partition"))))
     co_return ExitCode::failed;
   if (options.lock != nullptr) {  // it may have expired at the prompt
     const auto renewed = co_await options.lock->renew();

@@ -37,7 +37,7 @@ void add_dead_letter_resend(Command dead_letter, Context& context) {
                    "Skip dead letters whose source topic no longer exists or rejects them as too large");
   command.add_flag("-y,--yes", *assume_yes, "Do not ask for confirmation");
   command.set_handler([topic, skip_undeliverable, assume_yes, &context] {
-    if (!confirm(*assume_yes,
+    if (!confirm(context, *assume_yes,
                  fmt::format(
                      "Resend all records of {}? Every group that consumes their source topics will receive them again",
                      printable(*topic))))

@@ -44,7 +44,7 @@ void add_group_delete(Command group, Context& context) {
   command.add_option("name GROUP", options->names, "Groups to delete").required();
   command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {
-    if (!confirm(options->assume_yes,
+    if (!confirm(context, options->assume_yes,
                  fmt::format("Delete {} with all committed offsets?", fmt::join(options->names, ", "))))
       return ExitCode::failed;
     return run_with_cluster(context,

@@ -80,6 +80,7 @@ task<ExitCode> seek(const Context& context, const GroupSeekOptions& options, too
                     std::vector<tooling::PartitionList> partition_lists, client::Cluster& cluster) {
   const auto changes = co_await tooling::plan_seek(cluster, options.group, target, std::move(partition_lists));
   if (!changes) co_return fail_with(context, changes.error());
+  announce_profile(context);
   if (!options.is_dry_run)
     if (const auto done = co_await tooling::seek_group(cluster, options.group, *changes); !done)
       co_return fail_with(context, done.error());

@@ -25,6 +25,7 @@ struct TopicAlterOptions {
 
 task<ExitCode> alter(const Context& context, const TopicAlterOptions& options,
                      std::vector<client::ConfigChange> changes, client::Cluster& cluster) {
+  announce_profile(context);
   const size_t change_count = changes.size();
   if (!changes.empty()) {
     const auto altered =

@@ -68,7 +68,8 @@ void add_topic_cancel(Command topic, Context& context) {
     }
     const std::string records =
         options->cancel_all ? "all pending records" : fmt::format("the record at offset {}", options->offset);
-    if (!confirm(options->assume_yes, fmt::format("Permanently cancel {} in {}?", records, options->display_name())))
+    if (!confirm(context, options->assume_yes,
+                 fmt::format("Permanently cancel {} in {}?", records, options->display_name())))
       return ExitCode::failed;
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return cancel_records(context, *options, cluster); });

@@ -47,7 +47,8 @@ void add_topic_delete(Command topic, Context& context) {
   command.add_flag("--if-exists", options->if_exists, "Succeed if a topic does not exist");
   command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {
-    if (!confirm(options->assume_yes, fmt::format("Delete {} with all records?", fmt::join(options->names, ", "))))
+    if (!confirm(context, options->assume_yes,
+                 fmt::format("Delete {} with all records?", fmt::join(options->names, ", "))))
       return ExitCode::failed;
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return delete_named_topics(context, *options, cluster); });

@@ -145,7 +145,7 @@ void add_transaction_abort(Command transaction, Context& context) {
   command.add_flag("--force", options->is_forced, "Abort even if the coordinator still tracks the transaction");
   command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {
-    if (!confirm(options->assume_yes,
+    if (!confirm(context, options->assume_yes,
                  fmt::format("Abort the transaction that starts at offset {} of {}-{}? Its records "
                              "will never be visible to read_committed consumers.",
                              options->start_offset, options->topic, options->partition)))
