@@ -26,7 +26,8 @@ def test_consumer_group(world):
         consumer.subscribe(["^ord.*"])
         eventually(lambda: consumer.poll(0.1) is None and len(consumer.assignment()) == 2, "the consumer has both partitions")
 
-        equal(group("list"), [{"group": "newer", "state": "Stable", "type": "consumer", "protocol_type": "consumer"}], "the list")
+        equal(group("list"), [{"group": "newer", "state": "Stable", "type": "consumer", "protocol_type": "consumer", "members": 1,
+                               "lag": None}], "the list")
         description = group("describe", "newer")
         member = description["members"][0]
         equal((description["state"], description["assignor"], description["epoch"] >= member["epoch"] > 0), ("Stable", "uniform", True), description)
