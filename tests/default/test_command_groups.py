@@ -20,3 +20,19 @@ def test_list_shows_members_and_lag(world):
           [["MEMBERS", "LAG"], ["0", "1,197"], ["0", "0"], ["1", "-"]], "the last columns")
     check("LAG" not in moldau(world, "group list --brief").stdout, "--brief shows the lag")
     consumer.close()
+
+
+def test_list_on_a_cluster_with_an_offline_partition(world):
+    """Groups of all coordinators are listed, and only the lag that depends on the offline partition is unknown."""
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
+    cluster.start()
+    cluster.create_topic("spread", [[1, 2, 3], [2, 3, 1], [3, 1, 2]])
+    cluster.create_topic("lonely", [[3]])
+    for partition in range(3):
+        moldau(cluster, f"produce spread -p {partition}", "x\n" * 5)
+    for group in "abcdef":
+        moldau(cluster, f"group seek {group} --topic spread --to-earliest")
+    moldau(cluster, "group seek z --topic spread lonely --to-earliest")
+    equal(as_json(cluster, "topic trim spread --offset 1 -y")["unread"], dict.fromkeys("abcdefz", 3), "unread records")
+    cluster.broker(3).stop()
+    eventually(lambda: [group["lag"] for group in as_json(cluster, "group list")] == [12] * 6 + [None], "only z has an unknown lag")
