@@ -15,6 +15,7 @@ void add_topic_create(Command topic, Context& context);
 void add_topic_list(Command topic, Context& context);
 void add_topic_describe(Command topic, Context& context);
 void add_topic_alter(Command topic, Context& context);
+void add_topic_add_partitions(Command topic, Context& context);
 void add_topic_trim(Command topic, Context& context);
 void add_topic_cancel(Command topic, Context& context);
 void add_topic_delete(Command topic, Context& context);

@@ -4,7 +4,7 @@ from confluent_kafka import Producer
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.command import as_json, at_terminal, moldau
-from tests.harness.console import ok
+from tests.harness.console import call_api, ok
 
 
 def starts(world, topic="orders"):
@@ -68,3 +68,49 @@ def test_trim_keeps_pending_records(world):
     moldau(world, "produce later -H moldau.deliver.at=4102444800000", "waits\n")
     check("moldau topic cancel later --all" in moldau(world, "topic trim later --all -y", code=1).stderr, "no advice")
     equal(starts(world, "later"), [0], "start offsets")
+
+
+def test_adding_partitions_warns_about_keys_first(world):
+    def count(topic):
+        return len(starts(world, topic))
+
+    for topic in ("keyed", "plain"):
+        world.create(topic, 2)
+    world.create("compacted", cleanup_policy="compact")
+    records = "".join(f"key-{number}:v\n" for number in range(3000))
+    moldau(world, "produce keyed -K :", records)
+    moldau(world, "produce plain", records)
+    equal(moldau(world, "topic alter plain -p 3").stderr, "", "warnings without keys")
+    check("old value" in moldau(world, "topic alter compacted -p 3 --dry-run").stderr, "no word about compaction")
+
+    code, shown = at_terminal(f"topic alter keyed -p 6 --set retention.ms=1d -b {world.bootstrap}", "n")
+    check(code == 1 and "about 67% of the keys" in shown, shown)
+    equal((count("keyed"), as_json(world, "topic describe keyed")["settings"]["retention.ms"]["source"]), (2, "default"), "the declined change")
+    check("about 67% of the keys" in moldau(world, "topic add-partitions keyed -n 4").stderr, "a script is not warned")
+    eventually(lambda: count("keyed") == 6, "the partitions exist")
+    moldau(world, "produce keyed -K :", records)
+    places = set(moldau(world, "consume keyed --from-beginning -e -f '%k %p'").stdout.splitlines())
+    check(0.64 < (len(places) - 3000) / 3000 < 0.70, f"{len(places) - 3000} of 3000 keys moved")
+
+
+@pytest.mark.moldau_only("uses the console")
+def test_config_values_with_units(world):
+    moldau(world, "topic create orders --set retention.ms=7d segment.bytes=64MiB")
+    eventually(lambda: "orders" in moldau(world, "topic list").stdout, "the topic exists")
+    equal((setting(world, "retention.ms"), setting(world, "segment.bytes")), ("604800000", "67108864"), "the values")
+    ok(call_api(world, "topics/orders", "PATCH", {"settings": {"retention.ms": "36 hours"}}))
+    eventually(lambda: setting(world, "retention.ms") == "129600000", "the console has converted the value")
+    check("not a duration" in moldau(world, "topic alter orders --set retention.ms=1GB", code=2).stderr, "a wrong unit")
+    moldau(world, "group alter workers --set share.record.lock.duration.ms=45s")
+    moldau(world, "cluster config --set log.retention.bytes=1TB")
+    eventually(lambda: "1000000000000" in moldau(world, "cluster config").stdout, "the cluster has the value")
+
+
+def test_mistyped_names(world):
+    world.create("orders")
+    moldau(world, "group seek billing --topic orders --to-latest")
+    for command, name in {"topic describe ordres": "orders", "topic delete order": "orders", "topic alter oders -p 2": "orders",
+                          "topic trim Orders --all -y": "orders", "group describe biling": "billing", "group delete billign": "billing",
+                          "topic create new --set retension.ms=1d": "retention.ms", "topic alter orders --set cleanup=compact": "cleanup.policy",
+                          "group alter billing --set share.delivery.count.limt=3": "share.delivery.count.limit"}.items():
+        check(f"Did you mean {name}?" in (error := moldau(world, command, code=1).stderr), f"{command}: {error}")

@@ -9,6 +9,7 @@ void add_topic(Command app, Context& context) {
   add_topic_list(topic, context);
   add_topic_describe(topic, context);
   add_topic_alter(topic, context);
+  add_topic_add_partitions(topic, context);
   add_topic_trim(topic, context);
   add_topic_cancel(topic, context);
   add_topic_delete(topic, context);
