@@ -76,7 +76,7 @@ TEST(CommandLine, suggests_a_similar_command_or_option) {
 }
 
 TEST(CommandLine, an_invalid_value_is_explained) {
-  expect_usage_error({"consume", "t", "--offset", "abc"}, "--offset: 'abc' is not a number\n");
+  expect_usage_error({"consume", "t", "--offset", "abc"}, "invalid offset 'abc'\n");
   expect_usage_error({"consume", "t", "--count", "-1"}, "--count: -1 is too small\n");
   expect_usage_error({"directory", "move", "t", "first", "/d"}, "partition: 'first' is not a number\n");
   expect_usage_error({"topic", "create", "t", "-p", "0"}, "--partitions: 0 is out of range (1 to 1000000)\n");

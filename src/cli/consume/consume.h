@@ -4,25 +4,21 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "cli/consume/selection.h"
 #include "cli/context.h"
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "client/fetcher.h"
-#include "tooling/partition_list.h"
 #include "tooling/record_format.h"
 
 namespace moldau::cli {
 
 struct ConsumeOptions {
-  tooling::PartitionList source;
-  std::string group;                // if empty, consume without joining a group
-  std::optional<int64_t> offset;    // if negative, relative to the end offset
-  std::optional<int64_t> since_ms;  // Unix time; if negative, relative to now
-  std::optional<int64_t> tail;
-  bool from_beginning = false;
+  Selection selection;
+  std::string group;  // if empty, consume without joining a group
   std::optional<int64_t> max_records;
-  bool until_end = false;
   std::optional<int64_t> idle_ms;
   client::Isolation isolation = client::Isolation::read_uncommitted;
   bool is_quiet = false;
@@ -65,8 +61,14 @@ class RecordOutput {
   int write_error_ = 0;  // errno of the first write that failed
 };
 
+// Reads without a group. `partitions` are those that the selection covers at the start.
+[[nodiscard]] runtime::task<ExitCode> consume_partitions(const Context& context, const ConsumeOptions& options,
+                                                         std::vector<client::TopicPartition> partitions,
+                                                         RecordOutput& output, client::Cluster& cluster,
+                                                         StopRequest& stop);
 // Reads as a member of a group, and commits the offsets of the records that were printed.
 [[nodiscard]] runtime::task<ExitCode> consume_as_group(const Context& context, const ConsumeOptions& options,
+                                                       std::vector<client::TopicPartition> partitions,
                                                        RecordOutput& output, client::Cluster& cluster,
                                                        StopRequest& stop);
 

@@ -5,10 +5,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <span>
 
 #include "cli/consume/consume.h"
+#include "cli/consume/selected_partitions.h"
 #include "client/groups/group_consumer.h"
 #include "client/offsets.h"
 #include "runtime/scope.h"
@@ -27,20 +27,29 @@ constexpr int64_t heartbeat_check_interval_us = 500'000;
 constexpr int64_t consume_retry_backoff_us = 500'000;
 constexpr int64_t leave_timeout_ms = 5000;  // for the final commit and LeaveGroup after a stop signal
 
+// `partitions` must be sorted.
+std::vector<std::string> topics_of(const std::vector<TopicPartition>& partitions) {
+  std::vector<std::string> topics;
+  for (const TopicPartition& partition : partitions)
+    if (topics.empty() || topics.back() != partition.topic) topics.push_back(partition.topic);
+  return topics;
+}
+
 class GroupReader {
  public:
-  GroupReader(const Context& context, const ConsumeOptions& options, RecordOutput& output, client::Cluster& cluster,
-              StopRequest& stop)
+  GroupReader(const Context& context, const ConsumeOptions& options, std::vector<std::string> topics,
+              RecordOutput& output, client::Cluster& cluster, StopRequest& stop)
       : context_(context),
         options_(options),
         output_(output),
         cluster_(cluster),
         stop_(stop),
         consumer_(cluster, {.group_id = options.group,
-                            .topic = options.source.topic,
+                            .topics = std::move(topics),
                             .isolation = options.isolation,
-                            .reset_to_earliest = options.from_beginning,
-                            .on_warning = [&context](const std::string& message) { warn(context, message); }}) {}
+                            .reset_to_earliest = options.selection.start.kind == Position::Kind::after_start,
+                            .on_warning = [&context](const std::string& message) { warn(context, message); }}),
+        ends_(options.selection, options.isolation) {}
 
   task<ExitCode> run();
 
@@ -49,7 +58,8 @@ class GroupReader {
   // errors are returned.
   task<client_result<>> poll_loop();
   task<client_result<>> poll_once();
-  task<client_result<>> on_assignment();
+  task<client_result<>> follow_pattern();
+  void on_assignment();
   task<client_result<>> print(const client::FetchedPartition& fetched);
   task<void> print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records);
   void pause_finished_partitions();
@@ -63,7 +73,8 @@ class GroupReader {
   client::Cluster& cluster_;
   StopRequest& stop_;
   client::GroupConsumer consumer_;
-  std::map<TopicPartition, int64_t> end_offsets_;  // for --until-end: end offsets at the time of first assignment
+  EndOffsets ends_;
+  int64_t next_match_us_ = 0;  // when to match the pattern again
   int assignment_count_ = 0;
   int64_t last_record_us_ = 0;
   bool keep_running_ = true;
@@ -116,6 +127,11 @@ task<client_result<>> GroupReader::poll_loop() {
       is_waiting_for_broker_ = false;
       continue;
     }
+    if (!stop_.is_requested && is_missing_match(options_.selection, status.error())) {
+      (void)co_await stop_.changed.wait_until(runtime::Shard::current().now_us() + consume_retry_backoff_us);
+      status = co_await follow_pattern();  // fails if the missing topic was named
+      if (status) continue;
+    }
     // Once it has joined, the member retries indefinitely so that it survives broker restarts.
     if (stop_.is_requested || assignment_count_ == 0 || !client::should_retry(status.error())) co_return status;
     if (!std::exchange(is_waiting_for_broker_, true))
@@ -132,51 +148,49 @@ bool GroupReader::is_idle() const {
 
 task<client_result<>> GroupReader::poll_once() {
   const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options_.idle_ms.value_or(500)));
+  if (options_.selection.pattern && !options_.selection.has_ended(current_time_ms()) &&
+      runtime::Shard::current().now_us() >= next_match_us_)
+    MOLDAU_CO_CHECK(co_await follow_pattern());
   MOLDAU_CO_CHECK(co_await consumer_.ensure_active());
-  if (assignment_count_ != consumer_.assignment_count()) {
-    MOLDAU_CO_CHECK(co_await on_assignment());
-    if (options_.until_end) pause_finished_partitions();
-    if (!keep_running_) co_return client_result<>{};
-  }
+  if (assignment_count_ != consumer_.assignment_count()) on_assignment();
+  MOLDAU_CO_CHECK(co_await ends_.update(cluster_, consumer_.positions()));
+  pause_finished_partitions();
+  if (!keep_running_) co_return client_result<>{};
   MOLDAU_CO_TRY(const auto fetched, co_await consumer_.poll(wait_ms));
   for (const client::FetchedPartition& entry : fetched) {
     MOLDAU_CO_CHECK(co_await print(entry));
     if (!keep_running_ || stop_.is_requested) co_return client_result<>{};
   }
-  if (options_.until_end) pause_finished_partitions();
   co_return client_result<>{};
 }
 
-task<client_result<>> GroupReader::on_assignment() {
-  if (options_.until_end) {
-    std::vector<client::OffsetQuery> queries;
-    for (const TopicPartition& partition : consumer_.assignment())
-      if (!end_offsets_.contains(partition)) queries.push_back({partition, client::latest_offset});
-    MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, std::move(queries), options_.isolation));
-    for (const client::ListOffsetsResult& entry : found) {
-      if (entry.error) co_return fail(Error(*entry.error));
-      end_offsets_[entry.partition] = entry.offset;
-    }
-  }
-  if (consumer_.assignment().empty())
-    warn(context_, fmt::format("group {} assigned no partitions of {} to this member; waiting for an assignment",
-                               options_.group, options_.source.topic));
+task<client_result<>> GroupReader::follow_pattern() {
+  std::string missing_topic;
+  MOLDAU_CO_TRY(const auto partitions, co_await find_selected_partitions(cluster_, options_.selection, missing_topic));
+  consumer_.subscribe(topics_of(partitions));
+  next_match_us_ = runtime::Shard::current().now_us() + pattern_refresh_interval_us;
+  co_return client_result<>{};
+}
+
+void GroupReader::on_assignment() {
+  if (consumer_.assignment().empty() && !consumer_.topics().empty())
+    warn(context_,
+         fmt::format("group {} assigned no partitions to this member; waiting for an assignment", options_.group));
   assignment_count_ = consumer_.assignment_count();
   last_record_us_ = runtime::Shard::current().now_us();
-  co_return client_result<>{};
 }
 
 void GroupReader::pause_finished_partitions() {
-  for (const TopicPartition& partition : consumer_.assignment()) {
-    const auto position = consumer_.positions().find(partition);
-    if (position != consumer_.positions().end() && position->second >= end_offsets_.at(partition))
-      consumer_.pause(partition);
-  }
-  if (!consumer_.assignment().empty() && consumer_.positions().empty()) keep_running_ = false;
+  for (const TopicPartition& partition : ends_.finished(consumer_.positions())) consumer_.pause(partition);
+  // Without partitions, the member waits for some, but not past --until.
+  const std::optional<int64_t>& until_ms = options_.selection.until_ms;
+  const bool is_waiting = consumer_.assignment().empty() && (!until_ms || current_time_ms() < *until_ms);
+  if (consumer_.positions().empty() && !is_waiting) keep_running_ = false;
 }
 
 task<client_result<>> GroupReader::print(const client::FetchedPartition& fetched) {
-  const int64_t end = options_.until_end ? end_offsets_.at(fetched.partition) : INT64_MAX;
+  ends_.observe(fetched);
+  const int64_t end = ends_.at(fetched.partition);
   std::span<const FetchedRecord> remaining = fetched.records;
   while (!remaining.empty() && remaining.back().offset >= end) remaining = remaining.first(remaining.size() - 1);
   while (!remaining.empty()) {
@@ -223,9 +237,10 @@ task<void> GroupReader::print_off_shard(const TopicPartition& partition, std::sp
 
 }  // namespace
 
-task<ExitCode> consume_as_group(const Context& context, const ConsumeOptions& options, RecordOutput& output,
-                                client::Cluster& cluster, StopRequest& stop) {
-  GroupReader reader(context, options, output, cluster, stop);
+task<ExitCode> consume_as_group(const Context& context, const ConsumeOptions& options,
+                                std::vector<TopicPartition> partitions, RecordOutput& output, client::Cluster& cluster,
+                                StopRequest& stop) {
+  GroupReader reader(context, options, topics_of(partitions), output, cluster, stop);
   co_return co_await reader.run();
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace moldau::client {
 
@@ -22,9 +23,21 @@ GroupConsumer::GroupConsumer(Cluster& cluster, GroupConsumerOptions options)
       options_(std::move(options)),
       membership_(cluster, {.group_id = options_.group_id,
                             .instance_id = std::nullopt,
-                            .topics = {options_.topic},
+                            .topics = options_.topics,
                             .heartbeat_interval_ms = options_.heartbeat_interval_ms}),
       fetcher_(cluster, {.isolation = options_.isolation}) {}
+
+void GroupConsumer::subscribe(std::vector<std::string> topics) {
+  if (topics == options_.topics) return;
+  const std::set<std::string> kept(topics.begin(), topics.end());
+  std::erase_if(uncommitted_, [&](const auto& entry) { return !kept.contains(entry.first.topic); });
+  if (options_.topics.empty() && !initial_partition_counts_) initial_partition_counts_.emplace();
+  if (initial_partition_counts_)
+    std::erase_if(*initial_partition_counts_, [&](const auto& entry) { return !kept.contains(entry.first); });
+  membership_.set_topics(topics);
+  options_.topics = std::move(topics);
+  is_rejoin_needed_ = true;
+}
 
 task<client_result<std::vector<FetchedPartition>>> GroupConsumer::poll(int32_t max_wait_ms) {
   if (positions().empty()) {
@@ -61,9 +74,19 @@ task<client_result<>> GroupConsumer::ensure_active() {
 
 task<client_result<bool>> GroupConsumer::has_new_partitions() {
   last_partition_check_us_ = runtime::Shard::current().now_us();
-  cluster_.invalidate_topic(options_.topic);
-  MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster_.topic(options_.topic, false, false));
-  co_return topic->partitions.size() > partition_count_;
+  MOLDAU_CO_TRY(const PartitionCounts counts, co_await count_partitions(false));
+  co_return std::ranges::any_of(counts,
+                                [this](const auto& entry) { return entry.second > partition_counts_[entry.first]; });
+}
+
+task<client_result<GroupConsumer::PartitionCounts>> GroupConsumer::count_partitions(bool wait_for_leaders) {
+  PartitionCounts counts;
+  for (const std::string& name : options_.topics) {
+    cluster_.invalidate_topic(name);
+    MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster_.topic(name, false, wait_for_leaders));
+    counts[name] = topic->partitions.size();
+  }
+  co_return counts;
 }
 
 task<client_result<>> GroupConsumer::join() {
@@ -74,10 +97,8 @@ task<client_result<>> GroupConsumer::join() {
   if (const auto committed = co_await commit(cluster_); !committed && !is_generation_error(committed.error()))
     co_return committed;
   // Read the partition count before the new group leader does, so that a partition added in between is detected later.
-  cluster_.invalidate_topic(options_.topic);
-  MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster_.topic(options_.topic));
-  partition_count_ = topic->partitions.size();
-  if (initial_partition_count_ == 0) initial_partition_count_ = partition_count_;
+  MOLDAU_CO_TRY(partition_counts_, co_await count_partitions(true));
+  if (!initial_partition_counts_) initial_partition_counts_ = partition_counts_;
   MOLDAU_CO_CHECK(co_await membership_.join());
   is_rejoin_needed_ = false;
   last_partition_check_us_ = runtime::Shard::current().now_us();
@@ -86,7 +107,8 @@ task<client_result<>> GroupConsumer::join() {
 
 task<client_result<>> GroupConsumer::init_positions() {
   while (!positions().empty()) fetcher_.unassign(TopicPartition(positions().begin()->first));
-  cluster_.invalidate_topic(options_.topic);  // the assignment may include newly added partitions
+  // The assignment may include newly added partitions.
+  for (const std::string& topic : options_.topics) cluster_.invalidate_topic(topic);
   MOLDAU_CO_TRY(const auto committed, co_await committed_offsets(cluster_, options_.group_id, options_.isolation));
   std::map<TopicPartition, int64_t> offsets;
   for (const CommittedOffset& entry : committed) offsets[entry.partition] = entry.offset;
@@ -132,7 +154,8 @@ task<client_result<>> GroupConsumer::reset_offsets(std::vector<TopicPartition> p
   for (TopicPartition& partition : partitions) {
     // A partition that was added after this consumer started contains only new records, so resetting to the latest
     // offset would skip them.
-    const bool is_new_partition = std::cmp_greater_equal(partition.partition, initial_partition_count_);
+    const bool is_new_partition =
+        std::cmp_greater_equal(partition.partition, (*initial_partition_counts_)[partition.topic]);
     const bool use_earliest = options_.reset_to_earliest || is_new_partition;
     queries.push_back({std::move(partition), use_earliest ? earliest_offset : latest_offset});
   }

@@ -1,4 +1,4 @@
-// GroupConsumer: consumes one topic as a member of a classic consumer group, starting from the group's committed
+// GroupConsumer: consumes topics as a member of a classic consumer group, starting from the group's committed
 // offsets.
 //
 // The caller alternates between ensure_active() and poll(), and reports its progress with mark_processed(). Only
@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,7 +20,7 @@ namespace moldau::client {
 
 struct GroupConsumerOptions {
   std::string group_id;
-  std::string topic;
+  std::vector<std::string> topics;
   Isolation isolation = Isolation::read_uncommitted;
   // Like auto.offset.reset: whether a partition without a valid committed offset starts at the earliest or latest
   // offset.
@@ -35,6 +36,9 @@ class GroupConsumer {
  public:
   GroupConsumer(Cluster& cluster, GroupConsumerOptions options);
 
+  // Changes the topics; if they differ, the next ensure_active() rejoins. Added topics count as new, and start at their
+  // earliest offsets. Removed topics count as deleted, and their progress is not committed.
+  void subscribe(std::vector<std::string> topics);
   // Sends heartbeats, commits offsets and rejoins the group as needed. The assignment may change, so call this only
   // after processing the records from poll().
   task<client_result<>> ensure_active();
@@ -52,6 +56,7 @@ class GroupConsumer {
   task<client_result<>> leave(Cluster& cluster);
 
   [[nodiscard]] Cluster& cluster() { return cluster_; }
+  [[nodiscard]] const std::vector<std::string>& topics() const { return options_.topics; }
   // The number of assignments that this member has received.
   [[nodiscard]] int assignment_count() const { return assignment_count_; }
   [[nodiscard]] const std::vector<TopicPartition>& assignment() const { return membership_.assignment(); }
@@ -64,21 +69,24 @@ class GroupConsumer {
     bool has_records = false;  // if false, next_offset is only the member's starting position
   };
 
+  using PartitionCounts = std::map<std::string, size_t>;  // by topic
+
   task<client_result<>> join();
   task<client_result<>> init_positions();
   task<client_result<>> reset_offsets(std::vector<TopicPartition> partitions);
   task<client_result<>> reset_out_of_range(std::vector<FetchedPartition>& fetched);
   task<client_result<>> commit(Cluster& cluster);
   task<client_result<bool>> has_new_partitions();
+  task<client_result<PartitionCounts>> count_partitions(bool wait_for_leaders);
 
   Cluster& cluster_;
   GroupConsumerOptions options_;
   GroupMembership membership_;
   Fetcher fetcher_;
   std::map<TopicPartition, UncommittedOffset> uncommitted_;
-  std::map<TopicPartition, int64_t> committed_;  // last known committed offset of each partition
-  size_t initial_partition_count_ = 0;           // 0 if not known yet
-  size_t partition_count_ = 0;
+  std::map<TopicPartition, int64_t> committed_;              // last known committed offset of each partition
+  std::optional<PartitionCounts> initial_partition_counts_;  // at the first join
+  PartitionCounts partition_counts_;
   int assignment_count_ = 0;
   bool is_rejoin_needed_ = true;
   bool has_positions_ = false;

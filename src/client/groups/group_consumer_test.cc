@@ -180,7 +180,7 @@ task<void> run_consumer(ScriptedEnvironment& environment, const GroupScenario& s
 
 // With these options, a heartbeat is always due and a periodic commit is never due.
 const GroupConsumerOptions default_options{
-    .group_id = "g", .topic = "t", .heartbeat_interval_ms = 0, .commit_interval_ms = 3'600'000};
+    .group_id = "g", .topics = {"t"}, .heartbeat_interval_ms = 0, .commit_interval_ms = 3'600'000};
 
 void consume(GroupBroker& broker, const GroupScenario& scenario,
              const GroupConsumerOptions& options = default_options) {

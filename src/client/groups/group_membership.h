@@ -34,6 +34,8 @@ class GroupMembership {
   // Joins or rejoins the group and receives an assignment. Waits for the rebalance, and retries until the cluster's
   // retry timeout. Fails with FENCED_INSTANCE_ID if another process is using this member's instance id.
   task<client_result<>> join();
+  // Changes the subscription, which takes effect at the next join().
+  void set_topics(std::vector<std::string> topics) { options_.topics = std::move(topics); }
   // Sends a heartbeat if one is due. Returns false if the generation has ended: stop consuming and call join().
   task<client_result<bool>> maybe_heartbeat();
   // Leaves the group. This also removes a static member, which otherwise stays until its session expires.
