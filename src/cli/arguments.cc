@@ -156,6 +156,8 @@ CommandLine::CommandLine(const Program& program)
 
 CommandLine::~CommandLine() = default;
 
+void CommandLine::on_parsed(std::function<void()> callback) { app_->callback(std::move(callback)); }
+
 result<CommandHandler, UsageError> CommandLine::parse(int argc, const char* const* argv) {
   NormalizedArguments normalized = normalize_arguments(spec_, std::vector<std::string>(argv + 1, argv + argc));
   if (normalized.wants_help && !normalized.error) {

@@ -98,6 +98,9 @@ class CommandLine {
   [[nodiscard]] Command root() { return {*app_, spec_, selected_handler_}; }
   [[nodiscard]] const CommandSpec& spec() const { return spec_; }
 
+  // `callback` runs at the end of a successful parse().
+  void on_parsed(std::function<void()> callback);
+
   // Returns the handler of the selected command, or a usage error. For --help and --version, prints the requested
   // output and returns an empty handler.
   [[nodiscard]] result<CommandHandler, UsageError> parse(int argc, const char* const* argv);

@@ -29,7 +29,9 @@ Examples:
   moldau group describe billing
   moldau cluster status
   moldau doctor
-  moldau log verify ./moldau-data)";
+  moldau help topic create
+
+Common spellings of rpk and kcat work too, such as: moldau topic consume orders -o beginning)";
 
 constexpr const char* command_footer = R"(
 'moldau --help' lists the global options, such as --bootstrap-server and --json, and the exit codes.)";
@@ -46,14 +48,14 @@ void add_version(Command app, const Context& context) {
 
 }  // namespace
 
-int run_command_line(int argc, const char* const* argv) {
-  Context context;
-  CommandLine command_line({.name = "moldau",
-                            .description = "Moldau: an Apache Kafka broker and its command-line client in one program.",
-                            .version = fmt::format("moldau {}", program_version),
-                            .footer = footer,
-                            .command_footer = command_footer});
-  Command app = command_line.root();
+std::unique_ptr<CommandLine> make_command_line(Context& context) {
+  auto command_line = std::make_unique<CommandLine>(
+      CommandLine::Program{.name = "moldau",
+                           .description = "Moldau: an Apache Kafka broker and its command-line client in one program.",
+                           .version = fmt::format("moldau {}", program_version),
+                           .footer = footer,
+                           .command_footer = command_footer});
+  Command app = command_line->root();
   const Argument bootstrap =
       app.add_option("-b,--bootstrap-server HOST:PORT", context.bootstrap, "Brokers to connect to, separated by commas")
           .show_default();
@@ -92,7 +94,17 @@ int run_command_line(int argc, const char* const* argv) {
   add_restore(app, context);
   add_api_versions(app, context);
   add_version(app, context);
+  command_line->on_parsed([=, &context] {
+    context.given = {.has_bootstrap = bootstrap.is_given(),
+                     .has_command_config = command_config.is_given(),
+                     .has_profile = profile.is_given()};
+  });
+  return command_line;
+}
 
+int run_command_line(int argc, const char* const* argv) {
+  Context context;
+  const auto command_line = make_command_line(context);
   // Strings in the Kafka protocol are limited to 32767 bytes, so a longer argument could not be encoded in a request.
   constexpr size_t max_argument_bytes = 32'000;
   for (int i = 1; i < argc; ++i)
@@ -100,7 +112,7 @@ int run_command_line(int argc, const char* const* argv) {
       print_error(context, fmt::format("argument {} is longer than {} bytes", i, max_argument_bytes), "Shorten it");
       return static_cast<int>(ExitCode::usage);
     }
-  const auto handler = command_line.parse(argc, argv);
+  const auto handler = command_line->parse(argc, argv);
   if (!handler) {
     const UsageError& error = handler.error();
     print_error(context, error.message,
@@ -108,9 +120,6 @@ int run_command_line(int argc, const char* const* argv) {
     return static_cast<int>(ExitCode::usage);
   }
   if (!*handler) return static_cast<int>(ExitCode::ok);  // parse() has already handled --help or --version
-  context.given = {.has_bootstrap = bootstrap.is_given(),
-                   .has_command_config = command_config.is_given(),
-                   .has_profile = profile.is_given()};
   select_connection(context);
   const ExitCode exit_code = (*handler)();
   if (std::fflush(stdout) != 0 && exit_code == ExitCode::ok) return static_cast<int>(ExitCode::failed);

@@ -6,6 +6,8 @@
 #include <ranges>
 #include <utility>
 
+#include "cli/examples.h"
+
 namespace moldau::cli {
 
 namespace {
@@ -43,6 +45,14 @@ std::string help_section(std::string_view title, const HelpRows& rows) {
   return text;
 }
 
+std::string examples_section(const CommandSpec& command) {
+  if (command.parent == nullptr) return "";  // the program's footer has a shorter selection
+  std::string text;
+  for (const Example& example : examples_of(command))
+    text += fmt::format("  # {}\n  {}\n", example.purpose, example.line);
+  return text.empty() ? "" : "\nExamples:\n" + text;
+}
+
 std::string usage_line(const CommandSpec& command) {
   std::string line = "Usage: " + command.full_name();
   if (!command.subcommands.empty()) line += " COMMAND";
@@ -77,7 +87,7 @@ std::string help_text(const CommandSpec& command, std::string_view footer) {
     subcommands.emplace_back(subcommand.name, subcommand.description);
   return wrap_words("", command.description, 0) + "\n" + usage_line(command) +
          help_section("Subcommands", subcommands) + help_section("Arguments", positionals) +
-         help_section("Options", options) + fmt::format("{}\n", footer);
+         help_section("Options", options) + examples_section(command) + fmt::format("{}\n", footer);
 }
 
 }  // namespace moldau::cli

@@ -5,6 +5,7 @@
 
 #include <ranges>
 
+#include "cli/habits.h"
 #include "cli/suggestion.h"
 
 namespace moldau::cli {
@@ -45,9 +46,16 @@ std::string suggest_option(const CommandSpec& command, std::string_view typed) {
   return did_you_mean(typed, names, "--");
 }
 
+bool habit_applies(const Habit& habit, const CommandSpec& command, std::string_view typed) {
+  return habit.typed == typed &&
+         (habit.command.empty() || (command.path() + " ").starts_with(fmt::format("{} ", habit.command)));
+}
+
 class ArgumentScanner {
  public:
-  ArgumentScanner(const CommandSpec& root, std::span<const std::string> args) : rest_(args) { result_.command = &root; }
+  ArgumentScanner(const CommandSpec& root, std::span<const std::string> args) : root_(root), rest_(args) {
+    result_.command = &root;
+  }
 
   NormalizedArguments scan() && {
     while (!rest_.empty() && rest_.front() != "--") {
@@ -96,12 +104,63 @@ class ArgumentScanner {
       result_.command = subcommand;
     } else if (word == "help") {
       result_.wants_help = true;
+    } else if (translate_word(word)) {
+      return;
     } else if (command().subcommands.empty()) {
       report(fmt::format("unexpected argument '{}'", word), "");
     } else {
       report(fmt::format("unknown command '{}'; available: {}", word, fmt::join(subcommand_names(command()), ", ")),
              suggest_command(command(), word, peek()));
     }
+  }
+
+  // Returns false if no habit applies.
+  bool translate_word(const std::string& word) {
+    for (const Habit& habit : habits()) {
+      if (!habit_applies(habit, command(), word)) continue;
+      if (!habit.advice.empty()) {
+        report(fmt::format("unknown command '{}'", word), std::string(habit.advice));
+        return true;
+      }
+      const bool is_absolute = habit.meaning.starts_with('/');
+      const std::string_view meaning = habit.meaning.substr(is_absolute ? 1 : 0);
+      const size_t space = meaning.find(' ');
+      const CommandSpec* meant = (is_absolute ? root_ : command()).find_subcommand(meaning.substr(0, space));
+      if (meant == nullptr) continue;
+      result_.command = meant;
+      if (space != std::string_view::npos) options_.emplace_back(meaning.substr(space + 1));
+      return true;
+    }
+    return false;
+  }
+
+  // Like scan_option(); returns nullopt if no habit applies.
+  std::optional<bool> translate_option(const std::string& name, const std::optional<std::string>& attached) {
+    const std::string with_value = fmt::format("{}={}", name, attached.value_or(std::string(peek())));
+    for (const Habit& habit : habits()) {
+      const bool includes_value = habit_applies(habit, command(), with_value);
+      if (!includes_value && !habit_applies(habit, command(), name)) continue;
+      if (!habit.advice.empty()) {
+        report(command().find_option(name) == nullptr ? "unknown option " + name : name + " needs a value",
+               std::string(habit.advice));
+        return true;
+      }
+      if (habit.meaning == positional_habit && command().has_positionals()) {
+        take_value(name, attached, result_.args);
+        return true;
+      }
+      const size_t equals = habit.meaning.find('=');
+      const OptionSpec* option = command().find_option(habit.meaning.substr(0, equals));
+      if (option == nullptr) continue;
+      if (includes_value && !attached) take();
+      options_.push_back(option->names.back());
+      if (equals != std::string_view::npos) options_.emplace_back(habit.meaning.substr(equals + 1));
+      if (equals != std::string_view::npos || option->value_name.empty()) return includes_value;
+      // In the other tools, an option takes only one value.
+      take_value(name, attached, options_);
+      return true;
+    }
+    return std::nullopt;
   }
 
   void scan_long_option(const std::string& arg) {
@@ -132,27 +191,33 @@ class ArgumentScanner {
       return false;
     }
     const OptionSpec* option = command().find_option(name);
+    const bool is_kcat_mode = name == "-C" && !attached && (rest_.empty() || looks_like_option(peek()));
+    if (option == nullptr || is_kcat_mode)
+      if (const auto takes_value = translate_option(name, attached)) return *takes_value;
     if (option == nullptr) {
       report("unknown option " + name, suggest_option(command(), name));
       return true;
     }
     options_.push_back(name);
     if (option->value_name.empty()) return false;
-    take_value(*option, attached, options_);
-    // CLI11 decides whether the last of these is a positional argument.
-    while (option->takes_many && !rest_.empty() && !looks_like_option(peek())) options_.push_back(take());
+    take_value(option->names.back(), attached, options_);
+    // A list of KEY=VALUE ends at any other word. Otherwise, CLI11 decides whether the last word is positional.
+    const bool needs_pairs = option->value_name.contains('=');
+    while (option->takes_many && !rest_.empty() && !looks_like_option(peek()) && (!needs_pairs || peek().contains('=')))
+      options_.push_back(take());
     return true;
   }
 
-  void take_value(const OptionSpec& option, const std::optional<std::string>& attached, std::vector<std::string>& to) {
+  void take_value(const std::string& name, const std::optional<std::string>& attached, std::vector<std::string>& to) {
     if (attached)
       to.push_back(*attached);
     else if (!rest_.empty())
       to.push_back(take());
     else if (!result_.error)
-      result_.error = {.message = option.names.back() + " needs a value", .command = command().full_name()};
+      result_.error = {.message = name + " needs a value", .command = command().full_name()};
   }
 
+  const CommandSpec& root_;
   std::span<const std::string> rest_;
   std::vector<std::string> options_;
   NormalizedArguments result_;

@@ -1,5 +1,5 @@
-// The first pass over a command line: finds the command, and reports an unknown command or option with a suggestion.
-// Values are checked afterwards, by CLI11. Pure.
+// The first pass over a command line: finds the command, translates habits (habits.h), and reports an unknown command
+// or option with a suggestion. Values are checked afterwards, by CLI11. Pure.
 #pragma once
 
 #include <optional>

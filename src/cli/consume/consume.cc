@@ -53,6 +53,17 @@ ExitCode fail_with_usage(const Context& context, std::string_view message, std::
   return ExitCode::usage;
 }
 
+// kcat writes %s and %S for a value and its size.
+std::string without_kcat_placeholders(std::string format) {
+  for (size_t i = 0; i + 1 < format.size(); ++i) {
+    if (format[i] != '%') continue;
+    char& code = format[++i];
+    if (code == 's') code = 'v';
+    if (code == 'S') code = 'V';
+  }
+  return format;
+}
+
 ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_count) {
   ConsumeOptions options;
   auto selection = parse_selection(args.selection, current_time_ms());
@@ -100,6 +111,7 @@ void add_consume(Command app, Context& context) {
   command.add_flag(
       "--from-beginning", selection.from_beginning,
       "Start at the first record (default: print only new records; with -e or a past --until, start at the first)");
+  command.add_flag("--prefer-beginning", selection.prefers_beginning, "");  // for `topic consume`; see habits.cc
   command
       .add_option("-o,--offset OFFSET", selection.offsets,
                   "Start here: beginning, end, an offset, -N before the end, or +N after the start; 10:20 also stops "
@@ -127,6 +139,10 @@ void add_consume(Command app, Context& context) {
   add_schema_choices(command, args->schemas, "a file ending in .avsc, .proto or .json");
   command.add_flag("--raw", args->is_raw, "Do not decode keys and values");
   command.set_handler([args, tail, count, &context] {
+    // In kcat, -q only silences messages.
+    if (args->is_quiet && args->format != "value")
+      warn(context, "-q counts the records without printing them; leave it out to see them");
+    args->format = without_kcat_placeholders(std::move(args->format));
     args->selection.has_group = !args->group.empty();
     if (tail.is_given()) args->selection.tail = args->tail;
     return run_consume(context, *args, count.is_given());

@@ -21,6 +21,7 @@ namespace {
 
 struct ProduceOptions {
   std::string topic;
+  std::string key;
   std::string key_separator;
   std::string null_marker;
   bool has_null_marker = false;
@@ -54,8 +55,9 @@ client::OutgoingRecord record_of(const ProduceOptions& options, const LineEncode
                                  std::string_view line) {
   client::OutgoingRecord record{.topic = options.topic};
   if (options.partition >= 0) record.partition = options.partition;
+  if (!options.key.empty()) record.key = to_bytes(options.key);
   if (!options.key_separator.empty()) {
-    // As in kcat, a line without the separator is a value without a key.
+    // As in kcat, a line without the separator is a value without a key of its own.
     if (const size_t separator = encoder.find_separator(line, options.key_separator);
         separator != std::string_view::npos) {
       record.key = bytes_or_null(options, line.substr(0, separator));
@@ -192,6 +194,7 @@ void add_produce(Command app, Context& context) {
   auto options = std::make_shared<ProduceOptions>();
   Command command = app.add_command("produce", "Write each line of standard input as a record");
   command.add_option("topic", options->topic, "The topic").required();
+  command.add_option("-k,--key", options->key, "The key of the records that get none from --key-separator");
   command.add_option("-K,--key-separator SEPARATOR", options->key_separator,
                      "Separator between the key and the value in each line");
   const Argument null_marker =

@@ -1,0 +1,120 @@
+#include "cli/examples.h"
+
+namespace moldau::cli {
+
+namespace {
+
+constexpr Example all_examples[] = {
+    {"Run a node for local development", "moldau server"},
+    {"Run a node from a file, with one setting changed", "moldau server server.properties --override num.partitions=6"},
+    {"Set up TLS and a password, and accept remote clients", "moldau server --secure"},
+    {"Start a broker for a test run", "moldau dev --port 19092"},
+    {"Create a topic that keeps records for a week", "moldau topic create orders -p 6 --set retention.ms=7d"},
+    {"Keep the latest value of every key, on three brokers",
+     "moldau topic create customers -r 3 --set cleanup.policy=compact"},
+    {"Hold records back until they are due", "moldau topic create orders-later --deliver-to orders"},
+    {"List the topics", "moldau topic list"},
+    {"Show partitions, offsets and changed settings", "moldau topic describe orders"},
+    {"Limit each partition by time and by size",
+     "moldau topic alter orders --set retention.ms=36h retention.bytes=10GiB"},
+    {"Go back to the default", "moldau topic alter orders --unset retention.ms"},
+    {"Add three partitions", "moldau topic add-partitions orders -n 3"},
+    {"See what deleting the records older than a week would do", "moldau topic trim orders --before 7d --dry-run"},
+    {"Make partition 2 start at offset 1500", "moldau topic trim orders:2 --offset 1500"},
+    {"Empty a topic in a script", "moldau topic trim orders --all --yes"},
+    {"Cancel one pending record", "moldau topic cancel orders-later --partition 0 --offset 42"},
+    {"Delete two topics", "moldau topic delete orders-test payments-test"},
+    {"Write one record", "echo hello | moldau produce orders"},
+    {"Write a record with a key and a header", "echo 'alice:3 apples' | moldau produce orders -K : -H source=shop"},
+    {"Write the lines of a file, compressed", "moldau produce orders -z zstd < orders.jsonl"},
+    {"Encode JSON by the topic's schema in a registry",
+     "moldau produce orders -r http://registry:8081 --value-schema latest < orders.jsonl"},
+    {"Print everything, and stop at the end", "moldau consume orders --from-beginning --until-end"},
+    {"Follow two topics, starting with their last ten records", "moldau consume orders payments --tail 10 -f full"},
+    {"Print one hour of all topics that match", "moldau consume --regex 'orders-.*' --since 2h --until 1h"},
+    {"Decode Avro, Protobuf or JSON Schema records", "moldau consume orders -o beginning -r http://registry:8081"},
+    {"Continue where a group stopped", "moldau consume orders --group billing -n 100 -f '%p@%o %k=%v'"},
+    {"Find the groups that are behind", "moldau group list"},
+    {"Show who reads which partition, and the lag", "moldau group describe billing"},
+    {"Give the workers of a share group more time",
+     "moldau group alter workers --set share.record.lock.duration.ms=45s"},
+    {"See where reading the last two hours again would start", "moldau group seek billing --back 2h --dry-run"},
+    {"Skip a record that the application cannot process", "moldau group seek billing --topic orders:3 --by 1"},
+    {"Delete a group that is no longer used", "moldau group delete billing-test"},
+    {"See why jobs failed", "moldau dead-letter list dlq.jobs"},
+    {"Try the jobs again after a fix", "moldau dead-letter resend dlq.jobs"},
+    {"List the open transactions", "moldau transaction list --open"},
+    {"Show the partitions of a transaction", "moldau transaction describe checkout-1"},
+    {"Find what blocks read_committed consumers", "moldau transaction find-hanging --older-than 30m"},
+    {"Abort the transaction at offset 1200 of partition 3", "moldau transaction abort orders 3 1200"},
+    {"See who may use a topic", "moldau acl list --topic orders"},
+    {"Let a user consume", "moldau acl add alice --consumer --topic orders --group billing"},
+    {"Let a user write to all topics with a prefix", "moldau acl add shop --producer --topic orders- --prefix"},
+    {"Take away a user's rights on a topic", "moldau acl remove alice --topic orders"},
+    {"Check the health of a cluster", "moldau cluster status -b kafka-1:9092,kafka-2:9092"},
+    {"See what each broker holds", "moldau cluster brokers"},
+    {"See which controller leads", "moldau cluster quorum"},
+    {"Make a new controller a voter", "moldau cluster add-voter 4"},
+    {"Remove a controller that is gone", "moldau cluster remove-voter 3"},
+    {"Find topics that are at risk", "moldau cluster check"},
+    {"Move leaders back after a restart", "moldau cluster elect"},
+    {"Bring back a partition, at the risk of losing records",
+     "moldau cluster elect --unclean --topic orders --partition 3"},
+    {"See what balancing would move", "moldau cluster balance --dry-run"},
+    {"Balance, at up to 100 MB per second", "moldau cluster balance --throttle 100MB"},
+    {"Give a topic three replicas", "moldau cluster reassign --topic orders --replication-factor 3 --wait"},
+    {"Show the moves in progress", "moldau cluster reassign --list"},
+    {"Empty broker 4 before removing it", "moldau cluster drain 4 --throttle 50MB"},
+    {"Change the default retention of all topics", "moldau cluster config --set log.retention.ms=3d"},
+    {"List all settings of one broker", "moldau cluster config --broker 1 --all"},
+    {"Finish an upgrade", "moldau cluster features --release 4.4"},
+    {"Store a cluster with TLS and a password",
+     "moldau profile create prod -b kafka.example.com:9093 --user alice -X tls.ca=ca.pem"},
+    {"Store a file that Kafka's tools use",
+     "moldau profile create staging -C client.properties --schema-registry http://registry:8081"},
+    {"List the profiles", "moldau profile list"},
+    {"Show where a profile connects", "moldau profile show prod"},
+    {"Send later commands to this cluster", "moldau profile use staging"},
+    {"Forget a cluster", "moldau profile delete staging"},
+    {"List the users", "moldau user list"},
+    {"Add a user; asks for the password", "moldau user add alice"},
+    {"Add a user in a script", "moldau user add shop < password.txt"},
+    {"Remove a user", "moldau user remove alice"},
+    {"Create the certificate of a new node", "moldau certificate node-2 --host kafka-2.example.com --host 10.0.0.12"},
+    {"List the quotas", "moldau quota list"},
+    {"Limit how fast a user writes to each broker", "moldau quota set --user alice producer_byte_rate=10MB"},
+    {"Lift that limit", "moldau quota remove --user alice producer_byte_rate"},
+    {"Look for problems", "moldau doctor"},
+    {"Keep looking, and serve the findings to Prometheus", "moldau doctor --watch 60s --metrics 127.0.0.1:9650"},
+    {"See how full a node's disks are", "moldau directory list"},
+    {"Move partition 3 to another disk", "moldau directory move orders 3 /mnt/disk2/moldau --wait"},
+    {"Print the first batches of a partition with their records",
+     "moldau log dump moldau-data/orders-0 --records -n 10"},
+    {"Check all files of a stopped node", "moldau log verify moldau-data"},
+    {"Save what is left of a corrupt partition", "moldau log salvage moldau-data/orders-3 --to saved/orders-3"},
+    {"Rebuild broken indexes", "moldau log repair-index moldau-data/orders-3"},
+    {"Format the first node of a cluster",
+     "moldau storage format -t MkU3OEVBNTcwNTJENDM2Qg -c server.properties --standalone"},
+    {"See whether a node is formatted", "moldau storage info -c server.properties"},
+    {"Continue with the only controller that is left", "moldau storage take-over -c server.properties"},
+    {"Make an id for a new cluster", "moldau storage random-uuid"},
+    {"Check the backup", "moldau tiers verify -c server.properties"},
+    {"See what a restore would bring back", "moldau restore --from s3://backups/prod/ -c server.properties --dry-run"},
+    {"See where a broker differs from Apache Kafka 4.4", "moldau api-versions --differences"},
+    {"Print the version for a script", "moldau version --json"},
+};
+
+}  // namespace
+
+std::vector<Example> examples_of(const CommandSpec& command) {
+  std::vector<Example> examples;
+  for (const CommandSpec& subcommand : command.subcommands)
+    if (const auto inner = examples_of(subcommand); !inner.empty()) examples.push_back(inner.front());
+  if (!command.subcommands.empty()) return examples;
+  const std::string name = command.full_name();
+  for (const Example& example : all_examples)
+    if (example.line.ends_with(name) || example.line.contains(name + " ")) examples.push_back(example);
+  return examples;
+}
+
+}  // namespace moldau::cli
