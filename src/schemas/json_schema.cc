@@ -24,7 +24,7 @@ namespace json = boost::json;
 using Violation = std::optional<std::string>;
 
 constexpr size_t max_validation_depth = 300;
-constexpr size_t max_validation_steps = 2'000'000;
+constexpr size_t bytes_per_validation_step = 4;  // ties the time limit to the caller's memory limit
 constexpr size_t bytes_per_schema_node = 300;
 constexpr int64_t bytes_per_pattern = 64 << 10;
 
@@ -95,7 +95,7 @@ class JsonSchema final : public Schema {
       MOLDAU_TRY(const JsonNode tree, parse_json(as_text(payload.bytes), max_bytes));
       append_json(document.json, tree);
     }
-    steps_ = 0;
+    remaining_steps_ = max_bytes / bytes_per_validation_step;
     depth_ = 0;
     try {
       document_ = &documents_.at("");
@@ -134,8 +134,8 @@ class JsonSchema final : public Schema {
   const json::value* find_identified(const json::value& within, std::string_view keyword, std::string_view id);
   std::optional<bool> matches(std::string_view pattern, std::string_view text);
   void spend(size_t steps) {
-    steps_ += steps;
-    if (steps_ > max_validation_steps) throw LimitExceeded{"validating it takes too many steps"};
+    if (steps > remaining_steps_) throw LimitExceeded{"validating it takes too many steps"};
+    remaining_steps_ -= steps;
   }
 
   std::map<std::string, json::value, std::less<>> documents_;  // the root has no name
@@ -144,7 +144,7 @@ class JsonSchema final : public Schema {
   size_t memory_bytes_ = 0;
   // During one validation:
   const json::value* document_ = nullptr;
-  size_t steps_ = 0;
+  size_t remaining_steps_ = 0;
   size_t depth_ = 0;
 };
 
@@ -189,7 +189,8 @@ Violation JsonSchema::check_assertions(const json::object& schema, const json::v
   spend(assertions.weight + (value.is_string() ? weight_of(value) : 0));
   if (value.is_array() && schema.contains("uniqueItems")) spend(value.get_array().size() * weight_of(value) / 2);
   valijson::ValidationResults results;
-  if (!valijson::Validator().validate(assertions.schema, valijson::adapters::BoostJsonAdapter(value), &results))
+  if (assertions.weight > 1 &&
+      !valijson::Validator().validate(assertions.schema, valijson::adapters::BoostJsonAdapter(value), &results))
     return fmt::format(": {:.300}", results.numErrors() > 0 ? results.begin()->description : "it is not allowed");
   if (const json::value* pattern = schema.if_contains("pattern"); pattern && pattern->is_string() && value.is_string())
     if (!matches(pattern->get_string(), value.get_string()).value_or(true))

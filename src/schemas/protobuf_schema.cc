@@ -61,6 +61,9 @@ class ProtobufSchema final : public Schema {
       const std::string reason = status.message().ToString();
       return fail(to_utf8(reason.substr(reason.starts_with(": ") ? 2 : 0, 300)));
     }
+    // libprotobuf's converter reports success for input that it cannot write, such as a proto2 group.
+    if (const auto read_back = read_protobuf(*type, factory_, as_bytes(message), max_bytes); !read_back)
+      return fail("it cannot be encoded (proto2 groups are not supported); reading it back, " + read_back.error());
     std::vector<int> path;
     for (; type != nullptr; type = type->containing_type()) path.insert(path.begin(), type->index());
     Bytes bytes = is_framed ? write_message_indexes(path) : Bytes();
@@ -96,24 +99,27 @@ class ProtobufSchema final : public Schema {
     return fail(fmt::format("the schema has no message type '{}', but has {}", printable(name.substr(0, 100)), names));
   }
 
-  // Removes Apicurio's type name, or Confluent's message indexes, or the indexes and then the name. Returns null if
-  // the payload starts with neither.
+  // Removes Confluent's message indexes, or Apicurio's type name, or the name and then the indexes. Returns null if the
+  // payload starts with neither.
   const pb::Descriptor* take_type(ByteView& bytes) const {
-    if (const pb::Descriptor* named = take_named_type(bytes)) return named;
+    ByteView rest = bytes;
+    const std::string_view name = take_type_name(rest);
+    if (const pb::Descriptor* named = name.empty() ? nullptr : type_named(name)) {
+      bytes = rest;
+      // A count of indexes is below 8, and a field's tag is not.
+      const pb::Descriptor* indexed = !rest.empty() && rest.front() < std::byte{8} ? take_indexed_type(rest) : nullptr;
+      if (indexed == nullptr || indexed->name() != name) return named;
+      bytes = rest;
+      return indexed;
+    }
+    return take_indexed_type(bytes);
+  }
+
+  const pb::Descriptor* take_indexed_type(ByteView& bytes) const {
     const auto path = take_message_indexes(bytes);
     if (!path || path->front() >= files_.root->message_type_count()) return nullptr;
     const pb::Descriptor* type = files_.root->message_type(path->front());
     for (size_t i = 1; i < path->size() && type != nullptr; ++i) type = nested_type_at(*type, (*path)[i]);
-    ByteView rest = bytes;
-    if (type != nullptr && take_type_name(rest) == type->name()) bytes = rest;
-    return type;
-  }
-
-  const pb::Descriptor* take_named_type(ByteView& bytes) const {
-    ByteView rest = bytes;
-    const std::string_view name = take_type_name(rest);
-    const pb::Descriptor* type = name.empty() ? nullptr : type_named(name);
-    if (type != nullptr) bytes = rest;
     return type;
   }
 

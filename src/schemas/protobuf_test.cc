@@ -56,7 +56,7 @@ TEST(Protobuf, knows_the_well_known_types_without_references) {
 
 TEST(Protobuf, finds_the_type_by_indexes_or_by_name) {
   const std::string fig = "0a03666967";
-  for (const char* prefix : {"00", "0200", "070a054669727374", "0200070a054669727374"})
+  for (const char* prefix : {"00", "0200", "070a054669727374", "070a0546697273740200"})
     EXPECT_EQ(decoded(several_types, prefix + fig, true), R"({"name":"fig","counts":{}})") << prefix;
   EXPECT_EQ(decoded(several_types, "0202" + fig, true), R"({"second":"fig"})");
   for (const char* prefix : {"040200", "070a05496e6e6572"})
@@ -69,6 +69,10 @@ TEST(Protobuf, finds_the_type_by_indexes_or_by_name) {
   EXPECT_EQ(encoded(several_types, R"({"inner":"fig"})", true, "shop.Second.Inner"), "040200" + fig);
   EXPECT_EQ(encoded(several_types, "{}", true, "Third"),
             "error: the schema has no message type 'Third', but has shop.First, shop.Second");
+  EXPECT_THAT(
+      encoded({.format = Format::protobuf, .text = "message M { optional group G = 1 { optional bool b = 2; } }"},
+              R"({"g":{"b":true}})"),
+      HasSubstr("groups are not supported"));
   EXPECT_THAT(encoded(several_types, R"({"nme":"fig"})"), HasSubstr("nme"));
 }
 

@@ -15,6 +15,11 @@ namespace moldau::schemas {
 
 namespace {
 
+// A few bytes must not cost seconds. Real records grow by a factor of 2 to 50.
+size_t expansion_limit(const CodecOptions& options, size_t input_bytes) {
+  return std::min(options.max_bytes, (1 << 20) + 500 * input_bytes);
+}
+
 result<Document, std::string> decode_frame(Schema& schema, const Frame& frame, std::string_view type,
                                            size_t max_bytes) {
   Payload payload{.bytes = frame.payload, .is_framed = true, .type = frame.type.empty() ? type : frame.type};
@@ -89,7 +94,7 @@ void RecordCodec::decode_by_registry(const Frame& frame, size_t stream, Decoded&
     return;
   }
   decoded.format = name_of((*schema)->format());
-  auto document = decode_frame(**schema, frame, {}, options_.max_bytes);
+  auto document = decode_frame(**schema, frame, {}, expansion_limit(options_, frame.payload.size()));
   if (document) return accept(*std::move(document), decoded);
   decoded.error =
       fmt::format("it does not fit the schema with {}: {}", frame.id.to_string(), printable(document.error()));
@@ -104,9 +109,10 @@ void RecordCodec::decode_by_file(const std::string& path, ByteView bytes, const 
     return;
   }
   const std::string& type = choice_for(side).type;
-  auto document = frame ? decode_frame(**schema, *frame, type, options_.max_bytes) : fail(std::string());
+  const size_t max_bytes = expansion_limit(options_, bytes.size());
+  auto document = frame ? decode_frame(**schema, *frame, type, max_bytes) : fail(std::string());
   if (!document) {
-    auto bare = (*schema)->decode({.bytes = bytes, .type = type}, options_.max_bytes);
+    auto bare = (*schema)->decode({.bytes = bytes, .type = type}, max_bytes);
     if (bare) decoded.id.reset();
     if (bare || !frame) document = std::move(bare);
   }
@@ -152,7 +158,7 @@ result<Encoder, std::string> RecordCodec::make_encoder(std::string_view topic, S
   MOLDAU_CHECK(schema->check_type(choice.type));
   const auto encode = [this, schema, id, type = choice.type](std::string_view json) -> result<Bytes, std::string> {
     const std::scoped_lock encoding_lock(mutex_);
-    MOLDAU_TRY(Bytes payload, schema->encode(json, type, id.has_value(), options_.max_bytes));
+    MOLDAU_TRY(Bytes payload, schema->encode(json, type, id.has_value(), expansion_limit(options_, json.size())));
     return id ? write_frame(*id, payload) : payload;
   };
   return Encoder{encode, id};

@@ -99,6 +99,11 @@ TEST_F(Codec, fetches_each_reference_once_even_in_a_cycle) {
   EXPECT_EQ(requests_.size(), 2);
 }
 
+TEST_F(Codec, a_small_record_gets_a_small_limit) {
+  responses_["/schemas/ids/2"] = R"({"schema":"{\"type\":\"array\",\"items\":\"null\"}"})";
+  EXPECT_THAT(show("000000000280897a00"), HasSubstr("expands to more than 1.0 MiB"));  // a million nulls
+}
+
 TEST_F(Codec, waits_for_a_slow_registry_once_and_asks_again_later) {
   delay_ms_ = 60'000;
   for (int id = 1; id < 100; ++id)
