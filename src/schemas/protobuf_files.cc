@@ -18,6 +18,7 @@
 #include <set>
 
 #include "base/base64.h"
+#include "schemas/protobuf_json.h"
 
 namespace moldau::schemas {
 
@@ -97,7 +98,10 @@ result<bool, std::string> prepare_text(std::string& text) {
 result<pb::FileDescriptorProto, std::string> parse_file(std::string text) {
   pb::FileDescriptorProto file;
   if (const auto bytes = from_base64(text)) {
-    if (!is_small_when_parsed(*file.GetDescriptor(), *bytes, max_schema_memory_bytes)) return fail(schema_too_large());
+    // A parsed message takes up to 150 bytes for two on the wire. The JSON form, which has a bound, stands in for it.
+    if (const auto json = read_protobuf(*file.GetDescriptor(), *bytes, max_schema_memory_bytes);
+        !json || std::ranges::count(*json, '{') > static_cast<ptrdiff_t>(max_proto_tokens))
+      return fail(json ? schema_too_large() : "as a FileDescriptorProto, " + json.error());
     if (!file.ParseFromArray(bytes->data(), static_cast<int>(bytes->size())))
       return fail(std::string("it is neither .proto text nor a FileDescriptorProto"));
   } else {

@@ -20,8 +20,4 @@ struct ProtobufFiles {
 
 [[nodiscard]] result<ProtobufFiles, std::string> load_protobuf_files(const SchemaSource& source);
 
-// Whether parsing `bytes` as a `type` needs at most about `max_bytes` of memory. Two bytes on the wire can stand for a
-// message of any size. Malformed input is left for the parser to reject.
-[[nodiscard]] bool is_small_when_parsed(const pb::Descriptor& type, ByteView bytes, size_t max_bytes);
-
 }  // namespace moldau::schemas

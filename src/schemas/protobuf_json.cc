@@ -1,295 +1,349 @@
 #include "schemas/protobuf_json.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/arena.h>
-#include <google/protobuf/message.h>
-#include <google/protobuf/unknown_field_set.h>
+#include <google/protobuf/duration.pb.h>
+#include <google/protobuf/field_mask.pb.h>
 #include <google/protobuf/util/json_util.h>
 
 #include <algorithm>
-#include <map>
+#include <bit>
+#include <protozero/varint.hpp>
+#include <span>
 
 #include "base/human_readable.h"
 #include "schemas/json_text.h"
 #include "schemas/logical_values.h"
 #include "schemas/protobuf_files.h"
+#include "schemas/protobuf_wire.h"
 
 namespace moldau::schemas {
 
 namespace {
 
-constexpr size_t max_guessed_bytes = 64 << 10;
-constexpr int max_guessed_depth = 12;
-constexpr int max_any_depth = 8;
+using pb::FieldDescriptor;
 
-void append_numbered_fields(std::string& json, const pb::UnknownFieldSet& fields, int depth);
+struct Unprintable {
+  std::string reason;
+};
 
-bool is_plain_text(std::string_view text) {
-  return is_utf8(text) && std::ranges::none_of(text, [](char c) { return c >= 0 && c < ' ' && c != '\n'; }) &&
-         !text.starts_with('\n');  // which is also the tag of a first field
-}
-
-bool append_if_message(std::string& json, std::string_view bytes, int depth) {
-  pb::UnknownFieldSet fields;
-  if (bytes.empty() || bytes.size() > max_guessed_bytes || depth > max_guessed_depth ||
-      !fields.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-    return false;
-  json += '{';
-  append_numbered_fields(json, fields, depth + 1);
-  json += '}';
-  return true;
-}
-
-void append_numbered_value(std::string& json, const pb::UnknownField& field, int depth) {
+WireType wire_type_of(const FieldDescriptor& field) {
   switch (field.type()) {
-    case pb::UnknownField::TYPE_VARINT:
-      return append_number(json, static_cast<int64_t>(field.varint()));
-    case pb::UnknownField::TYPE_FIXED32:
-      return append_string(json, fmt::format("0x{:08x}", field.fixed32()));
-    case pb::UnknownField::TYPE_FIXED64:
-      return append_string(json, fmt::format("0x{:016x}", field.fixed64()));
-    case pb::UnknownField::TYPE_GROUP:
-      json += '{';
-      append_numbered_fields(json, field.group(), depth + 1);
-      json += '}';
-      return;
-    case pb::UnknownField::TYPE_LENGTH_DELIMITED:
-      if (is_plain_text(field.length_delimited())) return append_string(json, field.length_delimited());
-      if (!append_if_message(json, field.length_delimited(), depth))
-        append_base64(json, as_bytes(field.length_delimited()));
+    case FieldDescriptor::TYPE_DOUBLE:
+    case FieldDescriptor::TYPE_FIXED64:
+    case FieldDescriptor::TYPE_SFIXED64:
+      return WireType::fixed64;
+    case FieldDescriptor::TYPE_FLOAT:
+    case FieldDescriptor::TYPE_FIXED32:
+    case FieldDescriptor::TYPE_SFIXED32:
+      return WireType::fixed32;
+    case FieldDescriptor::TYPE_STRING:
+    case FieldDescriptor::TYPE_BYTES:
+    case FieldDescriptor::TYPE_MESSAGE:
+      return WireType::length_delimited;
+    case FieldDescriptor::TYPE_GROUP:
+      return WireType::start_group;
+    default:
+      return WireType::varint;
   }
 }
 
-void begin_member(std::string& json, std::string_view name) {
-  if (json.back() != '{') json += ',';
-  append_string(json, name);
-  json += ':';
-}
-
-void append_numbered_fields(std::string& json, const pb::UnknownFieldSet& fields, int depth) {
-  std::map<int, std::vector<const pb::UnknownField*>> by_number;
-  for (int i = 0; i < fields.field_count(); ++i) by_number[fields.field(i).number()].push_back(&fields.field(i));
-  for (const auto& [number, values] : by_number) {
-    begin_member(json, std::to_string(number));
-    if (values.size() > 1) json += '[';
-    for (const pb::UnknownField* value : values) {
-      if (value != values.front()) json += ',';
-      append_numbered_value(json, *value, depth);
-    }
-    if (values.size() > 1) json += ']';
-  }
+// Returns null for an unknown field, which includes one with the wrong wire type.
+const FieldDescriptor* find_field(const pb::Descriptor& type, const WireField& wire) {
+  const FieldDescriptor* field = wire.number <= type.field_count() ? type.field(wire.number - 1) : nullptr;
+  if (field == nullptr || field->number() != wire.number) field = type.FindFieldByNumber(wire.number);
+  if (field == nullptr || wire.type == wire_type_of(*field)) return field;
+  return wire.type == WireType::length_delimited && field->is_packable() ? field : nullptr;
 }
 
 class ProtobufPrinter {
  public:
-  ProtobufPrinter(pb::MessageFactory& factory, size_t max_bytes) : factory_(factory), max_bytes_(max_bytes) {}
+  ProtobufPrinter(std::string& json, size_t max_bytes) : json_(json), max_bytes_(max_bytes) { stack_.reserve(32); }
 
   // With `is_inline`, the fields join the object that is already open.
-  void parse_and_print(const pb::Descriptor& type, ByteView bytes, bool is_inline);
-
-  std::string json;
-  std::string error;  // once set, printing stops
+  void print_bytes_as(const pb::Descriptor& type, std::string_view bytes, bool is_inline) {
+    stack_.push_back({.value = {.bytes = bytes}});
+    print_message(type, {stack_.size() - 1, stack_.size()}, is_inline);
+  }
 
  private:
-  void print_message(const pb::Message& message);
-  void print_fields(const pb::Message& message);
-  void print_field(const pb::Message& message, const pb::FieldDescriptor& field);
-  void print_value(const pb::Message& message, const pb::FieldDescriptor& field, int index);
-  void print_map_entry(const pb::Message& entry);
-  bool print_timestamp(const pb::Message& message);
-  bool print_any(const pb::Message& message);
-  bool may_continue();
+  // One appearance of a field on the wire.
+  struct Occurrence {
+    int field_index = 0;  // in its message; the field count for an unknown field, whose `value.bytes` include the tag
+    uint32_t position = 0;
+    bool is_packed = false;
+    WireValue value;
+  };
+  // Positions in `stack_`, which holds the occurrences of the message that is being printed and of those around it.
+  struct Range {
+    size_t begin = 0;
+    size_t end = 0;
+    [[nodiscard]] bool empty() const { return begin == end; }
+  };
 
-  pb::MessageFactory& factory_;
+  Range split(const pb::Descriptor& type, Range parts);
+  void drop_replaced_oneof_members(const pb::Descriptor& type, size_t begin);
+  Range take_field(Range& fields, int index) const;
+  [[nodiscard]] WireValue last_value(Range range) const {
+    return range.empty() ? WireValue() : stack_[range.end - 1].value;
+  }
+
+  void print_message(const pb::Descriptor& type, Range parts, bool is_inline);
+  void print_fields(const pb::Descriptor& type, Range fields);
+  void print_field(const FieldDescriptor& field, Range range);
+  void print_single(const FieldDescriptor& field, Range range);
+  void print_map_entry(const pb::Descriptor& type, size_t position);
+  void print_scalar(const FieldDescriptor& field, WireValue value);
+  bool print_well_known(const pb::Descriptor& type, Range parts, Range fields);
+  bool print_timestamp(int64_t seconds, int32_t nanos);
+  bool print_with_library(pb::Message&& message, Range parts);
+  bool print_any(const pb::Descriptor& any, std::string_view url, std::string_view bytes);
+
+  void separate() {
+    if (json_.size() > max_bytes_) throw Unprintable{expands_too_far(max_bytes_)};
+    if (json_.back() != '{' && json_.back() != '[') json_ += ',';
+  }
+
+  std::string& json_;
   size_t max_bytes_;
-  int any_depth_ = 0;
+  std::vector<Occurrence> stack_;
+  size_t spent_bytes_ = 0;  // on work that leaves no output
+  int depth_ = 0;
 };
 
-bool ProtobufPrinter::may_continue() {
-  if (json.size() > max_bytes_ && error.empty()) error = expands_too_far(max_bytes_);
-  return error.empty();
+// Pushes the fields of a message, in the schema's order. A message that appears several times is their concatenation.
+ProtobufPrinter::Range ProtobufPrinter::split(const pb::Descriptor& type, Range parts) {
+  const size_t begin = stack_.size();
+  for (size_t part = parts.begin; part < parts.end; ++part)
+    for (std::string_view rest = stack_[part].value.bytes; !rest.empty();) {
+      const std::string_view start = rest;
+      const WireField wire = take_wire_field(rest);
+      const auto position = static_cast<uint32_t>(stack_.size());
+      if (const FieldDescriptor* field = find_field(type, wire))
+        stack_.push_back({field->index(), position, wire.type != wire_type_of(*field), wire.value});
+      else
+        stack_.push_back({type.field_count(), position, false, {.bytes = start.substr(0, start.size() - rest.size())}});
+      if (stack_.size() * sizeof(Occurrence) > max_bytes_) throw Unprintable{expands_too_far(max_bytes_)};
+    }
+  spent_bytes_ += static_cast<size_t>(type.field_count());
+  if (spent_bytes_ > max_bytes_) throw Unprintable{expands_too_far(max_bytes_)};
+  if (type.real_oneof_decl_count() > 0) drop_replaced_oneof_members(type, begin);
+  const std::span fields = std::span(stack_).subspan(begin);
+  const auto order = [](const Occurrence& entry) { return std::pair(entry.field_index, entry.position); };
+  if (!std::ranges::is_sorted(fields, {}, &Occurrence::field_index)) std::ranges::sort(fields, {}, order);
+  return {begin, stack_.size()};
 }
 
-void ProtobufPrinter::parse_and_print(const pb::Descriptor& type, ByteView bytes, bool is_inline) {
-  if (!is_small_when_parsed(type, bytes, max_bytes_ >> any_depth_)) {
-    error = expands_too_far(max_bytes_);
-    return;
+// Setting a member of a oneof clears what came before it.
+void ProtobufPrinter::drop_replaced_oneof_members(const pb::Descriptor& type, size_t begin) {
+  constexpr int unseen = -1;
+  constexpr int replaced = -2;
+  std::vector<int> final_members(static_cast<size_t>(type.real_oneof_decl_count()), unseen);
+  for (size_t i = stack_.size(); i-- > begin;) {
+    int& index = stack_[i].field_index;
+    const auto* oneof = index < type.field_count() ? type.field(index)->real_containing_oneof() : nullptr;
+    if (oneof == nullptr) continue;
+    int& final_member = final_members[static_cast<size_t>(oneof->index())];
+    if (final_member == unseen) final_member = index;
+    if (final_member != index) final_member = index = replaced;
   }
-  alignas(8) char first_block[2048];
-  pb::Arena arena(first_block, sizeof first_block);
-  pb::Message& message = *factory_.GetPrototype(&type)->New(&arena);
-  if (!message.ParsePartialFromArray(bytes.data(), static_cast<int>(bytes.size())))
-    error = fmt::format("it is not a valid {}", type.full_name());
-  else if (is_inline)
-    print_fields(message);
-  else
-    print_message(message);
+  const auto dropped = std::ranges::remove(std::span(stack_).subspan(begin), replaced, &Occurrence::field_index);
+  stack_.resize(stack_.size() - dropped.size());
 }
 
-void ProtobufPrinter::print_message(const pb::Message& message) {
-  using enum pb::Descriptor::WellKnownType;
-  const pb::Descriptor& type = *message.GetDescriptor();
-  switch (type.well_known_type()) {
-    case WELLKNOWNTYPE_UNSPECIFIED:
-      break;
-    case WELLKNOWNTYPE_TIMESTAMP:
-      if (print_timestamp(message)) return;
-      break;
-    case WELLKNOWNTYPE_ANY:
-      if (print_any(message)) return;
-      break;
-    case WELLKNOWNTYPE_DURATION:
-    case WELLKNOWNTYPE_FIELDMASK:
-      if (std::string text; pb::util::MessageToJsonString(message, &text).ok() && text == printable(text)) {
-        json += text;
-        return;
-      }
-      break;
-    case WELLKNOWNTYPE_VALUE:
-      if (const auto* kind = message.GetReflection()->GetOneofFieldDescriptor(message, type.oneof_decl(0)))
-        return print_field(message, *kind);
-      json += "null";
-      return;
-    default:  // the wrappers, Struct and ListValue stand for their only field
-      return print_field(message, *type.field(0));
+// Removes the occurrences of one field from the front of `fields`.
+ProtobufPrinter::Range ProtobufPrinter::take_field(Range& fields, int index) const {
+  const size_t begin = fields.begin;
+  while (!fields.empty() && stack_[fields.begin].field_index == index) ++fields.begin;
+  return {begin, fields.begin};
+}
+
+void ProtobufPrinter::print_message(const pb::Descriptor& type, Range parts, bool is_inline) {
+  if (++depth_ > max_protobuf_depth)
+    throw Unprintable{fmt::format("it is nested more than {} levels deep", max_protobuf_depth)};
+  const Range fields = split(type, parts);
+  if (type.well_known_type() == pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED || !print_well_known(type, parts, fields)) {
+    if (!is_inline) json_ += '{';
+    print_fields(type, fields);
+    if (!is_inline) json_ += '}';
   }
-  json += '{';
-  print_fields(message);
-  json += '}';
+  stack_.resize(fields.begin);
+  --depth_;
 }
 
-void ProtobufPrinter::print_fields(const pb::Message& message) {
-  const pb::Descriptor& type = *message.GetDescriptor();
-  const pb::Reflection& reflection = *message.GetReflection();
-  for (int i = 0; i < type.field_count() && may_continue(); ++i) {
-    const pb::FieldDescriptor& field = *type.field(i);
-    if (field.has_presence() && !reflection.HasField(message, &field)) {
-      if (field.is_required()) error = fmt::format("the required field {} is missing", field.full_name());
+void ProtobufPrinter::print_fields(const pb::Descriptor& type, Range fields) {
+  for (int i = 0; i < type.field_count(); ++i) {
+    const FieldDescriptor& field = *type.field(i);
+    const Range range = take_field(fields, i);
+    if (range.empty() && field.has_presence()) {
+      if (field.is_required()) throw Unprintable{fmt::format("the required field {} is missing", field.full_name())};
       continue;
     }
-    begin_member(json, field.name());
-    print_field(message, field);
+    separate();
+    ((json_ += '"') += field.name()) += "\":";  // an identifier needs no escapes
+    print_field(field, range);
   }
-  if (const auto& unknown = reflection.GetUnknownFields(message); !unknown.empty())
-    append_numbered_fields(json, unknown, 0);
+  if (fields.empty()) return;
+  std::string unknown;
+  for (size_t i = fields.begin; i < fields.end; ++i) unknown += stack_[i].value.bytes;
+  if (unknown.size() > max_bytes_ / 8) throw Unprintable{expands_too_far(max_bytes_)};
+  if (!append_unknown_fields(json_, unknown)) throw protozero::exception();
 }
 
-void ProtobufPrinter::print_field(const pb::Message& message, const pb::FieldDescriptor& field) {
-  if (!field.is_repeated()) return print_value(message, field, -1);
-  const pb::Reflection& reflection = *message.GetReflection();
-  json += field.is_map() ? '{' : '[';
-  for (int i = 0, size = reflection.FieldSize(message, &field); i < size && may_continue(); ++i) {
-    if (i > 0) json += ',';
-    if (field.is_map())
-      print_map_entry(reflection.GetRepeatedMessage(message, &field, i));
+void ProtobufPrinter::print_field(const FieldDescriptor& field, Range range) {
+  if (!field.is_repeated()) return print_single(field, range);
+  const bool is_map = field.is_map();
+  json_ += is_map ? '{' : '[';
+  for (size_t i = range.begin; i < range.end; ++i) {
+    if (stack_[i].is_packed) {
+      for (std::string_view rest = stack_[i].value.bytes; !rest.empty();) {
+        separate();
+        print_scalar(field, take_wire_value(rest, wire_type_of(field)));
+      }
+      continue;
+    }
+    separate();
+    if (is_map)
+      print_map_entry(*field.message_type(), i);
     else
-      print_value(message, field, i);
+      print_single(field, {i, i + 1});
   }
-  json += field.is_map() ? '}' : ']';
+  json_ += is_map ? '}' : ']';
 }
 
-void ProtobufPrinter::print_map_entry(const pb::Message& entry) {
-  const size_t start = json.size();
-  print_value(entry, *entry.GetDescriptor()->map_key(), -1);
-  if (json[start] != '"') json.insert(start, "\"") += '"';
-  json += ':';
-  print_value(entry, *entry.GetDescriptor()->map_value(), -1);
+// The last scalar wins, and messages merge. An empty range gives the zero value.
+void ProtobufPrinter::print_single(const FieldDescriptor& field, Range range) {
+  if (field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE)
+    print_message(*field.message_type(), range, false);
+  else
+    print_scalar(field, last_value(range));
 }
 
-// `index` is -1 unless the field is repeated.
-void ProtobufPrinter::print_value(const pb::Message& message, const pb::FieldDescriptor& field, int index) {
-  using pb::Reflection;
-  const Reflection& reflection = *message.GetReflection();
-  const auto get = [&](auto single, auto repeated) {
-    return index < 0 ? (reflection.*single)(message, &field) : (reflection.*repeated)(message, &field, index);
-  };
+void ProtobufPrinter::print_map_entry(const pb::Descriptor& type, size_t position) {
+  Range fields = split(type, {position, position + 1});
+  const size_t stack_size = fields.begin;
+  const size_t start = json_.size();
+  print_single(*type.field(0), take_field(fields, 0));
+  if (json_[start] != '"') json_.insert(start, "\"") += '"';
+  json_ += ':';
+  print_single(*type.field(1), take_field(fields, 1));
+  stack_.resize(stack_size);
+}
+
+void ProtobufPrinter::print_scalar(const FieldDescriptor& field, WireValue value) {
+  const auto low_bits = static_cast<uint32_t>(value.bits);
   const auto append_quoted = [this](auto number) {
-    json += '"';
-    append_number(json, number);
-    json += '"';
+    json_ += '"';
+    append_number(json_, number);
+    json_ += '"';
   };
-  switch (field.cpp_type()) {
-    case pb::FieldDescriptor::CPPTYPE_INT32:
-      return append_number(json, get(&Reflection::GetInt32, &Reflection::GetRepeatedInt32));
-    case pb::FieldDescriptor::CPPTYPE_UINT32:
-      return append_number(json, get(&Reflection::GetUInt32, &Reflection::GetRepeatedUInt32));
-    case pb::FieldDescriptor::CPPTYPE_INT64:
-      return append_quoted(get(&Reflection::GetInt64, &Reflection::GetRepeatedInt64));
-    case pb::FieldDescriptor::CPPTYPE_UINT64:
-      return append_quoted(get(&Reflection::GetUInt64, &Reflection::GetRepeatedUInt64));
-    case pb::FieldDescriptor::CPPTYPE_FLOAT:
-      return append_number(json, get(&Reflection::GetFloat, &Reflection::GetRepeatedFloat));
-    case pb::FieldDescriptor::CPPTYPE_DOUBLE:
-      return append_number(json, get(&Reflection::GetDouble, &Reflection::GetRepeatedDouble));
-    case pb::FieldDescriptor::CPPTYPE_BOOL:
-      json += get(&Reflection::GetBool, &Reflection::GetRepeatedBool) ? "true" : "false";
+  switch (field.type()) {
+    case FieldDescriptor::TYPE_INT32:
+    case FieldDescriptor::TYPE_SFIXED32:
+      return append_number(json_, static_cast<int32_t>(low_bits));
+    case FieldDescriptor::TYPE_SINT32:
+      return append_number(json_, protozero::decode_zigzag32(low_bits));
+    case FieldDescriptor::TYPE_UINT32:
+    case FieldDescriptor::TYPE_FIXED32:
+      return append_number(json_, low_bits);
+    case FieldDescriptor::TYPE_INT64:
+    case FieldDescriptor::TYPE_SFIXED64:
+      return append_quoted(static_cast<int64_t>(value.bits));
+    case FieldDescriptor::TYPE_SINT64:
+      return append_quoted(protozero::decode_zigzag64(value.bits));
+    case FieldDescriptor::TYPE_UINT64:
+    case FieldDescriptor::TYPE_FIXED64:
+      return append_quoted(value.bits);
+    case FieldDescriptor::TYPE_FLOAT:
+      return append_number(json_, std::bit_cast<float>(low_bits));
+    case FieldDescriptor::TYPE_DOUBLE:
+      return append_number(json_, std::bit_cast<double>(value.bits));
+    case FieldDescriptor::TYPE_BOOL:
+      json_ += value.bits != 0 ? "true" : "false";
       return;
-    case pb::FieldDescriptor::CPPTYPE_ENUM: {
-      const int number = get(&Reflection::GetEnumValue, &Reflection::GetRepeatedEnumValue);
-      const pb::EnumValueDescriptor* value = field.enum_type()->FindValueByNumber(number);
-      if (value == nullptr) return append_number(json, number);
-      if (field.enum_type()->full_name() != "google.protobuf.NullValue") return append_string(json, value->name());
-      json += "null";
+    case FieldDescriptor::TYPE_ENUM: {
+      const pb::EnumValueDescriptor* symbol = field.enum_type()->FindValueByNumber(static_cast<int32_t>(low_bits));
+      if (symbol == nullptr) return append_number(json_, static_cast<int32_t>(low_bits));
+      if (field.enum_type()->full_name() != "google.protobuf.NullValue") return append_string(json_, symbol->name());
+      json_ += "null";
       return;
     }
-    case pb::FieldDescriptor::CPPTYPE_STRING: {
-      std::string scratch;
-      const std::string& text = index < 0 ? reflection.GetStringReference(message, &field, &scratch)
-                                          : reflection.GetRepeatedStringReference(message, &field, index, &scratch);
-      if (field.type() == pb::FieldDescriptor::TYPE_BYTES) return append_base64(json, as_bytes(text));
-      if (!is_utf8(text)) error = fmt::format("the string {} is not UTF-8", field.full_name());
-      return append_string(json, text);
-    }
-    case pb::FieldDescriptor::CPPTYPE_MESSAGE:
-      return print_message(index < 0 ? reflection.GetMessage(message, &field, &factory_)
-                                     : reflection.GetRepeatedMessage(message, &field, index));
+    case FieldDescriptor::TYPE_STRING:
+      if (!is_utf8(value.bytes)) throw Unprintable{fmt::format("the string {} is not UTF-8", field.full_name())};
+      return append_string(json_, value.bytes);
+    default:
+      return append_base64(json_, as_bytes(value.bytes));
   }
 }
 
-bool ProtobufPrinter::print_timestamp(const pb::Message& message) {
-  constexpr int64_t first_second = -62'135'596'800;  // of the year 1
-  constexpr int64_t last_second = 253'402'300'799;   // of the year 9999
-  const int64_t seconds = message.GetReflection()->GetInt64(message, message.GetDescriptor()->field(0));
-  const int32_t nanos = message.GetReflection()->GetInt32(message, message.GetDescriptor()->field(1));
-  if (seconds < first_second || seconds > last_second || nanos < 0 || nanos > 999'999'999) return false;
-  append_time(json, seconds, {TimeUnit::Kind::timestamp, 0});
-  if (nanos == 0) return true;
-  std::string fraction = fmt::format(".{:09}", nanos);
-  while (fraction.ends_with("000")) fraction.resize(fraction.size() - 3);
-  json.insert(json.size() - 2, fraction);
+// Returns false if the value has no special form, such as a timestamp after the year 9999.
+bool ProtobufPrinter::print_well_known(const pb::Descriptor& type, Range parts, Range fields) {
+  using enum pb::Descriptor::WellKnownType;
+  const auto kind = type.well_known_type();
+  if (kind == WELLKNOWNTYPE_DURATION) return print_with_library(pb::Duration(), parts);
+  if (kind == WELLKNOWNTYPE_FIELDMASK) return print_with_library(pb::FieldMask(), parts);
+  if (kind == WELLKNOWNTYPE_TIMESTAMP || kind == WELLKNOWNTYPE_ANY) {
+    const WireValue first = last_value(take_field(fields, 0));
+    const WireValue second = last_value(take_field(fields, 1));
+    if (kind == WELLKNOWNTYPE_ANY) return print_any(type, first.bytes, second.bytes);
+    return print_timestamp(static_cast<int64_t>(first.bits), static_cast<int32_t>(second.bits));
+  }
+  // The wrappers, Struct and ListValue stand for their only field, and a Value for the one that is set.
+  const int index = kind == WELLKNOWNTYPE_VALUE && !fields.empty() ? stack_[fields.begin].field_index : 0;
+  if (index == type.field_count()) return false;
+  print_field(*type.field(index), take_field(fields, index));
   return true;
 }
 
-bool ProtobufPrinter::print_any(const pb::Message& message) {
-  const pb::Descriptor& any = *message.GetDescriptor();
-  const std::string url = message.GetReflection()->GetString(message, any.field(0));
-  const pb::Descriptor* type = any.file()->pool()->FindMessageTypeByName(url.substr(url.rfind('/') + 1));
-  if (type == nullptr || any_depth_ == max_any_depth) return false;
+bool ProtobufPrinter::print_timestamp(int64_t seconds, int32_t nanos) {
+  constexpr int64_t first_second = -62'135'596'800;  // of the year 1
+  constexpr int64_t last_second = 253'402'300'799;   // of the year 9999
+  if (seconds < first_second || seconds > last_second || nanos < 0 || nanos > 999'999'999) return false;
+  append_time(json_, seconds, {TimeUnit::Kind::timestamp, 0});
+  if (nanos == 0) return true;
+  std::string fraction = std::to_string(1'000'000'000 + nanos);
+  fraction.front() = '.';
+  while (fraction.ends_with("000")) fraction.resize(fraction.size() - 3);
+  json_.insert(json_.size() - 2, fraction);
+  return true;
+}
+
+bool ProtobufPrinter::print_with_library(pb::Message&& message, Range parts) {
+  constexpr size_t max_message_bytes = 64 << 10;
+  const std::string_view bytes = last_value(parts).bytes;
+  std::string text;
+  spent_bytes_ += 200;
+  if (parts.end - parts.begin > 1 || bytes.size() > max_message_bytes ||
+      !message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
+      !pb::util::MessageToJsonString(message, &text).ok() || text != printable(text))
+    return false;
+  json_ += text;
+  return true;
+}
+
+bool ProtobufPrinter::print_any(const pb::Descriptor& any, std::string_view url, std::string_view bytes) {
+  const pb::Descriptor* type = any.file()->pool()->FindMessageTypeByName(std::string(url.substr(url.rfind('/') + 1)));
+  if (type == nullptr || !is_utf8(url)) return false;
   const bool is_inline = type->well_known_type() == pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED;
-  json += "{\"@type\":";
-  append_string(json, url);
-  if (!is_inline) json += ",\"value\":";
-  ++any_depth_;
-  parse_and_print(*type, as_bytes(message.GetReflection()->GetString(message, any.field(1))), is_inline);
-  --any_depth_;
-  json += '}';
+  json_ += "{\"@type\":";
+  append_string(json_, url);
+  if (!is_inline) json_ += ",\"value\":";
+  print_bytes_as(*type, bytes, is_inline);
+  json_ += '}';
   return true;
 }
 
 }  // namespace
 
-result<std::string, std::string> read_protobuf(const pb::Descriptor& type, pb::MessageFactory& factory, ByteView bytes,
-                                               size_t max_bytes) {
-  ProtobufPrinter printer(factory, max_bytes);
-  printer.json.reserve(std::min<size_t>(4 * bytes.size() + 64, 64 << 10));
-  printer.parse_and_print(type, bytes, false);
-  if (!printer.error.empty()) return fail(std::move(printer.error));
-  return std::move(printer.json);
-}
-
-std::optional<std::string> protobuf_field_numbers(ByteView bytes) {
+result<std::string, std::string> read_protobuf(const pb::Descriptor& type, ByteView bytes, size_t max_bytes) {
   std::string json;
-  if (!append_if_message(json, as_text(bytes), 0)) return std::nullopt;
+  json.reserve(std::min<size_t>(4 * bytes.size() + 64, 64 << 10));
+  try {
+    ProtobufPrinter(json, max_bytes).print_bytes_as(type, as_text(bytes), false);
+  } catch (Unprintable& failure) {
+    return fail(std::move(failure.reason));
+  } catch (const protozero::exception&) {
+    return fail(fmt::format("it is not a valid {}", type.full_name()));
+  }
   return json;
 }
 

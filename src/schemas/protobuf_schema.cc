@@ -1,6 +1,5 @@
 // A Protobuf schema is a file with several message types. This finds the one that a payload holds.
 #include <fmt/format.h>
-#include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/stubs/logging.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver.h>
@@ -46,7 +45,7 @@ class ProtobufSchema final : public Schema {
       bytes = payload.bytes;
       MOLDAU_TRY(type, find_type(payload.type));
     }
-    MOLDAU_TRY(std::string json, read_protobuf(*type, factory_, bytes, max_bytes));
+    MOLDAU_TRY(std::string json, read_protobuf(*type, bytes, max_bytes));
     return Document{std::move(json), type->full_name()};
   }
 
@@ -62,7 +61,7 @@ class ProtobufSchema final : public Schema {
       return fail(to_utf8(reason.substr(reason.starts_with(": ") ? 2 : 0, 300)));
     }
     // libprotobuf's converter reports success for input that it cannot write, such as a proto2 group.
-    if (const auto read_back = read_protobuf(*type, factory_, as_bytes(message), max_bytes); !read_back)
+    if (const auto read_back = read_protobuf(*type, as_bytes(message), max_bytes); !read_back)
       return fail("it cannot be encoded (proto2 groups are not supported); reading it back, " + read_back.error());
     std::vector<int> path;
     for (; type != nullptr; type = type->containing_type()) path.insert(path.begin(), type->index());
@@ -124,7 +123,6 @@ class ProtobufSchema final : public Schema {
   }
 
   ProtobufFiles files_;
-  pb::DynamicMessageFactory factory_;
   std::unique_ptr<pb::util::TypeResolver> resolver_;
 };
 

@@ -40,6 +40,39 @@ TEST(Protobuf, prints_fields_without_presence_and_unknown_fields) {
             R"({"f":9,"2":"fig"})");
 }
 
+TEST(Protobuf, follows_the_rules_for_fields_that_repeat_or_change_their_encoding) {
+  const SchemaSource source = proto3(R"(message M { int32 a = 1; repeated sint32 r = 2; M m = 3;
+                                                    oneof o { string x = 4; M y = 5; } })");
+  EXPECT_EQ(decoded(source,
+                    "1002"
+                    "0801"
+                    "12020406"
+                    "08ffffffffffffffffff01"
+                    "1001"),
+            R"({"a":-1,"r":[1,2,3,-1]})");
+  EXPECT_EQ(decoded(source,
+                    "1a020801"
+                    "1a021002"),
+            R"({"a":0,"r":[],"m":{"a":1,"r":[1]}})");
+  EXPECT_EQ(decoded(source,
+                    "2a020801"
+                    "220178"),
+            R"({"a":0,"r":[],"x":"x"})");
+  EXPECT_EQ(decoded(source,
+                    "2a020801"
+                    "220178"
+                    "2a00"),
+            R"({"a":0,"r":[],"y":{"a":0,"r":[]}})");
+  EXPECT_EQ(decoded(source, "0a0178"), R"({"a":0,"r":[],"1":"x"})");
+  for (const char* malformed : {"08", "1a0508", "120180", "0c", "00", "0f", "0b", "2201ff"})
+    EXPECT_THAT(decoded(source, malformed), HasSubstr("error: ")) << malformed;
+  EXPECT_EQ(decoded(with_field("map<string, M>"), "0a00"), R"({"f":{"":{"f":{}}}})");
+  const SchemaSource old{.format = Format::protobuf,
+                         .text = "message M { optional group G = 1 { required bool b = 2; } }"};
+  EXPECT_EQ(decoded(old, "0b10010c"), R"({"g":{"b":true}})");
+  EXPECT_EQ(decoded(old, "0b0c"), "error: the required field M.G.b is missing");
+}
+
 TEST(Protobuf, knows_the_well_known_types_without_references) {
   const auto well_known = [](std::string_view type, std::string_view file) {
     return with_field(fmt::format("google.protobuf.{}", type), fmt::format("google/protobuf/{}", file));
@@ -96,11 +129,12 @@ TEST(Protobuf, reads_descriptors_editions_and_imports) {
 
 TEST(Protobuf, bounds_depth_and_size) {
   EXPECT_THAT(decoded(proto3(repeated("message M {", 40) + repeated("}", 40)), ""), HasSubstr("nested more than 32"));
-  std::string fields;
-  for (int number = 1; number <= 200; ++number) fields += fmt::format("optional int64 f{0} = {0};", number);
-  const SchemaSource wide = proto3(fmt::format("message M {{ repeated Wide f = 1; }} message Wide {{ {} }}", fields));
-  EXPECT_EQ(decoded(wide, "0a00"), R"({"f":[{}]})");
-  EXPECT_THAT(decoded(wide, repeated("0a00", 1000)), HasSubstr("expands to more than 1.0 MiB"));
+  const SchemaSource tree = proto3("message M { M m = 1; }");
+  std::string nested;
+  for (int level = 0; level < 110; ++level)  // each length is padded to two bytes
+    nested = fmt::format("0a{:02x}{:02x}{}", nested.size() / 2 % 128 + 128, nested.size() / 2 / 128, nested);
+  EXPECT_THAT(decoded(tree, nested), HasSubstr("nested more than 100 levels"));
+  EXPECT_THAT(decoded(with_field("int32"), repeated("0801", 40'000)), HasSubstr("expands to more than 1.0 MiB"));
   const SchemaSource long_name =
       proto3(fmt::format("message M {{ repeated M m = 1; bool {} = 2; }}", repeated("n", 5000)));
   EXPECT_THAT(decoded(long_name, repeated("0a00", 1000)), HasSubstr("expands to more than 1.0 MiB"));
