@@ -11,6 +11,7 @@
 #include "broker/fetch/fetch_session.h"
 #include "broker/fetch/share_sessions.h"
 #include "broker/metered_client.h"
+#include "broker/notable_clients.h"
 #include "broker/notable_writers.h"
 #include "broker/rejection.h"
 #include "broker/request_memory.h"
@@ -46,6 +47,7 @@ class ApiShard {
   const size_t max_open_files_per_fetch;
   ShareSessions share_sessions;
   NotableWriters notable_writers;
+  NotableClients notable_clients;
   MeteredClients metered_clients;
 
   // The latest metadata image; empty until the first one is published. A handler copies the pointer once and uses the

@@ -63,7 +63,22 @@ static task<Reply> handle_raw_sasl_token(Broker& broker, ApiShard& shard, Client
   co_return reply;
 }
 
-static Reply reject_unauthenticated(RequestContext& context) {
+// `reader` is at the client id in the request header.
+static void record_expired_session(RequestContext& context, protocol::Reader& reader) {
+  context.client_id = reader.nullable_string(false, true).value_or("");
+  bool is_without_acks = false;
+  if (context.api_key == static_cast<int16_t>(ApiKey::produce)) {
+    const bool is_flexible = protocol::api_info(ApiKey::produce).request_header_version(context.version) >= 2;
+    std::vector<protocol::TaggedField> ignored;
+    if (is_flexible) reader.unknown_tagged_fields(ignored);
+    const bool has_transactional_id = reader.nullable_string(is_flexible, true).has_value();
+    is_without_acks = !has_transactional_id && reader.int16() == 0 && !reader.failed();
+  }
+  context.shard.notable_clients.record(describe_client(
+      context, is_without_acks ? ClientBehavior::session_expired_without_acks : ClientBehavior::session_expired));
+}
+
+static Reply reject_unauthenticated(RequestContext& context, protocol::Reader& reader) {
   const ClientConnection& connection = context.connection;
   const std::string_view name = protocol::api_info(static_cast<ApiKey>(context.api_key)).name;
   if (context.api_key == static_cast<int16_t>(ApiKey::api_versions) && connection.sasl->is_authenticating()) {
@@ -74,11 +89,13 @@ static Reply reject_unauthenticated(RequestContext& context) {
     reply.close_connection = true;
     return reply;
   }
-  if (connection.sasl->is_expired(context.received_us))
+  if (connection.sasl->is_expired(context.received_us)) {
+    record_expired_session(context, reader);
     return reject(
         RejectionKind::authentication,
         fmt::format("received {} after the SASL session expired; clients must re-authenticate before it expires",
                     name));
+  }
   return reject(RejectionKind::authentication,
                 fmt::format("received {} before SASL authentication, which listener {} requires: set security.protocol "
                             "and sasl.mechanism in the client",
@@ -112,7 +129,7 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
     co_return reject(RejectionKind::unknown_api, fmt::format("unknown or unsupported API key {}", context.api_key));
   if (connection.sasl != nullptr &&
       !connection.sasl->may_send(static_cast<ApiKey>(context.api_key), context.received_us))
-    co_return reject_unauthenticated(context);
+    co_return reject_unauthenticated(context, reader);
   if (broker.is_unformatted && !is_allowed_while_unformatted(static_cast<ApiKey>(context.api_key)))
     co_return reject(RejectionKind::unanswered, "this node has not joined a cluster yet");
   // ApiVersions responds to any version, because clients use it to discover the supported versions (KIP-511).

@@ -1,5 +1,7 @@
 #include "broker/fetch/fetch_read.h"
 
+#include <ranges>
+
 #include "base/mutant.h"
 #include "broker/partition_requests.h"
 
@@ -98,6 +100,16 @@ int32_t preferred_replica(const Partition& partition, const metadata::MetadataIm
   return best == nullptr ? -1 : best->broker;
 }
 
+// When a producer that has ended a transaction in this partition last wrote to it, or -1. Only a marker sets the
+// coordinator epoch. A partition can have many thousands of producers, so this checks only those with the newest ids.
+int64_t last_transaction_ms(const storage::ProducerState& state) {
+  constexpr size_t max_checked_producers = 32;
+  int64_t last_ms = -1;
+  for (const auto& [id, producer] : state.producers() | std::views::reverse | std::views::take(max_checked_producers))
+    if (producer.coordinator_epoch >= 0) last_ms = std::max(last_ms, producer.last_timestamp_ms);
+  return last_ms;
+}
+
 // Like Kafka, checks the leader epoch before the offset (KIP-320). Otherwise a stale replica could return
 // OFFSET_OUT_OF_RANGE and cause a needless offset reset. The caller has validated the topic and partition.
 task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
@@ -153,6 +165,8 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   // watermark sent is unknown, so every fetch would complete immediately and the follower would fetch in a tight loop.
   if (call.options->follower && partition.has_redirected_consumers() && item.sent_high_watermark >= 0)
     call.result->completes_fetch |= read.high_watermark != item.sent_high_watermark;
+  if (call.options->finds_transactions && read.size_bytes > 0)
+    call.result->last_transaction_ms = last_transaction_ms(partition.log().producers());
   call.result->is_throttled = call.options->follower && partition.is_throttled_as_leader();
   set_read_result(*call.result, std::move(read), call.options->read_committed);
   if (call.result->data.preferred_read_replica >= 0) {  // redirect the consumer

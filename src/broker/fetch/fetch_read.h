@@ -22,8 +22,9 @@ struct FetchedPartition {
   uint64_t position = 0;
   Bytes bytes;
   uint64_t size_bytes = 0;
-  bool is_throttled = false;     // the records count against the leader's replication throttle
-  bool completes_fetch = false;  // respond immediately, e.g. for an error or a diverging epoch
+  bool is_throttled = false;         // the records count against the leader's replication throttle
+  bool completes_fetch = false;      // respond immediately, e.g. for an error or a diverging epoch
+  int64_t last_transaction_ms = -1;  // see FetchOptions::finds_transactions; -1 if none is known
 };
 
 // Turns the result into an error.
@@ -33,6 +34,7 @@ struct FetchOptions {
   int16_t version = 0;
   bool read_committed = false;
   bool is_debugging_consumer = false;  // sent with replicas::debugging_consumer_id
+  bool finds_transactions = false;     // report when a transaction last wrote to each partition that has records
   int32_t max_bytes = 0;               // size limit for the whole response
   // The broker id and broker epoch, if the fetcher is a follower.
   std::optional<std::pair<int32_t, int64_t>> follower;

@@ -1,5 +1,5 @@
 // DescribeProducers (KIP-664): the active producers and open transactions of a partition. For the `moldau` command, it
-// also reports notable writers, a share group's in-flight records, and the pending records of a schedule topic.
+// also reports notable clients, a share group's in-flight records, and the pending records of a schedule topic.
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
 #include "broker/broker.h"
@@ -53,6 +53,19 @@ static void describe(Partition& partition, ProducersResult& partition_result) {
     entry.coordinator_epoch = producer.coordinator_epoch;
     entry.current_txn_start_offset = producer.transaction_start_offset.value();
   }
+}
+
+// The entries name users and hosts, so they require DESCRIBE on the cluster.
+static task<std::vector<NotableClient>> list_notable_clients(Broker& broker, Gate<ApiKey::describe_producers> gate) {
+  std::vector<NotableClient> visible;
+  if (!gate.may_on_cluster<Operation::describe>(false)) co_return visible;
+  auto clients_by_shard =
+      co_await broker.shards.on_all([](const ApiShard& shard) { return shard.notable_clients.all(); });
+  for (auto& clients : clients_by_shard)
+    for (NotableClient& client : clients)
+      if (client.topic.empty() || gate.may<Operation::describe, security::ResourceType::topic>(client.topic, false))
+        visible.push_back(std::move(client));
+  co_return visible;
 }
 
 task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::describe_producers> gate) {
@@ -129,6 +142,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
       for (const NotableWriter& writer : writers)
         if (gate.may<Operation::read, security::ResourceType::topic>(writer.topic, false))
           response.notable_writers->push_back(writer);
+    response.notable_clients = co_await list_notable_clients(context.broker, gate);
   }
   co_return make_reply(context, response);
 }

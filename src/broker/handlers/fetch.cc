@@ -170,6 +170,17 @@ bool is_fetch_from_broker(const RequestContext& context, int32_t replica_id, int
   return broker_epoch == broker->epoch || (!sends_epoch && broker_epoch < 0);
 }
 
+// kafka-go's Reader passes aborted records and transaction markers on to the application.
+void record_kafka_go_read(RequestContext& context, const FetchItem& item, const FetchedPartition& partition) {
+  const bool has_aborted = partition.data.aborted_transactions && !partition.data.aborted_transactions->empty();
+  if (!has_aborted && partition.last_transaction_ms < 0) return;
+  NotableClient client = describe_client(
+      context, has_aborted ? ClientBehavior::kafka_go_reads_aborted_records : ClientBehavior::kafka_go_reads_markers);
+  client.topic = item.topic;
+  if (!has_aborted) client.last_timestamp = std::min(client.last_timestamp, partition.last_transaction_ms);
+  context.shard.notable_clients.record(std::move(client));
+}
+
 }  // namespace
 
 task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
@@ -197,6 +208,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
                        .read_committed = request.isolation_level == 1,
                        .is_debugging_consumer = request.replica_id == replicas::debugging_consumer_id ||
                                                 request.replica_state.replica_id == replicas::debugging_consumer_id,
+                       .finds_transactions = is_kafka_go_reader(context.version, context.client_id),
                        .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes),
                        .max_files = context.shard.max_open_files_per_fetch};
   if (is_follower) {
@@ -237,6 +249,8 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     total_bytes += partition.size_bytes;
     context.shard.record_fetched_bytes({partition.topic_id, partition.data.partition_index}, partition.size_bytes);
   }
+  if (options.finds_transactions)
+    for (size_t i = 0; i < read.results.size(); ++i) record_kafka_go_read(context, *read.items[i], read.results[i]);
   // If this response exceeds the fetch quota, the client's next fetch is throttled.
   if (context.metered_client != nullptr)
     context.metered_client->fetch.charge(static_cast<double>(total_bytes), shard.now_us());

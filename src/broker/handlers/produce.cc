@@ -225,6 +225,17 @@ int32_t charge_produce_quota(RequestContext& context) {
   return throttle_ms > 0 ? throttle_client(context, quotas::producer_byte_rate, throttle_ms) : 0;
 }
 
+// A client that ignores the throttle time sends its next request to a muted connection. If that request times out, the
+// retry is stored as well.
+void record_long_throttle(RequestContext& context, const ProduceRequest& request, const std::vector<ProduceCall>& calls,
+                          const metadata::MetadataImage& image, int32_t throttle_time_ms) {
+  NotableClient client = describe_client(context, ClientBehavior::throttled_past_timeout);
+  client.topic = image.find_topic(calls.front().key.topic_id)->name;
+  client.throttle_time_ms = throttle_time_ms;
+  client.timeout_ms = request.timeout_ms;
+  context.shard.notable_clients.record(std::move(client));
+}
+
 }  // namespace
 
 task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) {
@@ -296,7 +307,12 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   }
   constexpr size_t max_record_errors = 10'000;
   options.max_record_errors = max_record_errors / std::max<size_t>(calls.size(), 1);
-  if (context.metered_client != nullptr) response.throttle_time_ms = charge_produce_quota(context);
+  if (context.metered_client != nullptr) {
+    response.throttle_time_ms = charge_produce_quota(context);
+    const bool may_be_duplicated = request.acks != 0 && idempotent_batches.empty() && !calls.empty();
+    if (may_be_duplicated && response.throttle_time_ms > std::max(request.timeout_ms, 0))
+      record_long_throttle(context, request, calls, *image, response.throttle_time_ms);
+  }
   co_await call_partitions(context.broker.replicas, std::move(calls), context.metered_client);
   for (const auto& [key, first_sequence, result] : idempotent_batches)
     result->error_code = unconfirmed.complete(key, first_sequence, result->error_code, context.received_us);

@@ -79,6 +79,12 @@ task<Reply> handle_sasl_authenticate(RequestContext& context, Gate<ApiKey::sasl_
               "SaslAuthenticate request received after successful authentication");
     co_return make_reply(context, response);
   }
+  const bool is_scram = context.connection.sasl->mechanism().starts_with("SCRAM-");
+  if (const auto name = is_scram ? unescaped_scram_name(as_text(request->auth_bytes)) : std::nullopt) {
+    NotableClient client = describe_client(context, ClientBehavior::unescaped_scram_name);
+    client.user = *name;
+    context.shard.notable_clients.record(std::move(client));
+  }
   auto progress = co_await process_sasl_token(context.broker, context.shard, context.connection, request->auth_bytes);
   if (progress) {
     response.auth_bytes = std::move(progress->challenge);

@@ -112,6 +112,7 @@ task<Reply> handle_add_partitions_to_txn(RequestContext& context, Gate<ApiKey::a
   if (context.version >= first_inter_broker_version) {
     const auto access = gate.may_on_cluster<Operation::cluster_action>();
     if (!access) {
+      context.shard.notable_clients.record(describe_client(context, ClientBehavior::denied_broker_version));
       response.error_code = ErrorCode::cluster_authorization_failed;
       co_return make_reply(context, response);
     }
