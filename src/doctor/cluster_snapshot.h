@@ -29,6 +29,9 @@ namespace moldau::doctor {
 // A producer that uses acks=0 or acks=1, or sends large batches.
 using FlaggedProducer = protocol::DescribeProducersResponse::NotableWriter;
 
+// A client that met a known defect of a client library.
+using FlaggedClient = protocol::DescribeProducersResponse::NotableClient;
+
 struct SampledRecord {
   int64_t offset = -1;
   int64_t timestamp_ms = -1;
@@ -165,6 +168,7 @@ struct ClusterSnapshot {
   std::vector<client::BrokerDescription> brokers;
   std::set<int32_t> unresponsive_brokers;       // unfenced, but not responding
   std::map<int32_t, AlarmLevel> memory_alarms;  // by broker
+  std::vector<FlaggedClient> flagged_clients;   // seen since the brokers started; may contain duplicates
   bool has_controller = true;
   client::QuorumDescription quorum;  // has no voters if DescribeQuorum failed
   std::vector<LaggingReplica> lagging_replicas;

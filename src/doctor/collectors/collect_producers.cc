@@ -10,8 +10,9 @@ namespace moldau::doctor {
 using protocol::DescribeProducersRequest;
 using protocol::DescribeProducersResponse;
 
-// Fetches the broker's flagged producers and memory alarm, and adds the broker to `supporting_brokers` if it supports
-// this DescribeProducers extension. Errors are ignored, because other collectors report unresponsive brokers.
+// Fetches the broker's flagged producers and clients and its memory alarm, and adds the broker to `supporting_brokers`
+// if it supports this DescribeProducers extension. Errors are ignored, because other collectors report unresponsive
+// brokers.
 static task<void> fetch_producers(CollectorContext& context, int32_t broker, std::set<int32_t>& supporting_brokers,
                                   std::vector<FlaggedProducer>& producers) {
   const auto connection = co_await context.cluster.broker(broker);
@@ -24,6 +25,7 @@ static task<void> fetch_producers(CollectorContext& context, int32_t broker, std
   if (response->message.memory_alarm > 0)
     context.snapshot.memory_alarms[broker] = static_cast<AlarmLevel>(response->message.memory_alarm);
   std::ranges::copy(*response->message.notable_writers, std::back_inserter(producers));
+  std::ranges::copy(response->message.notable_clients, std::back_inserter(context.snapshot.flagged_clients));
 }
 
 task<void> collect_producers(CollectorContext& context) {

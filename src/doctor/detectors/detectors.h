@@ -29,6 +29,7 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings find_hot_partitions(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_mixed_partitioners(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_oversized_records(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_client_traps(const ClusterSnapshot& snapshot);
 
 // Runs all detectors and returns their findings, most severe first.
 [[nodiscard]] Findings diagnose(const ClusterSnapshot& snapshot);
