@@ -51,6 +51,7 @@ moldau_check(awaits tools/check_awaits.py src sim tests bench)
 moldau_check(configuration_page tools/generate_configs.py check-docs schema/configs docs/configuration.md)
 moldau_check(configuration_readers tools/check_config_readers.py schema/configs src)
 moldau_check(metrics_page tools/check_metrics_page.py src docs/metrics.md)
+moldau_check(client_traps tests/clients/traps/table.py)
 moldau_check(upstream_counts tests/kafka/upstream/verdicts.py)
 
 # moldau_seeds(NAME FIRST COUNT FIRST_OF_FAULTS END COMMAND...): adds a test NAME.A-B for each range of COUNT seeds in
