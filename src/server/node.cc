@@ -323,6 +323,14 @@ task<void> Node::collect_measurements(MeasureCallback callback) {
   callback(std::move(measurements));
 }
 
+void Node::sample_offsets(SampleCallback callback) {
+  replicas_.first_shard().shard.post([this, callback = std::move(callback)]() mutable {
+    if (is_ready_) background_.spawn(collect_sample(std::move(callback)));
+  });
+}
+
+task<void> Node::collect_sample(SampleCallback callback) { callback(co_await sampler_.sample(security_.to_brokers())); }
+
 // --- shutdown ---
 
 task<void> Node::stop() {
@@ -332,6 +340,7 @@ task<void> Node::stop() {
   shutdown_deadline_.start();
   listeners_.stop_updates();
   balancer_.request_stop();
+  sampler_.cancel();
   co_await tiers_.stop();
   co_await directory_failures_.stop();
   co_await mover_.stop();
@@ -366,6 +375,7 @@ task<void> Node::stop() {
   co_await sessions_.stop();
   co_await balancer_.join();
   co_await background_.join();
+  co_await sampler_.close();
   // Stop the quorum before closing logs, since metadata changes open and remove partitions.
   if (replicas_.directories) co_await quorum_.stop();
   co_await shutdown_deadline_.stop();

@@ -41,6 +41,7 @@
 #include "server/network/node_sessions.h"
 #include "server/node_balancer.h"
 #include "server/node_quorum.h"
+#include "server/offset_sampler.h"
 #include "server/shutdown_deadline.h"
 #include "server/startup/status.h"
 #include "tiers/tiered_storage.h"
@@ -97,6 +98,10 @@ class Node final : private replicas::Subscriber {
   };
   using MeasureCallback = std::move_only_function<void(std::optional<Measurements>)>;
   void measure(MeasureCallback callback);
+  // Samples the cluster's offsets. Thread-safe, but wait for one sample before requesting the next. `callback` runs on
+  // shard 0 before stop() ends, or never if the node is not serving.
+  using SampleCallback = std::move_only_function<void(OffsetSample)>;
+  void sample_offsets(SampleCallback callback);
 
  private:
   [[nodiscard]] runtime::task<result<void, std::string>> open_directories();
@@ -109,6 +114,7 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] client::ConnectionOptions inter_broker_options();
   void on_fatal_error(const std::string& reason);
   [[nodiscard]] runtime::task<void> collect_measurements(MeasureCallback callback);
+  [[nodiscard]] runtime::task<void> collect_sample(SampleCallback callback);
 
   NodeEnvironment environment_;
   metadata::LoadedConfig config_;
@@ -143,6 +149,7 @@ class Node final : private replicas::Subscriber {
   NodeSessions sessions_{broker_, config_.node, security_};
   NodeListeners listeners_;
   NodeBalancer balancer_{replicas_, controller_, security_};
+  OffsetSampler sampler_{broker_};
   runtime::Scope background_;  // background tasks, which run on shard 0
   std::atomic<bool> is_ready_{false};
   // Whether the controller listeners are serving. They start serving before the local broker has loaded its logs;

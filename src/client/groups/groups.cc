@@ -8,6 +8,7 @@
 
 #include "client/groups/consumer_protocol.h"
 #include "client/groups/group_budget.h"
+#include "client/groups/listed_groups.h"
 #include "client/groups/offset_commit_request.h"
 #include "client/groups/share_groups.h"
 #include "client/groups/streams_groups.h"
@@ -115,6 +116,13 @@ task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, 
   co_return description;
 }
 
+GroupListing listing_of(protocol::ListGroupsResponse::ListedGroup& group) {
+  return {.id = std::move(group.group_id),
+          .protocol_type = std::move(group.protocol_type),
+          .state = std::move(group.group_state),
+          .type = std::move(group.group_type)};
+}
+
 task<client_result<GroupList>> list_groups_on_brokers(Cluster& cluster, const protocol::MetadataResponse& metadata) {
   GroupList list;
   for (const auto& broker : metadata.brokers) {
@@ -127,12 +135,7 @@ task<client_result<GroupList>> list_groups_on_brokers(Cluster& cluster, const pr
                                 "the list is incomplete; delete unused groups, or raise the broker's memory limit");
     else if (error != ErrorCode::none)
       co_return fail(server_error(error, subject));
-    for (auto& group : decoded.message.groups) {
-      list.groups.push_back({.id = std::move(group.group_id),
-                             .protocol_type = std::move(group.protocol_type),
-                             .state = std::move(group.group_state),
-                             .type = std::move(group.group_type)});
-    }
+    for (auto& group : decoded.message.groups) list.groups.push_back(listing_of(group));
   }
   std::ranges::sort(list.groups, {}, &GroupListing::id);
   co_return list;
@@ -254,7 +257,7 @@ task<client_result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clu
 }
 
 static task<client_result<std::map<std::string, GroupWithOffsets>>> describe_group_batch(
-    BrokerPtr broker, std::span<const protocol::ListGroupsResponse::ListedGroup> listings, GroupBudget& budget) {
+    BrokerPtr broker, std::span<const GroupListing> listings, GroupBudget& budget, GroupDetail detail) {
   std::map<std::string, GroupWithOffsets> groups;
   protocol::DescribeGroupsRequest describe_classic;
   protocol::ConsumerGroupDescribeRequest describe_consumer;
@@ -267,14 +270,15 @@ static task<client_result<std::map<std::string, GroupWithOffsets>>> describe_gro
       {std::string(share_group_type), &share_groups},
       {std::string(streams_group_type), &streams_groups}};
   for (const auto& group : listings) {
-    const std::string type = group.group_type.empty() ? "classic" : group.group_type;
+    const std::string type = group.type.empty() ? "classic" : group.type;
     const auto ids_for_type = by_type.find(type);
     if (ids_for_type == by_type.end()) continue;
-    ids_for_type->second->push_back(group.group_id);
+    if (detail == GroupDetail::members_and_offsets || type == share_group_type)
+      ids_for_type->second->push_back(group.id);
     if (type == share_group_type) continue;
-    groups[group.group_id].description = {.id = group.group_id, .state = group.group_state, .type = type};
+    groups[group.id].description = {.id = group.id, .state = group.state, .type = type};
     auto& group_request = fetch_offsets.groups.emplace_back();
-    group_request.group_id = group.group_id;
+    group_request.group_id = group.id;
     group_request.topics.reset();
   }
   const auto describe = [&groups, &broker, &budget](auto& details) {
@@ -318,26 +322,45 @@ static task<client_result<std::map<std::string, GroupWithOffsets>>> describe_gro
   co_return groups;
 }
 
-task<client_result<std::vector<GroupWithOffsets>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id) {
-  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
-  MOLDAU_CO_TRY(auto list_response, co_await broker->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
-  if (list_response.message.error_code != ErrorCode::none)
+task<client_result<std::vector<GroupListing>>> list_groups_at(BrokerPtr broker) {
+  MOLDAU_CO_TRY(auto response, co_await broker->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
+  if (response.message.error_code != ErrorCode::none)
     co_return fail(
-        server_error(list_response.message.error_code, fmt::format("cannot list the groups at {}", broker->address())));
-  std::ranges::sort(list_response.message.groups, {}, &protocol::ListGroupsResponse::ListedGroup::group_id);
-  // Describe the groups in batches, because a broker closes the connection if a request exceeds its memory limit.
+        server_error(response.message.error_code, fmt::format("cannot list the groups at {}", broker->address())));
+  std::vector<GroupListing> groups;
+  groups.reserve(response.message.groups.size());
+  for (auto& group : response.message.groups) groups.push_back(listing_of(group));
+  co_return groups;
+}
+
+size_t groups_per_request(std::span<const GroupListing> groups) {
+  // A broker closes the connection if a request exceeds its memory limit.
   constexpr size_t max_request_bytes = 256 << 10, bytes_per_group = 256;
-  GroupBudget budget(cluster);
-  std::vector<GroupWithOffsets> all_groups;
-  for (std::span rest(list_response.message.groups); !rest.empty();) {
-    size_t count = 0;
-    for (size_t bytes = 0; count < rest.size() && bytes < max_request_bytes; ++count)
-      bytes += bytes_per_group + rest[count].group_id.size();
-    MOLDAU_CO_TRY(auto groups, co_await describe_group_batch(broker, rest.first(count), budget));
-    for (auto& [id, group] : groups) all_groups.push_back(std::move(group));
+  size_t count = 0;
+  for (size_t bytes = 0; count < groups.size() && bytes < max_request_bytes; ++count)
+    bytes += bytes_per_group + groups[count].id.size();
+  return count;
+}
+
+task<client_result<std::vector<GroupWithOffsets>>> describe_listed_groups(BrokerPtr broker,
+                                                                          std::span<const GroupListing> groups,
+                                                                          GroupBudget& budget, GroupDetail detail) {
+  std::vector<GroupWithOffsets> described;
+  for (std::span rest = groups; !rest.empty();) {
+    const size_t count = groups_per_request(rest);
+    MOLDAU_CO_TRY(auto batch, co_await describe_group_batch(broker, rest.first(count), budget, detail));
+    for (auto& [id, group] : batch) described.push_back(std::move(group));
     rest = rest.subspan(count);
   }
-  co_return all_groups;
+  co_return described;
+}
+
+task<client_result<std::vector<GroupWithOffsets>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id) {
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
+  MOLDAU_CO_TRY(auto listed, co_await list_groups_at(broker));
+  std::ranges::sort(listed, {}, &GroupListing::id);
+  GroupBudget budget(cluster);
+  co_return co_await describe_listed_groups(broker, listed, budget, GroupDetail::members_and_offsets);
 }
 
 task<client_result<>> commit_offsets(Cluster& cluster, std::string group_id, std::vector<CommittedOffset> offsets,

@@ -22,6 +22,8 @@ class Node;
 
 namespace moldau::console {
 
+class History;
+
 using client::client_result;
 using client::task;
 
@@ -34,6 +36,7 @@ struct ApiRequest {
   server::Node* node = nullptr;  // only for what the Kafka protocol does not report
   int64_t node_uptime_ms = 0;
   schemas::RecordCodec* codec = nullptr;
+  const History* history = nullptr;  // not filtered by ACLs; see visibility.h
 
   // Returns a query parameter, or an empty string if it is missing.
   [[nodiscard]] std::string_view query_parameter(std::string_view name) const;

@@ -11,6 +11,7 @@
 #include "base/version.h"
 #include "console/api/access.h"
 #include "console/api/handlers.h"
+#include "console/api/history.h"
 #include "console/api/page_files.h"
 #include "console/api/record_json.h"
 #include "console/api/request_budget.h"
@@ -76,7 +77,9 @@ std::string bootstrap_for(const HttpRequest& request, const Access& access) {
 class Console final : public http::PageHandler {
  public:
   Console(server::Node& node, const metadata::ConfigMap& config)
-      : node_(node), started_ms_(node.broker().replicas.environment.uptime_ms()), codec_(codec_options_of(config)) {}
+      : node_(node), started_ms_(node.broker().replicas.environment.uptime_ms()), codec_(codec_options_of(config)) {
+    if (node.broker().config.is_broker) start_thread();
+  }
 
   ~Console() override {
     if (!thread_.joinable()) return;
@@ -98,10 +101,7 @@ class Console final : public http::PageHandler {
     if (!access) return callback(error_response(403, access.error().message, access.error().advice));
     if (const auto& certificates = listeners->certificates[access->listener_index])
       access->tls = certificates->make_client_context();
-    if (!thread_.joinable()) {
-      environment_ = runtime::make_real_environment({.io_threads = 2});
-      thread_ = std::thread([this] { environment_->run([this] { return run_until_stopped(); }); });
-    }
+    if (!thread_.joinable()) start_thread();
     shard().post(
         [this, request = std::move(request), access = *std::move(access), callback = std::move(callback)]() mutable {
           requests_.spawn(serve(std::move(request), std::move(access), std::move(callback)));
@@ -109,13 +109,35 @@ class Console final : public http::PageHandler {
   }
 
  private:
+  void start_thread() {
+    environment_ = runtime::make_real_environment({.io_threads = 2});
+    thread_ = std::thread([this] { environment_->run([this] { return run_until_stopped(); }); });
+  }
+
   // --- on the console's own thread ---
 
   [[nodiscard]] runtime::Shard& shard() { return *environment_->shards().front(); }
 
   task<void> run_until_stopped() {
-    while (!is_stopping_) co_await stopping_.wait();
+    constexpr int64_t startup_poll_ms = 1000;
+    while (!is_stopping_) {
+      const bool is_ready = node_.is_ready();
+      if (is_ready) request_sample();
+      const int64_t wait_ms = is_ready ? history_.interval_ms() : startup_poll_ms;
+      co_await stopping_.wait_until(shard().now_us() + 1000 * wait_ms);
+    }
     co_await requests_.join();
+  }
+
+  void request_sample() {
+    if (is_sampling_ || metadata::node_string(node_.listeners()->config, "moldau.console.access") == "none") return;
+    is_sampling_ = true;
+    node_.sample_offsets([this, time_ms = environment_->uptime_ms()](server::OffsetSample sample) {
+      shard().post([this, time_ms, sample = std::move(sample)]() mutable {
+        history_.record(std::move(sample), time_ms);
+        is_sampling_ = false;
+      });
+    });
   }
 
   task<void> serve(HttpRequest request, Access access, ResponseCallback callback) {
@@ -131,6 +153,7 @@ class Console final : public http::PageHandler {
     const int64_t now_ms = environment_->uptime_ms();
     api_request.node = &node_;
     api_request.codec = &codec_;
+    api_request.history = &history_;
     api_request.node_uptime_ms = now_ms - started_ms_;
     if (resource == "login" && api_request.method == "POST") {
       if (request.body.size() > login_max_bytes) co_return error_response(413, "the username or password is too long");
@@ -245,6 +268,8 @@ class Console final : public http::PageHandler {
   runtime::Scope requests_;
   std::set<client::Cluster*> active_clients_;
   Sessions sessions_;
+  History history_;
+  bool is_sampling_ = false;
   RequestBudget budget_;
 };
 

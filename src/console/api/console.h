@@ -13,7 +13,7 @@
 
 namespace moldau::console {
 
-// `node` must outlive the console. The console thread starts on the first API request.
+// `node` must outlive the console. On a broker, the console records its history from now on.
 [[nodiscard]] std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::ConfigMap& config);
 
 }  // namespace moldau::console

@@ -1,0 +1,42 @@
+// OffsetSample: the offsets of a cluster at one moment, as plain values. See offset_sampler.h.
+#pragma once
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include "base/metrics.h"
+#include "metadata/image.h"
+
+namespace moldau::server {
+
+struct OffsetSample {
+  struct Log {
+    const metadata::Topic* topic = nullptr;  // points into `image`
+    int32_t partition = 0;
+    int64_t start_offset = 0;
+    int64_t high_watermark = 0;
+  };
+  struct Commit {
+    int32_t partition = 0;
+    int64_t offset = 0;
+    int64_t share_lag = -1;  // the lag that a share group reports; otherwise -1
+  };
+  // One group's offsets in one topic, sorted by partition.
+  struct Reader {
+    std::string group;
+    std::string topic;
+    std::vector<Commit> commits;
+  };
+  using Latencies = std::array<uint64_t, LatencyHistogram::bucket_count>;  // request counts since the node started
+
+  metadata::MetadataImagePtr image;
+  std::vector<Log> logs;  // as reported by the leaders
+  std::vector<Reader> readers;
+  Latencies produce{};
+  Latencies fetch{};
+  // False if a partition had no leader, a broker did not respond, or the offsets exceeded their memory limit.
+  bool is_complete = true;
+};
+
+}  // namespace moldau::server

@@ -1,0 +1,231 @@
+#include "server/offset_sampler.h"
+
+#include <algorithm>
+#include <span>
+
+#include "client/groups/listed_groups.h"
+#include "coordinators/group_coordinators.h"
+#include "protocol/messages/list_offsets_request.h"
+#include "protocol/messages/list_offsets_response.h"
+#include "replicas/partition.h"
+
+namespace moldau::server {
+
+namespace {
+
+using client::client_result;
+using runtime::task;
+
+constexpr size_t sampled_partitions_per_step = 1000;  // between yields, and in one request
+constexpr int64_t peer_timeout_ms = 3000;
+constexpr int64_t denied_backoff_us = 3600'000'000;  // each denial is logged
+
+// The memory that one sample may use for group offsets.
+size_t sample_max_bytes(const broker::Broker& broker) { return broker.replicas.environment.memory_limit_bytes() / 64; }
+
+// Appends an offset to the sample. The offsets of one group and topic must be added in a row.
+void add_commit(OffsetSample& sample, size_t& free_bytes, const std::string& group, const std::string& topic,
+                OffsetSample::Commit commit) {
+  const bool is_new =
+      sample.readers.empty() || sample.readers.back().topic != topic || sample.readers.back().group != group;
+  const size_t bytes = sizeof commit + (is_new ? sizeof(OffsetSample::Reader) + group.size() + topic.size() : 0);
+  if (bytes > free_bytes) {
+    free_bytes = 0;
+    sample.is_complete = false;
+    return;
+  }
+  free_bytes -= bytes;
+  if (is_new) sample.readers.push_back({.group = group, .topic = topic});
+  sample.readers.back().commits.push_back(commit);
+}
+
+struct ShardSample {
+  OffsetSample part;
+  bool has_share_groups = false;
+};
+
+task<ShardSample> sample_shard(const broker::Broker& broker, const metadata::MetadataImage& image,
+                               broker::ApiShard& shard, size_t free_bytes) {
+  ShardSample found;
+  const auto& hosts = broker.groups.hosts_of(shard.shard);
+  std::vector<int32_t> coordinators;
+  for (const auto& [partition, host] : hosts) coordinators.push_back(partition);
+  for (const int32_t partition : coordinators) {
+    const auto host = hosts.find(partition);
+    if (host == hosts.end()) continue;
+    const groups::CoordinatorShard& coordinator = host->second->machine();
+    coordinator.for_each_offset([&](const std::string& group, const std::string& topic, int32_t index,
+                                    const groups::CommittedOffset& committed) {
+      if (committed.offset >= 0) add_commit(found.part, free_bytes, group, topic, {index, committed.offset});
+    });
+    const groups::GroupStats stats = coordinator.stats();
+    for (const auto& [kind, count] : stats.groups)
+      found.has_share_groups |= kind.first == client::share_group_type && count > 0;
+    co_await runtime::yield();
+  }
+  // Iterates over the image, because the shard's partition map may change across yields.
+  size_t visited = 0;
+  for (const auto& [id, topic] : image.topics_by_id) {
+    for (const metadata::Partition& state : topic->partitions) {
+      if (++visited % sampled_partitions_per_step == 0) co_await runtime::yield();
+      if (state.leader != broker.config.node_id.value()) continue;
+      if (replicas::Partition* partition = shard.replicas.find(id, state.index))
+        found.part.logs.push_back({topic.get(), state.index, partition->log().log_start_offset().value(),
+                                   partition->log().high_watermark().value()});
+    }
+  }
+  const auto read_latencies = [&shard](protocol::ApiKey api, OffsetSample::Latencies& counts) {
+    const LatencyHistogram& histogram = *shard.api_metrics(std::to_underlying(api)).latency;
+    for (size_t i = 0; i < counts.size(); ++i) counts[i] = histogram.bucket(static_cast<int>(i));
+  };
+  read_latencies(protocol::ApiKey::produce, found.part.produce);
+  read_latencies(protocol::ApiKey::fetch, found.part.fetch);
+  co_return found;
+}
+
+void merge_sample(OffsetSample& into, OffsetSample part) {
+  into.logs.insert(into.logs.end(), part.logs.begin(), part.logs.end());
+  std::ranges::move(part.readers, std::back_inserter(into.readers));
+  for (size_t i = 0; i < into.produce.size(); ++i) {
+    into.produce[i] += part.produce[i];
+    into.fetch[i] += part.fetch[i];
+  }
+  into.is_complete &= part.is_complete;
+}
+
+// Sets `field` of each log to the offset at `timestamp`, or to -1.
+task<client_result<>> list_peer_offsets(client::BrokerPtr peer, std::span<OffsetSample::Log> logs, int64_t timestamp,
+                                        int64_t OffsetSample::Log::* field) {
+  protocol::ListOffsetsRequest request{.replica_id = -1, .timeout_ms = peer_timeout_ms};
+  std::map<std::pair<std::string_view, int32_t>, OffsetSample::Log*> by_name;
+  for (OffsetSample::Log& log : logs) {
+    log.*field = -1;
+    by_name[{log.topic->name, log.partition}] = &log;
+    if (request.topics.empty() || request.topics.back().name != log.topic->name)
+      request.topics.emplace_back().name = log.topic->name;
+    auto& query = request.topics.back().partitions.emplace_back();
+    query.partition_index = log.partition;
+    query.timestamp = timestamp;
+  }
+  MOLDAU_CO_TRY(const auto response, co_await peer->call<protocol::ListOffsetsResponse>(std::move(request)));
+  for (const auto& topic : response.message.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code == protocol::ErrorCode::topic_authorization_failed)
+        co_return fail(client::server_error(partition.error_code, topic.name));
+      const auto log = by_name.find({topic.name, partition.partition_index});
+      if (log != by_name.end() && partition.error_code == protocol::ErrorCode::none)
+        log->second->*field = partition.offset;
+    }
+  }
+  co_return client_result<>{};
+}
+
+task<client_result<>> sample_peer_logs(client::BrokerPtr peer, int32_t id, OffsetSample& sample) {
+  std::vector<OffsetSample::Log> logs;
+  for (const auto& [topic_id, topic] : sample.image->topics_by_id)
+    for (const metadata::Partition& state : topic->partitions)
+      if (state.leader == id) logs.push_back({topic.get(), state.index});
+  for (std::span rest(logs); !rest.empty();) {
+    const std::span batch = rest.first(std::min(rest.size(), sampled_partitions_per_step));
+    rest = rest.subspan(batch.size());
+    MOLDAU_CO_CHECK(co_await list_peer_offsets(peer, batch, client::earliest_offset, &OffsetSample::Log::start_offset));
+    MOLDAU_CO_CHECK(co_await list_peer_offsets(peer, batch, client::latest_offset, &OffsetSample::Log::high_watermark));
+    for (const OffsetSample::Log& log : batch)
+      if (log.start_offset >= 0 && log.high_watermark >= 0) sample.logs.push_back(log);
+  }
+  co_return client_result<>{};
+}
+
+task<client_result<>> sample_peer_groups(client::BrokerPtr peer, bool only_share_groups, size_t free_bytes,
+                                         OffsetSample& sample) {
+  MOLDAU_CO_TRY(auto listed, co_await client::list_groups_at(peer));
+  if (only_share_groups)
+    std::erase_if(listed, [](const client::GroupListing& group) { return group.type != client::share_group_type; });
+  for (std::span<const client::GroupListing> rest(listed); !rest.empty() && free_bytes > 0;) {
+    const auto batch = rest.first(client::groups_per_request(rest));
+    rest = rest.subspan(batch.size());
+    client::GroupBudget budget(8 * free_bytes);  // one group may use an eighth
+    MOLDAU_CO_TRY(const auto groups,
+                  co_await client::describe_listed_groups(peer, batch, budget, client::GroupDetail::offsets));
+    for (const client::GroupWithOffsets& group : groups) {
+      sample.is_complete &= !group.error;
+      for (const client::CommittedOffset& offset : group.offsets)
+        add_commit(sample, free_bytes, group.description.id, offset.partition.topic,
+                   {offset.partition.partition, offset.offset, offset.lag.value_or(-1)});
+    }
+  }
+  co_return client_result<>{};
+}
+
+}  // namespace
+
+task<OffsetSample> OffsetSampler::sample(client::SecurityPtr security) {
+  OffsetSample sample{.image = broker_.replicas.first_shard().image};
+  const metadata::MetadataImage& image = *sample.image;
+  const size_t shard_bytes =
+      sample_max_bytes(broker_) / std::max<size_t>(image.brokers.size(), 1) / broker_.shards.size();
+  std::vector<ShardSample> per_shard =
+      co_await broker_.shards.on_all([this, &image, shard_bytes](broker::ApiShard& shard) {
+        return sample_shard(broker_, image, shard, shard_bytes);
+      });
+  bool has_share_groups = false;
+  for (ShardSample& found : per_shard) {
+    has_share_groups |= found.has_share_groups;
+    merge_sample(sample, std::move(found.part));
+  }
+  // Only a request combines the state of a share group, so a broker that coordinates one asks itself too.
+  runtime::Scope requests;
+  for (const auto& [id, peer] : image.brokers)
+    if (!peer->fenced && (id != broker_.config.node_id.value() || has_share_groups))
+      requests.spawn(sample_peer(id, security, sample));
+  co_await requests.join();
+  sample.is_complete &= sample.logs.size() == static_cast<size_t>(image.partition_count);
+  co_return sample;
+}
+
+task<void> OffsetSampler::sample_peer(int32_t id, client::SecurityPtr security, OffsetSample& sample) {
+  const metadata::Endpoint* endpoint =
+      sample.image->find_broker(id)->find_endpoint(broker_.config.network.inter_broker_listener_name);
+  Peer& peer = peers_[id];
+  const int64_t now_us = runtime::Shard::current().now_us();
+  if (endpoint == nullptr || now_us < peer.denied_until_us || is_canceled_) {
+    sample.is_complete = false;
+    co_return;
+  }
+  if (peer.client == nullptr) {
+    client::ClusterOptions options{.bootstrap = {{endpoint->host, endpoint->port}},
+                                   .connection = {.client_id = "moldau-history",
+                                                  .connect_timeout_ms = peer_timeout_ms,
+                                                  .request_timeout_ms = peer_timeout_ms,
+                                                  .response_max_bytes = 12 << 20,
+                                                  .security = std::move(security)}};
+    peer.client = std::make_unique<client::Cluster>(broker_.replicas.environment, std::move(options));
+  }
+  const bool is_self = id == broker_.config.node_id.value();
+  const size_t max_bytes = sample_max_bytes(broker_) / sample.image->brokers.size();
+  const auto connection = co_await peer.client->any_broker();
+  client_result<> outcome;
+  if (!connection) outcome = fail(client::Error(connection.error()));
+  if (outcome && !is_self) outcome = co_await sample_peer_logs(*connection, id, sample);
+  if (outcome) outcome = co_await sample_peer_groups(*connection, is_self, max_bytes, sample);
+  if (outcome) co_return;
+  sample.is_complete = false;
+  if (outcome.error().code == protocol::ErrorCode::topic_authorization_failed)
+    peer.denied_until_us = now_us + denied_backoff_us;
+  // The broker may come back at another address.
+  co_await peer.client->close();
+  peer.client.reset();
+}
+
+void OffsetSampler::cancel() {
+  is_canceled_ = true;
+  for (auto& [id, peer] : peers_)
+    if (peer.client != nullptr) peer.client->cancel();
+}
+
+task<void> OffsetSampler::close() {
+  for (auto& [id, peer] : peers_)
+    if (peer.client != nullptr) co_await peer.client->close();
+}
+
+}  // namespace moldau::server
