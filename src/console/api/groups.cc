@@ -4,7 +4,6 @@
 #include <set>
 
 #include "client/admin/configs.h"
-#include "client/admin/nodes.h"
 #include "console/api/handlers.h"
 #include "tooling/group_lag.h"
 #include "tooling/group_output.h"
@@ -14,52 +13,6 @@
 namespace moldau::console {
 
 namespace {
-
-using client::TopicPartition;
-
-struct LogOffsets {
-  int64_t start = -1;
-  int64_t end = -1;
-};
-
-task<client_result<std::map<TopicPartition, LogOffsets>>> fetch_log_offsets(
-    client::Cluster& cluster, const std::vector<client::GroupWithOffsets>& groups) {
-  std::map<TopicPartition, LogOffsets> log_offsets;
-  for (const auto& group : groups)
-    for (const auto& committed : group.offsets) log_offsets[committed.partition];
-  std::vector<client::OffsetQuery> queries;
-  for (const auto& [partition, unused] : log_offsets) {
-    queries.push_back({partition, client::earliest_offset});
-    queries.push_back({partition, client::latest_offset});
-  }
-  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries));
-  for (size_t i = 0; i < found.size(); ++i)
-    if (!found[i].error)
-      (queries[i].timestamp == client::earliest_offset ? log_offsets[found[i].partition].start
-                                                       : log_offsets[found[i].partition].end) = found[i].offset;
-  co_return log_offsets;
-}
-
-boost::json::object summary(const client::GroupWithOffsets& group,
-                            const std::map<TopicPartition, LogOffsets>& log_offsets) {
-  std::set<std::string> topics;
-  int64_t lag = 0;
-  for (const auto& committed : group.offsets) {
-    topics.insert(committed.partition.topic);
-    const LogOffsets& log = log_offsets.at(committed.partition);
-    if (committed.lag)
-      lag += std::max<int64_t>(0, *committed.lag);
-    else if (log.end >= 0)
-      lag += std::max<int64_t>(0, log.end - std::max(committed.offset, log.start));
-  }
-  for (const auto& member : group.description.members) topics.insert(member.topics.begin(), member.topics.end());
-  return {{"group", group.description.id},
-          {"state", group.description.state},
-          {"type", group.description.type},
-          {"members", group.error ? boost::json::value() : boost::json::value(group.description.members.size())},
-          {"topics", boost::json::array(topics.begin(), topics.end())},
-          {"lag", group.error ? boost::json::value() : boost::json::value(lag)}};
-}
 
 client_result<tooling::SeekTarget> parse_seek_target(const ApiRequest& request) {
   using enum tooling::SeekTarget::Kind;
@@ -74,22 +27,6 @@ client_result<tooling::SeekTarget> parse_seek_target(const ApiRequest& request) 
 }
 
 }  // namespace
-
-task<ApiResult> list_groups(client::Cluster& cluster, const ApiRequest&) {
-  MOLDAU_CO_TRY(const auto description, co_await client::describe_cluster(cluster));
-  std::vector<client::GroupWithOffsets> groups;
-  for (const auto& broker : description.brokers) {
-    if (broker.is_fenced) continue;
-    MOLDAU_CO_TRY(auto broker_groups, co_await client::groups_coordinated_by(cluster, broker.id));
-    std::ranges::move(broker_groups, std::back_inserter(groups));
-  }
-  MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
-  cluster.cache_topics(topics);
-  MOLDAU_CO_TRY(const auto log_offsets, co_await fetch_log_offsets(cluster, groups));
-  boost::json::array list;
-  for (const auto& group : groups) list.push_back(summary(group, log_offsets));
-  co_return boost::json::value(std::move(list));
-}
 
 task<ApiResult> show_group(client::Cluster& cluster, const ApiRequest& request) {
   MOLDAU_CO_TRY(const auto group, co_await client::describe_group(cluster, request.path[1]));

@@ -29,6 +29,13 @@ struct Route {
 [[nodiscard]] task<ApiResult> show_balance(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> run_doctor(client::Cluster& cluster, const ApiRequest& request);
 
+[[nodiscard]] task<ApiResult> show_summary(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> list_topic_page(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> list_group_page(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_history(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_topic_history(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_group_history(client::Cluster& cluster, const ApiRequest& request);
+
 [[nodiscard]] bool has_store(server::Node& node);
 [[nodiscard]] task<ApiResult> show_store(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> show_store_problems(client::Cluster& cluster, const ApiRequest& request);
