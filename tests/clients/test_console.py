@@ -8,10 +8,11 @@ import pytest
 
 from tests.faults.cluster.test_balance import start_stalled, with_empty_broker
 from tests.faults.cluster.test_commands import cluster_command
-from tests.harness import tiering
+from tests.harness import crowd, tiering
 from tests.harness.browser import Browser
 from tests.harness.checks import check, equal, eventually
 from tests.harness.clients import Librdkafka, Record
+from tests.harness.console import call_api, ok
 from tests.harness.network import loopback_only
 from tests.harness.node import ROOT
 from tests.harness.requests import create_topic
@@ -277,8 +278,39 @@ def test_dns_rebinding(world):
 
 def test_accessible(world):
     """Every view passes an accessibility check in light and dark mode."""
-    expect_accessible(world, "", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/groups", "topics/orders/settings",
+    expect_accessible(world, "", "topics", "topics/orders", "topics/orders/charts", "topics/orders/partitions", "topics/orders/groups", "topics/orders/settings",
                       "groups", "groups/billing", "groups/billing/settings", "brokers", "brokers/1")
+
+
+def test_charts(world):
+    """The charts show what happened before the page was opened, follow the theme, and fit a phone."""
+    browser = world.browser
+    eventually(lambda: 3 in ok(call_api(world, "history"))["lag"], "the node has recorded the lag")
+    for view in ("groups/billing", "topics/orders/charts", ""):
+        world.open(view)
+        browser.wait("document.querySelector('.plot[aria-label^=Lag][aria-label*=\": now 3,\"]')", f"#/{view} shows the lag")
+    browser.run("""window.hasLine = () => {
+        const chart = document.querySelectorAll('.chart')[1], canvas = chart.querySelector('canvas');
+        const color = getComputedStyle(chart.querySelector('.key i')).color.match(/\\d+/g);
+        const pixels = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data;
+        return pixels.some((_, i) => i % 4 === 3 && pixels[i] > 128 && color.every((c, j) => Math.abs(pixels[i - 3 + j] - c) < 4));
+    }""")
+    for theme in ("dark", "light"):
+        browser.run(f"document.documentElement.dataset.theme = '{theme}'")
+        browser.wait("hasLine()", f"the lag is drawn in the {theme} color")
+    browser.call("Emulation.setDeviceMetricsOverride", width=360, height=700, deviceScaleFactor=2, mobile=False)
+    browser.wait("[...document.querySelectorAll('canvas')].every(c => c.getBoundingClientRect().right <= 360)", "the charts fit")
+
+
+def test_paging(world):
+    """The topic list has pages, and its search covers all of them."""
+    crowd.create_topics(world.node.port, [f"topic-{n:02}" for n in range(60)])
+    world.open("topics")
+    browser = world.browser
+    browser.press("Next")
+    browser.wait("document.querySelector('tbody a').textContent === 'topic-49' && document.body.innerText.includes('51–61 of 61 topics')", "the second page")
+    browser.run("const f = document.querySelector('main [type=search]'); f.value = 'ord'; f.dispatchEvent(new Event('input', {bubbles: true}))")
+    browser.wait("[...document.querySelectorAll('tbody a')].map(a => a.textContent).join() === 'orders'", "a topic of the first page is found")
 
 
 def test_brokers_page_shows_imbalance_moves_and_a_forgotten_throttle(world):

@@ -68,11 +68,10 @@ function Balance() {
 
 export function Brokers() {
   const { data, error } = usePolling("cluster", 5000);
-  const topics = usePolling("topics", 10_000);
+  const summary = usePolling("summary", 10_000);
   if (!data) return html`<h1>Brokers</h1><${Loading} error=${error} />`;
-  const partitions = (topics.data ?? []).flatMap((t) => t.partitions);
-  const leaders = (id) => partitions.filter((p) => p.leader === id).length;
-  const replicas = (id) => partitions.filter((p) => p.replicas.includes(id)).length;
+  const leaders = (id) => summary.data && (summary.data.brokers[id]?.leaders ?? 0);
+  const replicas = (id) => summary.data && (summary.data.brokers[id]?.replicas ?? 0);
   return html`
     <h1>Brokers</h1>
     <${ErrorMessage} error=${error} />

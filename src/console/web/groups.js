@@ -1,5 +1,6 @@
 import { useState } from "./vendor/hooks.js";
 import { callApi, session, usePolling } from "./api.js";
+import { GroupCharts } from "./charts.js";
 import { Findings } from "./findings.js";
 import {
   Command,
@@ -17,7 +18,8 @@ import {
   to,
   toRecord,
 } from "./components.js";
-import { brief, count, duration, plural, state, time } from "./format.js";
+import { Pager, SortHeader, useList } from "./lists.js";
+import { brief, count, duration, state, time } from "./format.js";
 
 const causes = {
   joined: "joined",
@@ -70,14 +72,14 @@ export function LagTime({ group }) {
   return lag.isKnown ? lag.time : "…";
 }
 
-const maxTimeLagRows = 50; // Each row sends its own request, so only the top rows show a time lag.
+const byLag = { sort: "lag", order: "desc" };
 
 /** The groups that consume a topic. */
 export function TopicGroups({ topic }) {
-  const { data, error } = usePolling("groups", 5000);
+  const list = useList("groups", { ...byLag, topic }, 5000);
+  const { data, error } = list;
   if (!data) return html`<${Loading} error=${error} />`;
-  const readers = data.filter((g) => g.topics.includes(topic));
-  if (readers.length === 0) return html`<p class="quiet">No group has consumed this topic.</p>`;
+  if (data.matching === 0) return html`<p class="quiet">No group has consumed this topic.</p>`;
   return html`
     <div class="wide">
       <table>
@@ -92,11 +94,11 @@ export function TopicGroups({ topic }) {
           </tr>
         </thead>
         <tbody>
-          ${readers.slice(0, maxTimeLagRows).map((g) => html`<${Reader} key=${g.group} group=${g} topic=${topic} />`)}
+          ${data.items.map((g) => html`<${Reader} key=${g.group} group=${g} topic=${topic} />`)}
         </tbody>
       </table>
     </div>
-    ${readers.length > maxTimeLagRows && html`<p class="quiet">And ${readers.length - maxTimeLagRows} more.</p>`}
+    <${Pager} list=${list} noun="group" />
   `;
 }
 
@@ -117,53 +119,42 @@ function Reader({ group, topic }) {
 }
 
 export function Groups() {
-  const { data, error } = usePolling("groups", 3000);
-  const [search, setSearch] = useState("");
+  const list = useList("groups", byLag, 3000);
+  const { data, error } = list;
   if (!data) return html`<h1>Groups</h1><${Loading} error=${error} />`;
-  const shown = data.filter((g) => g.group.toLowerCase().includes(search.toLowerCase())).sort((a, b) => b.lag - a.lag);
   return html`
     <h1>Groups</h1>
     <${ErrorMessage} error=${error} />
-    <div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a group" /></div>
+    <div class="bar"><${Search} ...${list.search} label="Find a group" /></div>
     <div class="wide">
       <table>
         <thead>
           <tr>
-            <th scope="col">Group</th>
+            <${SortHeader} list=${list} by="name">Group<//>
             <th scope="col" class="extra">State</th>
             <th scope="col" class="number extra">Members</th>
             <th scope="col" class="extra">Topics</th>
-            <th scope="col" class="number">Lag</th>
+            <${SortHeader} list=${list} by="lag" class="number">Lag<//>
             <th scope="col" class="number">Time lag</th>
           </tr>
         </thead>
         <tbody>
-          ${shown.slice(0, 500).map(
-            (g, i) => html`
+          ${data.items.map(
+            (g) => html`
               <tr key=${g.group}>
                 <th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
                 <td class="extra">${state(g.state)}</td>
                 <td class="number extra">${brief(g.members)}</td>
                 <td class="cut extra">${g.topics.join(", ")}</td>
                 <td class="number">${brief(g.lag)}</td>
-                <td class="number">
-                  ${g.lag === 0 ? "0 s" : i < maxTimeLagRows ? html`<${LagTime} group=${g.group} />` : ""}
-                </td>
+                <td class="number">${g.lag === 0 ? "0 s" : html`<${LagTime} group=${g.group} />`}</td>
               </tr>
             `,
           )}
         </tbody>
       </table>
     </div>
-    <p class="quiet" role="status">
-      ${
-        shown.length
-          ? plural(shown.length, "group")
-          : data.length
-            ? "No matching groups."
-            : `${noGroup()} Try: ${command("moldau consume TOPIC --group NAME")}`
-      }
-    </p>
+    <${Pager} list=${list} noun="group" none=${`${noGroup()} Try: ${command("moldau consume TOPIC --group NAME")}`} />
   `;
 }
 
@@ -427,6 +418,7 @@ export function Group({ name, tab = "partitions" }) {
       `
     }
     ${findings.length > 0 && html`<section class="card"><${Findings} findings=${findings} isOpen /></section>`}
+    <${GroupCharts} group=${name} />
     <${Tabs}
       label="Group sections"
       path=${["groups", name]}

@@ -1,9 +1,9 @@
 import { useState } from "./vendor/hooks.js";
 import { callApi, usePolling } from "./api.js";
+import { ClusterCharts } from "./charts.js";
 import { Findings, NotExamined } from "./findings.js";
 import { LagTime, noGroup } from "./groups.js";
 import { Command, Field, Figure, Spark, ErrorMessage, Loading, IfWritable, command, html, to } from "./components.js";
-import { historyOf, historyOfAll, updateRates, rateOf } from "./rates.js";
 import { CurrentStoreProblems } from "./store.js";
 import { brief, bytes, count, measured, plural } from "./format.js";
 
@@ -62,28 +62,15 @@ function FirstMessage() {
 }
 
 export function Overview() {
-  const topics = usePolling("topics", 2000);
-  const groups = usePolling("groups", 5000);
+  const topics = usePolling("summary", 3000);
+  const groups = usePolling("list/groups?sort=lag&order=desc&limit=5", 5000);
   const cluster = usePolling("cluster", 10_000);
   const doctor = usePolling("doctor", 60_000);
   if (!topics.data) return html`<${Loading} error=${topics.error} />`;
-  updateRates(topics.data, topics.at);
-  const userTopics = topics.data.filter((t) => !t.internal);
-  const partitions = topics.data.flatMap((t) => t.partitions);
-  const offline = partitions.filter((p) => p.leader == null).length;
-  const underReplicated = partitions.filter((p) => p.isr.length < p.replicas.length).length;
-  const rates = userTopics.map((t) => rateOf(t.topic)).filter((r) => r != null);
-  const rate = userTopics.length > 0 && rates.length === 0 ? null : rates.reduce((a, b) => a + b, 0);
-  const busiest = userTopics
-    .filter((t) => rateOf(t.topic) > 0)
-    .sort((a, b) => rateOf(b.topic) - rateOf(a.topic))
-    .slice(0, 5);
-  const lagging = (groups.data ?? [])
-    .filter((g) => g.lag > 0)
-    .sort((a, b) => b.lag - a.lag)
-    .slice(0, 5);
-  const sizes = partitions.map((p) => p.size_bytes).filter((s) => s != null); // may be hidden by ACLs
-  const size = partitions.length > 0 && sizes.length === 0 ? null : sizes.reduce((a, b) => a + b, 0);
+  const { user, internal, rate, busiest, size_bytes: size } = topics.data;
+  const offline = user.offline + internal.offline;
+  const underReplicated = user.under_replicated + internal.under_replicated;
+  const lagging = (groups.data?.items ?? []).filter((g) => g.lag > 0);
   const urgent = (doctor.data?.findings ?? []).filter((f) => f.severity === "critical").length;
   const [tone, verdict] = offline
     ? ["critical", `${plural(offline, "partition")} without a leader`]
@@ -91,7 +78,7 @@ export function Overview() {
       ? ["warning", `${plural(underReplicated, "under-replicated partition")}`]
       : urgent
         ? ["critical", `All partitions are online, but the doctor has found ${plural(urgent, "critical problem")}`]
-        : partitions.length === 0
+        : user.partitions + internal.partitions === 0
           ? ["", "There are no topics yet"]
           : ["good", "All partitions are online"];
   const isExamined = offline || underReplicated || doctor.data || doctor.error;
@@ -101,16 +88,15 @@ export function Overview() {
     <p class="verdict ${isExamined ? tone : ""}">${verdict}.${!isExamined && " Diagnostics are still running …"}</p>
     <${CurrentStoreProblems} />
     <dl class="figures">
-      <${Figure} name="Records per second" value=${measured(rate)}>
-        <${Spark} values=${historyOfAll(userTopics.map((t) => t.topic))} label="Recent throughput" />
-      <//>
-      <${Figure} name="Topics" value=${count(userTopics.length)} />
-      <${Figure} name="Partitions" value=${count(userTopics.reduce((n, t) => n + t.partitions.length, 0))} />
-      <${Figure} name="Groups" value=${count(groups.data?.length)} />
+      <${Figure} name="Records per second" value=${measured(rate)} />
+      <${Figure} name="Topics" value=${count(user.topics)} />
+      <${Figure} name="Partitions" value=${count(user.partitions)} />
+      <${Figure} name="Groups" value=${count(groups.data?.total)} />
       <${Figure} name="Brokers" value=${count(cluster.data?.brokers.length)} />
       <${Figure} name="On disk" value=${bytes(size)} />
     </dl>
-    ${userTopics.length === 0 && html`<${IfWritable}><${FirstMessage} /><//>`}
+    ${user.topics === 0 && html`<${IfWritable}><${FirstMessage} /><//>`}
+    <${ClusterCharts} />
     <section class="card"><h2>Doctor findings</h2><${Doctor} doctor=${doctor} /></section>
     <div class="halves">
       <section class="card">
@@ -125,8 +111,8 @@ export function Overview() {
                         (t) => html`
                           <tr key=${t.topic}>
                             <th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
-                            <td><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td>
-                            <td class="number">${brief(rateOf(t.topic))}/s</td>
+                            <td><${Spark} values=${t.recent} label="Recent throughput" /></td>
+                            <td class="number">${brief(t.rate)}/s</td>
                           </tr>
                         `,
                       )}
@@ -162,9 +148,9 @@ export function Overview() {
             : html`
                 <p class="quiet">
                   ${
-                    groups.data?.length === 0
+                    groups.data?.total === 0
                       ? noGroup()
-                      : groups.data?.some((g) => g.lag == null)
+                      : groups.data?.has_unknown_lag
                         ? "The lag of some groups is unknown."
                         : groups.data
                           ? "All groups are caught up."

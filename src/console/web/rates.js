@@ -1,9 +1,8 @@
-// Computes records per second from the change in partition end offsets between polls.
+// Computes each partition's records per second from the change in its end offset between polls.
 const smoothing = 0.4;
-const historyLength = 60;
-const topics = new Map(); // name -> { at, ends, rates, history }
+const topics = new Map(); // name -> { at, ends, rates }
 
-/** Call with each response from /api/topics. */
+/** Call with the topics of each response. */
 export function updateRates(list, at) {
   for (const { topic, partitions } of list) {
     const ends = partitions.map((p) => p.end_offset);
@@ -16,8 +15,7 @@ export function updateRates(list, at) {
       const smooth = last.isFirst ? now : last.rates[i] + smoothing * (now - last.rates[i]);
       return smooth < 0.05 ? 0 : smooth;
     });
-    const history = last && !last.isFirst ? [...last.history, sum(rates)].slice(-historyLength) : [];
-    topics.set(topic, { at, ends, rates, history, isFirst: !last });
+    topics.set(topic, { at, ends, rates, isFirst: !last });
   }
 }
 
@@ -27,14 +25,6 @@ const measured = (topic) => (topics.get(topic)?.isFirst === false ? topics.get(t
 export const ratesOf = (topic) => measured(topic)?.rates ?? [];
 /** Null until the second poll. */
 export const rateOf = (topic) => (measured(topic) ? sum(measured(topic).rates) : null);
-export const historyOf = (topic) => topics.get(topic)?.history ?? [];
-
-/** The combined rate history of these topics. */
-export function historyOfAll(names) {
-  const histories = names.map(historyOf);
-  const maxLength = Math.max(0, ...histories.map((h) => h.length));
-  return Array.from({ length: maxLength }, (_, i) => sum(histories.map((h) => h[h.length - maxLength + i] ?? 0)));
-}
 
 /**
  * The partition that gets much more than its share, or null.

@@ -1,5 +1,6 @@
 import { useState } from "./vendor/hooks.js";
 import { callApi, usePolling } from "./api.js";
+import { TopicCharts } from "./charts.js";
 import { TopicGroups } from "./groups.js";
 import { DeadLetters, isDeadLetterTopic } from "./dead_letters.js";
 import {
@@ -23,7 +24,13 @@ import { Tiers } from "./tiers.js";
 import { recordsIn, spreadOf, total } from "./topics.js";
 import { brief, bytes, count, measured } from "./format.js";
 
-const commonTabs = { records: "Records", partitions: "Partitions", groups: "Groups", settings: "Settings" };
+const commonTabs = {
+  records: "Records",
+  charts: "Charts",
+  partitions: "Partitions",
+  groups: "Groups",
+  settings: "Settings",
+};
 
 function Partitions({ topic }) {
   const rates = ratesOf(topic.topic);
@@ -112,6 +119,7 @@ export function Topic({ name, tab: chosen, query }) {
     ${tab === "waiting" && data.schedule && html`<${Schedule} ...${data.schedule} />`}
     ${tab === "dead-letters" && html`<${DeadLetters} topic=${name} />`}
     ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} isTiered=${data.tiered} query=${query} />`}
+    ${tab === "charts" && html`<${TopicCharts} topic=${name} />`}
     ${tab === "partitions" && html`<${Partitions} topic=${data} />`}
     ${tab === "tiers" && data.tiered && html`<${Tiers} topic=${data} />`}
     ${tab === "groups" && html`<${TopicGroups} topic=${name} />`}

@@ -1,8 +1,9 @@
 import { useState } from "./vendor/hooks.js";
-import { callApi, usePolling } from "./api.js";
+import { callApi } from "./api.js";
 import { Dialog, Field, Search, Spark, Spread, ErrorMessage, Loading, IfWritable, html, to } from "./components.js";
-import { historyOf, hotPartition, updateRates, rateOf, ratesOf } from "./rates.js";
-import { brief, bytes, count, measured, plural } from "./format.js";
+import { Pager, SortHeader, useList } from "./lists.js";
+import { hotPartition, updateRates, rateOf, ratesOf } from "./rates.js";
+import { brief, bytes, measured } from "./format.js";
 
 export const recordsIn = (p) => (p.end_offset == null || p.start_offset == null ? null : p.end_offset - p.start_offset);
 export const total = (numbers) => (numbers.some((n) => n == null) ? null : numbers.reduce((a, b) => a + b, 0));
@@ -22,29 +23,12 @@ export function stateOf(topic) {
     : { class: "good", text: "ok" };
 }
 
-const columns = {
-  Topic: (t) => t.topic,
-  Partitions: (t) => t.partitions.length,
-  Records: (t) => total(t.partitions.map(recordsIn)),
-  "On disk": (t) => total(t.partitions.map((p) => p.size_bytes)),
-  "Per second": (t) => rateOf(t.topic),
-};
-
-const extra = ["Partitions", "On disk", "Per second"]; // hidden on narrow screens
-
 export function Topics() {
-  const { data, at, error, refresh } = usePolling("topics", 2000);
-  const [search, setSearch] = useState("");
-  const [withInternal, setInternal] = useState(false);
-  const [sorting, setSorting] = useState({ by: "Topic", sign: 1 });
+  const list = useList("topics", { sort: "name" }, 2000);
+  const { data, at, error, refresh } = list;
   const [isCreating, setCreating] = useState(false);
   if (!data) return html`<h1>Topics</h1><${Loading} error=${error} />`;
-  updateRates(data, at);
-  const key = columns[sorting.by];
-  const shown = data
-    .filter((t) => (withInternal || !t.internal) && t.topic.toLowerCase().includes(search.toLowerCase()))
-    .sort((a, b) => (key(a) < key(b) ? -1 : key(a) > key(b) ? 1 : 0) * sorting.sign);
-  const sort = (by) => setSorting({ by, sign: by === sorting.by ? -sorting.sign : by === "Topic" ? 1 : -1 });
+  updateRates(data.items, at);
   const create = async ({ topic, partitions }) => {
     await callApi("topics", { method: "POST", body: { topic, ...(partitions && { partitions: Number(partitions) }) } });
     refresh();
@@ -53,9 +37,9 @@ export function Topics() {
     <h1>Topics</h1>
     <${ErrorMessage} error=${error} />
     <div class="bar">
-      <${Search} value=${search} onInput=${setSearch} label="Find a topic" />
+      <${Search} ...${list.search} label="Find a topic" />
       <label>
-        <input type="checkbox" checked=${withInternal} onInput=${(e) => setInternal(e.target.checked)} />${" "}
+        <input type="checkbox" onInput=${(e) => list.change({ internal: Number(e.target.checked) })} />${" "}
         Show internal topics
       </label>
       <span class="rest" />
@@ -65,34 +49,28 @@ export function Topics() {
       <table>
         <thead>
           <tr>
-            ${Object.keys(columns).map(
-              (name) => html`
-                <th
-                  scope="col"
-                  class=${name === "Topic" ? "" : `number ${extra.includes(name) ? "extra" : ""}`}
-                  aria-sort=${sorting.by === name ? (sorting.sign > 0 ? "ascending" : "descending") : null}
-                >
-                  <button class="sort" onClick=${() => sort(name)}>${name}</button>
-                </th>
-              `,
-            )}
+            <${SortHeader} list=${list} by="name">Topic<//>
+            <${SortHeader} list=${list} by="partitions" class="number extra">Partitions<//>
+            <${SortHeader} list=${list} by="records" class="number">Records<//>
+            <${SortHeader} list=${list} by="size" class="number extra">On disk<//>
+            <${SortHeader} list=${list} by="rate" class="number extra">Per second<//>
             <td class="extra" />
             <th scope="col">Distribution</th>
-            <th scope="col">State</th>
+            <${SortHeader} list=${list} by="state">State<//>
           </tr>
         </thead>
         <tbody>
-          ${shown.slice(0, 500).map((t) => {
+          ${data.items.map((t) => {
             const spread = spreadOf(t);
             const state = stateOf(t);
             return html`
               <tr key=${t.topic}>
                 <th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
                 <td class="number extra">${t.partitions.length}</td>
-                <td class="number">${brief(columns.Records(t))}</td>
-                <td class="number extra">${bytes(columns["On disk"](t))}</td>
-                <td class="number extra">${measured(rateOf(t.topic))}</td>
-                <td class="extra"><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td>
+                <td class="number">${brief(total(t.partitions.map(recordsIn)))}</td>
+                <td class="number extra">${bytes(total(t.partitions.map((p) => p.size_bytes)))}</td>
+                <td class="number extra">${measured(t.rate)}</td>
+                <td class="extra"><${Spark} values=${t.recent} label="Recent throughput" /></td>
                 <td>
                   <${Spread} ...${spread} />
                   ${
@@ -112,15 +90,7 @@ export function Topics() {
         </tbody>
       </table>
     </div>
-    <p class="quiet" role="status">
-      ${
-        shown.length === 0
-          ? data.length
-            ? "No matching topics."
-            : "No topics are visible to this user yet."
-          : `${plural(shown.length, "topic")}${shown.length > 500 ? `, of which ${count(500)} are shown` : ""}`
-      }
-    </p>
+    <${Pager} list=${list} noun="topic" none="No topics are visible to this user yet." />
     ${
       isCreating &&
       html`
