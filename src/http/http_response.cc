@@ -1,8 +1,13 @@
 #include "http/http_response.h"
 
+#include <algorithm>
+#include <ranges>
+
+#include "http/gzip.h"
 #include "http/metric_aliases.h"
 #include "http/metrics_text.h"
 #include "http/process_metrics.h"
+#include "http/series_limiter.h"
 
 namespace moldau::http {
 
@@ -11,15 +16,34 @@ bool is_monitoring_path(std::string_view target) {
   return path == "/health" || path == "/ready" || path == "/safe-to-stop" || path == "/metrics";
 }
 
-std::optional<MetricsGranularity> scrape_granularity(std::string_view method, std::string_view target) {
-  if ((method != "GET" && method != "HEAD") || target.substr(0, target.find('?')) != "/metrics") return std::nullopt;
-  if (target.ends_with("?by=partition")) return MetricsGranularity::partitions;
-  if (target.ends_with("?by=topic")) return MetricsGranularity::topics;
-  return MetricsGranularity::automatic;
+std::optional<ScrapeOptions> parse_scrape(std::string_view method, std::string_view target) {
+  const std::string_view path = target.substr(0, target.find('?'));
+  if ((method != "GET" && method != "HEAD") || path != "/metrics") return std::nullopt;
+  ScrapeOptions options;
+  for (const auto part : std::views::split(target.substr(std::min(path.size() + 1, target.size())), '&')) {
+    const std::string_view parameter(part.begin(), part.end());
+    if (parameter == "by=partition") options.granularity = MetricsGranularity::partitions;
+    if (parameter == "by=topic") options.granularity = MetricsGranularity::topics;
+    if (parameter == "by=partition" || parameter == "limit=none") options.is_limited = false;
+  }
+  return options;
 }
 
-HttpResponse handle_http_request(std::string_view method, std::string_view target, MetricsSource& source,
-                                 std::string_view version) {
+HttpResponse handle_scrape(const ScrapeOptions& options, MetricsSource& source, SeriesLimiter& limiter,
+                           std::string_view version) {
+  std::vector<MetricFamily> families = source.collect(options.granularity);
+  merge_metrics(families, process_metrics(version));
+  add_metric_aliases(families);
+  if (options.is_limited) limiter.apply(families);
+  HttpResponse response{.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(families)};
+  if (options.is_compressed) {
+    response.body = gzip(response.body);
+    response.headers.emplace_back("Content-Encoding", "gzip");
+  }
+  return response;
+}
+
+HttpResponse handle_http_request(std::string_view method, std::string_view target, MetricsSource& source) {
   if (method != "GET" && method != "HEAD") return {.status = 405, .body = "Only GET and HEAD are supported.\n"};
   const std::string_view path = target.substr(0, target.find('?'));
   if (path == "/health") {
@@ -38,12 +62,6 @@ HttpResponse handle_http_request(std::string_view method, std::string_view targe
     const std::string reason = source.reason_not_to_stop();
     if (reason.empty()) return {.body = "safe to stop\n"};
     return {.status = 503, .body = "not safe to stop: " + reason + "\n"};
-  }
-  if (const auto granularity = scrape_granularity(method, target)) {
-    std::vector<MetricFamily> families = source.collect(*granularity);
-    merge_metrics(families, process_metrics(version));
-    add_metric_aliases(families);
-    return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(families)};
   }
   return {.status = 404, .body = "Not found. Available paths: /health, /ready, /safe-to-stop, /metrics.\n"};
 }

@@ -18,7 +18,9 @@
 #include "base/ascii_case.h"
 #include "base/log.h"
 #include "http/connection_limits.h"
+#include "http/gzip.h"
 #include "http/http_response.h"
+#include "http/series_limiter.h"
 
 namespace moldau::http {
 
@@ -97,8 +99,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
   ConnectionLoad load;  // exempt from eviction while the PageHandler is processing the request
   struct Scrape {
-    MetricsGranularity granularity;
-    std::string target;
+    ScrapeOptions options;
     std::shared_ptr<Session> self;
     bool is_collecting = false;  // the metrics collection in progress will serve this request
   };
@@ -170,12 +171,13 @@ class Session : public std::enable_shared_from_this<Session> {
     HttpRequest request =
         to_http_request(parser_.get(), load.peer, address_of(stream_.socket().local_endpoint(ignored)));
     if (auto rejection = reject_cross_origin(request, server_state_.allowed_hosts)) return write(std::move(*rejection));
-    if (const auto granularity = scrape_granularity(request.method, request.target)) {
-      scrape = Scrape{.granularity = *granularity, .target = request.target, .self = shared_from_this()};
+    if (auto options = parse_scrape(request.method, request.target)) {
+      options->is_compressed = accepts_gzip(std::string(parser_.get()["Accept-Encoding"]));
+      scrape = Scrape{.options = *options, .self = shared_from_this()};
       return server_state_.on_scrape();
     }
     if (server_state_.pages == nullptr || is_monitoring_path(request.target))
-      return write(handle_http_request(request.method, request.target, server_state_.source, server_state_.version));
+      return write(handle_http_request(request.method, request.target, server_state_.source));
     if (!server_state_.has_room_for_page_request(request.body.size()))
       return write(error_response(request, 503, "the console has too many requests", "Try again in a moment"));
     dispatch_to_pages(std::move(request));
@@ -298,7 +300,7 @@ class BeastServer final : public HttpServer {
     });
   }
 
-  // Collects metrics once for the oldest pending scrape and all other scrapes that request the same granularity.
+  // Collects metrics once for the oldest pending scrape and all other scrapes that have the same options.
   void collect() {
     const auto oldest = std::ranges::find_if(server_state_.sessions,
                                              [](const Session* session) { return session->scrape.has_value(); });
@@ -306,10 +308,10 @@ class BeastServer final : public HttpServer {
     is_collecting_ = true;
     const Session::Scrape& first = *(*oldest)->scrape;
     for (Session* session : server_state_.sessions)
-      if (session->scrape) session->scrape->is_collecting = session->scrape->granularity == first.granularity;
-    asio::post(collector_, [this, target = first.target] {
+      if (session->scrape) session->scrape->is_collecting = session->scrape->options == first.options;
+    asio::post(collector_, [this, options = first.options] {
       auto response = std::make_shared<const HttpResponse>(
-          handle_http_request("GET", target, server_state_.source, server_state_.version));
+          handle_scrape(options, server_state_.source, limiter_, server_state_.version));
       asio::post(context_, [this, response = std::move(response)] { send_metrics(response); });
     });
   }
@@ -330,6 +332,7 @@ class BeastServer final : public HttpServer {
   asio::steady_timer accept_retry_timer_{context_};
   uint16_t port_ = 0;
   std::thread thread_;
+  SeriesLimiter limiter_;  // used only by `collector_`
   asio::thread_pool collector_{1};
   bool is_collecting_ = false;
 };

@@ -1,9 +1,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "http/gzip.h"
 #include "http/http_response.h"
 #include "http/metrics_text.h"
 #include "http/process_metrics.h"
+#include "http/series_limiter.h"
 
 namespace moldau::http {
 namespace {
@@ -65,19 +67,20 @@ TEST(ProcessMetrics, include_memory_open_files_and_build_info) {
 TEST(HttpResponses, health_readiness_and_metrics_have_their_own_paths) {
   FakeNode node;
   node.registry.counter("moldau_x_total", "X.").add(1);
-  EXPECT_EQ(handle_http_request("GET", "/health", node, "1").status, 200);
-  EXPECT_EQ(handle_http_request("GET", "/ready", node, "1").status, 200);
+  EXPECT_EQ(handle_http_request("GET", "/health", node).status, 200);
+  EXPECT_EQ(handle_http_request("GET", "/ready", node).status, 200);
   node.state = {.is_ready = false, .reason = "loading partition 3 of 9"};
-  const HttpResponse not_ready = handle_http_request("GET", "/ready?verbose", node, "1");
+  const HttpResponse not_ready = handle_http_request("GET", "/ready?verbose", node);
   EXPECT_EQ(not_ready.status, 503);
   EXPECT_THAT(not_ready.body, HasSubstr("loading partition 3 of 9"));
-  EXPECT_EQ(handle_http_request("GET", "/health", node, "1").status, 200) << "a node that is still loading is healthy";
-  EXPECT_THAT(handle_http_request("GET", "/metrics", node, "1").body, HasSubstr("moldau_x_total 1\n"));
-  EXPECT_EQ(handle_http_request("GET", "/metricsx", node, "1").status, 404);
-  EXPECT_EQ(handle_http_request("POST", "/metrics", node, "1").status, 405);
+  EXPECT_EQ(handle_http_request("GET", "/health", node).status, 200) << "a node that is still loading is healthy";
+  SeriesLimiter limiter;
+  EXPECT_THAT(handle_scrape({}, node, limiter, "1").body, HasSubstr("moldau_x_total 1\n"));
+  EXPECT_EQ(handle_http_request("GET", "/metricsx", node).status, 404);
+  EXPECT_EQ(handle_http_request("POST", "/metrics", node).status, 405);
   node.failure_messages = {"shard 2 hangs"};
-  EXPECT_EQ(handle_http_request("GET", "/health", node, "1").status, 503);
-  EXPECT_EQ(handle_http_request("GET", "/health", node, "1").body, "failed: shard 2 hangs\n");
+  EXPECT_EQ(handle_http_request("GET", "/health", node).status, 503);
+  EXPECT_EQ(handle_http_request("GET", "/health", node).body, "failed: shard 2 hangs\n");
 }
 
 TEST(HttpResponses, scrape_can_select_topic_or_partition_granularity) {
@@ -85,9 +88,23 @@ TEST(HttpResponses, scrape_can_select_topic_or_partition_granularity) {
   for (const auto& [target, granularity] : {std::pair{"/metrics", MetricsGranularity::automatic},
                                             {"/metrics?by=topic", MetricsGranularity::topics},
                                             {"/metrics?by=partition", MetricsGranularity::partitions}}) {
-    EXPECT_EQ(handle_http_request("GET", target, node, "1").status, 200);
+    SeriesLimiter limiter;
+    EXPECT_EQ(handle_scrape(parse_scrape("GET", target).value(), node, limiter, "1").status, 200);
     EXPECT_EQ(node.requested_granularity, granularity) << target;
   }
+}
+
+TEST(HttpResponses, scrape_is_limited_unless_it_asks_for_everything) {
+  for (const char* target : {"/metrics", "/metrics?", "/metrics?by=topic", "/metrics?xlimit=none"})
+    EXPECT_TRUE(parse_scrape("GET", target)->is_limited) << target;
+  for (const char* target : {"/metrics?by=partition", "/metrics?limit=none", "/metrics?limit=none&by=topic"})
+    EXPECT_FALSE(parse_scrape("GET", target)->is_limited) << target;
+}
+
+TEST(Gzip, is_used_only_if_the_client_accepts_it) {
+  for (const char* header : {"gzip", "deflate, GZIP", "gzip; q=0.5, br"}) EXPECT_TRUE(accepts_gzip(header)) << header;
+  for (const char* header : {"", "identity", "gzip;q=0", "gzip;q=0.0, br", "notgzip"})
+    EXPECT_FALSE(accepts_gzip(header)) << header;
 }
 
 }  // namespace

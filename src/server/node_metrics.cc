@@ -18,9 +18,9 @@ namespace moldau::server {
 
 namespace {
 
-// Above this partition count, metrics are aggregated by topic by default. Each partition has about 25 series, so a
-// per-partition scrape would take the node a second and cost Prometheus gigabytes.
-constexpr ptrdiff_t max_partitions_in_detail = 10'000;
+// Above this partition count, metrics are aggregated by topic by default. Each partition has about 25 series, so this
+// bounds a scrape at about 50,000 of them.
+constexpr ptrdiff_t max_partitions_in_detail = 2'000;
 
 class NodeMetrics final : public http::MetricsSource {
  public:
