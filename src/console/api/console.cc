@@ -14,6 +14,7 @@
 #include "console/api/history.h"
 #include "console/api/page_files.h"
 #include "console/api/record_json.h"
+#include "console/api/report_cache.h"
 #include "console/api/request_budget.h"
 #include "console/api/sessions.h"
 #include "runtime/real/environment.h"
@@ -180,6 +181,20 @@ class Console final : public http::PageHandler {
       co_return error_response(403, "the console is read-only",
                                "Use the command line, or see moldau.console.access and moldau.console.remote.access");
     const std::shared_ptr<client::Credentials> credentials = session == nullptr ? nullptr : session->credentials;
+    const Route* route = find_route(api_request);
+    if (route == nullptr || route->handler != run_doctor ||
+        history_.topics().size() + history_.groups().size() <= ReportCache::min_topics_and_groups)
+      co_return co_await execute_with_retry(access, credentials, api_request, request);
+    const std::string reader = fmt::format("{} {}", access.listener_index, session == nullptr ? "" : session->user);
+    const auto lock = co_await reports_.mutex.lock();
+    if (auto report = reports_.find(reader, environment_->uptime_ms())) co_return *std::move(report);
+    HttpResponse report = co_await execute_with_retry(access, credentials, api_request, request);
+    if (report.status == 200) reports_.store(reader, report, environment_->uptime_ms());
+    co_return report;
+  }
+
+  task<HttpResponse> execute_with_retry(const Access& access, std::shared_ptr<client::Credentials> credentials,
+                                        const ApiRequest& api_request, const HttpRequest& request) {
     auto response = co_await execute(access, credentials, api_request, request.body, default_response_max_bytes);
     // If a broker response exceeded the default limit, for example because of a very large record batch, retry the read
     // with the console's whole memory budget.
@@ -271,6 +286,7 @@ class Console final : public http::PageHandler {
   History history_;
   bool is_sampling_ = false;
   RequestBudget budget_;
+  ReportCache reports_;
 };
 
 }  // namespace
