@@ -31,11 +31,11 @@ struct OffsetSample {
   using Latencies = std::array<uint64_t, LatencyHistogram::bucket_count>;  // request counts since the node started
 
   metadata::MetadataImagePtr image;
-  std::vector<Log> logs;  // as reported by the leaders
+  std::vector<Log> logs;  // as reported by the leaders; others are missing
   std::vector<Reader> readers;
   Latencies produce{};
   Latencies fetch{};
-  // False if a partition had no leader, a broker did not respond, or the offsets exceeded their memory limit.
+  // False if a broker did not respond, or the offsets exceeded their memory limit.
   bool is_complete = true;
 };
 

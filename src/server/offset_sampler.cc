@@ -179,7 +179,6 @@ task<OffsetSample> OffsetSampler::sample(client::SecurityPtr security) {
     if (!peer->fenced && (id != broker_.config.node_id.value() || has_share_groups))
       requests.spawn(sample_peer(id, security, sample));
   co_await requests.join();
-  sample.is_complete &= sample.logs.size() == static_cast<size_t>(image.partition_count);
   co_return sample;
 }
 

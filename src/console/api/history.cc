@@ -75,7 +75,7 @@ void History::record(OffsetSample sample, int64_t time_ms) {
   if (!std::exchange(sampled_ms_, time_ms)) return;
   totals_.push_back(totals);
   while (std::ssize(totals_) > history_points || totals_.front().time_ms < time_ms - window_ms) totals_.pop_front();
-  if (!sample.is_complete) incomplete_until_ = next_point_;
+  if (!totals.is_complete) incomplete_until_ = next_point_;
   store_point();
 }
 
@@ -96,7 +96,11 @@ void History::record_topics(const OffsetSample& sample, float seconds, Totals& t
     int64_t records = 0;
     bool is_known = true;
     for (size_t i = 0; i < partitions.size(); ++i) {
-      const int64_t before = i < topic.partitions.size() ? topic.partitions[i].end : 0;  // a new partition starts at 0
+      // A partition that was just created is empty, even if its leader has not opened it yet.
+      const bool is_new = i >= topic.partitions.size();
+      if (is_new && partitions[i].end < 0 && sample.is_complete && described->partitions[i].leader_epoch == 0)
+        partitions[i] = {0, 0};
+      const int64_t before = is_new ? 0 : topic.partitions[i].end;
       if (before >= 0 && partitions[i].end >= 0)
         records += std::max<int64_t>(0, partitions[i].end - before);
       else
@@ -137,8 +141,8 @@ void History::record_readers(OffsetSample& sample, float seconds, Totals& totals
       Reader& reader = entry->second;
       if (!reader.is_present) {
         reader.commits = {};
-        reader.consumed.set(sample.is_complete ? 0 : unknown_value);
-        reader.lag.set(sample.is_complete ? 0 : unknown_value);
+        reader.consumed.set(totals.is_complete ? 0 : unknown_value);
+        reader.lag.set(totals.is_complete ? 0 : unknown_value);
       }
       const bool is_needed = reader.is_present || reader.consumed.has_ring() || reader.lag.has_ring();
       entry = is_needed ? std::next(entry) : group->second.erase(entry);

@@ -54,11 +54,14 @@ boost::json::object time_axis_json(client::Cluster& cluster, const ApiRequest& r
   const int64_t now_ms = cluster.environment().wall_clock_ms();
   const int64_t boot_ms = now_ms - cluster.environment().uptime_ms();
   boost::json::array times;
-  for (const History::Totals& totals : history.totals()) times.push_back((boot_ms + totals.time_ms) / 1000);
+  boost::json::array incomplete;
+  for (const History::Totals& totals : history.totals()) {
+    times.push_back((boot_ms + totals.time_ms) / 1000);
+    if (!totals.is_complete) incomplete.push_back(times.back());
+  }
   return {{"now", now_ms / 1000},
-          {"interval_seconds", history.interval_ms() / 1000},
           {"max_series", History::max_series},
-          {"complete", std::ranges::all_of(history.totals(), &History::Totals::is_complete)},
+          {"incomplete_times", std::move(incomplete)},
           {"times", std::move(times)}};
 }
 

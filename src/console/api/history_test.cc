@@ -21,11 +21,10 @@ struct SampledCluster {
     for (const auto& [name, end] : ends) {
       auto topic = std::make_shared<metadata::Topic>();
       topic->name = name;
-      topic->partitions = {{.index = 0}};
+      topic->partitions = {{.index = 0, .leader_epoch = 0}};
       image->topics_by_name.insert_or_assign(name, topic);
       ++image->partition_count;
       if (end >= 0) sample.logs.push_back({.topic = topic.get(), .high_watermark = end});
-      sample.is_complete &= end >= 0;
     }
     for (const auto& [topic, offset] : commits) sample.readers.push_back({"g", topic, {{.offset = offset}}});
     sample.image = std::move(image);
@@ -65,6 +64,14 @@ TEST(History, shows_a_gap_and_no_spike_when_a_leader_does_not_respond) {
   EXPECT_EQ(produced.at(3), 10);
   EXPECT_TRUE(std::isnan(cluster.history.find_group("g")->at("orders").lag.at(1)));
   EXPECT_FALSE(cluster.history.totals().at(1).is_complete);
+}
+
+TEST(History, new_partition_that_is_not_open_yet_is_no_gap) {
+  SampledCluster cluster;
+  cluster.sample();
+  cluster.ends["new"] = -1;
+  cluster.sample();
+  EXPECT_TRUE(cluster.history.totals().back().is_complete);
 }
 
 TEST(History, keeps_one_hour_and_frees_idle_series) {

@@ -4,9 +4,10 @@ import uPlot from "./vendor/uplot.js";
 import { html } from "./components.js";
 
 const hourSeconds = 3600;
-const minSpanSeconds = 300; // of a node that has just started
+const minSpanSeconds = 120; // of a node that has just started
 const timeSteps = [60, 120, 300, 600, 900, 1200, 1800];
-const clock = (seconds, parts) => new Date(seconds * 1000).toTimeString().slice(0, 3 * parts - 1);
+/** Formats Unix seconds as "14:05" (2 parts) or "14:05:30" (3 parts). */
+export const clock = (seconds, parts) => new Date(seconds * 1000).toTimeString().slice(0, 3 * parts - 1);
 const axisNumber = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 
 /** Changes whenever the page switches between light and dark. */

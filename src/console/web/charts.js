@@ -1,11 +1,11 @@
 // The charts of the overview, of a topic and of a group. The node keeps their history; see api/history.h.
 import { usePolling } from "./api.js";
-import { Chart } from "./chart.js";
+import { Chart, clock } from "./chart.js";
 import { ErrorMessage, html } from "./components.js";
 import { brief, count } from "./format.js";
 
 const milliseconds = (ms) => (ms < 10 ? ms.toFixed(2) : brief(ms));
-const none = { times: [], produced: [], consumed: [], lag: [], lags: [], complete: true };
+const none = { times: [], produced: [], consumed: [], lag: [], lags: [], incomplete_times: [] };
 
 /** Until the first response, the charts are empty, so that the page does not jump. */
 function useHistory(path) {
@@ -47,13 +47,15 @@ function Latency({ history, api, note = "", percentiles = { median: [], p99: [] 
 }
 
 function Charts({ history, error, children }) {
+  const gaps = [...new Set(history.incomplete_times.map((t) => clock(t, 2)))];
+  const when = gaps.length > 1 ? `at times between ${gaps[0]} and ${gaps.at(-1)}` : `at ${gaps[0]}`;
   return html`
     <section aria-label="The last hour">
       <${ErrorMessage} error=${error} />
       <div class="charts">${children}</div>
       ${
-        !history.complete &&
-        html`<p class="quiet">Some partitions or groups could not be measured at times. Lines have gaps there, and cluster totals are too low.</p>`
+        gaps.length > 0 &&
+        html`<p class="quiet">Some partitions or groups could not be measured ${when}, so the figures omit them there.</p>`
       }
     </section>
   `;
