@@ -103,7 +103,7 @@ class NodeMetrics final : public http::MetricsSource {
     node_.measure([promise = std::move(promise)](OptionalMeasurements measurements) mutable {
       promise.set_value(std::move(measurements));
     });
-    if (future.wait_for(std::chrono::seconds(2)) != std::future_status::ready) return std::nullopt;
+    if (future.wait_for(std::chrono::seconds(5)) != std::future_status::ready) return std::nullopt;
     return future.get();
   }
 
