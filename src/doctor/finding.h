@@ -10,7 +10,7 @@
 namespace moldau::doctor {
 
 enum class Severity : uint8_t {
-  critical,  // data loss has occurred or is imminent, or clients are rejected
+  critical,  // a broker is down, data loss has occurred or is imminent, or clients are rejected
   warning,   // clients are degraded, or a likely failure would lose data
   notice,    // may be intentional; a cluster with only notices is healthy
 };

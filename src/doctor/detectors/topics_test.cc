@@ -153,6 +153,7 @@ TEST_F(TopicsTest, reports_fenced_and_unresponsive_brokers) {
   const Findings found = find_unavailable_brokers(snapshot);
   ASSERT_THAT(found, SizeIs(2));
   EXPECT_THAT(found[0].evidence[0], HasSubstr("replicas of 6 partitions"));
+  EXPECT_EQ(found[0].severity, Severity::critical);
   EXPECT_EQ(found[1].severity, Severity::critical);
 }
 

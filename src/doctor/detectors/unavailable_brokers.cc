@@ -50,7 +50,7 @@ void add_broker_finding(Findings& findings, const ClusterSnapshot& snapshot, con
       return std::ranges::find(partition.replicas, broker.id) != partition.replicas.end();
     }));
   findings.push_back(
-      {.severity = is_unresponsive ? Severity::critical : Severity::warning,
+      {.severity = Severity::critical,
        .pitfall = unavailable_brokers,
        .summary = is_unresponsive ? fmt::format("Broker {} is not responding, but has not been fenced", broker.id)
                                   : fmt::format("Broker {} is down", broker.id),
