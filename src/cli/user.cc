@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <cstdio>
 #include <memory>
@@ -9,7 +8,7 @@
 #include "cli/commands.h"
 #include "cli/context.h"
 #include "cli/session.h"
-#include "client/admin/scram_users.h"
+#include "tooling/scram_users.h"
 #include "tooling/table.h"
 
 namespace moldau::cli {
@@ -21,23 +20,15 @@ struct UserOptions {
   std::string mechanism;  // empty selects both SCRAM mechanisms
 };
 
-std::vector<sasl::ScramMechanism> mechanisms_of(const UserOptions& options) {
-  if (const auto mechanism = sasl::find_scram_mechanism(options.mechanism)) return {*mechanism};
-  return {sasl::ScramMechanism::sha256, sasl::ScramMechanism::sha512};
-}
-
 task<ExitCode> list_users(const Context& context, client::Cluster& cluster) {
   const auto users = co_await client::describe_scram_users(cluster);
   if (!users) co_return fail_with(context, users.error());
   tooling::Table table({{"USER"}, {"MECHANISMS"}});
   for (const auto& [user, credentials] : *users) {
-    boost::json::array names;
     std::string text;
-    for (const client::ScramCredentialInfo& credential : credentials) {
-      names.emplace_back(sasl::name_of(credential.mechanism));
+    for (const client::ScramCredentialInfo& credential : credentials)
       text.append(text.empty() ? "" : ", ").append(sasl::name_of(credential.mechanism));
-    }
-    if (context.is_json) print_json(boost::json::object{{"user", user}, {"mechanisms", std::move(names)}});
+    if (context.is_json) print_json(tooling::user_json(user, credentials));
     table.add({printable(user), text});
   }
   if (!context.is_json) print(users->empty() ? "No users have SCRAM credentials.\n" : table.to_string());
@@ -53,29 +44,18 @@ void report_user(const Context& context, std::string_view name, std::string_view
 
 task<ExitCode> upsert_credentials(const Context& context, const UserOptions& options, const std::string& password,
                                   client::Cluster& cluster) {
-  for (const sasl::ScramMechanism mechanism : mechanisms_of(options)) {
-    const auto upsert_result =
-        co_await client::upsert_scram_user(cluster, options.name, password, {.mechanism = mechanism});
-    if (!upsert_result) co_return fail_with(context, upsert_result.error());
-  }
+  const auto outcome =
+      co_await tooling::set_password(cluster, options.name, password, tooling::scram_mechanisms(options.mechanism));
+  if (!outcome) co_return fail_with(context, outcome.error());
   report_user(context, options.name, "can log in");
   co_return ExitCode::ok;
 }
 
 task<ExitCode> remove_credentials(const Context& context, const UserOptions& options, client::Cluster& cluster) {
-  const auto users = co_await client::describe_scram_users(cluster);
-  if (!users) co_return fail_with(context, users.error());
-  const auto found = users->find(options.name);
-  bool removed_any = false;
-  for (const sasl::ScramMechanism mechanism : mechanisms_of(options)) {
-    if (found == users->end() ||
-        std::ranges::find(found->second, mechanism, &client::ScramCredentialInfo::mechanism) == found->second.end())
-      continue;
-    const auto removed = co_await client::remove_scram_user(cluster, options.name, mechanism);
-    if (!removed) co_return fail_with(context, removed.error());
-    removed_any = true;
-  }
-  if (!removed_any) {
+  const auto removed =
+      co_await tooling::remove_password(cluster, options.name, tooling::scram_mechanisms(options.mechanism));
+  if (!removed) co_return fail_with(context, removed.error());
+  if (!*removed) {
     print_error(context, fmt::format("no matching SCRAM credential for user {}", printable(options.name)),
                 "List the existing credentials with: moldau user list");
     co_return ExitCode::failed;

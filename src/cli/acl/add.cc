@@ -1,9 +1,9 @@
 #include <memory>
 
 #include "cli/acl/options.h"
-#include "cli/acl/output.h"
 #include "cli/commands.h"
 #include "cli/session.h"
+#include "tooling/acl_output.h"
 
 namespace moldau::cli {
 
@@ -11,18 +11,18 @@ static task<ExitCode> add_acls(const Context& context, std::vector<client::Acl> 
   const auto created = co_await client::create_acls(cluster, acls);
   if (!created) co_return fail_with(context, created.error());
   if (context.is_json)
-    print_json(acls_json(acls));
+    print_json(tooling::acls_json(acls));
   else
-    print("Added:\n" + acls_table(std::move(acls)));
+    print("Added:\n" + tooling::acls_table(std::move(acls)));
   co_return ExitCode::ok;
 }
 
 void add_acl_add(Command acl, Context& context) {
-  auto options = std::make_shared<AclOptions>();
+  auto options = std::make_shared<tooling::AclOptions>();
   Command command = acl.add_command("add", "Add allow or deny ACLs");
   add_acl_options(command, *options);
   command.set_handler([options, &context] {
-    const auto acls = acls_of(*options);
+    const auto acls = tooling::acls_of(*options);
     if (!acls) {
       print_error(context, acls.error().message, acls.error().advice);
       return ExitCode::usage;

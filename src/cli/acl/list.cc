@@ -1,11 +1,11 @@
 #include <memory>
 
 #include "cli/acl/options.h"
-#include "cli/acl/output.h"
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "metadata/acl_codes.h"
 #include "security/access.h"
+#include "tooling/acl_output.h"
 
 namespace moldau::cli {
 
@@ -22,7 +22,7 @@ struct AclListOptions {
 // For a named resource, lists every ACL that applies to it, including prefixed and wildcard ACLs.
 std::vector<client::AclFilter> acl_list_filters(const AclListOptions& options) {
   client::AclFilter base_filter = client::any_acl_filter();
-  if (!options.principal.empty()) base_filter.principal_filter = principal_of(options.principal);
+  if (!options.principal.empty()) base_filter.principal_filter = tooling::principal_of(options.principal);
   std::vector<client::AclFilter> filters;
   const auto add = [&](security::ResourceType type, std::string_view name) {
     if (name.empty()) return;
@@ -48,11 +48,11 @@ task<ExitCode> list_acls(const Context& context, std::vector<client::AclFilter> 
     acls.insert(acls.end(), found->begin(), found->end());
   }
   if (context.is_json)
-    print_json(acls_json(acls));
+    print_json(tooling::acls_json(acls));
   else if (acls.empty())
     print("No matching ACLs. Add one with: moldau acl add USER read --topic NAME\n");
   else
-    print(acls_table(std::move(acls)));
+    print(tooling::acls_table(std::move(acls)));
   co_return ExitCode::ok;
 }
 

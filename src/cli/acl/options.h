@@ -1,42 +1,11 @@
-// Converts the options of `moldau acl add` and `remove` into ACL bindings and filters.
+// The options that `moldau acl add` and `moldau acl remove` share.
 #pragma once
 
-#include <string>
-#include <vector>
-
-#include "base/result.h"
 #include "cli/arguments.h"
-#include "client/admin/acls.h"
+#include "tooling/acl_options.h"
 
 namespace moldau::cli {
 
-struct AclOptions {
-  std::string principal;  // a username, or TYPE:NAME
-  std::vector<std::string> operations;
-  std::vector<std::string> topics;
-  std::vector<std::string> groups;
-  std::vector<std::string> transactional_ids;
-  bool is_cluster = false;
-  bool is_prefix = false;
-  std::vector<std::string> hosts;
-  bool is_deny = false;
-  bool is_producer = false;
-  bool is_consumer = false;
-};
-
-// Declares the options shared by `moldau acl add` and `moldau acl remove`.
-void add_acl_options(Command command, AclOptions& options);
-
-// Adds the "User:" prefix to a name without a principal type.
-[[nodiscard]] std::string principal_of(const std::string& text);
-
-struct AclOptionsError {
-  std::string message;
-  std::string advice;
-};
-[[nodiscard]] result<std::vector<client::Acl>, AclOptionsError> acls_of(const AclOptions& options);
-// Returns the filters that select the ACLs to remove. If no operations were specified, the filters match all of the
-// principal's ACLs on the selected resources.
-[[nodiscard]] result<std::vector<client::AclFilter>, AclOptionsError> filters_of(const AclOptions& options);
+void add_acl_options(Command command, tooling::AclOptions& options);
 
 }  // namespace moldau::cli

@@ -2,27 +2,20 @@
 
 #include <fmt/format.h>
 
-#include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <charconv>
-#include <cmath>
 #include <memory>
 
 #include "cli/key_value.h"
 #include "cli/session.h"
 #include "cli/units.h"
 #include "metadata/config/config_tables.h"
+#include "tooling/quotas.h"
 #include "tooling/table.h"
 
 namespace moldau::cli {
 
 namespace {
-
-boost::json::object to_json(const client::QuotaEntity& entity) {
-  boost::json::object json;
-  for (const auto& [type, name] : entity) json[type] = name ? boost::json::value(*name) : nullptr;
-  return json;
-}
 
 bool is_byte_rate(std::string_view key) { return key.ends_with("_byte_rate"); }
 
@@ -35,18 +28,10 @@ task<ExitCode> list_quotas(const Context& context, client::Cluster& cluster) {
   const auto found = co_await client::describe_client_quotas(cluster);
   if (!found) co_return fail_with(context, found.error());
   tooling::Table table({{"FOR"}, {"QUOTA"}, {"VALUE", tooling::Table::Align::right}});
-  boost::json::array json;
-  for (const auto& [entity, values] : *found) {
-    boost::json::object values_json;
-    for (const auto& [key, value] : values) {
-      table.add({describe_quota_entity(entity), key, value_text(key, value)});
-      const bool is_integer = value < 1e15 && std::floor(value) == value;
-      values_json[key] = is_integer ? boost::json::value(static_cast<int64_t>(value)) : boost::json::value(value);
-    }
-    json.push_back(boost::json::object{{"entity", to_json(entity)}, {"quotas", std::move(values_json)}});
-  }
+  for (const auto& [entity, values] : *found)
+    for (const auto& [key, value] : values) table.add({describe_quota_entity(entity), key, value_text(key, value)});
   if (context.is_json)
-    print_json(json);
+    print_json(tooling::quotas_json(*found));
   else if (table.is_empty())
     print("There are no quotas. Set one: moldau quota set --client ID producer_byte_rate=10MB\n");
   else
@@ -67,8 +52,8 @@ task<ExitCode> change_quotas(const Context& context, const client::QuotaEntity& 
     if (!changed) co_return fail_with(context, changed.error());
   }
   if (context.is_json)
-    print_json(
-        boost::json::object{{"entity", to_json(entity)}, {"changed_quotas", changes.size()}, {"dry_run", is_dry_run}});
+    print_json(boost::json::object{
+        {"entity", tooling::quota_entity_json(entity)}, {"changed_quotas", changes.size()}, {"dry_run", is_dry_run}});
   else
     print(fmt::format("{} {} of {}.\n", is_dry_run ? "Would change" : "Changed", pluralize(changes.size(), "quota"),
                       describe_quota_entity(entity)));

@@ -1,10 +1,10 @@
-#include "cli/acl/options.h"
+#include "tooling/acl_options.h"
 
 #include <gmock/gmock.h>
 
-#include "cli/acl/output.h"
+#include "tooling/acl_output.h"
 
-namespace moldau::cli {
+namespace moldau::tooling {
 namespace {
 
 using ::testing::HasSubstr;
@@ -69,4 +69,4 @@ TEST(AclOptions, unspecified_filter_fields_match_anything) {
 }
 
 }  // namespace
-}  // namespace moldau::cli
+}  // namespace moldau::tooling

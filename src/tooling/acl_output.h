@@ -7,10 +7,10 @@
 
 #include "client/admin/acls.h"
 
-namespace moldau::cli {
+namespace moldau::tooling {
 
 [[nodiscard]] boost::json::array acls_json(const std::vector<client::Acl>& acls);
 // Formats one ACL per row, sorted by resource.
 [[nodiscard]] std::string acls_table(std::vector<client::Acl> acls);
 
-}  // namespace moldau::cli
+}  // namespace moldau::tooling

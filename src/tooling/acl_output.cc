@@ -1,4 +1,4 @@
-#include "cli/acl/output.h"
+#include "tooling/acl_output.h"
 
 #include <algorithm>
 #include <boost/json/object.hpp>
@@ -7,7 +7,7 @@
 #include "metadata/acl_codes.h"
 #include "tooling/table.h"
 
-namespace moldau::cli {
+namespace moldau::tooling {
 
 namespace {
 
@@ -46,7 +46,7 @@ std::string acls_table(std::vector<client::Acl> acls) {
     return std::tie(acl.resource_type, acl.resource_name, acl.resource_pattern_type, acl.principal, acl.permission_type,
                     acl.operation, acl.host);
   });
-  tooling::Table table({{"RESOURCE"}, {"NAME"}, {"PATTERN"}, {"PRINCIPAL"}, {"PERMISSION"}, {"OPERATION"}, {"HOST"}});
+  Table table({{"RESOURCE"}, {"NAME"}, {"PATTERN"}, {"PRINCIPAL"}, {"PERMISSION"}, {"OPERATION"}, {"HOST"}});
   for (const client::Acl& acl : acls) {
     const AclLabels labels(acl);
     table.add(
@@ -55,4 +55,4 @@ std::string acls_table(std::vector<client::Acl> acls) {
   return table.to_string();
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::tooling
