@@ -98,7 +98,8 @@ def test_read_only(world):
     ok(call_api(world, "topics", "POST", {"topic": "kept"}))
     equal([ok(call_api(world, "session", headers=headers))["read_only"] for headers in (None, proxy)], [False, True], "read_only for local and remote clients")
     for method, path in (("POST", "topics"), ("PATCH", "topics/kept"), ("DELETE", "topics/kept"), ("POST", "topics/kept/records"),
-                         ("POST", "topics/kept/dead-letters"), ("POST", "groups/g"), ("PATCH", "groups/g"), ("DELETE", "groups/g")):
+                         ("POST", "topics/kept/dead-letters"), ("POST", "groups/g"), ("PATCH", "groups/g"), ("DELETE", "groups/g"),
+                         ("POST", "acls"), ("DELETE", "acls"), ("POST", "users"), ("DELETE", "users"), ("PATCH", "quotas")):
         status, rejection = call_api(world, path, method, {"topic": "other"}, proxy)
         equal((status, rejection["error"]), (403, "the console is read-only"), f"{method} {path}")
     equal([topic["topic"] for topic in ok(call_api(world, "topics", headers=proxy))], ["kept"], "the topics")

@@ -60,6 +60,11 @@ std::optional<std::string> ApiRequest::body_string(std::string_view name) const 
   return std::string(found->get_string());
 }
 
+bool ApiRequest::body_flag(std::string_view name) const {
+  const auto* found = body.if_contains(name);
+  return found != nullptr && found->is_bool() && found->get_bool();
+}
+
 client::Error bad_request(std::string message) {
   return {.kind = client::Error::Kind::invalid, .message = std::move(message)};
 }

@@ -37,6 +37,8 @@ struct ApiRequest {
   int64_t node_uptime_ms = 0;
   schemas::RecordCodec* codec = nullptr;
   const History* history = nullptr;  // not filtered by ACLs; see visibility.h
+  std::optional<std::string> user;   // null if the console's listener needs no login
+  std::string client_host;           // the address from which the console connects to its node
 
   // Returns a query parameter, or an empty string if it is missing.
   [[nodiscard]] std::string_view query_parameter(std::string_view name) const;
@@ -45,6 +47,8 @@ struct ApiRequest {
                                             int64_t max_value) const;
   // Returns a string field of the body, or null if it is missing or has another type.
   [[nodiscard]] std::optional<std::string> body_string(std::string_view name) const;
+  // Whether a field of the body is true.
+  [[nodiscard]] bool body_flag(std::string_view name) const;
 };
 
 using ApiResult = client_result<boost::json::value>;

@@ -12,6 +12,7 @@
 #include "console/api/access.h"
 #include "console/api/handlers.h"
 #include "console/api/history.h"
+#include "console/api/lockouts.h"
 #include "console/api/page_files.h"
 #include "console/api/record_json.h"
 #include "console/api/report_cache.h"
@@ -50,6 +51,9 @@ HttpResponse error_response(const Error& error) {
       return 404;
     return 409;
   }();
+  // The client's own advice is about the options of the command line.
+  if (error.kind == Error::Kind::cannot_connect)
+    return error_response(status, error.message, "A broker may be down, and others will take over from it");
   return error_response(status, error.message, error.advice);
 }
 
@@ -174,6 +178,7 @@ class Console final : public http::PageHandler {
                    {"read_only", access.is_read_only},
                    {"has_store", has_store(node_)},
                    {"has_schemas", codec_.options().has_schemas()},
+                   {"has_authorizer", node_.listeners()->node.authorizer.has_value()},
                    {"bootstrap", bootstrap_for(request, access)},
                    {"user", session == nullptr ? boost::json::value(nullptr) : boost::json::value(session->user)}});
     if (needs_login && session == nullptr) co_return error_response(401, "login required");
@@ -181,11 +186,15 @@ class Console final : public http::PageHandler {
       co_return error_response(403, "the console is read-only",
                                "Use the command line, or see moldau.console.access and moldau.console.remote.access");
     const std::shared_ptr<client::Credentials> credentials = session == nullptr ? nullptr : session->credentials;
+    if (session != nullptr) api_request.user = session->user;
+    api_request.client_host = access.address.host;
     const Route* route = find_route(api_request);
     if (route == nullptr || route->handler != run_doctor ||
         history_.topics().size() + history_.groups().size() <= ReportCache::min_topics_and_groups)
       co_return co_await execute_with_retry(access, credentials, api_request, request);
-    const std::string reader = fmt::format("{} {}", access.listener_index, session == nullptr ? "" : session->user);
+    // The page changes the query when a broker fails or returns, to get a new report.
+    const std::string reader =
+        fmt::format("{} {} {}", access.listener_index, request.target, api_request.user.value_or(""));
     const auto lock = co_await reports_.mutex.lock();
     if (auto report = reports_.find(reader, environment_->uptime_ms())) co_return *std::move(report);
     HttpResponse report = co_await execute_with_retry(access, credentials, api_request, request);
@@ -196,6 +205,10 @@ class Console final : public http::PageHandler {
   task<HttpResponse> execute_with_retry(const Access& access, std::shared_ptr<client::Credentials> credentials,
                                         const ApiRequest& api_request, const HttpRequest& request) {
     auto response = co_await execute(access, credentials, api_request, request.body, default_response_max_bytes);
+    if (!response && response.error().code == protocol::ErrorCode::sasl_authentication_failed) {
+      sessions_.end(request.cookie);  // the user was deleted, or the password has changed
+      co_return error_response(401, "login required");
+    }
     // If a broker response exceeded the default limit, for example because of a very large record batch, retry the read
     // with the console's whole memory budget.
     if (!response && response.error().code == protocol::ErrorCode::message_too_large && request.is_read_only())
@@ -209,7 +222,7 @@ class Console final : public http::PageHandler {
     client::Security security{.tls = access.tls, .credentials = std::move(credentials)};
     client::Cluster cluster(*environment_,
                             {.bootstrap = {access.address},
-                             .connection = {.client_id = "moldau-console",
+                             .connection = {.client_id = std::string(console_client_id),
                                             .connect_timeout_ms = client_timeout_ms,
                                             .request_timeout_ms = client_timeout_ms,
                                             .response_max_bytes = static_cast<uint32_t>(response_max_bytes),

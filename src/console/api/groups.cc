@@ -59,8 +59,7 @@ task<ApiResult> reset_group_offsets(client::Cluster& cluster, const ApiRequest& 
     lists.push_back(std::move(*list));
   }
   MOLDAU_CO_TRY(const auto moves, co_await tooling::plan_seek(cluster, group, target, std::move(lists)));
-  const auto* dry_run = request.body.if_contains("dry_run");
-  const bool is_dry_run = dry_run != nullptr && dry_run->is_bool() && dry_run->get_bool();
+  const bool is_dry_run = request.body_flag("dry_run");
   if (!is_dry_run) MOLDAU_CO_CHECK(co_await tooling::seek_group(cluster, group, moves));
   co_return boost::json::value(
       boost::json::object{{"group", group}, {"dry_run", is_dry_run}, {"offsets", tooling::offset_changes_json(moves)}});

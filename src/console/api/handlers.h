@@ -26,6 +26,8 @@ struct Route {
 
 [[nodiscard]] task<ApiResult> show_cluster(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> show_broker_settings(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_health(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_config_keys(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> show_balance(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> run_doctor(client::Cluster& cluster, const ApiRequest& request);
 
@@ -35,6 +37,17 @@ struct Route {
 [[nodiscard]] task<ApiResult> show_history(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> show_topic_history(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> show_group_history(client::Cluster& cluster, const ApiRequest& request);
+
+// A change that would lock somebody out is not applied unless its body has "confirmed": true. The response is then
+// {"lockouts": ["You would lose ...", ...]}. See lockouts.h.
+[[nodiscard]] task<ApiResult> list_acls(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> add_acls(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> remove_acls(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> list_users(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> set_user_password(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> remove_user(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> list_quotas(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> alter_quotas(client::Cluster& cluster, const ApiRequest& request);
 
 [[nodiscard]] bool has_store(server::Node& node);
 [[nodiscard]] task<ApiResult> show_store(client::Cluster& cluster, const ApiRequest& request);

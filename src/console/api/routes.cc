@@ -15,6 +15,8 @@ constexpr size_t large_route_bytes = read_route_bytes + (16 << 20);
 const Route routes[] = {
     {"GET", {"cluster"}, show_cluster, small_route_bytes},
     {"GET", {"brokers", "*"}, show_broker_settings, small_route_bytes},
+    {"GET", {"health"}, show_health, small_route_bytes},
+    {"GET", {"config-keys", "*"}, show_config_keys, small_route_bytes},
     {"GET", {"balance"}, show_balance, large_route_bytes},
     {"GET", {"doctor"}, run_doctor, large_route_bytes},
     {"GET", {"store"}, show_store, read_route_bytes},
@@ -40,6 +42,14 @@ const Route routes[] = {
     {"GET", {"groups", "*", "settings"}, show_group_settings, small_route_bytes},
     {"PATCH", {"groups", "*"}, alter_group, small_route_bytes},
     {"DELETE", {"groups", "*"}, delete_group, small_route_bytes},
+    {"GET", {"acls"}, list_acls, large_route_bytes},
+    {"POST", {"acls"}, add_acls, large_route_bytes},
+    {"DELETE", {"acls"}, remove_acls, large_route_bytes},
+    {"GET", {"users"}, list_users, read_route_bytes},
+    {"POST", {"users"}, set_user_password, small_route_bytes},
+    {"DELETE", {"users"}, remove_user, read_route_bytes},
+    {"GET", {"quotas"}, list_quotas, read_route_bytes},
+    {"PATCH", {"quotas"}, alter_quotas, small_route_bytes},
 };
 
 }  // namespace
