@@ -8,7 +8,7 @@ import pathlib
 import sys
 
 TYPES = {".html": "text/html; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8",
-         ".svg": "image/svg+xml"}
+         ".svg": "image/svg+xml", ".woff2": "font/woff2"}
 MAX_BYTES = 300_000  # total compressed size
 
 
