@@ -3,6 +3,8 @@ import { h } from "./vendor/preact.js";
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 import htm from "./vendor/htm.js";
 import { session } from "./api.js";
+import { count } from "./format.js";
+import { Icon } from "./icons.js";
 
 export const html = htm.bind(h);
 export const to = (...parts) => `#/${parts.map(encodeURIComponent).join("/")}`;
@@ -15,10 +17,50 @@ export function ErrorMessage({ error }) {
   return html`<p class="trouble" role="alert"><b>${error.message}</b> ${error.advice}</p>`;
 }
 export const Loading = ({ error }) =>
-  error ? html`<${ErrorMessage} error=${error} />` : html`<p class="quiet" role="status">Loading …</p>`;
+  error ? html`<${ErrorMessage} error=${error} />` : html`<p class="quiet loading" role="status">Loading …</p>`;
 
-export function Figure({ name, value, children }) {
-  return html`<div class="figure"><dt>${name}</dt><dd>${value}${children}</dd></div>`;
+/** A page's title and actions. `parent` is the section of a detail page; `status` follows the title. */
+export function PageHead({ title, parent, status, about, children }) {
+  return html`
+    <div class="head">
+      <div>
+        ${parent && html`<p class="crumb"><a href=${to(parent.toLowerCase())}>${parent}</a><${Icon} name="chevron-right" /></p>`}
+        <div class="title"><h1>${title}</h1>${status}</div>
+        ${about && html`<p class="quiet">${about}</p>`}
+      </div>
+      <div class="actions">${children}</div>
+    </div>
+  `;
+}
+
+/** One entry of a `dl.figures`. `note` is a line below the value. */
+export function Figure({ name, value, note, tone, children }) {
+  return html`
+    <div class="figure ${tone ?? ""}">
+      <dt>${name}</dt>
+      <dd>${value}${children}</dd>
+      ${note && html`<dd class="note">${note}</dd>`}
+    </div>
+  `;
+}
+
+/** Stands in for a list without entries. */
+export function Empty({ icon, title, children }) {
+  return html`<div class="empty" role="status"><${Icon} name=${icon} /><b>${title}</b>${children}</div>`;
+}
+
+export const maxRows = 500;
+export const RowCount = ({ total }) =>
+  total > maxRows &&
+  html`<p class="quiet">The first ${maxRows} of ${count(total)} rows. Search to find the others.</p>`;
+
+/** Opens the confirmation for deleting something. In a table, `of` names the row for screen readers. */
+export function DeleteButton({ of, ...rest }) {
+  return html`
+    <button class="plain danger ${of ? "small" : ""}" aria-label=${of && `Delete ${of}`} ...${rest}>
+      <${Icon} name="trash" /><span>Delete</span>
+    </button>
+  `;
 }
 
 /** The tab bar of the view at `path`. `tabs` maps ids to labels. */
@@ -80,14 +122,18 @@ export function useSlash() {
 export function Search({ value, onInput, label }) {
   const field = useSlash();
   return html`
-    <input
-      ref=${field}
-      type="search"
-      aria-label=${label}
-      placeholder="${label} ( / )"
-      value=${value}
-      onInput=${(e) => onInput(e.target.value)}
-    />
+    <span class="search">
+      <${Icon} name="search" />
+      <input
+        ref=${field}
+        type="search"
+        aria-label=${label}
+        placeholder=${label}
+        value=${value}
+        onInput=${(e) => onInput(e.target.value)}
+      />
+      <kbd class="extra" aria-hidden="true">/</kbd>
+    </span>
   `;
 }
 
@@ -156,110 +202,3 @@ export function Command({ text }) {
 
 /** Wraps controls that modify the cluster, and hides them in a read-only console. */
 export const IfWritable = ({ children }) => (session.read_only ? null : children);
-
-const unlisted = {
-  topic: [
-    "moldau.durable.acks",
-    "moldau.schedule.target",
-    "moldau.schedule.delay.ms",
-    "moldau.schedule.priorities",
-    "moldau.schedule.group",
-    "moldau.schedule.max.ahead.records",
-    "moldau.schedule.retention.ms",
-  ],
-  group: ["moldau.share.order", "moldau.share.retry.backoff.ms", "moldau.share.retry.backoff.max.ms"],
-};
-
-/** Settings with their source; defaults are dimmed. `onChange(name, value)` edits one; null restores the default. */
-export function Settings({ settings, own, onChange: change }) {
-  const onChange = session.read_only ? undefined : change;
-  const [search, setSearch] = useState("");
-  const [hidesDefaults, setHidesDefaults] = useState(false);
-  const [edited, setEdited] = useState();
-  const [isAdding, setAdding] = useState(false);
-  const shown = Object.entries(settings)
-    .filter(([name, s]) => name.includes(search) && (!hidesDefaults || s.source !== "default"))
-    .sort(([a], [b]) => (a < b ? -1 : 1));
-  return html`
-    <div class="bar">
-      <${Search} value=${search} onInput=${setSearch} label="Find a setting" />
-      <label>
-        <input type="checkbox" checked=${hidesDefaults} onInput=${(e) => setHidesDefaults(e.target.checked)} />${" "}
-        Hide defaults
-      </label>
-      ${
-        onChange &&
-        html`<span class="rest" /><button class="plain" onClick=${() => setAdding(true)}>Add setting</button>`
-      }
-    </div>
-    <div class="wide">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">Setting</th>
-            <th scope="col">Value</th>
-            <th scope="col">Source</th>
-            ${onChange && html`<td />`}
-          </tr>
-        </thead>
-        <tbody>
-          ${shown.map(
-            ([name, { value, source }]) => html`
-              <tr key=${name} class=${source === "default" ? "default" : ""}>
-                <th scope="row">${name}</th>
-                <td class="value">${value ?? "–"}</td>
-                <td>${source}</td>
-                ${
-                  onChange &&
-                  html`
-                    <td class="end">
-                      <button class="plain small" aria-label="Change ${name}" onClick=${() => setEdited(name)}>
-                        Change
-                      </button>
-                    </td>
-                  `
-                }
-              </tr>
-            `,
-          )}
-        </tbody>
-      </table>
-    </div>
-    ${shown.length === 0 && html`<p class="quiet">No matching settings.</p>`}
-    ${
-      isAdding &&
-      html`
-        <${Dialog}
-          title="Add setting"
-          action="Save"
-          onClose=${() => setAdding(false)}
-          onSubmit=${({ name, value }) => onChange(name, value)}
-        >
-          <${Field} label="Setting" hint="Moldau-specific settings are listed only once they are set.">
-            <input name="name" list="unlisted" required autofocus />
-          <//>
-          <datalist id="unlisted">${unlisted[own].map((name) => html`<option value=${name} />`)}</datalist>
-          <${Field} label="Value"><input name="value" /><//>
-        <//>
-      `
-    }
-    ${
-      edited &&
-      settings[edited] &&
-      html`
-        <${Dialog}
-          title=${edited}
-          action="Save"
-          onClose=${() => setEdited()}
-          onSubmit=${({ value, reset }) => onChange(edited, reset ? null : value)}
-        >
-          <${Field} label="Value"><input name="value" defaultValue=${settings[edited].value ?? ""} autofocus /><//>
-          ${
-            settings[edited].source === own &&
-            html`<label><input type="checkbox" name="reset" /> Reset to default</label>`
-          }
-        <//>
-      `
-    }
-  `;
-}

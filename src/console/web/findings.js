@@ -1,6 +1,7 @@
 // Shows the doctor's findings and the resources that it could not examine.
 import { sentence } from "./api.js";
 import { html, to, toRecord } from "./components.js";
+import { Icon, Pill } from "./icons.js";
 
 export function Findings({ findings, isOpen }) {
   return html`
@@ -9,15 +10,24 @@ export function Findings({ findings, isOpen }) {
         (f) => html`
           <li class=${f.severity}>
             <details open=${isOpen || f.severity === "critical"}>
-              <summary><b>${f.severity}</b> ${f.summary}</summary>
-              <ul>${f.evidence.map((line) => html`<li>${line}</li>`)}</ul>
-              ${f.cure.map((line) => html`<p class="cure">→ ${line}</p>`)}
-              ${
-                f.offset != null
-                  ? html`<a href=${toRecord(f.topic, f.partition, f.offset)}>View record</a> `
-                  : f.topic && html`<a href=${to("topics", f.topic)}>View topic ${f.topic}</a> `
-              }
-              ${f.group && !isOpen && html`<a href=${to("groups", f.group)}>View group ${f.group}</a>`}
+              <summary>
+                <${Pill} tone=${f.severity}>${f.severity}<//><span>${f.summary}</span><${Icon} name="chevron-right" />
+              </summary>
+              <div>
+                <ul>${f.evidence.map((line) => html`<li>${line}</li>`)}</ul>
+                ${f.cure.map((line) => html`<p class="cure"><${Icon} name="arrow-right" />${line}</p>`)}
+                ${
+                  f.offset != null
+                    ? html`<a href=${toRecord(f.topic, f.partition, f.offset)}>View record</a>`
+                    : f.topic &&
+                      html`
+                        <a href=${to("topics", f.topic, ...(f.partition == null ? [] : ["partitions"]))}>
+                          View topic ${f.topic}
+                        </a>
+                      `
+                }
+                ${f.group && !isOpen && html`<a href=${to("groups", f.group)}>View group ${f.group}</a>`}
+              </div>
             </details>
           </li>
         `,

@@ -4,21 +4,25 @@ import { GroupCharts } from "./charts.js";
 import { Findings } from "./findings.js";
 import {
   Command,
+  DeleteButton,
   Dialog,
+  Empty,
   Field,
   Figure,
   Search,
-  Settings,
+  PageHead,
   Tabs,
   ErrorMessage,
   Loading,
   IfWritable,
-  command,
   html,
   to,
   toRecord,
 } from "./components.js";
+import { Problem, useHealth } from "./health.js";
+import { Pill } from "./icons.js";
 import { Pager, SortHeader, useList } from "./lists.js";
+import { Settings } from "./settings.js";
 import { brief, count, duration, state, time } from "./format.js";
 
 const causes = {
@@ -34,6 +38,16 @@ const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 
 /** Groups that the user is not authorized to describe are not listed. */
 export const noGroup = () => (session.user ? "No groups are visible to this user." : "There are no groups yet.");
+
+const stateTones = { Stable: "good", Empty: undefined, Dead: undefined };
+const GroupState = ({ name }) =>
+  html`<${Pill} tone=${name in stateTones ? stateTones[name] : "notice"}>${state(name)}<//>`;
+
+/** A link to a group, with its most severe problem. */
+export function GroupLink({ name }) {
+  const findings = useHealth().findings.filter((f) => f.group === name);
+  return html`<a href=${to("groups", name)}>${name}</a> <${Problem} findings=${findings} />`;
+}
 
 /** Sorts rebalances newest first, merging those with the same client and cause. */
 function merged(rebalances) {
@@ -79,7 +93,7 @@ export function TopicGroups({ topic }) {
   const list = useList("groups", { ...byLag, topic }, 5000);
   const { data, error } = list;
   if (!data) return html`<${Loading} error=${error} />`;
-  if (data.matching === 0) return html`<p class="quiet">No group has consumed this topic.</p>`;
+  if (data.matching === 0) return html`<${Empty} icon="users" title="No group has consumed this topic." />`;
   return html`
     <div class="wide">
       <table>
@@ -106,8 +120,8 @@ function Reader({ group, topic }) {
   const lag = useLag(group.group, topic);
   return html`
     <tr>
-      <th scope="row"><a href=${to("groups", group.group)}>${group.group}</a></th>
-      <td class="extra">${state(group.state)}</td>
+      <th scope="row"><${GroupLink} name=${group.group} /></th>
+      <td class="extra"><${GroupState} name=${group.state} /></td>
       <td class="number extra">${group.members}</td>
       <td class="number">${lag.isKnown ? brief(lag.records) : "…"}</td>
       <td class="number">${lag.isKnown ? lag.time : "…"}</td>
@@ -121,12 +135,18 @@ function Reader({ group, topic }) {
 export function Groups() {
   const list = useList("groups", byLag, 3000);
   const { data, error } = list;
-  if (!data) return html`<h1>Groups</h1><${Loading} error=${error} />`;
+  if (!data) return html`<${PageHead} title="Groups" /><${Loading} error=${error} />`;
+  if (data.total === 0)
+    return html`
+      <${PageHead} title="Groups" />
+      <${ErrorMessage} error=${error} />
+      <${Empty} icon="users" title=${noGroup()}><${Command} text="moldau consume TOPIC --group NAME" /><//>
+    `;
   return html`
-    <h1>Groups</h1>
+    <${PageHead} title="Groups" />
     <${ErrorMessage} error=${error} />
     <div class="bar"><${Search} ...${list.search} label="Find a group" /></div>
-    <div class="wide">
+    <div class="wide" hidden=${data.matching === 0}>
       <table>
         <thead>
           <tr>
@@ -142,8 +162,8 @@ export function Groups() {
           ${data.items.map(
             (g) => html`
               <tr key=${g.group}>
-                <th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
-                <td class="extra">${state(g.state)}</td>
+                <th scope="row"><${GroupLink} name=${g.group} /></th>
+                <td class="extra"><${GroupState} name=${g.state} /></td>
                 <td class="number extra">${brief(g.members)}</td>
                 <td class="cut extra">${g.topics.join(", ")}</td>
                 <td class="number">${brief(g.lag)}</td>
@@ -154,7 +174,7 @@ export function Groups() {
         </tbody>
       </table>
     </div>
-    <${Pager} list=${list} noun="group" none=${`${noGroup()} Try: ${command("moldau consume TOPIC --group NAME")}`} />
+    <${Pager} list=${list} noun="group" />
   `;
 }
 
@@ -176,6 +196,7 @@ function ResetOffsets({ group, onClose }) {
     <${Dialog}
       title="Reset offsets of ${group}"
       action=${plan ? "Reset" : "Preview"}
+      danger=${!!plan}
       onSubmit=${submit}
       onClose=${onClose}
     >
@@ -377,10 +398,10 @@ export function Group({ name, tab = "partitions" }) {
   const path = `groups/${encodeURIComponent(name)}`;
   const { data, error, refresh } = usePolling(path, 3000);
   const settings = usePolling(`${path}/settings`, 10_000);
-  const doctor = usePolling("doctor", 60_000);
+  const { doctor } = useHealth();
   const [isResetting, setResetting] = useState(false);
-  const head = html`<p><a href=${to("groups")}>Groups</a></p>`;
-  if (!data) return html`${head}<h1>${name}</h1><${Loading} error=${error} />`;
+  const [isDeleting, setDeleting] = useState(false);
+  if (!data) return html`<${PageHead} parent="Groups" title=${name} /><${Loading} error=${error} />`;
   const untilLoss = secondsToLoss(data.partitions);
   const findings = doctor.data?.findings.filter((f) => f.group === name) ?? [];
   const members = new Map(data.members.map((m) => [m.member, `${m.client} at ${hostName(m.host)}`]));
@@ -391,19 +412,25 @@ export function Group({ name, tab = "partitions" }) {
     await callApi(path, { method: "PATCH", body: { settings: { [setting]: value } } });
     settings.refresh();
   };
+  const remove = async () => {
+    await callApi(path, { method: "DELETE" });
+    location.hash = to("groups");
+  };
+  const isActive = data.members.length > 0;
   return html`
-    ${head}
-    <div class="bar">
-      <h1>${name} <small>${data.type} group</small></h1>
-      <span class="rest" />
+    <${PageHead}
+      parent="Groups"
+      title=${name}
+      status=${html`<${GroupState} name=${data.state} /><${Pill}>${data.type} group<//>`}
+      about=${isActive && !session.read_only && "To reset its offsets or delete it, stop its members first."}
+    >
       <${IfWritable}>
-        <button onClick=${() => setResetting(true)} disabled=${data.members.length > 0}>Reset offsets</button>
+        <button class="plain danger" onClick=${() => setResetting(true)} disabled=${isActive}>Reset offsets</button>
+        <${DeleteButton} onClick=${() => setDeleting(true)} disabled=${isActive} />
       <//>
-    </div>
+    <//>
     <${ErrorMessage} error=${error} />
-    ${data.members.length > 0 && html`<p class="quiet">Offsets can be reset only while the group has no members.</p>`}
     <dl class="figures">
-      <${Figure} name="State" value=${state(data.state)} />
       <${Figure} name="Members" value=${data.members.length} />
       <${Figure} name="Lag" value=${brief(sum(data.partitions.map((p) => p.lag ?? 0)))} />
       <${Figure} name="Time lag" value=${timeLag(data.partitions)} />
@@ -439,10 +466,18 @@ export function Group({ name, tab = "partitions" }) {
     ${
       tab === "settings" &&
       (settings.data
-        ? html`<${Settings} settings=${settings.data} own="group" onChange=${change} />`
+        ? html`<${Settings} settings=${settings.data} scope="group" onChange=${change} />`
         : html`<${Loading} error=${settings.error} />`)
     }
     <${Command} text=${`moldau group describe ${name}`} />
     ${isResetting && html`<${ResetOffsets} group=${name} onClose=${() => (setResetting(false), refresh())} />`}
+    ${
+      isDeleting &&
+      html`
+        <${Dialog} title="Delete ${name}?" action="Delete" danger onSubmit=${remove} onClose=${() => setDeleting(false)}>
+          <p>Its offsets will be permanently deleted. Its consumers would start again as a new group.</p>
+        <//>
+      `
+    }
   `;
 }

@@ -1,7 +1,7 @@
 // Lists that the node searches, sorts and pages, so that their cost does not grow with the cluster.
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 import { usePolling } from "./api.js";
-import { html } from "./components.js";
+import { Empty, html } from "./components.js";
 import { count, plural } from "./format.js";
 
 const pageSize = 50;
@@ -39,12 +39,14 @@ export function SortHeader({ list, by, class: classes = "", children }) {
 /** The number of rows and the buttons for other pages. `none` is the text for a list that is empty without a search. */
 export function Pager({ list, noun, none }) {
   const { data, offset, change } = list;
+  if (data.matching === 0)
+    return html`<${Empty} icon=${data.total ? "search" : "inbox"} title=${data.total ? `No matching ${noun}s.` : none} />`;
   const hasPages = data.matching > pageSize;
   const range = `${count(offset + 1)}–${count(Math.min(offset + pageSize, data.matching))} of `;
   return html`
     <div class="bar pager">
       <span class="quiet" role="status">
-        ${data.matching ? `${hasPages ? range : ""}${plural(data.matching, noun)}` : data.total ? `No matching ${noun}s.` : none}
+        ${hasPages ? range : ""}${plural(data.matching, noun)}
       </span>
       <span class="rest" />
       ${

@@ -2,19 +2,31 @@ import { useState } from "./vendor/hooks.js";
 import { callApi, usePolling } from "./api.js";
 import { ClusterCharts } from "./charts.js";
 import { Findings, NotExamined } from "./findings.js";
-import { LagTime, noGroup } from "./groups.js";
-import { Command, Field, Figure, Spark, ErrorMessage, Loading, IfWritable, command, html, to } from "./components.js";
+import { GroupLink, LagTime, noGroup } from "./groups.js";
+import {
+  Command,
+  Field,
+  Figure,
+  Spark,
+  ErrorMessage,
+  Loading,
+  IfWritable,
+  PageHead,
+  command,
+  html,
+  to,
+} from "./components.js";
+import { Outage, Verdict, missingBrokers, runningBrokers, severities, useHealth } from "./health.js";
+import { Pill } from "./icons.js";
 import { CurrentStoreProblems } from "./store.js";
 import { brief, bytes, count, measured, plural } from "./format.js";
-
-const order = { critical: 0, warning: 1, notice: 2 };
 
 function Doctor({ doctor }) {
   if (!doctor.data)
     return doctor.error
       ? html`<${ErrorMessage} error=${doctor.error} />`
       : html`<p class="quiet" role="status">Running diagnostics …</p>`;
-  const found = [...doctor.data.findings].sort((a, b) => order[a.severity] - order[b.severity]);
+  const found = doctor.data.findings; // most severe first
   const skipped = doctor.data.not_examined;
   return html`
     ${
@@ -61,43 +73,53 @@ function FirstMessage() {
   `;
 }
 
+const plusInternal = (n) => n > 0 && `+ ${count(n)} internal`;
+
+function BrokersFigure({ brokers }) {
+  const isDegraded = missingBrokers(brokers).length > 0;
+  return html`
+    <${Figure}
+      name="Brokers"
+      value=${brokers ? `${runningBrokers(brokers)} of ${brokers.brokers}` : "…"}
+      tone=${isDegraded ? "critical" : ""}
+      note="running"
+    />
+  `;
+}
+
+function SeverityCounts({ findings }) {
+  return severities.map((tone) => {
+    const n = findings.filter((f) => f.severity === tone).length;
+    return n > 0 && html`<${Pill} tone=${tone}>${tone === "critical" ? `${n} critical` : plural(n, tone)}<//>`;
+  });
+}
+
 export function Overview() {
   const topics = usePolling("summary", 3000);
   const groups = usePolling("list/groups?sort=lag&order=desc&limit=5", 5000);
-  const cluster = usePolling("cluster", 10_000);
-  const doctor = usePolling("doctor", 60_000);
-  if (!topics.data) return html`<${Loading} error=${topics.error} />`;
+  const { brokers, doctor, findings } = useHealth();
+  if (!topics.data) return html`<${PageHead} title="Overview" /><${Outage} /><${Loading} error=${topics.error} />`;
   const { user, internal, rate, busiest, size_bytes: size } = topics.data;
-  const offline = user.offline + internal.offline;
-  const underReplicated = user.under_replicated + internal.under_replicated;
   const lagging = (groups.data?.items ?? []).filter((g) => g.lag > 0);
-  const urgent = (doctor.data?.findings ?? []).filter((f) => f.severity === "critical").length;
-  const [tone, verdict] = offline
-    ? ["critical", `${plural(offline, "partition")} without a leader`]
-    : underReplicated
-      ? ["warning", `${plural(underReplicated, "under-replicated partition")}`]
-      : urgent
-        ? ["critical", `All partitions are online, but the doctor has found ${plural(urgent, "critical problem")}`]
-        : user.partitions + internal.partitions === 0
-          ? ["", "There are no topics yet"]
-          : ["good", "All partitions are online"];
-  const isExamined = offline || underReplicated || doctor.data || doctor.error;
   return html`
-    <h1>Overview</h1>
-    <${ErrorMessage} error=${topics.error ?? cluster.error} />
-    <p class="verdict ${isExamined ? tone : ""}">${verdict}.${!isExamined && " Diagnostics are still running …"}</p>
+    <${PageHead} title="Overview" />
+    <${ErrorMessage} error=${topics.error} />
+    <${Verdict} user=${user} internal=${internal} />
     <${CurrentStoreProblems} />
     <dl class="figures">
-      <${Figure} name="Records per second" value=${measured(rate)} />
-      <${Figure} name="Topics" value=${count(user.topics)} />
-      <${Figure} name="Partitions" value=${count(user.partitions)} />
+      <${BrokersFigure} brokers=${brokers} />
+      <${Figure} name="Topics" value=${count(user.topics)} note=${plusInternal(internal.topics)} />
+      <${Figure} name="Partitions" value=${count(user.partitions)} note=${plusInternal(internal.partitions)} />
       <${Figure} name="Groups" value=${count(groups.data?.total)} />
-      <${Figure} name="Brokers" value=${count(cluster.data?.brokers.length)} />
-      <${Figure} name="On disk" value=${bytes(size)} />
+      <${Figure} name="Produced" value=${measured(rate)} note="records/s" />
+      <${Figure} name="On disk" value=${bytes(size)} note="on the leaders" />
     </dl>
     ${user.topics === 0 && html`<${IfWritable}><${FirstMessage} /><//>`}
+    <section class="card">
+      <div class="title"><h2>Doctor findings</h2><${SeverityCounts} findings=${findings} /></div>
+      <${Doctor} doctor=${doctor} />
+    </section>
     <${ClusterCharts} />
-    <section class="card"><h2>Doctor findings</h2><${Doctor} doctor=${doctor} /></section>
     <div class="halves">
       <section class="card">
         <h2>Busiest topics</h2>
@@ -135,7 +157,7 @@ export function Overview() {
                       ${lagging.map(
                         (g) => html`
                           <tr key=${g.group}>
-                            <th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
+                            <th scope="row"><${GroupLink} name=${g.group} /></th>
                             <td class="number">${plural(g.lag, "record")}</td>
                             <td class="number"><${LagTime} group=${g.group} /></td>
                           </tr>

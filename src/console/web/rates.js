@@ -27,14 +27,14 @@ export const ratesOf = (topic) => measured(topic)?.rates ?? [];
 export const rateOf = (topic) => (measured(topic) ? sum(measured(topic).rates) : null);
 
 /**
- * The partition that gets much more than its share, or null.
+ * The partition that gets much more than its share, by the doctor's threshold, or null.
  * `weights` are rates, or record counts for an idle topic.
  */
 export function hotPartition(weights) {
   const total = sum(weights);
   if (weights.length < 2 || total <= 0) return null;
   const share = Math.max(...weights) / total;
-  return share >= Math.min(0.9, 3 / weights.length) && total >= 10
+  return share >= Math.max(0.1, Math.min(0.8, 3 / weights.length)) && total >= 10
     ? { partition: weights.indexOf(Math.max(...weights)), share }
     : null;
 }

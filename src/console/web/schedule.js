@@ -11,7 +11,7 @@ export function Schedule({ target, partitions }) {
     ${target && html`<p>Each record is delivered to <a href=${to("topics", target)}>${target}</a> when it is due.</p>`}
     ${reasons("stall", "is stalled")}
     ${reasons("first_undeliverable", "has undeliverable records")}
-    <div class="wide">
+    <div class="wide" tabindex="0">
       <table class="schedule">
         <thead>
           <tr>

@@ -2,7 +2,8 @@
 // brokers nor the sizes of the partitions that they lead.
 import { useRef } from "./vendor/hooks.js";
 import { sentence, session, usePolling } from "./api.js";
-import { ErrorMessage, Figure, Loading, html, to } from "./components.js";
+import { ErrorMessage, Figure, Loading, PageHead, html, to } from "./components.js";
+import { Pill } from "./icons.js";
 import { brief, bytes, count, duration, measured, plural } from "./format.js";
 
 // List prices of Amazon S3 Standard in us-east-1, in US dollars.
@@ -62,7 +63,7 @@ function useRequestRates(store) {
 
 function Requests({ store, rateOf, costOf }) {
   return html`
-    <div class="wide">
+    <div class="wide" tabindex="0">
       <table aria-label="Requests">
         <thead>
           <tr>
@@ -137,10 +138,10 @@ function StoredTopics({ partitions }) {
 export function Store() {
   const { data: store, error } = usePolling("store", 5000);
   const rateOf = useRequestRates(store);
-  if (!store) return html`<h1>Store</h1><${Loading} error=${error} />`;
+  if (!store) return html`<${PageHead} title="Store" /><${Loading} error=${error} />`;
   if (!store.location)
     return html`
-      <h1>Store</h1>
+      <${PageHead} title="Store" />
       <${StoreProblems} problems=${store.problems} />
       <p class="quiet">Tiered storage is off on this broker: <code>moldau.remote.store</code> is not set.</p>
     `;
@@ -154,12 +155,12 @@ export function Store() {
       : null;
   const requestCost = Object.keys(operations).reduce((sum, name) => sum + costOf(name), 0);
   return html`
-    <h1>Store</h1>
+    <${PageHead} title="Store" />
     <${ErrorMessage} error=${error} />
     <p>
       <code class="value">${store.location}</code>
       ${store.endpoint && html` at <code class="value">${store.endpoint}</code>`}
-      ${store.read_only && html` <span class="tag" title="moldau.remote.read.only is set">Read-only</span>`}
+      ${store.read_only && html` <${Pill} icon="lock" title="moldau.remote.read.only is set">Read-only<//>`}
     </p>
     <${StoreProblems} problems=${store.problems} />
     <p class="quiet">

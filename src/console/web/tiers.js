@@ -70,7 +70,7 @@ export function Tiers({ topic }) {
         )}
       </ul>
     </section>
-    <div class="wide">
+    <div class="wide" tabindex="0">
       <table class="tiers">
         <thead>
           <tr>

@@ -4,10 +4,12 @@ import { TopicCharts } from "./charts.js";
 import { TopicGroups } from "./groups.js";
 import { DeadLetters, isDeadLetterTopic } from "./dead_letters.js";
 import {
+  DeleteButton,
   Dialog,
+  Empty,
   Field,
   Figure,
-  Settings,
+  PageHead,
   Spread,
   Tabs,
   ErrorMessage,
@@ -16,12 +18,15 @@ import {
   html,
   to,
 } from "./components.js";
-import { updateRates, rateOf, ratesOf } from "./rates.js";
+import { Icon, Pill } from "./icons.js";
+import { Partitions } from "./partitions.js";
+import { updateRates, rateOf } from "./rates.js";
 import { Records } from "./records.js";
 import { Produce } from "./produce.js";
 import { Schedule } from "./schedule.js";
+import { Settings } from "./settings.js";
 import { Tiers } from "./tiers.js";
-import { recordsIn, spreadOf, total } from "./topics.js";
+import { recordsIn, spreadOf, stateOf, total } from "./topics.js";
 import { brief, bytes, count, measured } from "./format.js";
 
 const commonTabs = {
@@ -32,40 +37,15 @@ const commonTabs = {
   settings: "Settings",
 };
 
-function Partitions({ topic }) {
-  const rates = ratesOf(topic.topic);
+/** On a phone, the record filters would fill the screen, so they appear only on request. */
+function FoldedFilters({ isSet, children }) {
+  const [isOpen, setOpen] = useState(false);
   return html`
-    <div class="wide">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col" class="number">Partition</th>
-            <th scope="col" class="number">Leader</th>
-            <th scope="col" class="extra">Replicas</th>
-            <th scope="col" class="extra">ISR</th>
-            <th scope="col" class="number extra">Start offset</th>
-            <th scope="col" class="number">End offset</th>
-            <th scope="col" class="number">Per second</th>
-            <th scope="col" class="number">${topic.tiered ? "On disk" : "Size"}</th>
-          </tr>
-        </thead>
-        <tbody>
-          ${topic.partitions.map(
-            (p) => html`
-              <tr key=${p.partition}>
-                <th scope="row" class="number">${p.partition}</th>
-                <td class="number ${p.leader == null ? "critical" : ""}">${p.leader ?? "none"}</td>
-                <td class="extra">${p.replicas.join(", ")}</td>
-                <td class="extra ${p.isr.length < p.replicas.length ? "warning" : ""}">${p.isr.join(", ")}</td>
-                <td class="number extra">${count(p.start_offset)}</td>
-                <td class="number">${count(p.end_offset)}</td>
-                <td class="number">${measured(rates[p.partition])}</td>
-                <td class="number">${bytes(p.size_bytes)}</td>
-              </tr>
-            `,
-          )}
-        </tbody>
-      </table>
+    <div class="filters ${isOpen ? "" : "folded"}">
+      <button class="plain phone" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>
+        <${Icon} name="search" />${isSet ? "Filtered" : "Filter"}
+      </button>
+      ${children}
     </div>
   `;
 }
@@ -75,8 +55,7 @@ export function Topic({ name, tab: chosen, query }) {
   const { data, at, error, refresh } = usePolling(path, 2000);
   const [dialog, setDialog] = useState();
   const isDeleted = error?.status === 404;
-  if (!data || isDeleted)
-    return html`<p><a href=${to("topics")}>Topics</a></p><h1>${name}</h1><${Loading} error=${error} />`;
+  if (!data || isDeleted) return html`<${PageHead} parent="Topics" title=${name} /><${Loading} error=${error} />`;
   updateRates([data], at);
   const tabs = {
     ...(data.schedule && { waiting: "Pending" }),
@@ -96,29 +75,41 @@ export function Topic({ name, tab: chosen, query }) {
     location.hash = to("topics");
   };
   const records = data.partitions.reduce((sum, p) => sum + (recordsIn(p) ?? 0), 0);
+  const state = stateOf(data);
+  const spread = spreadOf(data);
+  const status = html`
+    <${Pill} tone=${state.class}>${state.text}<//>
+    ${spread.hot && html`<${Pill} tone="warning" icon="flame">partition ${spread.hot.partition} is hot<//>`}
+  `;
   return html`
-    <p><a href=${to("topics")}>Topics</a></p>
-    <div class="bar">
-      <h1>${name}</h1>
-      <span class="rest" />
+    <${PageHead} parent="Topics" title=${name} status=${status}>
       <${IfWritable}>
         <button class=${isDeadLetterTopic(data) ? "plain" : ""} onClick=${() => setDialog("write")}>
-          Produce a record
+          <${Icon} name="send" /><span>Produce a record</span>
         </button>
-        <button class="plain" onClick=${() => setDialog("delete")}>Delete</button>
+        <${DeleteButton} onClick=${() => setDialog("delete")} />
       <//>
-    </div>
+    <//>
     <${ErrorMessage} error=${error} />
-    <dl class="figures">
+    <dl class="figures afterword">
       <${Figure} name="Records" value=${brief(records)} />
       <${Figure} name="Per second" value=${measured(rateOf(name))} />
       <${Figure} name=${data.tiered ? "On disk" : "Size"} value=${bytes(total(data.partitions.map((p) => p.size_bytes)))} />
-      <${Figure} name="Partition distribution"><${Spread} ...${spreadOf(data)} /><//>
+      <${Figure} name="Partitions" value=${count(data.partitions.length)}>
+        ${data.partitions.length > 1 && html`<${Spread} ...${spread} />`}
+      <//>
     </dl>
     <${Tabs} label="Topic sections" path=${["topics", name]} tabs=${tabs} current=${tab} />
     ${tab === "waiting" && data.schedule && html`<${Schedule} ...${data.schedule} />`}
     ${tab === "dead-letters" && html`<${DeadLetters} topic=${name} />`}
-    ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} isTiered=${data.tiered} query=${query} />`}
+    ${
+      tab === "records" &&
+      html`
+        <${FoldedFilters} isSet=${!!query}>
+          <${Records} topic=${name} partitions=${data.partitions.length} isTiered=${data.tiered} query=${query} />
+        <//>
+      `
+    }
     ${tab === "charts" && html`<${TopicCharts} topic=${name} />`}
     ${tab === "partitions" && html`<${Partitions} topic=${data} />`}
     ${tab === "tiers" && data.tiered && html`<${Tiers} topic=${data} />`}
@@ -126,8 +117,8 @@ export function Topic({ name, tab: chosen, query }) {
     ${
       tab === "settings" &&
       (data.settings
-        ? html`<${Settings} settings=${data.settings} own="topic" onChange=${change} />`
-        : html`<p class="quiet">Viewing the topic's settings requires the DESCRIBE_CONFIGS permission.</p>`)
+        ? html`<${Settings} settings=${data.settings} scope="topic" onChange=${change} />`
+        : html`<${Empty} icon="lock" title="Viewing the topic's settings requires the DESCRIBE_CONFIGS permission." />`)
     }
     ${dialog === "write" && html`<${Produce} topic=${name} onClose=${close} />`}
     ${

@@ -1,6 +1,19 @@
 import { useState } from "./vendor/hooks.js";
 import { callApi } from "./api.js";
-import { Dialog, Field, Search, Spark, Spread, ErrorMessage, Loading, IfWritable, html, to } from "./components.js";
+import {
+  Dialog,
+  Field,
+  Search,
+  Spark,
+  Spread,
+  ErrorMessage,
+  Loading,
+  IfWritable,
+  PageHead,
+  html,
+  to,
+} from "./components.js";
+import { Icon, Pill } from "./icons.js";
 import { Pager, SortHeader, useList } from "./lists.js";
 import { hotPartition, updateRates, rateOf, ratesOf } from "./rates.js";
 import { brief, bytes, measured } from "./format.js";
@@ -20,21 +33,23 @@ export function stateOf(topic) {
   if (offline) return { class: "critical", text: `${offline} offline` };
   return underReplicated
     ? { class: "warning", text: `${underReplicated} under-replicated` }
-    : { class: "good", text: "ok" };
+    : { class: "good", text: "healthy" };
 }
 
 export function Topics() {
   const list = useList("topics", { sort: "name" }, 2000);
   const { data, at, error, refresh } = list;
   const [isCreating, setCreating] = useState(false);
-  if (!data) return html`<h1>Topics</h1><${Loading} error=${error} />`;
+  if (!data) return html`<${PageHead} title="Topics" /><${Loading} error=${error} />`;
   updateRates(data.items, at);
   const create = async ({ topic, partitions }) => {
     await callApi("topics", { method: "POST", body: { topic, ...(partitions && { partitions: Number(partitions) }) } });
     refresh();
   };
   return html`
-    <h1>Topics</h1>
+    <${PageHead} title="Topics">
+      <${IfWritable}><button onClick=${() => setCreating(true)}><${Icon} name="plus" />Create a topic</button><//>
+    <//>
     <${ErrorMessage} error=${error} />
     <div class="bar">
       <${Search} ...${list.search} label="Find a topic" />
@@ -42,10 +57,8 @@ export function Topics() {
         <input type="checkbox" onInput=${(e) => list.change({ internal: Number(e.target.checked) })} />${" "}
         Show internal topics
       </label>
-      <span class="rest" />
-      <${IfWritable}><button onClick=${() => setCreating(true)}>Create a topic</button><//>
     </div>
-    <div class="wide">
+    <div class="wide" hidden=${data.matching === 0}>
       <table>
         <thead>
           <tr>
@@ -55,7 +68,7 @@ export function Topics() {
             <${SortHeader} list=${list} by="size" class="number extra">On disk<//>
             <${SortHeader} list=${list} by="rate" class="number extra">Per second<//>
             <td class="extra" />
-            <th scope="col">Distribution</th>
+            <th scope="col" class="extra">Distribution</th>
             <${SortHeader} list=${list} by="state">State<//>
           </tr>
         </thead>
@@ -71,19 +84,19 @@ export function Topics() {
                 <td class="number extra">${bytes(total(t.partitions.map((p) => p.size_bytes)))}</td>
                 <td class="number extra">${measured(t.rate)}</td>
                 <td class="extra"><${Spark} values=${t.recent} label="Recent throughput" /></td>
-                <td>
+                <td class="extra">
                   <${Spread} ...${spread} />
                   ${
                     spread.hot &&
                     html`
                       ${" "}
-                      <span class="warning">
+                      <${Pill} tone="warning" icon="flame">
                         partition ${spread.hot.partition}: ${Math.round(spread.hot.share * 100)}%
-                      </span>
+                      <//>
                     `
                   }
                 </td>
-                <td class=${state.class}>${state.text}</td>
+                <td><${Pill} tone=${state.class}>${state.text}<//></td>
               </tr>
             `;
           })}
