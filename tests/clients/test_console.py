@@ -12,12 +12,14 @@ from tests.harness import crowd, tiering
 from tests.harness.browser import Browser
 from tests.harness.checks import check, equal, eventually
 from tests.harness.clients import Librdkafka, Record
-from tests.harness.console import call_api, ok
+from tests.harness.console import call_api, log_in, ok, start_secured_node
 from tests.harness.network import loopback_only
 from tests.harness.node import ROOT
 from tests.harness.requests import create_topic
 from tests.harness.share_groups import start_from_earliest, worker
 from tests.harness.world import World
+
+CHANGED_SETTINGS = "document.querySelector('table[aria-label=Changed]')?.innerText"
 
 
 class BrowserWorld(World):
@@ -143,12 +145,12 @@ def test_queue(world):
     browser.fill("value", "7")
     time.sleep(3.5)  # the page refreshes its data meanwhile and must not overwrite the field
     browser.press("Save")
-    browser.wait("/share.delivery.count.limit\\s+7\\s+group/.test(document.body.innerText)", "the new value is shown")
+    browser.wait(f"/share.delivery.count.limit.*\\s7\\s+group/s.test({CHANGED_SETTINGS})", "the new value is shown")
     browser.press("Add setting")
     browser.fill("name", "moldau.share.order")
     browser.fill("value", "key")
     browser.press("Save")
-    browser.wait("/moldau.share.order\\s+key\\s+group/.test(document.body.innerText)", "a setting that was not listed is shown")
+    browser.wait(f"/moldau.share.order.*\\skey\\s+group/s.test({CHANGED_SETTINGS})", "a setting that was not listed is shown")
 
 
 def test_schedule(world):
@@ -259,7 +261,9 @@ def test_read_only(world):
     world.node = world.start_node(moldau_console_access="read-only")
     Librdkafka().produce(world.node.bootstrap, "orders", [Record(b"key", b"value")])
     Librdkafka().consume(world.node.bootstrap, "orders", 1, group="billing")
-    for view in ("topics", "topics/orders/settings", "groups/billing/settings"):
+    for args in (("user", "add", "ann"), ("quota", "set", "--user", "ann", "producer_byte_rate=1MB")):
+        subprocess.run([world.node.program, *args, "-b", world.node.bootstrap], input=b"secret", check=True, stdout=subprocess.DEVNULL)
+    for view in ("topics", "topics/orders/settings", "groups/billing/settings", "users", "quotas"):
         world.open(view)
         world.browser.wait("document.querySelector('tbody tr') && document.querySelector('nav').innerText.includes('Read-only')", f"the view {view}")
         buttons = world.browser.run("return [...document.querySelectorAll('main button:not(.sort)')].map(b => b.textContent)")
@@ -279,7 +283,96 @@ def test_dns_rebinding(world):
 def test_accessible(world):
     """Every view passes an accessibility check in light and dark mode."""
     expect_accessible(world, "", "topics", "topics/orders", "topics/orders/charts", "topics/orders/partitions", "topics/orders/groups", "topics/orders/settings",
-                      "groups", "groups/billing", "groups/billing/settings", "brokers", "brokers/1")
+                      "groups", "groups/billing", "groups/billing/settings", "brokers", "brokers/1", "acls")
+    check("authorizer.class.name=" in world.browser.text(), "the page does not say how to enable ACLs")
+
+
+def test_settings(world):
+    """Changed settings come first, in human units, with their help texts."""
+    world.create("kept", retention_ms=90 * 60_000, segment_bytes=1 << 29)
+    world.open("topics/kept/settings")
+    browser = world.browser
+    browser.wait(f"{CHANGED_SETTINGS}?.includes('segment') && document.querySelector('.settings th p').innerText", "the help texts")
+    rows = dict(browser.run("return [...document.querySelectorAll('.settings tbody tr')].map(r => [r.querySelector('code').innerText, r.cells[1].firstChild.innerText])"))
+    equal(list(rows.items())[:2], [("retention.ms", "1 hour 30 minutes"), ("segment.bytes", "512 MiB")], "the first rows")
+    equal([rows[name] for name in ("retention.bytes", "flush.ms", "max.message.bytes", "delete.retention.ms", "cleanup.policy")],
+          ["no limit", "no limit", "≈ 1 MiB", "1 day", "delete"], "defaults")
+
+
+def test_phone(world):
+    """On a phone, records are on the first screen, above the figures, and no page is wider than the screen."""
+    browser = world.browser
+    browser.call("Emulation.setDeviceMetricsOverride", width=360, height=640, deviceScaleFactor=1, mobile=False)
+    for view in ("", "topics", "groups/billing", "topics/orders/settings", "topics/orders"):
+        world.open(view)
+        browser.wait("document.querySelector('tbody tr')", f"a table in {view}")
+        equal(browser.run("return document.documentElement.scrollWidth > innerWidth"), False, f"whether {view} overflows")
+    records, figures = browser.run("return ['.records', '.figures'].map(name => document.querySelector(name).getBoundingClientRect().top)")
+    check(records < 320 < figures, f"the records start at {records} px, and the figures at {figures} px")
+
+
+def test_security(world):
+    """A user who is not a super user manages users, quotas and ACLs, and is warned before a lockout."""
+    start_secured_node(world)
+    admin, browser = log_in(world, "admin"), world.browser
+    ok(call_api(world, "users", "POST", {"user": "ann", "password": "secret"}, admin))
+    ok(call_api(world, "acls", "POST", {"principal": "ann", "cluster": True, "operations": ["All"]}, admin))
+    ann = log_in(world, "ann")
+    eventually(lambda: call_api(world, "acls", headers=ann)[0] == 200, "the ACL applies")
+    browser.call("Network.setCookie", name="moldau", value=ann["Cookie"].split("=", 1)[1], url=f"http://127.0.0.1:{world.node.port + 2}")
+
+    def create(view, button, fields, action, row):
+        world.open(view)
+        browser.press(button)
+        browser.wait("document.querySelector('dialog[open]')", "the dialog")
+        for name, value in fields.items():
+            browser.fill(name, value)
+        browser.press(action)
+        browser.wait(f"!document.querySelector('dialog') && /{row}/.test(document.querySelector('tbody')?.innerText)", row)
+
+    def delete(label):
+        button = f"document.querySelector('[aria-label^=\"Delete {label}\"]')"
+        browser.wait(button, label)
+        browser.run(f"{button}.click()")
+        browser.wait("document.querySelector('dialog[open]')", "the dialog")
+        browser.press("Delete")
+        return button
+
+    create("users", "Create a user", {"name": "bob", "password": "x", "repeated": "x"}, "Create", r"bob\s+SCRAM")
+    create("quotas", "Set a quota", {"user": "bob", "producer_byte_rate": "2.5"}, "Save", r"User bob\s+2.5 MB")
+    create("acls", "Create ACLs", {"principal": "bob", "topic": "orders", "group": "billing"}, "Create", r"Topic orders\s+allow\s+Describe, Read")
+    expect_accessible(world, "users", "quotas", "acls")
+    for view, label in (("users", "bob"), ("quotas", "quotas of User bob"), ("acls", "ACLs of User:bob on orders")):
+        world.open(view)
+        browser.wait(f"!{delete(label)}", f"{label} is gone")
+    delete("ACLs of User:ann")
+    browser.wait("document.querySelector('dialog .banner')?.innerText.includes('could not undo')", "the warning")
+    ok(call_api(world, "acls", headers=ann))
+    browser.run("document.querySelector('[name=understood]').click()")
+    browser.press("Delete anyway")
+    eventually(lambda: call_api(world, "acls", headers=ann)[0] == 409, "ann is locked out")
+    browser.go("about:blank")
+    browser.problems.clear()  # the browser logs the rejected requests
+
+
+def test_dead_broker_and_hot_partition(world):
+    """A dead broker is critical wherever it appears, the figures agree, and a hot partition is marked."""
+    cluster = world.new_cluster(peers=0, brokers_under_test=4, controller=None)
+    cluster.start()
+    world.node, browser = cluster.broker(1), world.browser
+    cluster.create_topic("skewed", [[1, 2], [2, 3], [3, 1], [1, 4]])
+    cluster.create_topic("__consumer_offsets", [[1, 4], [2, 4], [1, 2], [2, 3]])
+    Librdkafka().produce(cluster.bootstrap, "skewed", [Record(None, b"v", partition=2)] * 100)
+    cluster.broker(4).stop()
+    world.open("")
+    banner = "Critical: Broker 4 is down. 3 of 4 brokers are running. 1 of 4 partitions and 2 of 4 internal partitions are under-replicated."
+    browser.wait(rf"document.querySelector('.banner.critical')?.innerText.replace(/\s+/g, ' ') === {banner!r}", "the banner")
+    browser.wait(r"/Brokers\s+3 of 4.*Partitions\s+4\s+\+ 4 internal/s.test(document.querySelector('.figures').innerText)", "the figures")
+    browser.wait("/Broker 4 is down.*replicas of 3 partitions/s.test(document.querySelector('.findings .critical')?.innerText)", "the finding")
+    expect_accessible(world, "brokers", "topics/skewed/partitions")
+    browser.wait("document.querySelector('nav .critical')?.innerText.startsWith('3 of 4') && document.querySelector('.banner.critical')", "the badge")
+    equal(browser.run("return [...document.querySelectorAll('.partitions tbody tr')].map(r => `${r.cells[0].textContent.trim()}: ${r.cells[1].textContent}`)"),
+          ["0: in sync", "1: in sync", "2 hot: in sync", "3: 1 of 2 in sync"], "the partitions")
 
 
 def test_charts(world):

@@ -11,12 +11,18 @@ import { Topic } from "./topic.js";
 import { Group, Groups } from "./groups.js";
 import { Broker, Brokers } from "./brokers.js";
 import { Store } from "./store.js";
+import { Acls } from "./acls.js";
+import { Users } from "./users.js";
+import { Quotas } from "./quotas.js";
 
 const views = {
   topics: [Topics, Topic],
   groups: [Groups, Group],
   brokers: [Brokers, Broker],
   store: [Store],
+  acls: [Acls],
+  users: [Users],
+  quotas: [Quotas],
 };
 function currentRoute() {
   const [path, query = ""] = location.hash.slice(2).split("?");

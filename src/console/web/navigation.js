@@ -42,6 +42,10 @@ export function Navigation({ section, theme, onLogOut }) {
           ${link("groups", "users", "Groups", badge(findings.filter((f) => f.group)))}
           ${link("brokers", "server", "Brokers", outage)}
           ${session.has_store && link("store", "cloud", "Store")}
+          <p class="extra">Security</p>
+          ${link("acls", "shield-check", "ACLs")}
+          ${link("users", "key-round", "Users")}
+          ${link("quotas", "gauge", "Quotas")}
         </div>
         <div class="account">
           ${session.read_only && html`<${Pill} icon="lock" title="This console cannot make changes">Read-only<//>`}
