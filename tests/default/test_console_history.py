@@ -47,6 +47,20 @@ def test_every_broker_has_the_history_of_the_whole_cluster(world):
     check(leader["broker"] == 3 and any(leader["produce_ms"]["p99"]), f"the produce latency of broker 3: {leader}")
 
 
+def test_dead_broker_that_is_not_fenced_yet(world):
+    """The other brokers still list groups, and a lag that cannot be measured is a gap and not zero."""
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
+    for broker in cluster.brokers:
+        broker.properties["broker.session.timeout.ms"] = "600000"
+    cluster.start()
+    cluster.create_topic("orders", [[3]])
+    cluster.broker(3).kill()
+    world.node = cluster.broker(1)
+    equal(eventually(lambda: call_api(world, "list/groups")[1].get("unanswered_brokers"), "a list of groups"), [3], "the missing brokers")
+    history = eventually(lambda: (found := ok(call_api(world, "history")))["incomplete_times"] and found, "an incomplete sample")
+    equal(history["lag"][history["times"].index(history["incomplete_times"][-1])], None, "the lag")
+
+
 def test_share_group(world):
     world.node = world.start_node(offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1)
     world.create("jobs")

@@ -75,14 +75,24 @@ boost::json::object group_summary(const client::GroupWithOffsets& group,
 // Groups with their coordinators.
 using ListedGroups = std::vector<std::pair<client::BrokerPtr, std::vector<client::GroupListing>>>;
 
-task<client_result<ListedGroups>> list_at_all_brokers(client::Cluster& cluster) {
+// A broker that has just died is not fenced yet. With `unanswered`, it is added there instead of failing the list.
+task<client_result<ListedGroups>> list_at_all_brokers(client::Cluster& cluster,
+                                                      boost::json::array* unanswered = nullptr) {
   MOLDAU_CO_TRY(const auto description, co_await client::describe_cluster(cluster));
   ListedGroups listed;
   for (const auto& broker : description.brokers) {
     if (broker.is_fenced) continue;
-    MOLDAU_CO_TRY(const client::BrokerPtr connection, co_await cluster.broker(broker.id));
-    MOLDAU_CO_TRY(auto groups, co_await client::list_groups_at(connection));
-    listed.emplace_back(connection, std::move(groups));
+    const auto add_groups = [](client::Cluster& from, int32_t id, ListedGroups& into) -> task<client_result<>> {
+      MOLDAU_CO_TRY(const client::BrokerPtr connection, co_await from.broker(id));
+      MOLDAU_CO_TRY(auto groups, co_await client::list_groups_at(connection));
+      into.emplace_back(connection, std::move(groups));
+      co_return client_result<>{};
+    };
+    const auto added = co_await add_groups(cluster, broker.id, listed);
+    if (added) continue;
+    if (unanswered == nullptr || added.error().kind == client::Error::Kind::server)
+      co_return fail(client::Error(added.error()));
+    unanswered->emplace_back(broker.id);
   }
   co_return listed;
 }
@@ -147,7 +157,8 @@ task<ApiResult> list_group_page(client::Cluster& cluster, const ApiRequest& requ
   MOLDAU_CO_TRY(const ListQuery query, parse_list_query(request, sort_keys));
   const std::string topic(request.query_parameter("topic"));
   const History& history = *request.history;
-  MOLDAU_CO_TRY(ListedGroups listed, co_await list_at_all_brokers(cluster));
+  boost::json::array unanswered;
+  MOLDAU_CO_TRY(ListedGroups listed, co_await list_at_all_brokers(cluster, &unanswered));
   size_t total = 0;
   for (const auto& [broker, groups] : listed) total += groups.size();
   size_t matching = total;
@@ -184,10 +195,12 @@ task<ApiResult> list_group_page(client::Cluster& cluster, const ApiRequest& requ
   boost::json::array items;
   for (const ListRow& row : rows) items.push_back(described[row.index]);
   const auto is_unknown = [](const boost::json::value& group) { return group.at("lag").is_null(); };
-  co_return boost::json::value(boost::json::object{{"total", total},
-                                                   {"matching", matching},
-                                                   {"has_unknown_lag", std::ranges::any_of(described, is_unknown)},
-                                                   {"items", std::move(items)}});
+  co_return boost::json::value(
+      boost::json::object{{"total", total},
+                          {"matching", matching},
+                          {"has_unknown_lag", !unanswered.empty() || std::ranges::any_of(described, is_unknown)},
+                          {"unanswered_brokers", unanswered},
+                          {"items", std::move(items)}});
 }
 
 }  // namespace moldau::console

@@ -44,6 +44,14 @@ boost::json::array totals_json(const History& history, FigureOf figure_of) {
   return values;
 }
 
+// A sum of zero from an incomplete sample says nothing, and would look like a lag that has vanished.
+template <class Figure>
+boost::json::array sums_json(const History& history, Figure History::Totals::* sum) {
+  return totals_json(history, [sum](const History::Totals& totals) {
+    return totals.is_complete || totals.*sum != 0 ? totals.*sum : unknown_value;
+  });
+}
+
 boost::json::object latency_json(const History& history, History::Latency History::Totals::* api) {
   return {{"median", totals_json(history, [api](const History::Totals& totals) { return (totals.*api).median; })},
           {"p99", totals_json(history, [api](const History::Totals& totals) { return (totals.*api).p99; })}};
@@ -104,9 +112,9 @@ task<ApiResult> show_history(client::Cluster& cluster, const ApiRequest& request
   const History& history = *request.history;
   boost::json::object json = time_axis_json(cluster, request);
   json["whole_cluster"] = true;
-  json["produced"] = totals_json(history, &History::Totals::produced);
-  json["consumed"] = totals_json(history, &History::Totals::consumed);
-  json["lag"] = totals_json(history, &History::Totals::lag);
+  json["produced"] = sums_json(history, &History::Totals::produced);
+  json["consumed"] = sums_json(history, &History::Totals::consumed);
+  json["lag"] = sums_json(history, &History::Totals::lag);
   json["broker"] = request.node->broker().config.node_id.value();
   json["produce_ms"] = latency_json(history, &History::Totals::produce);
   json["fetch_ms"] = latency_json(history, &History::Totals::fetch);

@@ -136,7 +136,8 @@ export function Groups() {
   const list = useList("groups", byLag, 3000);
   const { data, error } = list;
   if (!data) return html`<${PageHead} title="Groups" /><${Loading} error=${error} />`;
-  if (data.total === 0)
+  const unanswered = data.unanswered_brokers;
+  if (data.total === 0 && unanswered.length === 0)
     return html`
       <${PageHead} title="Groups" />
       <${ErrorMessage} error=${error} />
@@ -145,6 +146,7 @@ export function Groups() {
   return html`
     <${PageHead} title="Groups" />
     <${ErrorMessage} error=${error} />
+    ${unanswered.length > 0 && html`<p class="warning">Groups may be missing: no response from broker ${unanswered.join(", ")}.</p>`}
     <div class="bar"><${Search} ...${list.search} label="Find a group" /></div>
     <div class="wide" hidden=${data.matching === 0}>
       <table>

@@ -170,7 +170,7 @@ export function Overview() {
             : html`
                 <p class="quiet">
                   ${
-                    groups.data?.total === 0
+                    groups.data?.total === 0 && !groups.data.has_unknown_lag
                       ? noGroup()
                       : groups.data?.has_unknown_lag
                         ? "The lag of some groups is unknown."
