@@ -107,6 +107,28 @@ def test_write(world):
     browser.wait("document.querySelector('.records tbody tr')?.innerText.includes('fresh')", "the record appears")
 
 
+def test_schemas(world):
+    """The console decodes, searches and encodes Avro, says why it cannot decode a record, and rounds no number."""
+    (directory := world.directory / "schemas").mkdir()
+    (directory / "fruit-value.avsc").write_text('{"type": "record", "name": "Fruit", "fields": [{"name": "id", "type": "long"}]}')
+    world.node, browser = world.start_node(moldau_console_schema_directory=directory), world.browser
+    Librdkafka().produce(world.bootstrap, "fruit", [Record(None, b"\x80"), Record(b"[12345678901234567890]", b"\xfe" + b"\xff" * 8 + b"\x01")])
+    expect_accessible(world, "topics/fruit/records?from=offset&at=0&partitions=0")
+    browser.wait("/at .id: the payload ends early/.test(document.querySelector('.details')?.innerText)", "the reason")
+    world.open("topics/fruit/records?value=%22id%22%3A%209223")
+    browser.wait("document.querySelectorAll('.records tbody tr').length === 1", "one record matches")
+    browser.run("document.querySelector('.records tbody button').click()")
+    browser.wait("document.querySelector('.details pre')", "its details open")
+    equal(browser.run("return [...document.querySelectorAll('.details pre')].map(p => p.textContent)"),
+          ["[\n  12345678901234567890\n]", '{\n  "id": 9223372036854775807\n}'], "the key and the value")
+    browser.press("Produce a record")
+    browser.wait("document.querySelector('dialog [name=value_schema]')?.value === 'latest'", "the topic's schema is suggested")
+    browser.fill("value", '{"id": -2}')
+    browser.press("Produce")
+    browser.wait("document.querySelector('dialog .good')", "the record is produced")
+    equal(Librdkafka().consume(world.bootstrap, "fruit", 3)[-1].value, b"\x03", "the encoded value")
+
+
 def test_reset_offsets(world):
     """A group's offsets are reset after a preview."""
     world.open("groups/billing")

@@ -346,6 +346,25 @@ def test_without_schema(world):
     equal((shown[0]["value_schema"], shown[1]["value"]), ({"id": 7}, values[1].decode()), "the records in the console")
 
 
+def test_dead_letters(world):
+    """A dead letter is decoded like the record that it copies."""
+    registry = ScriptedRegistry(world)
+    world.node = world.start_node(moldau_console_schema_registry_url=registry.url)
+    source = [(f"__dlq.errors.{name}", value) for name, value in (("topic", b"fruit"), ("partition", b"0"), ("offset", b"5"))]
+    write(world, "dlq.fruit", [Record(None, FIG, source), Record(None, FIG[:-1], source)])
+    output = succeeded(moldau(world, "dead-letter", "list", "dlq.fruit", "-r", registry.url, "--json")).stdout
+    for good, bad in (map(json.loads, output.splitlines()), ok(call_api(world, "topics/dlq.fruit/dead-letters"))["letters"]):
+        equal((good["value"], bad["value"]), ('{"name":"fig"}', r"[schema id 1] \x06fi"), "the values")
+        check("ends early" in bad["value_error"], f"the reason in {bad}")
+
+
+def test_malformed_value_is_no_tombstone(world):
+    world.create("fruit")
+    for body in ({"value": {"name": "fig"}}, {"value_base64": "%"}, {"value": "{}", "value_schema": 7}):
+        equal(call_api(world, "topics/fruit/records", "POST", body)[0], 400, f"the status for {body}")
+    equal(consume(world, "fruit").stdout, b"", "the records")
+
+
 def test_raw(world):
     registry = ScriptedRegistry(world)
     write(world, "fruit", [FIG])

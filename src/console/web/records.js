@@ -44,7 +44,7 @@ function Details({ topic, record, format }) {
     ${
       shown.headers.length > 0 &&
       html`
-        <h3>Headers</h3>
+        <h2>Headers</h2>
         <dl class="headers">
           ${shown.headers.map((h) => html`<dt>${h.name}</dt><dd>${contentOf(partOf(h, "value"), format) ?? "null"}</dd>`)}
         </dl>

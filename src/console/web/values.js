@@ -94,10 +94,10 @@ export function Summary({ part }) {
 export function Part({ label, part, format }) {
   const lacksRegistry = part.schema && !part.isDecoded && !part.error;
   return html`
-    <h3>
+    <h2>
       ${label} <small>${part.isNull ? "" : bytes(part.size)}</small>${" "}
       ${part.schema && html`<span class="tag">${schemaLabel(part.schema)}</span>`}
-    </h3>
+    </h2>
     ${part.error && html`<p class="warning">Shown as bytes, because ${part.error}.</p>`}
     ${
       lacksRegistry &&
