@@ -17,7 +17,7 @@ set(moldau_hot_exceptions
   broker/handlers/list_offsets "tiers/catalog/(block_checker|plans|remote_log|remote_segment)" "groups/streams/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"
   "cli/consume/(consume|consume_partitions|record_output)" cli/produce/.* "tooling/(decoded_records|record_format)"
-  "schemas/(avro_reader|avro_writer|framing|json_text|logical_values|protobuf_(json|schema|wire)|record_codec|schema_cache)")
+  "schemas/(avro_reader|avro_writer|framing|json_text|logical_values|protobuf_(json|schema|wire|writer)|record_codec|schema_cache)")
 
 # moldau_split_cold(SOURCES COLD): moves the cold sources from the list SOURCES to the list COLD.
 function(moldau_split_cold sources_name cold_name)

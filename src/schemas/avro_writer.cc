@@ -7,51 +7,13 @@
 #include <map>
 
 #include "base/base64.h"
-#include "base/human_readable.h"
 #include "schemas/avro_types.h"
+#include "schemas/json_mismatch.h"
 #include "schemas/zigzag.h"
 
 namespace moldau::schemas {
 
 namespace {
-
-using JsonKind = JsonNode::Kind;
-
-struct Mismatch {
-  std::string reason;
-  std::string path;  // as in ".items[2].price"
-};
-using Written = result<void, Mismatch>;
-
-std::string brief(const JsonNode& value) {
-  constexpr size_t max_shown_bytes = 40;
-  if (value.kind == JsonKind::array) return "an array";
-  if (value.kind == JsonKind::object) return "an object";
-  const std::string text =
-      to_utf8(value.text.substr(0, max_shown_bytes)) + (value.text.size() > max_shown_bytes ? "..." : "");
-  return value.kind == JsonKind::string ? '"' + text + '"' : text;
-}
-
-auto expected(std::string_view wanted, const JsonNode& value) {
-  return fail(Mismatch{fmt::format("expected {}, got {}", wanted, brief(value))});
-}
-
-Written inside(Written outcome, const auto& step) {
-  constexpr size_t max_path_bytes = 200;
-  if (!outcome && outcome.error().path.size() < max_path_bytes) outcome.error().path.insert(0, step());
-  return outcome;
-}
-
-// Joins the first few names.
-std::string list_of(const auto& items, const auto& name_of) {
-  constexpr size_t max_list_bytes = 200;
-  std::string text;
-  for (const auto& item : items) {
-    if (text.size() > max_list_bytes) return text + ", ...";
-    text += (text.empty() ? "" : ", ") + std::string(std::invoke(name_of, item)).substr(0, max_list_bytes);
-  }
-  return text;
-}
 
 // In a schema's default values, each character from U+0000 to U+00FF stands for one byte.
 std::optional<Bytes> from_code_points(std::string_view text) {
@@ -235,9 +197,7 @@ Written AvroWriter::write_collection(const AvroType& type, const JsonNode& value
   for (const JsonNode& item : value.children) {
     if (is_map) put_with_length(as_bytes(item.name));
     spent_bytes_ += item.name.size();
-    MOLDAU_CHECK(inside(write(*type.children.front(), item), [&] {
-      return is_map ? "." + to_utf8(item.name.substr(0, 100)) : fmt::format("[{}]", &item - value.children.data());
-    }));
+    MOLDAU_CHECK(inside(write(*type.children.front(), item), [&] { return step_to(value, item); }));
   }
   append_zigzag(bytes_, 0);
   return {};
@@ -247,8 +207,7 @@ Written AvroWriter::write_record(const AvroType& type, const JsonNode& value) {
   if (value.kind != JsonKind::object) return expected("an object of type " + type.name, value);
   std::map<std::string_view, const JsonNode*> unused;
   for (const JsonNode& member : value.children)
-    if (!unused.emplace(member.name, &member).second)
-      return fail(Mismatch{fmt::format("the field '{}' appears twice", to_utf8(member.name.substr(0, 100)))});
+    if (!unused.emplace(member.name, &member).second) return appears_twice(member.name);
   for (const AvroType::Field& field : type.fields) {
     const auto member = unused.extract(field.name);
     if (!member && field.default_value == nullptr)
@@ -259,9 +218,7 @@ Written AvroWriter::write_record(const AvroType& type, const JsonNode& value) {
     MOLDAU_CHECK(inside(std::move(outcome), [&field] { return "." + field.name; }));
   }
   if (unused.empty()) return {};
-  return fail(Mismatch{fmt::format("{} has no field '{}'; its fields are {}", type.name,
-                                   to_utf8(std::string(unused.begin()->first.substr(0, 100))),
-                                   list_of(type.fields, &AvroType::Field::name))});
+  return no_such_field(type.name, unused.begin()->first, list_of(type.fields, &AvroType::Field::name));
 }
 
 Written AvroWriter::try_branch(const AvroType& type, size_t index, const JsonNode& value) {
@@ -299,8 +256,7 @@ result<Bytes, std::string> write_avro(const AvroType& type, const JsonNode& valu
   AvroWriter writer(max_bytes);
   const Written outcome = writer.write(type, value);
   if (outcome) return writer.take_bytes();
-  const auto& [reason, path] = outcome.error();
-  return fail(path.empty() ? reason : fmt::format("at {}: {}", path, reason));
+  return fail(outcome.error().to_string());
 }
 
 }  // namespace moldau::schemas

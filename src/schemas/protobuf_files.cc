@@ -119,9 +119,9 @@ result<pb::FileDescriptorProto, std::string> parse_file(std::string text) {
 }
 
 // Whether a boolean option is set: as a field in a descriptor, or not yet interpreted in parsed text.
-bool is_option_set(const auto& options, std::string_view name) {
-  return std::ranges::any_of(options.uninterpreted_option(), [name](const pb::UninterpretedOption& option) {
-    return option.name_size() == 1 && option.name(0).name_part() == name && option.identifier_value() == "true";
+bool is_option_set(const auto& options, std::string_view name, std::string_view value = "true") {
+  return std::ranges::any_of(options.uninterpreted_option(), [name, value](const pb::UninterpretedOption& option) {
+    return option.name_size() == 1 && option.name(0).name_part() == name && option.identifier_value() == value;
   });
 }
 
@@ -167,8 +167,10 @@ void FileLoader::reduce(pb::DescriptorProto& message, size_t scope_bytes) {
   files_.memory_bytes += bytes_per_proto_message + scope_bytes;
   for (auto& field : *message.mutable_field()) {
     const bool is_packed = field.options().packed() || is_option_set(field.options(), "packed");
+    const bool has_packed =
+        field.options().has_packed() || is_packed || is_option_set(field.options(), "packed", "false");
     field.clear_options();
-    if (is_packed) field.mutable_options()->set_packed(true);
+    if (has_packed) field.mutable_options()->set_packed(is_packed);
     files_.memory_bytes += bytes_per_proto_field + scope_bytes;
   }
   for (auto& oneof : *message.mutable_oneof_decl()) {

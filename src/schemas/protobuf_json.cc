@@ -26,27 +26,6 @@ struct Unprintable {
   std::string reason;
 };
 
-WireType wire_type_of(const FieldDescriptor& field) {
-  switch (field.type()) {
-    case FieldDescriptor::TYPE_DOUBLE:
-    case FieldDescriptor::TYPE_FIXED64:
-    case FieldDescriptor::TYPE_SFIXED64:
-      return WireType::fixed64;
-    case FieldDescriptor::TYPE_FLOAT:
-    case FieldDescriptor::TYPE_FIXED32:
-    case FieldDescriptor::TYPE_SFIXED32:
-      return WireType::fixed32;
-    case FieldDescriptor::TYPE_STRING:
-    case FieldDescriptor::TYPE_BYTES:
-    case FieldDescriptor::TYPE_MESSAGE:
-      return WireType::length_delimited;
-    case FieldDescriptor::TYPE_GROUP:
-      return WireType::start_group;
-    default:
-      return WireType::varint;
-  }
-}
-
 // Returns null for an unknown field, which includes one with the wrong wire type.
 const FieldDescriptor* find_field(const pb::Descriptor& type, const WireField& wire) {
   const FieldDescriptor* field = wire.number <= type.field_count() ? type.field(wire.number - 1) : nullptr;
@@ -309,11 +288,11 @@ bool ProtobufPrinter::print_timestamp(int64_t seconds, int32_t nanos) {
 
 bool ProtobufPrinter::print_with_library(pb::Message&& message, Range parts) {
   constexpr size_t max_message_bytes = 64 << 10;
-  const std::string_view bytes = last_value(parts).bytes;
+  std::string bytes;
+  for (size_t i = parts.begin; i < parts.end; ++i) bytes += stack_[i].value.bytes;
   std::string text;
   spent_bytes_ += 200;
-  if (parts.end - parts.begin > 1 || bytes.size() > max_message_bytes ||
-      !message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
+  if (bytes.size() > max_message_bytes || !message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
       !pb::util::MessageToJsonString(message, &text).ok() || text != printable(text))
     return false;
   json_ += text;

@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "schemas/json_node.h"
 #include "schemas/schema.h"
 
 namespace google::protobuf {
@@ -16,6 +17,10 @@ namespace moldau::schemas {
 // Reads `bytes` as a `type`. See Schema::decode().
 [[nodiscard]] result<std::string, std::string> read_protobuf(const google::protobuf::Descriptor& type, ByteView bytes,
                                                              size_t max_bytes);
+
+// The reverse. See Schema::encode().
+[[nodiscard]] result<Bytes, std::string> write_protobuf(const google::protobuf::Descriptor& type, const JsonNode& value,
+                                                        size_t max_bytes);
 
 // Appends fields by number to the object that is open in `json`. Returns false if `bytes` is malformed.
 [[nodiscard]] bool append_unknown_fields(std::string& json, std::string_view bytes);

@@ -1,9 +1,6 @@
 // A Protobuf schema is a file with several message types. This finds the one that a payload holds.
 #include <fmt/format.h>
 #include <google/protobuf/stubs/logging.h>
-#include <google/protobuf/util/json_util.h>
-#include <google/protobuf/util/type_resolver.h>
-#include <google/protobuf/util/type_resolver_util.h>
 
 #include "base/human_readable.h"
 #include "schemas/framing.h"
@@ -14,8 +11,6 @@
 namespace moldau::schemas {
 
 namespace {
-
-constexpr const char* type_url_prefix = "type.googleapis.com";
 
 const pb::Descriptor* find_nested_type(const pb::Descriptor& type, std::string_view name) {
   if (type.name() == name || type.full_name().ends_with(fmt::format(".{}", name))) return &type;
@@ -34,9 +29,7 @@ const pb::Descriptor* nested_type_at(const pb::Descriptor& type, int index) {
 
 class ProtobufSchema final : public Schema {
  public:
-  explicit ProtobufSchema(ProtobufFiles files)
-      : files_(std::move(files)),
-        resolver_(pb::util::NewTypeResolverForDescriptorPool(type_url_prefix, files_.pool.get())) {}
+  explicit ProtobufSchema(ProtobufFiles files) : files_(std::move(files)) {}
 
   result<Document, std::string> decode(const Payload& payload, size_t max_bytes) override {
     ByteView bytes = payload.bytes;
@@ -52,21 +45,12 @@ class ProtobufSchema final : public Schema {
   result<Bytes, std::string> encode(std::string_view json, std::string_view type_name, bool is_framed,
                                     size_t max_bytes) override {
     MOLDAU_TRY(const pb::Descriptor* type, find_type(type_name));
-    MOLDAU_CHECK(parse_json(json, max_bytes));  // libprotobuf accepts more than JSON
-    std::string message;
-    const auto status = pb::util::JsonToBinaryString(
-        resolver_.get(), fmt::format("{}/{}", type_url_prefix, type->full_name()), std::string(json), &message);
-    if (!status.ok()) {
-      const std::string reason = status.message().ToString();
-      return fail(to_utf8(reason.substr(reason.starts_with(": ") ? 2 : 0, 300)));
-    }
-    // libprotobuf's converter reports success for input that it cannot write, such as a proto2 group.
-    if (const auto read_back = read_protobuf(*type, as_bytes(message), max_bytes); !read_back)
-      return fail("it cannot be encoded (proto2 groups are not supported); reading it back, " + read_back.error());
+    MOLDAU_TRY(const JsonNode value, parse_json(json, max_bytes));
+    MOLDAU_TRY(const Bytes message, write_protobuf(*type, value, max_bytes));
     std::vector<int> path;
     for (; type != nullptr; type = type->containing_type()) path.insert(path.begin(), type->index());
     Bytes bytes = is_framed ? write_message_indexes(path) : Bytes();
-    bytes.insert(bytes.end(), as_bytes(message).begin(), as_bytes(message).end());
+    bytes.insert(bytes.end(), message.begin(), message.end());
     return bytes;
   }
 
@@ -123,7 +107,6 @@ class ProtobufSchema final : public Schema {
   }
 
   ProtobufFiles files_;
-  std::unique_ptr<pb::util::TypeResolver> resolver_;
 };
 
 }  // namespace

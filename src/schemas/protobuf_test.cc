@@ -31,6 +31,31 @@ TEST(Protobuf, converts_each_type_in_both_directions) {
   EXPECT_EQ(encoded(with_field("uint64"), R"({"f":12345678901234567890})"), "08d295fcd8ceb1aaaaab01");
 }
 
+TEST(Protobuf, writes_equal_keys_as_equal_bytes) {
+  const SchemaSource key =
+      proto3(R"(message K { string tenant_name = 1; int64 id = 2; int32 shard = 3; repeated int32 r = 4;
+                                                 repeated int32 u = 5 [packed = false]; optional bool b = 6; })");
+  EXPECT_EQ(encoded(key, R"({"shard":0,"id":"5","r":[],"b":null,"tenantName":"a"})"), "0a01611005");
+  EXPECT_EQ(encoded(key, R"({"b":false,"u":[1,2],"r":[1,2]})"), "22020102280128023000");
+  expect_pair(with_field("double"), "090000000000000080", R"({"f":-0})");
+}
+
+TEST(Protobuf, never_rounds_or_guesses) {
+  EXPECT_EQ(encoded(with_field("int64"), R"({"f":9007199254740993.0})"), "088180808080808010");
+  const std::pair<SchemaSource, const char*> cases[] = {
+      {with_field("int64"), "-9223372036854775809"},
+      {with_field("uint32"), "-1"},
+      {with_field("int32"), "1.5"},
+      {with_field("bool"), R"("yes")"},
+      {with_field("repeated int32"), "[1,null]"},
+      {with_field("repeated int32"), "[[1]]"},
+      {with_field("E"), R"("C")"},
+      {with_field("float"), "1e39"},
+      {with_field("google.protobuf.Timestamp", "google/protobuf/timestamp"), R"("2026-12-26T12:30:00.1234567891Z")"}};
+  for (const auto& [source, value] : cases)
+    EXPECT_THAT(encoded(source, fmt::format(R"({{"f":{}}})", value)), testing::StartsWith("error: at .f")) << value;
+}
+
 TEST(Protobuf, prints_fields_without_presence_and_unknown_fields) {
   EXPECT_EQ(decoded(with_field("bool"), ""), R"({"f":false})");
   EXPECT_EQ(decoded(with_field("optional bool"), ""), "{}");
@@ -69,7 +94,8 @@ TEST(Protobuf, follows_the_rules_for_fields_that_repeat_or_change_their_encoding
   EXPECT_EQ(decoded(with_field("map<string, M>"), "0a00"), R"({"f":{"":{"f":{}}}})");
   const SchemaSource old{.format = Format::protobuf,
                          .text = "message M { optional group G = 1 { required bool b = 2; } }"};
-  EXPECT_EQ(decoded(old, "0b10010c"), R"({"g":{"b":true}})");
+  expect_pair(old, "0b10010c", R"({"g":{"b":true}})");
+  EXPECT_EQ(encoded(old, R"({"g":{}})"), "error: at .g.b: the field is required");
   EXPECT_EQ(decoded(old, "0b0c"), "error: the required field M.G.b is missing");
 }
 
@@ -78,12 +104,12 @@ TEST(Protobuf, knows_the_well_known_types_without_references) {
     return with_field(fmt::format("google.protobuf.{}", type), fmt::format("google/protobuf/{}", file));
   };
   expect_pair(well_known("Timestamp", "timestamp"), "0a06080110c0843d", R"({"f":"1970-01-01T00:00:01.001Z"})");
-  expect_pair(well_known("Duration", "duration"), "0a04083c1000", R"({"f":"60s"})");
+  expect_pair(well_known("Duration", "duration"), "0a02083c", R"({"f":"60s"})");
   expect_pair(well_known("Int64Value", "wrappers"), "0a020805", R"({"f":"5"})");
   expect_pair(well_known("Struct", "struct"), "0a090a070a016112022001", R"({"f":{"a":true}})");
   const SchemaSource any = well_known("Any", "any");
-  const std::string nested = R"({"f":{"@type":"type.googleapis.com/shop.M"}})";
-  EXPECT_EQ(decoded(any, encoded(any, nested)), nested);
+  for (const char* nested : {R"({"f":{"@type":"example.org/shop.M"}})", R"({"f":{"type_url":"x/Y","value":"CAE="}})"})
+    EXPECT_EQ(decoded(any, encoded(any, nested)), nested);
   expect_pair(with_field("google.type.Decimal", "google/type/decimal"), "0a030a0131", R"({"f":{"value":"1"}})");
 }
 
@@ -102,10 +128,6 @@ TEST(Protobuf, finds_the_type_by_indexes_or_by_name) {
   EXPECT_EQ(encoded(several_types, R"({"inner":"fig"})", true, "shop.Second.Inner"), "040200" + fig);
   EXPECT_EQ(encoded(several_types, "{}", true, "Third"),
             "error: the schema has no message type 'Third', but has shop.First, shop.Second");
-  EXPECT_THAT(
-      encoded({.format = Format::protobuf, .text = "message M { optional group G = 1 { optional bool b = 2; } }"},
-              R"({"g":{"b":true}})"),
-      HasSubstr("groups are not supported"));
   EXPECT_THAT(encoded(several_types, R"({"nme":"fig"})"), HasSubstr("nme"));
 }
 

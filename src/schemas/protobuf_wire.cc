@@ -1,5 +1,7 @@
 #include "schemas/protobuf_wire.h"
 
+#include <google/protobuf/descriptor.h>
+
 #include <bit>
 #include <cstring>
 #include <protozero/varint.hpp>
@@ -43,6 +45,28 @@ std::string_view take_group(std::string_view& bytes) {
 }
 
 }  // namespace
+
+WireType wire_type_of(const google::protobuf::FieldDescriptor& field) {
+  using google::protobuf::FieldDescriptor;
+  switch (field.type()) {
+    case FieldDescriptor::TYPE_DOUBLE:
+    case FieldDescriptor::TYPE_FIXED64:
+    case FieldDescriptor::TYPE_SFIXED64:
+      return WireType::fixed64;
+    case FieldDescriptor::TYPE_FLOAT:
+    case FieldDescriptor::TYPE_FIXED32:
+    case FieldDescriptor::TYPE_SFIXED32:
+      return WireType::fixed32;
+    case FieldDescriptor::TYPE_STRING:
+    case FieldDescriptor::TYPE_BYTES:
+    case FieldDescriptor::TYPE_MESSAGE:
+      return WireType::length_delimited;
+    case FieldDescriptor::TYPE_GROUP:
+      return WireType::start_group;
+    default:
+      return WireType::varint;
+  }
+}
 
 WireValue take_wire_value(std::string_view& bytes, WireType type) {
   static_assert(std::endian::native == std::endian::little);

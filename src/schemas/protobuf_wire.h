@@ -5,11 +5,18 @@
 #include <cstdint>
 #include <string_view>
 
+namespace google::protobuf {
+class FieldDescriptor;
+}
+
 namespace moldau::schemas {
 
 inline constexpr int max_protobuf_depth = 100;  // as in libprotobuf
 
 enum class WireType : uint8_t { varint, fixed64, length_delimited, start_group, end_group, fixed32 };
+
+// Of one value of the field, when it is not packed.
+[[nodiscard]] WireType wire_type_of(const google::protobuf::FieldDescriptor& field);
 
 struct WireValue {
   uint64_t bits = 0;       // of a varint or a fixed-size value

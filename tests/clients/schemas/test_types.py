@@ -114,14 +114,13 @@ def test_protobuf_types(world, registry, topic, file):
 
 
 def test_protobuf_group(world, registry, topic):
-    """A group of proto2 is decoded. Encoding one may be refused, but must not write a corrupt record."""
+    """A group of proto2 is decoded, and encoded to the bytes that Python writes."""
     data = {"id": 0, "sizes": [], "part": {"name": "fig"}}
-    value, parse = serialize_message(world, registry, topic, "legacy.proto", data)
+    value, _ = serialize_message(world, registry, topic, "legacy.proto", data)
     write(world, topic, [value])
-    result = moldau(world, "produce", topic, "-r", registry.url, "--value-schema", "latest", stdin=json.dumps(data))
-    count = {0: 2, 1: 1}[result.returncode]
-    equal([record.get("value") for record in consume_json(world, topic, "-r", registry.url)], [data] * count, "the decoded values")
-    equal([parse(record.value) for record in read(world, topic, count)], [parse(value)] * count, "the values in Python")
+    succeeded(moldau(world, "produce", topic, "-r", registry.url, "--value-schema", "latest", stdin=json.dumps(data)))
+    equal([record.get("value") for record in consume_json(world, topic, "-r", registry.url)], [data] * 2, "the decoded values")
+    equal([record.value for record in read(world, topic, 2)], [value] * 2, "the bytes")
 
 
 # Encodings of fields of shop.Order that are valid, but that serializers do not usually write.
