@@ -108,6 +108,17 @@ TEST(Avro, resolves_the_types_of_references) {
   expect_pair(source, "00", R"({"x":{"d":"1970-01-01"}})");
 }
 
+TEST(Avro, accepts_what_other_libraries_accept) {
+  SchemaSource source = avro(R"({"type":"error","name":"E","fields":[{"name":"a-b","type":"bytes","default":"\u0000"},
+    {"name":"big","type":"float","default":100000000000000000000},{"name":"x","type":["a.X","a.Y"]}]})");
+  for (const char* name : {"X", "Y"})
+    source.references.push_back({name, fmt::format(R"({{"type":"record","name":"{}","namespace":"a","fields":[
+      {{"name":"e","type":{{"type":"enum","name":"Shared","symbols":["S"]}}}}]}})",
+                                                   name)});
+  EXPECT_EQ(decoded(source, encoded(source, R"({"x":{"a.Y":{"e":"S"}}})")),
+            R"({"a-b":"AA==","big":1e+20,"x":{"a.Y":{"e":"S"}}})");
+}
+
 TEST(Avro, says_where_a_payload_does_not_fit) {
   EXPECT_EQ(decoded(order, "020402"), "error: at .items[1].n: the payload ends early, or a length is wrong");
   EXPECT_EQ(decoded(order, "0200000000"), "error: there are bytes after the last field");

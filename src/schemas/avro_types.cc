@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "schemas/avro_memory.h"
 #include "schemas/json_text.h"
@@ -22,9 +23,37 @@ size_t longest_name(const JsonNode& json) {
   return longest;
 }
 
-// libavro takes the last of two equal keys, and JsonNode::find() the first.
-const JsonNode& last_member(const JsonNode& object, std::string_view name) {
-  return *std::ranges::find(object.children.rbegin(), object.children.rend(), name, &JsonNode::name);
+// Reduces a type to its structure. libavro rejects much that other libraries accept: NUL in a default, a field name
+// such as "a-b", the type "error", and a type that two references both define.
+JsonNode structure_of(const JsonNode& json, std::string_view space, std::set<std::string>& defined) {
+  using enum JsonNode::Kind;
+  JsonNode reduced{.kind = json.kind, .name = json.name, .text = json.text};
+  if (json.kind == array)
+    for (const JsonNode& branch : json.children) reduced.children.push_back(structure_of(branch, space, defined));
+  if (json.kind != object) return reduced;
+  const std::string_view type = json.text_of("type") == "error" ? "record" : json.text_of("type");
+  reduced.children.push_back({.kind = string, .name = "type", .text = std::string(type)});
+  std::string name(json.text_of("name"));
+  if ((type == "record" || type == "enum" || type == "fixed") && !name.empty()) {
+    if (const JsonNode* own = json.find("namespace"); own != nullptr && own->kind == string) space = own->text;
+    if (!name.contains('.') && !space.empty()) name = fmt::format("{}.{}", space, name);
+    if (!defined.insert(name).second) return {.kind = string, .name = json.name, .text = name};
+    space = name.contains('.') ? std::string_view(name).substr(0, name.rfind('.')) : "";
+    reduced.children.push_back({.kind = string, .name = "name", .text = name});
+    reduced.children.push_back({.kind = string, .name = "namespace"});
+  }
+  if (const JsonNode* detail = json.find(type == "enum" ? "symbols" : "size")) reduced.children.push_back(*detail);
+  if (const JsonNode* inner = type == "array" ? json.find("items") : type == "map" ? json.find("values") : nullptr)
+    reduced.children.push_back(structure_of(*inner, space, defined));
+  if (const JsonNode* fields = json.find("fields"); fields != nullptr && fields->kind == array && type == "record") {
+    JsonNode& list = reduced.children.emplace_back(JsonNode{.kind = array, .name = "fields"});
+    for (const JsonNode& field : fields->children) {
+      JsonNode& entry = list.children.emplace_back(JsonNode{.kind = object});
+      if (field.find("name") != nullptr) entry.children.push_back({.kind = string, .name = "name", .text = "field"});
+      if (const JsonNode* inner = field.find("type")) entry.children.push_back(structure_of(*inner, space, defined));
+    }
+  }
+  return reduced;
 }
 
 struct TimeType {
@@ -105,23 +134,14 @@ class AvroSchema final : public Schema {
 
 }  // namespace
 
-result<std::unique_ptr<AvroTypes>, std::string> AvroTypes::parse(const SchemaSource& source) {
-  auto joined = parse_joined(source.references, source.text);
-  if (joined || source.references.empty()) return joined;
-  // Some writers list a reference and also define its types inline.
-  auto alone = parse_joined({}, source.text);
-  return alone ? std::move(alone) : std::move(joined);
-}
-
 // libavro knows only the names that are defined earlier in the same text, so the references and the schema become the
 // branches of one union.
-result<std::unique_ptr<AvroTypes>, std::string> AvroTypes::parse_joined(
-    std::span<const SchemaSource::Reference> references, std::string_view text) {
+result<std::unique_ptr<AvroTypes>, std::string> AvroTypes::parse(const SchemaSource& source) {
   constexpr size_t max_json_bytes = max_schema_memory_bytes / bytes_per_avro_node * sizeof(JsonNode);
   auto types = std::make_unique<AvroTypes>();
   std::vector<std::string_view> parts;
-  for (const auto& reference : references) parts.emplace_back(reference.text);
-  parts.push_back(text);
+  for (const auto& reference : source.references) parts.emplace_back(reference.text);
+  parts.emplace_back(source.text);
   types->json_.kind = JsonNode::Kind::array;
   for (const std::string_view part : parts) {
     MOLDAU_TRY(JsonNode json, parse_json(part, max_json_bytes));
@@ -131,19 +151,19 @@ result<std::unique_ptr<AvroTypes>, std::string> AvroTypes::parse_joined(
       return fail(fmt::format("a name is longer than {} bytes", max_avro_name_bytes));
     types->json_.children.push_back(std::move(json));
   }
+  std::set<std::string> defined;
   std::string joined;
-  append_json(joined, types->json_);
+  append_json(joined, structure_of(types->json_, "", defined));
   const AvroMemory memory(types->arena_, SIZE_MAX);
   avro_schema_t schema = nullptr;
   if (avro_schema_from_json_length(joined.data(), joined.size(), &schema) != 0) {
-    const std::string_view reason = avro_strerror();
-    return fail(std::string(reason.starts_with("Cannot save") ? "a type is defined twice" : reason.substr(0, 300)));
+    return fail(std::string(std::string_view(avro_strerror()).substr(0, 300)));
   }
   types->root_ = types->add(types->json_, schema)->children.back();
   return types;
 }
 
-// libavro has accepted `json`, so it has the members that `schema` implies.
+// libavro has accepted `json`, reduced by structure_of(), so it has the members that `schema` implies.
 const AvroType* AvroTypes::add(const JsonNode& json, avro_schema_t schema) {
   if (is_avro_link(schema)) return named_types_.at(avro_schema_link_target(schema));
   AvroType& type = types_.emplace_back(AvroType{.kind = avro_typeof(schema), .schema = schema});
@@ -154,11 +174,10 @@ const AvroType* AvroTypes::add(const JsonNode& json, avro_schema_t schema) {
   }
   switch (type.kind) {
     case AVRO_RECORD:
-      for (int index = 0; const JsonNode& field : last_member(json, "fields").children)
-        type.fields.push_back(
-            {.name = last_member(field, "name").text,
-             .type = add(last_member(field, "type"), avro_schema_record_field_get_by_index(schema, index++)),
-             .default_value = field.find("default")});
+      for (int index = 0; const JsonNode& field : json.find("fields")->children)
+        type.fields.push_back({.name = field.find("name")->text,
+                               .type = add(*field.find("type"), avro_schema_record_field_get_by_index(schema, index++)),
+                               .default_value = field.find("default")});
       break;
     case AVRO_UNION:
       for (int index = 0; const JsonNode& branch : json.children)
@@ -167,13 +186,13 @@ const AvroType* AvroTypes::add(const JsonNode& json, avro_schema_t schema) {
           std::ranges::count_if(type.children, [](const AvroType* branch) { return branch->kind != AVRO_NULL; }) > 1;
       break;
     case AVRO_ARRAY:
-      type.children.push_back(add(last_member(json, "items"), avro_schema_array_items(schema)));
+      type.children.push_back(add(*json.find("items"), avro_schema_array_items(schema)));
       break;
     case AVRO_MAP:
-      type.children.push_back(add(last_member(json, "values"), avro_schema_map_values(schema)));
+      type.children.push_back(add(*json.find("values"), avro_schema_map_values(schema)));
       break;
     case AVRO_ENUM:
-      for (const JsonNode& symbol : last_member(json, "symbols").children) type.symbols.push_back(symbol.text);
+      for (const JsonNode& symbol : json.find("symbols")->children) type.symbols.push_back(symbol.text);
       break;
     case AVRO_FIXED:
       type.size = static_cast<size_t>(avro_schema_fixed_size(schema));

@@ -44,8 +44,6 @@ class AvroTypes {
   [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
 
  private:
-  [[nodiscard]] static result<std::unique_ptr<AvroTypes>, std::string> parse_joined(
-      std::span<const SchemaSource::Reference> references, std::string_view text);
   const AvroType* add(const JsonNode& json, avro_schema_t schema);
 
   JsonNode json_;
