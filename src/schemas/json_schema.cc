@@ -5,8 +5,11 @@
 #include <re2/re2.h>
 
 #include <boost/json.hpp>
+#include <boost/url/decode_view.hpp>
+#include <boost/url/pct_string_view.hpp>
 #include <cmath>
 #include <map>
+#include <unordered_set>
 #include <valijson/adapters/boost_json_adapter.hpp>
 #include <valijson/schema.hpp>
 #include <valijson/schema_parser.hpp>
@@ -33,7 +36,7 @@ void normalize_numbers(json::value& value) {
   constexpr double int64_limit = 0x1p63;
   if (value.is_uint64()) value = INT64_MAX;
   if (const double* number = value.if_double(); number != nullptr && *number == std::trunc(*number))
-    if (std::abs(*number) < int64_limit) value = static_cast<int64_t>(*number);
+    value = *number >= int64_limit ? INT64_MAX : *number < -int64_limit ? INT64_MIN : static_cast<int64_t>(*number);
   if (json::array* array = value.if_array())
     for (json::value& item : *array) normalize_numbers(item);
   if (json::object* object = value.if_object())
@@ -85,6 +88,7 @@ class JsonSchema final : public Schema {
     if (memory_bytes_ > max_schema_memory_bytes) return fail(schema_too_large());
     if (tree.kind != JsonNode::Kind::object && tree.kind != JsonNode::Kind::boolean)
       return fail(std::string("it is not an object"));
+    if (name.empty()) ignores_siblings_of_references_ = tree.text_of("$schema").contains("/draft-0");
     documents_.emplace(name, to_value(text));
     return {};
   }
@@ -142,10 +146,12 @@ class JsonSchema final : public Schema {
   std::map<const json::object*, std::unique_ptr<Assertions>> assertions_;
   std::map<std::string, RE2, std::less<>> patterns_;
   size_t memory_bytes_ = 0;
+  bool ignores_siblings_of_references_ = false;  // up to draft 7
   // During one validation:
   const json::value* document_ = nullptr;
   size_t remaining_steps_ = 0;
   size_t depth_ = 0;
+  size_t unchecked_patterns_ = 0;
 };
 
 Violation JsonSchema::check(const json::value& schema, const json::value& value) {
@@ -156,9 +162,12 @@ Violation JsonSchema::check(const json::value& schema, const json::value& value)
     throw LimitExceeded{
         fmt::format("the schema refers to itself, or is nested more than {} levels deep", max_validation_depth)};
   Violation violation;
-  for (const auto part : {&JsonSchema::check_assertions, &JsonSchema::check_reference, &JsonSchema::check_combinations,
-                          &JsonSchema::check_items, &JsonSchema::check_properties})
-    if (!violation) violation = (this->*part)(schema.get_object(), value);
+  if (ignores_siblings_of_references_ && schema.get_object().contains("$ref"))
+    violation = check_reference(schema.get_object(), value);
+  else
+    for (const auto part : {&JsonSchema::check_assertions, &JsonSchema::check_reference,
+                            &JsonSchema::check_combinations, &JsonSchema::check_items, &JsonSchema::check_properties})
+      if (!violation) violation = (this->*part)(schema.get_object(), value);
   --depth_;
   return violation;
 }
@@ -168,7 +177,7 @@ const JsonSchema::Assertions& JsonSchema::assertions_of(const json::object& sche
   json::object own;
   for (const char* keyword :
        {"const", "enum", "exclusiveMaximum", "exclusiveMinimum", "maxItems", "maxLength", "maxProperties", "maximum",
-        "minItems", "minLength", "minProperties", "minimum", "required", "type", "uniqueItems"})
+        "minItems", "minLength", "minProperties", "minimum", "required", "type"})
     if (const json::value* found = schema.if_contains(keyword); found != nullptr) own[keyword] = *found;
   // The members of a `type` array could be schemas in draft 3.
   for (const json::value& type : member_or_empty<json::array>(own, "type"))
@@ -187,7 +196,12 @@ const JsonSchema::Assertions& JsonSchema::assertions_of(const json::object& sche
 Violation JsonSchema::check_assertions(const json::object& schema, const json::value& value) {
   const Assertions& assertions = assertions_of(schema);
   spend(assertions.weight + (value.is_string() ? weight_of(value) : 0));
-  if (value.is_array() && schema.contains("uniqueItems")) spend(value.get_array().size() * weight_of(value) / 2);
+  if (const json::value* unique = schema.if_contains("uniqueItems"); unique && *unique == true && value.is_array()) {
+    spend(weight_of(value));  // valijson would compare all pairs
+    const json::array& items = value.get_array();
+    if (std::unordered_set<json::value>(items.begin(), items.end()).size() < items.size())
+      return ": its items are not unique";
+  }
   valijson::ValidationResults results;
   if (assertions.weight > 1 &&
       !valijson::Validator().validate(assertions.schema, valijson::adapters::BoostJsonAdapter(value), &results))
@@ -211,9 +225,15 @@ std::optional<bool> JsonSchema::matches(std::string_view pattern, std::string_vi
     spend(1000 + pattern.size());
     RE2::Options options(RE2::Quiet);
     options.set_max_mem(bytes_per_pattern);
-    found = patterns_.try_emplace(std::string(pattern), std::string(pattern), options).first;
+    std::string translated(pattern);
+    static const RE2 unicode_escape(R"(\\u([0-9A-Fa-f]{4}))");
+    RE2::GlobalReplace(&translated, unicode_escape, R"(\\x{\1})");
+    found = patterns_.try_emplace(std::string(pattern), translated, options).first;
   }
-  if (!found->second.ok()) return std::nullopt;
+  if (!found->second.ok()) {
+    ++unchecked_patterns_;
+    return std::nullopt;
+  }
   spend(1 + text.size() * static_cast<size_t>(found->second.ProgramSize()) / 64);
   return RE2::PartialMatch({text.data(), text.size()}, found->second);
 }
@@ -239,7 +259,8 @@ Violation JsonSchema::check_reference(const json::object& schema, const json::va
   const std::string_view url = reference->get_string();
   spend(url.size() / 16);
   const std::string_view name = url.substr(0, url.find('#'));
-  const std::string_view fragment = url.substr(std::min(name.size() + 1, url.size()));
+  std::string fragment(url.substr(std::min(name.size() + 1, url.size())));
+  if (const auto escaped = boost::urls::make_pct_string_view(fragment)) fragment = escaped->decode();
   const json::value* document = name.empty() ? document_ : nullptr;
   if (const auto found = documents_.find(name); document == nullptr && found != documents_.end())
     document = &found->second;
@@ -261,6 +282,8 @@ Violation JsonSchema::check_reference(const json::object& schema, const json::va
 Violation JsonSchema::check_combinations(const json::object& schema, const json::value& value) {
   for (const json::value& part : member_or_empty<json::array>(schema, "allOf"))
     if (Violation violation = check(part, value)) return violation;
+  // A pattern that was not checked seems to match, which must not count against the value.
+  const size_t unchecked_before = unchecked_patterns_;
   for (const std::string_view keyword : {"anyOf", "oneOf"}) {
     const json::array& options = member_or_empty<json::array>(schema, keyword);
     std::string closest;  // the violation with the longest path
@@ -270,11 +293,12 @@ Violation JsonSchema::check_combinations(const json::object& schema, const json:
       if (!violation && ++fitting == (keyword == "anyOf" ? 1 : 2)) break;
       if (violation && (closest.empty() || violation->find(": ") > closest.find(": "))) closest = *violation;
     }
-    if (fitting > 1) return ": it fits several alternatives of oneOf";
+    if (fitting > 1 && unchecked_patterns_ == unchecked_before) return ": it fits several alternatives of oneOf";
     if (fitting == 0 && !options.empty())
       return closest.starts_with(": ") ? fmt::format(": it fits no alternative of {}", keyword) : closest;
   }
-  if (const json::value* forbidden = schema.if_contains("not"); forbidden != nullptr && !check(*forbidden, value))
+  if (const json::value* forbidden = schema.if_contains("not");
+      forbidden != nullptr && !check(*forbidden, value) && unchecked_patterns_ == unchecked_before)
     return ": it fits a schema that it must not fit";
   if (const json::value* condition = schema.if_contains("if"))
     if (const json::value* branch = schema.if_contains(check(*condition, value) ? "else" : "then"))

@@ -28,6 +28,12 @@ TEST(JsonSchema, checks_each_keyword) {
       {R"({"minimum":0,"exclusiveMinimum":true})", "1", "0"},
       {R"({"multipleOf":0.01})", "19.99", "19.995"},
       {R"({"pattern":"^a+$","maxLength":3})", R"("aa")", R"("ab")"},
+      {R"({"type":"integer"})", "123456789012345678901234567890", "0.5"},
+      {R"({"uniqueItems":true})", "[9007199254740992,9007199254740993]", R"([{"a":1,"b":2},{"b":2,"a":1}])"},
+      {R"({"pattern":"^[\\u0061-\\u0062]$"})", R"("a")", R"("c")"},
+      {R"x({"not":{"pattern":"(?=b)"},"type":"string"})x", R"("a")", "1"},
+      {R"({"$schema":"http://json-schema.org/draft-07/schema#","$ref":"#/d/a%20b","d":{"a b":{"minimum":1}},"maximum":0})",
+       "1", "0"},
       {R"({"required":["a"]})", R"({"a":1})", "{}"},
       {R"({"patternProperties":{"^x":{"type":"string"}},"additionalProperties":false})", R"({"x1":""})", R"({"y":1})"},
       {R"({"propertyNames":{"maxLength":1}})", R"({"a":1})", R"({"ab":1})"},
@@ -59,7 +65,7 @@ TEST(JsonSchema, bounds_depth_and_steps) {
   std::string chain = R"({"$ref":"#/$defs/0","$defs":{"310":true)";
   for (int i = 0; i < 310; ++i) chain += fmt::format(R"(,"{}":{{"$ref":"#/$defs/{}"}})", i, i + 1);
   EXPECT_EQ(validated(chain + "}}", "1"), "error: the schema refers to itself, or is nested more than 300 levels deep");
-  EXPECT_EQ(validated(R"({"uniqueItems":true})", "[" + repeated("1,", 3000) + "1]"),
+  EXPECT_EQ(validated(R"({"items":{"enum":[)" + repeated("1,", 500) + "1]}}", "[" + repeated("1,", 1000) + "1]"),
             "error: validating it takes too many steps");
 }
 
