@@ -100,7 +100,7 @@ void RecordCodec::decode_by_registry(const Frame& frame, size_t stream, Decoded&
       fmt::format("it does not fit the schema with {}: {}", frame.id.to_string(), printable(document.error()));
 }
 
-// A bare payload may start with a zero too, so a frame is only the first reading.
+// A bare Avro payload often starts with a zero, so the bare reading comes first: it is what the file's writers send.
 void RecordCodec::decode_by_file(const std::string& path, ByteView bytes, const std::optional<Frame>& frame, Side side,
                                  Decoded& decoded) {
   const CompiledSchema schema = cache_.load_file(path);
@@ -110,12 +110,12 @@ void RecordCodec::decode_by_file(const std::string& path, ByteView bytes, const 
   }
   const std::string& type = choice_for(side).type;
   const size_t max_bytes = expansion_limit(options_, bytes.size());
-  auto document = frame ? decode_frame(**schema, *frame, type, max_bytes) : fail(std::string());
-  if (!document) {
-    auto bare = (*schema)->decode({.bytes = bytes, .type = type}, max_bytes);
-    if (bare) decoded.id.reset();
-    if (bare || !frame) document = std::move(bare);
-  }
+  result<Document, std::string> document = fail(std::string());
+  if (!frame || !frame->is_in_headers) document = (*schema)->decode({.bytes = bytes, .type = type}, max_bytes);
+  if (document)
+    decoded.id.reset();
+  else if (frame)
+    document = decode_frame(**schema, *frame, type, max_bytes);
   if (!document && !decoded.error.empty()) return;  // the registry's reason is the better one
   decoded.file = to_utf8(path.substr(path.rfind('/') + 1));
   decoded.format = name_of((*schema)->format());

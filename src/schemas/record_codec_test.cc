@@ -126,7 +126,8 @@ TEST_F(Codec, tries_the_next_url_and_never_shows_a_password) {
   EXPECT_EQ(show("000000000100"), R"("")");
   EXPECT_EQ(requests_.back().url, "http://registry/schemas/ids/1");
   EXPECT_EQ(requests_.back().headers.back(), "Authorization: Basic YW5uOnBAc3M=");
-  EXPECT_FALSE(check_registry_url("registry:8081"));
+  for (const char* url : {"registry:8081", "http://ann:12/secret@registry", "http://ann:p@secret@registry"})
+    EXPECT_FALSE(check_registry_url(url).error().contains("secret")) << url;
 }
 
 TEST_F(Codec, encodes_by_id_or_subject) {
@@ -150,6 +151,11 @@ TEST_F(Codec, uses_a_directory_for_bare_and_framed_records) {
   EXPECT_EQ(show("02"), "it does not fit orders-value.avsc: at .a: the enum has no symbol 1");
   EXPECT_EQ(show("02", {}, Side::key), "");
   EXPECT_EQ(produce("latest", R"({"a":"ON"})"), "00");
+  std::ofstream(directory + "/orders-key.avsc")
+      << R"({"type":"record","name":"K","fields":[{"name":"a","type":"long"},{"name":"b","type":"string"}]})";
+  now_ms_ += 5'000;
+  EXPECT_EQ(show("000a7878780000", {}, Side::key),
+            R"({"a":0,"b":"xxx\u0000\u0000"})");  // it would also fit after a frame
   std::filesystem::remove_all(directory);
 }
 

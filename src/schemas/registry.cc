@@ -48,6 +48,9 @@ result<void, std::string> check_registry_url(std::string_view url) {
     if (!parsed || (parsed->scheme() != "http" && parsed->scheme() != "https") || parsed->host().empty() ||
         parsed->has_query() || parsed->has_fragment())
       return fail(std::string("the schema registry's URL must have the form http://host:8081 or https://host/path"));
+    // Otherwise a part of the password would count as the host or path, and appear in errors.
+    if (std::ranges::count(text, '@') > (parsed->has_userinfo() ? 1 : 0))
+      return fail(std::string("a password in the schema registry's URL must be percent-encoded, as in %2F and %40"));
   }
   return {};
 }
@@ -169,9 +172,9 @@ class Registry::Lookup {
                         fmt::format("{} has no {}, or is not Confluent's API; Apicurio has it below /apis/ccompat/v7",
                                     server.url, what)});
     if (status == 401) return unavailable("rejects the credentials with HTTP status 401" + detail);
-    if (status >= 500 || status == 429)
+    if (status > 500 || status == 429)
       return unavailable(fmt::format("responds with HTTP status {}{}", status, detail));
-    return unusable(fmt::format("the registry refuses {} with HTTP status {}{}", what, status, detail));
+    return unusable(fmt::format("the registry responds for the {} with HTTP status {}{}", what, status, detail));
   }
 
   Registry& registry_;
