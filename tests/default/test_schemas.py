@@ -358,6 +358,17 @@ def test_dead_letters(world):
         check("ends early" in bad["value_error"], f"the reason in {bad}")
 
 
+def test_search_says_that_it_could_not_decode(world):
+    """An error for one id does not keep the registry from being asked for the next."""
+    registry = ScriptedRegistry(world)
+    registry.override = lambda request: (500, {"message": "disk full"}) if request.path.endswith("/2") else registry.look_up(request)
+    world.node = world.start_node(moldau_console_schema_registry_url=registry.url.replace("//", "//ann:s3cr3t@"))
+    write(world, "fruit", [framed(2, b"\x06fig"), FIG])
+    page = ok(call_api(world, "topics/fruit/records?from=start&value=name"))
+    check([record["offset"] for record in page["records"]] == [1] and "disk full" in page["undecoded_reason"], f"the page is {page}")
+    check("s3cr3t" not in str(ok(call_api(world, "brokers/1"))), "the broker's settings show the password")
+
+
 def test_malformed_value_is_no_tombstone(world):
     world.create("fruit")
     for body in ({"value": {"name": "fig"}}, {"value_base64": "%"}, {"value": "{}", "value_schema": 7}):

@@ -168,6 +168,7 @@ class RecordScanner {
   std::optional<Match> first_dropped_;  // sort key of the first dropped match; later matches must be dropped too
   boost::json::array records_;          // response records
   size_t response_bytes_ = 0;
+  std::string undecoded_reason_;  // set if a record might have matched, had it been decoded
   int64_t scanned_ = 0;
   int64_t scanned_bytes_ = 0;
 };
@@ -175,6 +176,7 @@ class RecordScanner {
 boost::json::object RecordScanner::take_json() {
   boost::json::object json{{"scanned", scanned_}};
   json["records"] = std::move(records_);
+  if (!undecoded_reason_.empty()) json["undecoded_reason"] = undecoded_reason_;
   return json;
 }
 
@@ -222,7 +224,10 @@ bool RecordScanner::scan_record(ScanRanges& ranges, int32_t partition, const Fet
   if (record.offset >= range.end || (is_forward_ && (range.resume_offset || range.match_count >= limit_))) return false;
   scanned_bytes_ += static_cast<int64_t>(record.key_bytes() + record.value_bytes());
   const tooling::DecodedRecord decoded = tooling::decode_record(codec_, topic_, record);
-  if (filter_.matches(record, decoded)) {
+  const bool is_match = filter_.matches(record, decoded);
+  for (const auto& [part, field] : {std::pair(filter_.key, &decoded.key), std::pair(filter_.value, &decoded.value)})
+    if (!is_match && !part.empty() && !field->error.empty()) undecoded_reason_ = field->error;
+  if (is_match) {
     range.time_ms = std::max(range.time_ms, record.timestamp_ms);
     Match entry{
         .partition = partition, .offset = record.offset, .time_ms = range.time_ms, .scanned_before = range.scanned};

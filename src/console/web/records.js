@@ -315,6 +315,10 @@ export function Records({ topic, partitions, isTiered, query: address }) {
     </form>
     <${ErrorMessage} error=${error} />
     ${
+      result.undecoded_reason &&
+      html`<p class="warning">Some records were searched only as bytes, because ${result.undecoded_reason}.</p>`
+    }
+    ${
       result.records.length > 0 &&
       html`<${Table} key=${first} topic=${topic} records=${result.records} format=${format} first=${first} />`
     }
