@@ -58,20 +58,24 @@ client::client_result<std::string> plain_config_value(std::string_view name, std
   if (is_retention && (text == "forever" || text == "unlimited")) return "-1";
   const size_t first = text.starts_with('-') ? 1 : 0;
   const bool starts_with_digit = text.size() > first && std::isdigit(static_cast<unsigned char>(text[first])) != 0;
-  if (!starts_with_digit || text.find_first_not_of("0123456789", first) == std::string::npos) return std::string(value);
+  const bool is_iso_duration = unit_ms > 0 && text.starts_with('P');
+  if ((!starts_with_digit && !is_iso_duration) || text.find_first_not_of("0123456789", first) == std::string::npos)
+    return std::string(value);
 
   const auto invalid = [&](std::string_view problem, std::string advice) {
     return fail(client::Error{.message = fmt::format("{}: '{}' is {}", printable(name), printable(value), problem),
                               .advice = std::move(advice)});
   };
   if (unit_ms == 0) {
-    if (const auto bytes = parse_config_size(text)) return std::to_string(*bytes);
+    const bool is_zero = text.find_first_of("123456789") == std::string::npos;
+    if (const auto bytes = parse_config_size(text); bytes && (*bytes != 0 || is_zero)) return std::to_string(*bytes);
     return invalid("not a size", "Use a number of bytes, or a size such as 500MB (decimal) or 1GiB (binary)");
   }
   const auto duration_ms = parse_config_duration_ms(text);
   if (!duration_ms || first == 1)
     return invalid("not a duration", "Use an integer, or a duration such as 500ms, 90s, 30m, 12h, 7d or 2w");
-  if (*duration_ms % unit_ms != 0)
+  const bool rounds_to_zero = *duration_ms == 0 && text.find_first_of("123456789") != std::string::npos;
+  if (*duration_ms % unit_ms != 0 || rounds_to_zero)
     return invalid(fmt::format("not a whole number of {}", name.substr(name.rfind('.') + 1)), "Round it");
   return std::to_string(*duration_ms / unit_ms);
 }

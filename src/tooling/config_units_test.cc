@@ -16,6 +16,7 @@ TEST(ConfigUnits, converts_to_the_unit_in_the_name) {
   EXPECT_EQ(converted("retention.ms", "forever"), "-1");
   EXPECT_EQ(converted("log.retention.hours", "2d"), "48");
   EXPECT_EQ(converted("offsets.retention.minutes", "1.5h"), "90");
+  EXPECT_EQ(converted("retention.ms", "PT1H"), "3600000");
   EXPECT_EQ(converted("segment.bytes", "1GiB"), "1073741824");
   EXPECT_EQ(converted("retention.bytes", "1.5 GB"), "1500000000");
   EXPECT_EQ(converted("leader.replication.throttled.rate", "50MB"), "50000000");
@@ -29,6 +30,8 @@ TEST(ConfigUnits, leaves_other_values_to_the_broker) {
 }
 
 TEST(ConfigUnits, rejects_a_unit_that_does_not_fit) {
+  EXPECT_FALSE(plain_config_value("retention.ms", "0.1ms"));
+  EXPECT_FALSE(plain_config_value("retention.bytes", "0.1B"));
   EXPECT_EQ(converted("retention.ms", "1GiB"), "retention.ms: '1GiB' is not a duration");
   EXPECT_EQ(converted("retention.ms", "1M"), "retention.ms: '1M' is not a duration");
   EXPECT_EQ(converted("retention.ms", "-1ms"), "retention.ms: '-1ms' is not a duration");
