@@ -105,19 +105,25 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
   std::vector<client::OffsetQuery> queries;
   for (auto& [partition, lag] : by_partition) {
     lag.partition = partition;
+    // Waiting for the leader of an offline partition would hold up all others.
+    const auto topic = co_await cluster.topic(partition.topic, false, false);
+    const auto index = static_cast<size_t>(partition.partition);
+    if (topic && index < (*topic)->partitions.size() && (*topic)->partitions[index].leader_id < 0)
+      lag.error = client::server_error(protocol::ErrorCode::leader_not_available, name_of(partition));
+    else
+      queries.insert(queries.end(), {{partition, client::earliest_offset}, {partition, client::latest_offset}});
     lags.push_back(std::move(lag));
-    queries.push_back({partition, client::earliest_offset});
-    queries.push_back({partition, client::latest_offset});
   }
   MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries));
-  for (size_t i = 0; i < lags.size(); ++i) {
-    const auto& start = found[2 * i];
-    const auto& end = found[2 * i + 1];
-    if (!start.error) lags[i].log_start_offset = start.offset;
+  for (size_t next = 0; PartitionLag & lag : lags) {
+    if (lag.error) continue;
+    const auto& start = found[next++];
+    const auto& end = found[next++];
+    if (!start.error) lag.log_start_offset = start.offset;
     if (end.error)
-      lags[i].error = end.error;
+      lag.error = end.error;
     else
-      lags[i].end_offset = end.offset;
+      lag.end_offset = end.offset;
   }
   if (is_share_group) co_await fetch_in_flight_records(cluster, group, lags);
   MOLDAU_CO_CHECK(co_await fetch_time_lags(cluster, lags));

@@ -61,6 +61,21 @@ def test_dead_broker_that_is_not_fenced_yet(world):
     equal(history["lag"][history["times"].index(history["incomplete_times"][-1])], None, "the lag")
 
 
+def test_lag_with_an_offline_partition(world):
+    """The list does not present the other partitions' lag as the whole. The group's page shows those partitions."""
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
+    cluster.start()
+    cluster.create_topic("orders", [[1], [3]])
+    cluster.create_topic("__consumer_offsets", [[1, 2]])
+    Librdkafka().produce(cluster.bootstrap, "orders", [Record(None, b"v", partition=n) for n in (0, 1)])
+    Librdkafka().consume(cluster.bootstrap, "orders", 2, group="billing")
+    cluster.broker(3).stop()
+    world.node = cluster.broker(1)
+    page = ok(call_api(world, "list/groups"))
+    equal((page["items"][0]["lag"], page["has_unknown_lag"]), (None, True), "the lag in the list")
+    eventually(lambda: [p["lag"] for p in call_api(world, "groups/billing")[1].get("partitions", [])] == [0, None], "the lag of each partition")
+
+
 def test_share_group(world):
     world.node = world.start_node(offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1)
     world.create("jobs")

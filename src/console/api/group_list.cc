@@ -25,6 +25,7 @@ using client::TopicPartition;
 struct LogOffsets {
   int64_t start = -1;
   int64_t end = -1;
+  bool exists = false;
 };
 
 task<client_result<std::map<TopicPartition, LogOffsets>>> fetch_log_offsets(
@@ -35,10 +36,12 @@ task<client_result<std::map<TopicPartition, LogOffsets>>> fetch_log_offsets(
   std::vector<client::OffsetQuery> queries;
   const metadata::MetadataImagePtr image = request.node->image();
   std::vector<client::TopicMetadata> topics;
-  for (const auto& [partition, unused] : log_offsets) {
-    if (const metadata::Topic* topic = image->find_topic(partition.topic);
-        topic != nullptr && (topics.empty() || topics.back().name != partition.topic))
-      topics.push_back(to_topic_metadata(*topic));
+  for (auto& [partition, offsets] : log_offsets) {
+    const metadata::Topic* topic = image->find_topic(partition.topic);
+    const auto index = static_cast<size_t>(partition.partition);
+    offsets.exists = topic != nullptr && index < topic->partitions.size();
+    if (!offsets.exists || topic->partitions[index].leader < 0) continue;
+    if (topics.empty() || topics.back().name != partition.topic) topics.push_back(to_topic_metadata(*topic));
     queries.push_back({partition, client::earliest_offset});
     queries.push_back({partition, client::latest_offset});
   }
@@ -55,6 +58,7 @@ boost::json::object group_summary(const client::GroupWithOffsets& group,
                                   const std::map<TopicPartition, LogOffsets>& log_offsets) {
   std::set<std::string> topics;
   int64_t lag = 0;
+  bool is_lag_known = !group.error;
   for (const auto& committed : group.offsets) {
     topics.insert(committed.partition.topic);
     const LogOffsets& log = log_offsets.at(committed.partition);
@@ -62,6 +66,8 @@ boost::json::object group_summary(const client::GroupWithOffsets& group,
       lag += std::max<int64_t>(0, *committed.lag);
     else if (log.end >= 0)
       lag += std::max<int64_t>(0, log.end - std::max(committed.offset, log.start));
+    else if (log.exists)
+      is_lag_known = false;
   }
   for (const auto& member : group.description.members) topics.insert(member.topics.begin(), member.topics.end());
   return {{"group", group.description.id},
@@ -69,7 +75,7 @@ boost::json::object group_summary(const client::GroupWithOffsets& group,
           {"type", group.description.type},
           {"members", group.error ? boost::json::value() : boost::json::value(group.description.members.size())},
           {"topics", boost::json::array(topics.begin(), topics.end())},
-          {"lag", group.error ? boost::json::value() : boost::json::value(lag)}};
+          {"lag", is_lag_known ? boost::json::value(lag) : boost::json::value()}};
 }
 
 // Groups with their coordinators.
