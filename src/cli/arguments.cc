@@ -16,6 +16,8 @@ namespace moldau::cli {
 
 namespace {
 
+constexpr const char* not_empty_check = "not empty";
+
 // Replaces the error message of a range check. CLI11's own differs between releases, and prints DBL_MAX as a bound.
 CLI::Validator with_message(const CLI::Validator& range, const std::string& problem) {
   return {[range, problem](const std::string& input) {
@@ -61,6 +63,11 @@ Argument Argument::show_default() {
 Argument Argument::one_value_each() {
   option_->allow_extra_args(false);
   spec_->takes_many = false;
+  return *this;
+}
+
+Argument Argument::may_be_empty() {
+  option_->get_validator(not_empty_check)->active(false);
   return *this;
 }
 
@@ -110,7 +117,15 @@ Argument add_typed_option(CLI::App& app, CommandSpec& command, std::string_view 
 }  // namespace
 
 Argument Command::add_option(std::string_view names, std::string& value, std::string_view description) {
-  return add_typed_option(*app_, *spec_, names, value, description);
+  const Argument argument = add_typed_option(*app_, *spec_, names, value, description);
+  // Commands take an empty value for a missing option. So a script's unset variable, as in -p "$PARTITION", would
+  // select everything.
+  if (names.starts_with('-'))
+    app_->get_option(spec_->options.back().names.back())
+        ->check(CLI::Validator(
+            [](const std::string& text) { return std::string(text.empty() ? "the value is empty" : ""); }, "",
+            not_empty_check));
+  return argument;
 }
 
 Argument Command::add_option(std::string_view names, std::vector<std::string>& values, std::string_view description) {

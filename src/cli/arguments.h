@@ -35,6 +35,7 @@ class Argument {
   Argument required();
   Argument show_default();    // --help shows the variable's value at the time of this call
   Argument one_value_each();  // a list option takes only the next argument each time it is given
+  Argument may_be_empty();    // for an option with a string value
   Argument non_negative();
   Argument positive();
   Argument between(int min, int max);

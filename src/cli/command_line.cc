@@ -58,18 +58,21 @@ std::unique_ptr<CommandLine> make_command_line(Context& context) {
   Command app = command_line->root();
   const Argument bootstrap =
       app.add_option("-b,--bootstrap-server HOST:PORT", context.bootstrap, "Brokers to connect to, separated by commas")
+          .may_be_empty()
           .show_default();
   const Argument command_config = app.add_option("-C,--command-config FILE", context.command_config,
-                                                 "Kafka client properties file with TLS and SASL settings");
+                                                 "Kafka client properties file with TLS and SASL settings")
+                                      .may_be_empty();
   const Argument profile =
-      app.add_option("--profile NAME", context.profile, "Connect with this profile; see: moldau help profile");
+      app.add_option("--profile NAME", context.profile, "Connect with this profile; see: moldau help profile")
+          .may_be_empty();
   app.add_option("-X,--client-setting KEY=VALUE", context.client_settings,
                  "Override a connection setting, under the name that Kafka, kcat or rpk use; may be repeated")
       .one_value_each();
   app.add_option("--timeout DURATION", context.timeout,
                  "Time limit for a request, including retries, such as 500ms or 2m")
       .show_default();
-  app.add_option("--client-id ID", context.client_id, "Client id to send to brokers").show_default();
+  app.add_option("--client-id ID", context.client_id, "Client id to send to brokers").may_be_empty().show_default();
   app.add_flag("--json", context.is_json, "Print results and errors as JSON, one value per line");
 
   add_server(app);

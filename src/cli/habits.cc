@@ -47,6 +47,7 @@ constexpr Habit known_habits[] = {
     {"consume", "--isolation-level", "--isolation"},
     {"consume", "-K", "", "To print keys, use -f key-value, or a template such as -f '%k:%v'"},
     {"consume", "-D", "", "End a template with the delimiter, as in -f '%v\\0'"},
+    {"consume", "-q", "", "Leave it out: only records go to standard output. --quiet counts them without printing"},
     {"consume", "-u", "", "Leave it out: the output is flushed after every fetch"},
     {"consume", "--property", "", "Choose what to print with a template, such as -f '%T %k %v'"},
     {"produce", "--compression", "--codec"},

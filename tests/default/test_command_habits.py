@@ -49,7 +49,10 @@ def test_rpk_and_kcat(world):
         "consume -t orders -e": "a\nb\nc\n\n",
     }.items():
         equal(moldau(world, arguments).stdout, expected, arguments)
-    check("without printing" in moldau(world, "consume -t orders -e -q -f %s").stderr, "kcat's -q silently prints nothing")
+    check("Leave it out" in moldau(world, "consume -t orders -G hidden -e -q", code=2).stderr, "kcat's -q silently prints nothing")
+    check("Read 4 records" in moldau(world, "consume orders -e --quiet").stderr, "--quiet gives a script no count")
+    for empty in ("-p '' --all", "--before '' --all"):
+        check("is empty" in moldau(world, f"topic trim orders {empty} --yes", code=2).stderr, f"{empty} is accepted")
     moldau(world, "topic trim-prefix orders -o 2 -p 0 --no-confirm")
     equal(run(f"consume orders -e -n 1 --brokers {world.bootstrap}").stdout, "c\n", "the first record after the trim")
     moldau(world, "topic rm orders")

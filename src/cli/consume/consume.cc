@@ -134,14 +134,11 @@ void add_consume(Command app, Context& context) {
       .add_option("--isolation LEVEL", args->isolation,
                   "read_uncommitted, or read_committed to skip open and aborted transactions")
       .show_default();
-  command.add_flag("-q,--quiet", args->is_quiet, "Count the records without printing them");
+  command.add_flag("--quiet", args->is_quiet, "Count the records without printing them");
   add_schema_sources(command, args->schemas);
   add_schema_choices(command, args->schemas, "a file ending in .avsc, .proto or .json");
   command.add_flag("--raw", args->is_raw, "Do not decode keys and values");
   command.set_handler([args, tail, count, &context] {
-    // In kcat, -q only silences messages.
-    if (args->is_quiet && args->format != "value")
-      warn(context, "-q counts the records without printing them; leave it out to see them");
     args->format = without_kcat_placeholders(std::move(args->format));
     args->selection.has_group = !args->group.empty();
     if (tail.is_given()) args->selection.tail = args->tail;

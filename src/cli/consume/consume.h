@@ -39,8 +39,7 @@ class RecordOutput {
   // Returns `failed`, and prints an error, if writing the output failed; `timed_out` if fewer than --count records
   // arrived; and `ok` otherwise. A closed pipe (as with `| head`) always yields `ok`.
   [[nodiscard]] ExitCode final_exit_code(const Context& context) const;
-  // Prints the record count to standard error, but only if standard error is a terminal and the records themselves were
-  // not printed to a terminal.
+  // Prints the record count to standard error: with --quiet, or if that is a terminal and the records went elsewhere.
   void print_summary();
 
  private:

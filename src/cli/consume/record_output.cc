@@ -83,7 +83,7 @@ void RecordOutput::print_summary() {
   progress_.clear();
   if (undecoded_count_ > max_explained_records)
     warn(context_, fmt::format("{} keys and values could not be decoded", format_count(undecoded_count_)));
-  if (!is_error_terminal() || (is_output_terminal() && !options_.is_quiet)) return;
+  if (!options_.is_quiet && (!is_error_terminal() || is_output_terminal())) return;
   fmt::print(stderr, "Read {} record{} ({}) in {}.\n", format_count(record_count_), record_count_ == 1 ? "" : "s",
              format_size(static_cast<uint64_t>(total_bytes_)),
              format_duration(static_cast<int64_t>(progress_.elapsed_seconds() * 1000)));

@@ -194,11 +194,13 @@ void add_produce(Command app, Context& context) {
   auto options = std::make_shared<ProduceOptions>();
   Command command = app.add_command("produce", "Write each line of standard input as a record");
   command.add_option("topic", options->topic, "The topic").required();
-  command.add_option("-k,--key", options->key, "The key of the records that get none from --key-separator");
+  command.add_option("-k,--key", options->key, "The key of the records that get none from --key-separator")
+      .may_be_empty();
   command.add_option("-K,--key-separator SEPARATOR", options->key_separator,
                      "Separator between the key and the value in each line");
   const Argument null_marker =
-      command.add_option("--null MARKER", options->null_marker, "Send null for keys and values equal to this string");
+      command.add_option("--null MARKER", options->null_marker, "Send null for keys and values equal to this string")
+          .may_be_empty();
   command.add_option("-H,--header NAME=VALUE", options->headers,
                      "Add the header name=value to each record; may be repeated");
   command
