@@ -1,6 +1,8 @@
 // JSON Schema, drafts 4 to 2020-12. valijson checks the keywords that look at a single value. The keywords that apply
 // other schemas are walked here, because valijson follows `$ref` without a bound, matches patterns by backtracking, and
 // ignores the keywords after draft 7. `format`, `unevaluated*` and `$dynamicRef` are not checked.
+#define VALIJSON_USE_EXCEPTIONS 1  // otherwise it aborts on an invalid schema
+
 #include <fmt/format.h>
 #include <re2/re2.h>
 

@@ -61,6 +61,12 @@ TEST(JsonSchema, follows_references_and_names_the_field) {
               HasSubstr("error: at .to[0].zip: "));
 }
 
+TEST(JsonSchema, an_invalid_keyword_is_an_error) {
+  for (const char* schema :
+       {R"({"type":"strng"})", R"({"minimum":"x"})", R"({"required":[{}]})", R"({"maxLength":-1})"})
+    EXPECT_THAT(validated(schema, "1"), HasSubstr("error: the schema is invalid")) << schema;
+}
+
 TEST(JsonSchema, bounds_depth_and_steps) {
   std::string chain = R"({"$ref":"#/$defs/0","$defs":{"310":true)";
   for (int i = 0; i < 310; ++i) chain += fmt::format(R"(,"{}":{{"$ref":"#/$defs/{}"}})", i, i + 1);
