@@ -1,5 +1,6 @@
 set(sources main.cc)
-foreach(name arguments config_file config_providers host_name usage_error server/server_command server/service_manager server/start_http)
+foreach(name arguments config_file config_providers examples habits help host_name normalize_arguments suggestion usage_error
+             server/server_command server/service_manager server/start_http)
   list(APPEND sources ${CMAKE_SOURCE_DIR}/src/cli/${name}.cc)
 endforeach()
 add_executable(moldau_node EXCLUDE_FROM_ALL ${sources})
