@@ -3,7 +3,7 @@ import json
 import os
 import subprocess
 
-from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
+from confluent_kafka.schema_registry import Schema, SchemaReference
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
@@ -11,6 +11,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 from tests.clients.schemas.samples import AVRO_SAMPLES, FILES, SCHEMAS
+from tests.harness.registry_client import RegistryClient
 from tests.harness.checks import check
 from tests.harness.clients import b64, unb64
 
@@ -32,7 +33,7 @@ class Python:
 
     def serialize(self, url, topic, format, data, *, type="shop.Order", is_key=False, settings=None):
         """Registers the schema. Returns the bytes and the headers."""
-        client = SchemaRegistryClient({"url": url, "timeout": 60})
+        client = RegistryClient(url)
 
         def order_schema(name, file):
             subject, schema_type = f"python/{file}", format.upper()
@@ -51,7 +52,7 @@ class Python:
         return serializer(data, target), dict(target.headers)
 
     def deserialize(self, url, topic, format, payload, *, type="shop.Order", is_key=False):
-        client, source = SchemaRegistryClient({"url": url, "timeout": 60}), context(topic, is_key)
+        client, source = RegistryClient(url), context(topic, is_key)
         if format == "json":
             return JSONDeserializer(None, schema_registry_client=client)(payload, source)
         if format == "avro":
