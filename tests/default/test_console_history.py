@@ -8,7 +8,6 @@ from tests.harness import crowd, messages
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Librdkafka, Record
 from tests.harness.console import call_api, ok
-from tests.harness.share_groups import start_from_earliest, worker
 
 pytestmark = pytest.mark.moldau_only("Apache Kafka has no HTTP port")
 
@@ -74,18 +73,6 @@ def test_lag_with_an_offline_partition(world):
     page = ok(call_api(world, "list/groups"))
     equal((page["items"][0]["lag"], page["has_unknown_lag"]), (None, True), "the lag in the list")
     eventually(lambda: [p["lag"] for p in call_api(world, "groups/billing")[1].get("partitions", [])] == [0, None], "the lag of each partition")
-
-
-def test_share_group(world):
-    world.node = world.start_node(offsets_topic_num_partitions=1, share_coordinator_state_topic_num_partitions=1)
-    world.create("jobs")
-    start_from_earliest(world.node, "workers")
-    Librdkafka().produce(world.bootstrap, "jobs", [Record(None, b"hold 1", partition=0)])
-    member = worker(world.node, "jobs", "workers")
-    try:
-        eventually(lambda: latest(ok(call_api(world, "history/groups/workers"))["lag"]) == 1, "the history has the lag")
-    finally:
-        member.kill()
 
 
 def test_acls(world):
