@@ -11,11 +11,11 @@ function(moldau_compile target kind)
   target_compile_options(${target} PRIVATE ${moldau_options_of_${kind}})
 endfunction()
 
-# moldau_test_program(TARGET KIND SOURCES...): adds a test program. Only test programs can enable a mutant (base/mutant.h).
+# moldau_test_program(TARGET KIND SOURCES...): adds a test program.
 function(moldau_test_program target kind)
   add_executable(${target} ${ARGN})
   moldau_compile(${target} ${kind} ${ARGN})
-  target_link_libraries(${target} PRIVATE moldau_select_mutant moldau_simulated)
+  target_link_libraries(${target} PRIVATE moldau_simulated)
 endfunction()
 
 # moldau_unit_tests(NAME): registers each test in the program NAME_test with CTest as NAME.SUITE.TEST.

@@ -7,7 +7,6 @@ option(BUILD_TESTING "Build the unit tests, the simulator and the fuzzers" OFF)
 option(CMAKE_UNITY_BUILD "Compile several sources as one translation unit (cmake/unity.cmake)" ON)
 option(MOLDAU_WERROR "Treat compiler warnings as errors" OFF)
 option(MOLDAU_LINE_TABLES "Emit line tables for debuggers and profilers; adds 10% to the build time" OFF)
-option(MOLDAU_MUTANTS "Compile the injected bugs of base/mutant.h, which only test programs can enable" ${BUILD_TESTING})
 set(MOLDAU_SANITIZE "" CACHE STRING "Sanitizers: empty, 'address,undefined' or 'thread'")
 
 set(CMAKE_CXX_STANDARD 23)
@@ -19,7 +18,7 @@ set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 add_library(moldau_options INTERFACE)
 target_include_directories(moldau_options INTERFACE ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/generated)
-target_compile_definitions(moldau_options INTERFACE _GLIBCXX_ASSERTIONS $<$<BOOL:${MOLDAU_MUTANTS}>:MOLDAU_MUTANTS>)
+target_compile_definitions(moldau_options INTERFACE _GLIBCXX_ASSERTIONS)
 target_compile_options(moldau_options INTERFACE
   -Wall -Wextra -Wpedantic -Wnon-virtual-dtor -Woverloaded-virtual -Wimplicit-fallthrough -Wno-missing-field-initializers
   $<$<BOOL:${MOLDAU_WERROR}>:-Werror>

@@ -1,7 +1,5 @@
 # Test helper programs, and the CTest tests other than unit tests and fuzz corpus replays (cmake/modules.cmake). Tests
 # labeled `faults` belong to that suite; all others belong to the default suite.
-add_library(moldau_select_mutant OBJECT programs/select_mutant.cc)
-target_link_libraries(moldau_select_mutant PRIVATE moldau_options)
 add_subdirectory(programs/check_vectors)
 add_subdirectory(programs/moldau_node)
 
@@ -51,6 +49,7 @@ moldau_check(awaits tools/check_awaits.py src sim tests bench)
 moldau_check(configuration_page tools/generate_configs.py check-docs schema/configs docs/configuration.md)
 moldau_check(configuration_readers tools/check_config_readers.py schema/configs src)
 moldau_check(metrics_page tools/check_metrics_page.py src docs/metrics.md)
+moldau_check(mutants tests/mutants/catalog.py)
 moldau_check(client_traps tests/clients/traps/table.py)
 moldau_check(upstream_counts tests/kafka/upstream/verdicts.py)
 

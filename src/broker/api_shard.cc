@@ -1,6 +1,5 @@
 #include "broker/api_shard.h"
 
-#include "base/mutant.h"
 #include "protocol/api_table.h"
 #include "security/acl/acl_authorizer.h"
 
@@ -40,7 +39,7 @@ ApiShard::ApiShard(replicas::ReplicaShard& replica_shard, SharedQuotaBuckets& bu
       request_memory(
           memory_plan.requests_bytes,
           [&replica_shard] { return replica_shard.replicas.environment.memory_alarm() >= AlarmLevel::no_new_members; }),
-      describe_pool{MOLDAU_MUTANT("descriptions-unbounded") ? SIZE_MAX : memory_plan.describe_responses_bytes},
+      describe_pool{memory_plan.describe_responses_bytes},
       fetch_sessions(fetch_session_slots(replica_shard.replicas), replica_shard.replicas.environment.random(),
                      SessionMemory::of(memory_plan)),
       partition_reads(replica_shard.metrics.counter(

@@ -1,6 +1,5 @@
 #include "broker/reply.h"
 
-#include "base/mutant.h"
 #include "broker/api_shard.h"
 
 namespace moldau::broker {
@@ -46,8 +45,6 @@ Reply reject_malformed(const RequestContext& context, const protocol::DecodeErro
 }
 
 protocol::Reader body_reader(const RequestContext& context) {
-  if (MOLDAU_MUTANT("request-weight-unbounded") || MOLDAU_MUTANT("share-session-unbounded"))
-    return protocol::Reader(context.body);
   return protocol::Reader(context.body, context.shard.memory_plan.max_request_weight_bytes);
 }
 

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace moldau::broker {
 
@@ -25,7 +24,7 @@ RequestMemory::Charge::Charge(Account& account, size_t bytes, bool is_protected)
   if (is_protected) account.protected_bytes_ += bytes;
   account.bytes_ += bytes;
   account.memory_.used_bytes_ += bytes;
-  if (!MOLDAU_MUTANT("request-memory-unbounded")) account.memory_.make_room(account);
+  account.memory_.make_room(account);
 }
 
 RequestMemory::Charge::~Charge() {

@@ -1,7 +1,5 @@
 #include "broker/unconfirmed_batches.h"
 
-#include "base/mutant.h"
-
 namespace moldau::broker {
 
 using protocol::ErrorCode;
@@ -14,7 +12,7 @@ static bool is_retriable_rejection(ErrorCode error) {
 
 ErrorCode UnconfirmedBatches::complete(Key key, int32_t base_sequence, ErrorCode error, int64_t now_us) {
   constexpr int8_t max_in_flight = 5;  // the in-flight request limit of idempotent producers
-  if (is_retriable_rejection(error) && !MOLDAU_MUTANT("gap-after-rejection-reported")) {
+  if (is_retriable_rejection(error)) {
     (void)track(key, base_sequence, now_us);  // confirming an earlier batch may have erased the entry
     oldest_batches_.at(key).rejection = {base_sequence, error, max_in_flight};
   }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "client/diagnose_rejection.h"
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
@@ -233,8 +232,7 @@ void Cluster::cache_topics(const std::vector<TopicMetadata>& topics) {
 // previous leader. That leader lacks the producer's latest batches, and would reject the next batch with a fatal error.
 TopicPtr Cluster::discard_stale_leaders(TopicMetadata topic) {
   TopicPtr& last_seen = last_seen_metadata_[topic.name];
-  if (last_seen && last_seen->id == topic.id && !topic.id.is_zero() &&
-      !MOLDAU_MUTANT("client-returns-to-deposed-leader"))
+  if (last_seen && last_seen->id == topic.id && !topic.id.is_zero())
     for (size_t i = 0; i < std::min(topic.partitions.size(), last_seen->partitions.size()); ++i)
       if (topic.partitions[i].leader_epoch < last_seen->partitions[i].leader_epoch)
         topic.partitions[i] = last_seen->partitions[i];

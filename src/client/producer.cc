@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "client/partitioner.h"
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
@@ -337,7 +336,7 @@ void Producer::handle_result(Partition& partition, const std::shared_ptr<Batch>&
   // If the batch may be in the log, its sequences must not be reused: the leader would acknowledge the next batch as a
   // duplicate without appending it.
   bool is_outcome_unknown = error.kind != Error::Kind::server && error.kind != Error::Kind::invalid;
-  if (!MOLDAU_MUTANT("sequence-of-stored-batch-reused")) is_outcome_unknown |= batch->may_be_appended;
+  is_outcome_unknown |= batch->may_be_appended;
   if (options_.idempotent && (is_outcome_unknown || error.code == ErrorCode::out_of_order_sequence_number ||
                               error.code == ErrorCode::invalid_producer_epoch)) {
     fail_all(error);

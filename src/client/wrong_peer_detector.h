@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/mutant.h"
 #include "protocol/error_code.h"
 
 namespace moldau::client {
@@ -31,8 +30,7 @@ class WrongPeerDetector {
       rejections_ = {rejections_ ? rejections_->first_ms : now_ms, now_ms};
   }
   [[nodiscard]] bool should_reconnect() const {
-    return rejections_ && rejections_->last_ms - rejections_->first_ms >= timeout_ms &&
-           !MOLDAU_MUTANT("wrong-peer-kept");
+    return rejections_ && rejections_->last_ms - rejections_->first_ms >= timeout_ms;
   }
 
  private:

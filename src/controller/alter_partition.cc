@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/mutant.h"
 #include "controller/controller.h"
 #include "controller/partition_updater.h"
 #include "metadata/delta.h"
@@ -48,8 +47,7 @@ ErrorCode check_epochs(const Partition& partition, int32_t sender,
   if (sender != partition.leader) return ErrorCode::invalid_request;
   // The partition epoch makes the ISR update a compare-and-set. Without this check, a proposal based on older state
   // could undo a concurrent change, such as the removal of a fenced broker from the ISR (KIP-497).
-  if (partition_request.partition_epoch < partition.partition_epoch && !MOLDAU_MUTANT("stale-isr-accepted"))
-    return ErrorCode::invalid_update_version;
+  if (partition_request.partition_epoch < partition.partition_epoch) return ErrorCode::invalid_update_version;
   return ErrorCode::none;
 }
 
@@ -67,8 +65,8 @@ bool is_valid_isr(const Partition& partition, const std::vector<int32_t>& isr, i
 // Fenced and shutting-down brokers may not join the ISR (KIP-841). A broker that restarted after the leader saw it
 // catch up may have lost records, so its broker epoch must also be unchanged (KIP-903).
 bool is_eligible(const MetadataImage& image, const AlterPartitionRequest::BrokerState& member) {
-  if (!image.is_active(member.broker_id) && !MOLDAU_MUTANT("fenced-broker-joins-isr")) return false;
-  return member.broker_epoch == unchecked_broker_epoch || MOLDAU_MUTANT("broker-epoch-not-checked") ||
+  if (!image.is_active(member.broker_id)) return false;
+  return member.broker_epoch == unchecked_broker_epoch ||
          member.broker_epoch == image.find_broker(member.broker_id)->epoch;
 }
 

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "base/mutant.h"
-
 namespace moldau::controller {
 
 using metadata::MetadataImage;
@@ -16,9 +14,7 @@ void BrokenLinks::report(const MetadataImage& image, int32_t broker, std::span<c
 }
 
 std::vector<int32_t> BrokenLinks::unreachable_peers(const MetadataImage& image, int32_t broker, int64_t now_ms) const {
-  const auto is_recent = [&](const Report& report) {
-    return now_ms - report.time_ms <= report_interval_ms_ || MOLDAU_MUTANT("offline-broker-has-broken-links");
-  };
+  const auto is_recent = [&](const Report& report) { return now_ms - report.time_ms <= report_interval_ms_; };
   std::vector<int32_t> peers;
   const auto own_report = reports_.find(broker);
   if (own_report == reports_.end() || !is_recent(own_report->second)) return peers;
@@ -36,7 +32,7 @@ std::vector<int32_t> BrokenLinks::worst_connected(const MetadataImage& image, in
       by_links[links].push_back(broker);
   const std::vector<int32_t> worst = by_links.empty() ? std::vector<int32_t>{} : by_links.rbegin()->second;
   if (std::exchange(worst_, worst) != worst) worst_since_ms_ = now_ms;
-  if (now_ms - worst_since_ms_ < report_interval_ms_ && !MOLDAU_MUTANT("first-report-fences")) return {};
+  if (now_ms - worst_since_ms_ < report_interval_ms_) return {};
   return worst;
 }
 

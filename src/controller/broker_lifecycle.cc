@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "base/mutant.h"
 #include "controller/controller.h"
 #include "controller/partition_updater.h"
 
@@ -88,7 +87,7 @@ void Controller::add_offline_directory_records(const metadata::Broker& broker, c
 // clients would wait for a leader that is gone.
 bool Controller::can_shut_down(const metadata::Broker& broker, const RequestContext& context) {
   if (!broker_topics_.led_by(broker.id).empty()) return false;
-  if (!broker.in_controlled_shutdown || MOLDAU_MUTANT("controlled-shutdown-completes-early")) return true;
+  if (!broker.in_controlled_shutdown) return true;
   // No shutdown offset is recorded if a previous controller started this controlled shutdown, so use the last offset in
   // the metadata log.
   if (!sessions_.shutdown_offset(broker.id)) sessions_.set_shutdown_offset(broker.id, context.next_offset - 1);
@@ -119,8 +118,8 @@ ControllerResult<protocol::BrokerHeartbeatResponse> Controller::handle(const Bro
   // heartbeat must not unfence a broker that was fenced after the heartbeat was sent, so the reported metadata offset
   // must include the fencing record.
   const auto fenced_at = fencing_offsets_.find(broker->id);
-  const bool has_seen_fencing = fenced_at == fencing_offsets_.end() || MOLDAU_MUTANT("late-heartbeat-unfences") ||
-                                Offset(request.current_metadata_offset) >= fenced_at->second;
+  const bool has_seen_fencing =
+      fenced_at == fencing_offsets_.end() || Offset(request.current_metadata_offset) >= fenced_at->second;
 
   if (request.cordoned_log_dirs && current.metadata_version().has_cordoned_log_dirs() &&
       broker->cordoned_log_dirs != request.cordoned_log_dirs) {

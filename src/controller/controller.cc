@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "controller/min_insync_rules.h"
 
 namespace moldau::controller {
@@ -48,7 +47,7 @@ MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t n
   broken_links_ = BrokenLinks(options_.broker_session_timeout_ms / 2);
   isolated_epochs_.clear();
   for (const auto& [id, broker] : image()->brokers)
-    if (!broker->fenced && !MOLDAU_MUTANT("new-controller-forgets-sessions")) sessions_.begin(id, now_ms);
+    if (!broker->fenced) sessions_.begin(id, now_ms);
   MetadataRecords records;
   if (loader_.is_in_transaction()) {
     protocol::AbortTransactionRecord abort;
@@ -116,7 +115,7 @@ ControllerResult<protocol::AllocateProducerIdsResponse> Controller::handle(
   protocol::ProducerIdsRecord record;
   record.broker_id = request.broker_id;
   record.broker_epoch = request.broker_epoch;
-  record.next_producer_id = first + (MOLDAU_MUTANT("producer-ids-reallocated") ? 0 : producer_id_block_size);
+  record.next_producer_id = first + producer_id_block_size;
   outcome.records.push_back({std::move(record), 0});
   outcome.response.producer_id_start = first;
   outcome.response.producer_id_len = producer_id_block_size;

@@ -5,7 +5,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/mutant.h"
 #include "controller/broker_lists.h"
 #include "controller/controller.h"
 #include "controller/min_insync_rules.h"
@@ -46,11 +45,8 @@ bool Controller::can_fence_safely(int32_t broker, const Brokers& peers) const {
     const int32_t min_isr = effective_min_insync_replicas(current, topic.name, options_.default_min_insync_replicas);
     for (const Partition& partition : topic.partitions) {
       if (!partition.has_replica(broker)) continue;
-      if (is_only_possible_leader(current, partition, broker) && !MOLDAU_MUTANT("broken-link-fences-last-replica"))
-        return false;
-      if (is_needed_for_min_isr(current, partition, broker, peers, min_isr) &&
-          !MOLDAU_MUTANT("broken-link-fences-below-min-isr"))
-        return false;
+      if (is_only_possible_leader(current, partition, broker)) return false;
+      if (is_needed_for_min_isr(current, partition, broker, peers, min_isr)) return false;
     }
   }
   return true;
@@ -82,16 +78,13 @@ ControllerResult<std::optional<IsolatedBroker>> Controller::fence_one_isolated_b
 // again.
 void Controller::on_broker_exited(int32_t id) {
   sessions_.expire(id);
-  if (const metadata::Broker* broker = image()->find_broker(id);
-      broker != nullptr && !MOLDAU_MUTANT("refusing-broker-flaps"))
+  if (const metadata::Broker* broker = image()->find_broker(id); broker != nullptr)
     isolated_epochs_[id] = broker->epoch;
 }
 
 Brokers Controller::peers_blocking_unfence(const metadata::Broker& broker, int64_t now_ms) {
   const auto isolated = isolated_epochs_.find(broker.id);
-  if (isolated == isolated_epochs_.end() || isolated->second != broker.epoch ||
-      MOLDAU_MUTANT("isolated-broker-unfenced"))
-    return {};
+  if (isolated == isolated_epochs_.end() || isolated->second != broker.epoch) return {};
   Brokers peers = broken_links_.unreachable_peers(*image(), broker.id, now_ms);
   if (!peers.empty() && can_fence_safely(broker.id, peers)) return peers;
   isolated_epochs_.erase(isolated);

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/mutant.h"
 #include "controller/broker_lists.h"
 
 namespace moldau::controller {
@@ -49,7 +48,7 @@ Brokers next_elr(const Partition& partition, const TargetState& target, const Pa
   Brokers elr;
   const auto add = [&](int32_t broker) {
     if (contains(replicas, broker) && !contains(target.isr, broker) && !contains(elr, broker) &&
-        (broker != event.broker_shut_down_uncleanly || MOLDAU_MUTANT("last-replica-standing")))
+        broker != event.broker_shut_down_uncleanly)
       elr.push_back(broker);
   };
   std::ranges::for_each(partition.eligible_leader_replicas, add);
@@ -110,7 +109,7 @@ void elect(const Partition& partition, const PartitionEvent& event, const Partit
     target.is_unclean = true;
     return;
   }
-  if (!rules.unclean_leader_election && !MOLDAU_MUTANT("unclean-election-while-disabled")) return;
+  if (!rules.unclean_leader_election) return;
   auto found = std::ranges::find_if(replicas, may_lead);
   if (found == replicas.end() && event.accepts_lost_log) {
     found = std::ranges::find_if(replicas, rules.is_active);

@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "base/mutant.h"
 #include "controller/controller.h"
 #include "controller/min_insync_rules.h"
 
@@ -111,7 +110,7 @@ std::optional<ApiError> check_update(const MetadataImage& image, const Update& u
 
 std::optional<ApiError> check_kraft_upgrade(const Update& update, const RequestContext& context) {
   const bool is_upgrade = update.feature == metadata::kraft_version_feature && update.level > 0;
-  if (!is_upgrade || !context.kraft_upgrade_error || MOLDAU_MUTANT("lost-voter-blamed-on-disk")) return std::nullopt;
+  if (!is_upgrade || !context.kraft_upgrade_error) return std::nullopt;
   return ApiError{ErrorCode::invalid_update_version, *context.kraft_upgrade_error};
 }
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/mutant.h"
-
 namespace moldau::coordinators {
 
 using protocol::ErrorCode;
@@ -46,7 +44,7 @@ task<void> CoordinatorAppender::write_all() {
     } else if (end.error() == ErrorCode::not_leader_or_follower) {
       handle_leadership_loss();
     } else {
-      if (!MOLDAU_MUTANT("appends-continue-after-a-failure")) unwritten_.clear();
+      unwritten_.clear();
       listener_.on_failed(next.id, end.error());
     }
   }

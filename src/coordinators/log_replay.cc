@@ -1,6 +1,5 @@
 #include "coordinators/log_replay.h"
 
-#include "base/mutant.h"
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
 #include "storage/log/log_bytes.h"
@@ -59,7 +58,7 @@ task<storage::log_result<LogReplayResult>> replay_log(const replicas::Partition&
       if (!batch) co_return fail(storage::Error(ErrorCode::corrupt_message, batch.error().message));
       if (!*batch) break;
       next = protocol::read_header_any_magic((*batch)->bytes).next_offset();
-      if (is_committed && next > log->high_watermark() && !MOLDAU_MUTANT("loaded-records-treated-as-committed")) {
+      if (is_committed && next > log->high_watermark()) {
         is_committed = false;
         target.begin_uncommitted();
       }

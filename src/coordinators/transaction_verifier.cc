@@ -1,6 +1,5 @@
 #include "coordinators/transaction_verifier.h"
 
-#include "base/mutant.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::coordinators {
@@ -27,7 +26,7 @@ task<result<uint64_t, ErrorCode>> verify_transaction(TransactionVerifier& verifi
                                                               txn_partition.producer_epoch, implicit_add_partition);
     if (guard == 0) co_return guard;
     const ErrorCode error = co_await verifier.verify(txn_partition);
-    if (error != ErrorCode::none && !MOLDAU_MUTANT("late-transactional-batch-accepted")) co_return fail(error);
+    if (error != ErrorCode::none) co_return fail(error);
     if (partition.log().is_verified(txn_partition.producer_id, guard)) co_return guard;
     // The marker of the producer's previous transaction was written concurrently and invalidated the guard. Verify
     // again.

@@ -8,7 +8,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "groups/classic/rebalance.h"
 #include "groups/cleanup.h"
 #include "groups/consumer/consumer_rebalance.h"
@@ -61,10 +60,9 @@ void drop_group(EventContext& context, const std::string& id, AppendId creating_
 // Rolls back the changes of one append. All later appends must already have been rolled back.
 void undo(EventContext& context, InFlightAppend& failed, ErrorCode error) {
   ShardState& shard = context.shard;
-  for (const OffsetKey& key : failed.offsets)
-    if (!MOLDAU_MUTANT("failed-commit-not-rolled-back")) shard.offsets.revert(key, failed.id);
+  for (const OffsetKey& key : failed.offsets) shard.offsets.revert(key, failed.id);
   for (PendingOffsetUndo& undo_entry : std::views::reverse(failed.pending_offset_undos))
-    if (!MOLDAU_MUTANT("failed-marker-ends-transaction")) shard.offsets.restore(std::move(undo_entry));
+    shard.offsets.restore(std::move(undo_entry));
   for (const std::string& group_id : failed.created_groups) drop_group(context, group_id, failed.id, error);
   for (auto& previous : failed.previous_groups) {
     auto& slot = shard.groups[previous->id];

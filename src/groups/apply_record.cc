@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "groups/group_records.h"
 #include "groups/shard_state.h"
 
@@ -56,7 +55,6 @@ void apply_offset(ShardState& shard, OffsetRecord record, int64_t producer_id, I
   }
   record.offset->sequence = shard.applied_records;
   if (producer_id >= 0) {
-    if (append == nullptr && MOLDAU_MUTANT("pending-offsets-forgotten")) return;
     save_pending_offset_undos(append, {shard.offsets.put_pending(record.key, std::move(*record.offset), producer_id)});
   } else {
     shard.offsets.put(record.key, std::move(*record.offset), id);

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "protocol/batch_builder.h"
 #include "protocol/codecs.h"
 #include "protocol/record_checks.h"
@@ -100,7 +99,7 @@ result<ValidationPlan, BatchRejection> check_header(ByteView batch, const Append
     return invalid(
         fmt::format("the batch has base offset {}, but a produced batch must have base offset 0", header.base_offset));
   MOLDAU_CHECK(check_size(batch.size(), settings));
-  if (!is_batch_crc_valid(batch) && !MOLDAU_MUTANT("crc-unchecked"))
+  if (!is_batch_crc_valid(batch))
     return fail(rejection(
         ErrorCode::corrupt_message,
         fmt::format("CRC mismatch: the batch has stored CRC {:#x}, computed CRC {:#x}", header.crc, batch_crc(batch))));
@@ -149,8 +148,7 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
   std::optional<BatchBuilder> builder;
   const RecordBatchHeader header = read_batch_header(batch);
   // Recompression and compaction hold all decompressed records in memory, and a small batch can expand enormously.
-  const bool is_buffered =
-      (plan.needs_recompression || settings.is_compacted) && !MOLDAU_MUTANT("decompressed-batch-unbounded");
+  const bool is_buffered = (plan.needs_recompression || settings.is_compacted);
   if (is_buffered)
     decompressed_limit_bytes =
         std::min(decompressed_limit_bytes, max_decompressed_bytes(header, settings.batch_memory_bytes));

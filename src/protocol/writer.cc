@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace moldau::protocol {
 
@@ -65,7 +64,6 @@ void Writer::length(size_t count, bool compact) {
 
 void Writer::string(std::string_view text, bool compact) {
   if (text.size() > max_string_bytes) [[unlikely]] {
-    MOLDAU_ASSERT(!MOLDAU_MUTANT("long-string-asserted"));
     has_oversized_string_ = true;
     text = {};
   }
@@ -88,7 +86,7 @@ void Writer::nullable_string(const std::optional<std::string>& text, bool compac
 
 void Writer::truncated_string(std::string_view text, bool compact) {
   constexpr size_t max_bytes = 10'000;
-  if (text.size() <= max_bytes || MOLDAU_MUTANT("long-string-asserted")) return string(text, compact);
+  if (text.size() <= max_bytes) return string(text, compact);
   string(std::string(text.substr(0, max_bytes)) + "...", compact);
 }
 

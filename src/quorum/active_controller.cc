@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "controller/delegation_tokens.h"
 #include "metadata/metadata_record.h"
 #include "quorum/metadata_limits.h"
@@ -59,7 +58,7 @@ task<Status> ActiveController::lead() {
   if (!is_leader_in(epoch)) co_return Status{};
   is_active_ = true;
   task<void> fencing = handle_broker_failures();  // a broker often crashes together with the previous active controller
-  if (!MOLDAU_MUTANT("predecessor-fenced-late")) background_.spawn(std::move(fencing));
+  background_.spawn(std::move(fencing));
   start_periodic_work();
   co_return Status{};
 }

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "base/mutant.h"
-
 namespace moldau::quorum {
 
 using client::BrokerConnection;
@@ -24,7 +22,7 @@ task<ControllerConnection::ConnectResult> ControllerConnection::connect_to(raft:
 }
 
 void ControllerConnection::disconnect() {
-  if (connection_ != nullptr && !MOLDAU_MUTANT("connection-to-wrong-voter-kept")) connection_->close();
+  if (connection_ != nullptr) connection_->close();
 }
 
 void ControllerConnection::close() {

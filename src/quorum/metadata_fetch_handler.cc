@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::quorum {
@@ -46,8 +45,7 @@ int32_t replica_id_of(const FetchRequest& request) {
 // in that state, because a truncation from its time as a follower may still be in progress. A replica that fetched a
 // record about to be truncated would mistake that record for the record later committed at the same offset.
 bool is_leader_elect(const raft::Quorum& quorum) {
-  return quorum.elections().role() == raft::Elections::Role::leader &&
-         quorum.history().last_epoch() != quorum.epoch() && !MOLDAU_MUTANT("metadata-served-before-epoch-begins");
+  return quorum.elections().role() == raft::Elections::Role::leader && quorum.history().last_epoch() != quorum.epoch();
 }
 
 bool should_respond(const FileResponse<FetchResponse>& fetched) {

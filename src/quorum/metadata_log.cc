@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "quorum/raft/format.h"
 #include "storage/batch_scanner.h"
@@ -22,7 +21,7 @@ task<result<std::unique_ptr<MetadataLog>, std::string>> MetadataLog::open(storag
                                                                           bool verify_epochs) {
   std::unique_ptr<MetadataLog> opened(new MetadataLog(std::move(options)));
   LeaderEpochs epochs;
-  if (verify_epochs && !MOLDAU_MUTANT("metadata-epochs-trusted")) {
+  if (verify_epochs) {
     const auto text = co_await runtime::read_file(
         opened->files_, fmt::format("{}/{}", opened->directory(), storage::leader_epoch_file));
     if (text) epochs = storage::decode_leader_epochs(*text).value_or(LeaderEpochs());
@@ -264,7 +263,6 @@ task<result<void, AppendFailure>> MetadataLog::append_and_flush(ByteView batches
     const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == old_end_offset;
     co_return fail(AppendFailure{appended.error().message, is_retriable});
   }
-  if (MOLDAU_MUTANT("unflushed-metadata-confirmed")) co_return result<void, AppendFailure>{};
   if (const auto flushed = co_await log_->flush(); !flushed) {
     // The flush can fail because the disk has no space for the indexes. The batches have not been exposed to followers
     // yet, so they can be rolled back. Even if the truncation cannot write its checkpoints, the batches are removed,
@@ -321,9 +319,7 @@ raft::LeaderLog MetadataLog::leader_view() const {
 }
 
 task<storage::log_result<storage::ReadInfo>> MetadataLog::read(Offset from, uint32_t max_bytes) {
-  const auto isolation = MOLDAU_MUTANT("unflushed-metadata-served") ? storage::ReadIsolation::log_end
-                                                                    : storage::ReadIsolation::high_watermark;
-  auto read = co_await log_->read(from, max_bytes, true, isolation);
+  auto read = co_await log_->read(from, max_bytes, true, storage::ReadIsolation::high_watermark);
   if (!read && read.error().code == protocol::ErrorCode::corrupt_message && on_corruption)
     on_corruption(read.error().message);
   co_return read;

@@ -4,7 +4,6 @@
 
 #include "base/checksummed_text.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "metadata/image_changes.h"
 #include "quorum/raft/format.h"
 #include "quorum/raft/quorum.h"
@@ -168,8 +167,8 @@ result<void, AppendFailure> MetadataState::validate_offsets_and_epochs(const std
 task<result<void, AppendFailure>> MetadataState::append(ByteView batches, LeaderEpoch epoch, bool flush) {
   const auto parsed = raft::read_batches(batches);
   if (!parsed)
-    co_return fail(AppendFailure{"the leader's records are corrupt: " + parsed.error(),
-                                 !MOLDAU_MUTANT("corrupt-leader-crashes-followers")});
+    co_return fail(
+        AppendFailure{.message = "the leader's records are corrupt: " + parsed.error(), .is_retriable = true});
   MOLDAU_CO_CHECK(validate_offsets_and_epochs(parsed->batches, epoch));
   const ByteView complete_batches = batches.first(parsed->valid_bytes);
   if (const auto appended = flush ? co_await log_->append(complete_batches, epoch)
@@ -208,11 +207,10 @@ Status MetadataState::replay_all() {
 }
 
 Status MetadataState::commit(Offset high_watermark) {
-  const bool apply_uncommitted = MOLDAU_MUTANT("uncommitted-metadata-applied");
   size_t applied_count = 0;
   for (size_t i = 0; i < pending_.size(); ++i) {
     PendingBatch& pending = pending_[i];
-    if (pending.batch.next_offset() > high_watermark && !apply_uncommitted) break;
+    if (pending.batch.next_offset() > high_watermark) break;
     if (i == replayed_count_) MOLDAU_CHECK(replay(pending));
     committed_end_ = std::max(committed_end_, pending.batch.next_offset());
     if (pending.is_complete) applied_count = i + 1;
@@ -250,7 +248,7 @@ result<void, AppendFailure> MetadataState::check_truncation(Offset end, LeaderEp
                     end, committed_end_)});
   const Offset committed =
       std::max(committed_end_, std::min(seal_file_ ? seal_file_->seal().committed_end : Offset(0), history_.end()));
-  if (is_leader_authoritative || end >= committed || MOLDAU_MUTANT("committed-metadata-truncated")) return {};
+  if (is_leader_authoritative || end >= committed) return {};
   return fail(AppendFailure{fmt::format("the metadata quorum leader is missing committed offsets {} to {}; refusing to "
                                         "truncate. To keep them, stop the other controllers and start them with empty "
                                         "metadata logs. To accept their loss, stop this node and remove {}",
@@ -269,7 +267,7 @@ task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Trunca
   while (!pending_.empty() && pending_.back().batch.base_offset >= end) pending_.pop_back();
   // A former leader has replayed uncommitted records into its controller. If any of those records were truncated,
   // rebuild the controller's state.
-  if (replayed_count_ > pending_.size() && !MOLDAU_MUTANT("uncommitted-controller-state-kept")) reset_loader();
+  if (replayed_count_ > pending_.size()) reset_loader();
   co_return result<void, AppendFailure>{};
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/topic_name.h"
 #include "quorum/raft/format.h"
 
@@ -43,13 +42,12 @@ Voter::Voter(runtime::Environment& environment, MetadataState& state, raft::Quor
 task<Status> Voter::start() {
   quorum_.refresh_voters(now_ms());
   update_candidacy();
-  if (quorum_.history().end() > Offset(0) && !MOLDAU_MUTANT("first-two-voters-elect-at-once"))
+  if (quorum_.history().end() > Offset(0))
     elections().treat_as_blank_until(now_ms() + options_.fetch_timeout_ms * 5 / 2);
   // A blank voter (one that may have lost its log and quorum state) may have forgotten that it voted in a newer epoch.
   // Its fetches could then let the leader of an older epoch commit records that the new leader lacks. Delay fetching
   // until any such stale leader has resigned (see check_quorum).
-  if (elections().is_blank() && elections().is_voter() && !MOLDAU_MUTANT("blank-voter-follows-at-once"))
-    fetch_start_ms_ = now_ms() + options_.fetch_timeout_ms * 2;
+  if (elections().is_blank() && elections().is_voter()) fetch_start_ms_ = now_ms() + options_.fetch_timeout_ms * 2;
   elections().tick(now_ms());
   (void)co_await persist_and_apply();
   background_.spawn(run());
@@ -91,7 +89,7 @@ bool Voter::should_resign_for_slow_disk() const {
   const bool is_slow = latency.last_duration_ms > options_.fetch_timeout_ms &&
                        latency.since_last_append_ms < options_.fetch_timeout_ms / 2 &&
                        followers_end >= latency.last_end_offset;
-  if (voters.size() < 3 || !(is_stalled || is_slow) || MOLDAU_MUTANT("slow-controller-stays")) return false;
+  if (voters.size() < 3 || !(is_stalled || is_slow)) return false;
   log_warning("resigning as the metadata quorum leader: a metadata log write took {} ms",
               std::max(latency.pending_ms, latency.last_duration_ms));
   return true;
@@ -125,7 +123,7 @@ task<void> Voter::back_off(int64_t ms) {
 task<bool> Voter::persist_election_state() {
   const runtime::Mutex::Guard guard = co_await state_mutex_.lock();
   const raft::QuorumState current = elections().quorum_state(quorum_.kraft_version());
-  if (current != persisted_state_ && !MOLDAU_MUTANT("vote-not-persisted")) {
+  if (current != persisted_state_) {
     if (const Status written = co_await state_.save_quorum_state(current); !written) {
       log_warning("cannot participate in metadata quorum elections: {}", written.error());
       co_return false;
@@ -457,8 +455,7 @@ task<EndQuorumEpochResponse> Voter::serve(EndQuorumEpochRequest request, std::st
   ErrorCode error = ErrorCode::none;
   if (LeaderEpoch(partition_request.leader_epoch) < elections().epoch()) {
     error = ErrorCode::fenced_leader_epoch;
-  } else if (!is_plausible_epoch(partition_request.leader_epoch, elections().epoch()) &&
-             !MOLDAU_MUTANT("max-epoch-accepted")) {
+  } else if (!is_plausible_epoch(partition_request.leader_epoch, elections().epoch())) {
     error = ErrorCode::invalid_request;
   } else if (co_await observe_epoch(LeaderEpoch(partition_request.leader_epoch), partition_request.leader_id)) {
     const auto rank = std::ranges::find(successors, quorum_.node_id()) - successors.begin();

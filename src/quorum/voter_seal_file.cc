@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 
 namespace moldau::quorum {
 
@@ -14,7 +13,7 @@ using runtime::task;
 task<VoterSealFile> VoterSealFile::read(runtime::FileSystem& files, std::string directory) {
   VoterSealFile seal_file(files, fmt::format("{}/{}", directory, raft::voter_seal_file_name));
   const auto text = co_await runtime::read_file(files, seal_file.path_, 4096);
-  if (!text || MOLDAU_MUTANT("voter-seal-ignored")) co_return seal_file;
+  if (!text) co_return seal_file;
   const std::optional<raft::VoterSeal> seal = raft::read_voter_seal(as_text(*text));
   if (!seal) log_warning("{} is corrupt; rewriting it", seal_file.path_);
   seal_file.seal_ = seal.value_or(raft::VoterSeal{});

@@ -2,7 +2,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
 
@@ -19,7 +18,7 @@ static task<void> flush_all(ReplicaShard& shard) {
       co_await log.abandon();
     } else if (const auto flushed = co_await log.flush(); !flushed) {
       log_error("{}", flushed.error().message);
-    } else if (!MOLDAU_MUTANT("final-snapshot-unsealed")) {
+    } else {
       // The final seal must cover this snapshot; close() retries and reports any failure.
       (void)co_await log.take_producer_snapshot();
     }

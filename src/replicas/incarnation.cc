@@ -2,15 +2,13 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
-
 namespace moldau::replicas {
 
 static constexpr int64_t incarnation_marker_mask = 0xffff'ffff;
 static constexpr int64_t valid_manifests_marker = 0x4d4c'4455;  // "MLDU"
 
 bool has_valid_manifests_marker(const metadata::Broker* last_registration) {
-  if (last_registration == nullptr || MOLDAU_MUTANT("manifests-ignored-without-seal")) return false;
+  if (last_registration == nullptr) return false;
   return (last_registration->incarnation_id.least_significant & incarnation_marker_mask) == valid_manifests_marker;
 }
 

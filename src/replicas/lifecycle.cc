@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "replicas/directories/directory_set.h"
 
 namespace moldau::replicas {
@@ -57,8 +56,7 @@ BrokerHeartbeatRequest Lifecycle::heartbeat() const {
   request.unreachable_brokers = unreachable_brokers_;
   const metadata::MetadataImagePtr& image = replicas_.first_shard().image;
   if (image == nullptr) return request;
-  request.current_metadata_offset =
-      MOLDAU_MUTANT("unapplied-metadata-reported") ? image->offset.value() : replicas_.applied_metadata_offset.load();
+  request.current_metadata_offset = replicas_.applied_metadata_offset.load();
   std::vector<Uuid> cordoned;
   for (const auto& directory : replicas_.directories->directories())
     if (directory->is_cordoned && !directory->id.is_reserved_directory()) cordoned.push_back(directory->id);

@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "protocol/batch_validation.h"
 #include "replicas/remote_tier.h"
 
@@ -45,11 +44,10 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
   // With three or more in-sync replicas the log end offset need not be persisted: any two of them that restart after a
   // crash can detect a lost log tail by comparing their logs (unclean_shutdown.h).
   log_->set_persist_end_offset(registration.replicas.size() > 1 && registration.isr.size() < 3);
-  if (!MOLDAU_MUTANT("new-state-not-signaled")) fire_watches();
+  fire_watches();
   if (leader_id_ != context_.options.broker) {
     if (!is_new_epoch) return RoleChange::none;
     log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
-    if (MOLDAU_MUTANT("follower-assigns-epoch-early")) log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
     end_leadership();
     return RoleChange::became_follower;
   }
@@ -77,7 +75,7 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
 
 task<void> Partition::fence_earlier_epochs(const metadata::Partition& registration) {
   const bool begins_epoch = registration.leader == context_.options.broker && registration.leader_epoch > leader_epoch_;
-  if (!begins_epoch || MOLDAU_MUTANT("epoch-begins-during-last-write")) co_return;
+  if (!begins_epoch) co_return;
   const auto self = shared_from_this();
   std::shared_ptr<storage::Log> log;
   while (log != log_) {  // a replica move may swap the log while we wait
@@ -92,8 +90,7 @@ void Partition::become_leader(const replication::PartitionState& state) {
   log_->assign_epoch_start_in_memory(state.leader_epoch);
   const bool may_have_lost_log = awaits_remote_history_ || state.is_recovering || !log_->corruption_reason().empty();
   awaits_remote_history_ = may_have_lost_log && log_->config().is_tiered && context_.remote_tier->has_store() &&
-                           log_->log_start_offset() == log_->log_end_offset() &&
-                           !MOLDAU_MUTANT("lost-log-reuses-offsets");
+                           log_->log_start_offset() == log_->log_end_offset();
   if (state.is_recovering) log_->mark_complete();  // an unclean leader election has accepted the data loss
   leader_state_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
   leader_since_ms_ = Shard::current().now_ms();
@@ -118,7 +115,6 @@ bool Partition::may_serve_as_leader() const {
 }
 
 bool Partition::is_high_watermark_current() const {
-  if (MOLDAU_MUTANT("latest-offset-before-known")) return true;
   return leader_state_ && log_->high_watermark() >= leader_state_->epoch_start();
 }
 
@@ -151,7 +147,7 @@ void Partition::retire() {
   is_retired_ = true;
   group_commit_done_.notify_all();
   end_leadership();
-  if (!MOLDAU_MUTANT("removal-not-signaled")) fire_watches();
+  fire_watches();
 }
 
 void Partition::directory_failed() {
@@ -182,11 +178,11 @@ Offset Partition::local_end_offset() {
   const Offset end = log_->log_end_offset();
   if (group_commit_ != nullptr) {
     if (log_->durable_end_offset() < end) group_commit_->request(shared_from_this());
-    return MOLDAU_MUTANT("durable-ack-before-sync") ? end : log_->durable_end_offset();
+    return log_->durable_end_offset();
   }
   // With flush.messages, later appends may not be flushed yet. Do not expose records that could vanish in a power loss.
   const bool has_unflushed = end - log_->recovery_point() >= log_->config().flush_messages;
-  return has_unflushed && !MOLDAU_MUTANT("high-watermark-before-fsync") ? std::min(completed_end_offset_, end) : end;
+  return has_unflushed ? std::min(completed_end_offset_, end) : end;
 }
 
 void Partition::maybe_advance_high_watermark() {
@@ -195,7 +191,7 @@ void Partition::maybe_advance_high_watermark() {
   if (is_retired_ || !leader_state_) return;
   const auto to = leader_state_->high_watermark(local_end_offset(), min_insync_replicas_, Shard::current().now_ms(),
                                                 *context_.brokers);
-  if (to) set_high_watermark(MOLDAU_MUTANT("high-watermark-minus-one") ? *to - 1 : *to);
+  if (to) set_high_watermark(*to);
 }
 
 void Partition::set_high_watermark(Offset to) {
@@ -224,7 +220,7 @@ void Partition::set_group_commit(storage::GroupCommit* group_commit) {
 
 task<runtime::Mutex::Guard> Partition::begin_truncation() {
   runtime::Mutex::Guard lock = co_await truncation_mutex_.lock();
-  if (!MOLDAU_MUTANT("move-misses-truncation")) ++truncation_count_;
+  ++truncation_count_;
   co_return lock;
 }
 
@@ -259,8 +255,7 @@ task<void> Partition::make_durable() {
 
 task<storage::log_result<storage::AppendInfo>> Partition::append_to_log(storage::LeaderAppend append) {
   std::optional<runtime::Mutex::Guard> lock;
-  if (append_mutex_.is_locked() && !MOLDAU_MUTANT("appends-not-paused-during-move"))
-    lock.emplace(co_await append_mutex_.lock());
+  if (append_mutex_.is_locked()) lock.emplace(co_await append_mutex_.lock());
   const std::shared_ptr<storage::Log> log = log_;
   co_return co_await log->append_as_leader(append);
 }
@@ -321,8 +316,7 @@ task<AppendResult> Partition::append(MutableByteView records, AppendOptions opti
   on_append(*appended_info, batch->size());
   // Leadership was lost during the write. The new leader may have different records at these offsets, so the high
   // watermark no longer proves that this batch is committed.
-  if (options.acks == -1 && resignations_before != resignation_count_ &&
-      !MOLDAU_MUTANT("deposed-leader-acknowledges")) {
+  if (options.acks == -1 && resignations_before != resignation_count_) {
     outcome.error = ErrorCode::not_leader_or_follower;
     co_return outcome;
   }
@@ -389,7 +383,7 @@ bool Partition::should_throttle(int32_t follower) const {
 
 task<bool> Partition::confirm_leadership() {
   constexpr int64_t poll_interval_ms = 20;
-  if (context_.metadata_caught_up_us == nullptr || MOLDAU_MUTANT("zombie-leader-resets-consumers")) co_return true;
+  if (context_.metadata_caught_up_us == nullptr) co_return true;
   const int64_t start_us = Shard::current().now_us();
   while (leader_state_ && *context_.metadata_caught_up_us < start_us) {
     if (Shard::current().now_us() - start_us > context_.session_timeout_ms * 1000) co_return false;
@@ -426,8 +420,7 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
       co_return outcome;
     }
   }
-  const bool reads_to_log_end = options.follower || MOLDAU_MUTANT("uncommitted-records-read");
-  const auto isolation = reads_to_log_end         ? storage::ReadIsolation::log_end
+  const auto isolation = options.follower         ? storage::ReadIsolation::log_end
                          : options.read_committed ? storage::ReadIsolation::committed
                                                   : storage::ReadIsolation::high_watermark;
   if (options.follower && should_throttle(options.follower->broker)) {
@@ -483,19 +476,16 @@ ErrorCode Partition::update_follower_fetch_state(const FollowerIdentity& followe
                                          .log_start = follower.log_start};
   // A fetch offset that moves backward may come from a stale request. Wake the follower's current fetch session so that
   // the session reports the actual offset again.
-  if (leader_state_->is_fetch_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
-    follower_watches_.fire(follower.watch);
+  if (leader_state_->is_fetch_regression(fetch)) follower_watches_.fire(follower.watch);
   const ErrorCode error = leader_state_->on_fetch(fetch, Shard::current().now_ms(), *context_.brokers);
   if (error == ErrorCode::none) check_isr();
   return error;
 }
 
 bool Partition::is_idle_at(Offset offset, const ReadOptions& options) const {
-  if (MOLDAU_MUTANT("unread-records-count-as-idle")) return true;
   if (!options.follower)
     return offset >= (options.read_committed ? log_->last_stable_offset() : log_->high_watermark());
   const Offset end = log_->log_end_offset();
-  if (MOLDAU_MUTANT("follower-idle-before-commit")) return offset >= end;
   // Until all records are committed, the follower still needs a high watermark update, and its fetches trigger ISR
   // checks.
   return leader_state_ && offset >= end && log_->high_watermark() >= end && leader_state_->is_isr_at_log_end();
@@ -524,13 +514,13 @@ void Partition::publish_changes() {
                        .end = log_->log_end_offset(),
                        .needs_truncation = log_->corruption().needs_truncation()};
   const VisibleLog before = std::exchange(published_, now);
-  const bool has_log_start_changed = now.start != before.start && !MOLDAU_MUTANT("log-start-not-signaled");
+  const bool has_log_start_changed = now.start != before.start;
   if (has_log_start_changed || now.end < before.end || now.needs_truncation != before.needs_truncation)
     return fire_watches();
   const bool has_committed = now.high_watermark != before.high_watermark || now.last_stable != before.last_stable;
-  const bool has_grown = now.end != before.end && !MOLDAU_MUTANT("append-not-signaled");
+  const bool has_grown = now.end != before.end;
   if (has_grown || (has_committed && has_redirected_consumers_)) follower_watches_.fire();
-  if (has_committed && !MOLDAU_MUTANT("commit-not-signaled")) consumer_watches_.fire();
+  if (has_committed) consumer_watches_.fire();
 }
 
 void Partition::add_watch(std::shared_ptr<PartitionWatch> watch, bool is_follower) {

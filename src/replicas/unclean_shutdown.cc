@@ -5,7 +5,6 @@
 
 #include "base/checksummed_text.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "metadata/config/topic_defaults.h"
 #include "protocol/legacy_batch.h"
 #include "replicas/directories/directory_set.h"
@@ -215,8 +214,7 @@ task<void> compare_on_shard(ReplicaShard& shard) {
 
 task<bool> UncleanShutdown::has_all_acknowledged_records(const metadata::MetadataImage& image, Uuid incarnation) {
   const metadata::Broker* self = image.find_broker(replicas_.config.node_id.value());
-  const bool was_process_crash = self != nullptr && replicas_.directories->was_process_crash(self->epoch) &&
-                                 !MOLDAU_MUTANT("process-crash-treated-as-data-loss");
+  const bool was_process_crash = self != nullptr && replicas_.directories->was_process_crash(self->epoch);
   if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return was_process_crash;
   const bool has_markers = self != nullptr && co_await read_markers(self->incarnation_id);
   const bool has_all_records = has_markers && are_logs_durable_and_present(replicas_, image);
@@ -226,9 +224,7 @@ task<bool> UncleanShutdown::has_all_acknowledged_records(const metadata::Metadat
   co_return has_all_records || was_process_crash;
 }
 
-task<void> UncleanShutdown::compare_logs() {
-  if (!MOLDAU_MUTANT("truncated-log-may-lead")) co_await replicas_.shards.on_all(compare_on_shard);
-}
+task<void> UncleanShutdown::compare_logs() { co_await replicas_.shards.on_all(compare_on_shard); }
 
 task<bool> UncleanShutdown::read_markers(Uuid last_incarnation) {
   for (const auto& directory : replicas_.directories->directories()) {

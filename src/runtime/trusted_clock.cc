@@ -1,7 +1,5 @@
 #include "runtime/trusted_clock.h"
 
-#include "base/mutant.h"
-
 namespace moldau::runtime {
 
 TrustedClock::TrustedClock(Environment& environment)
@@ -9,7 +7,7 @@ TrustedClock::TrustedClock(Environment& environment)
 
 int64_t TrustedClock::ahead_ms() const {
   const int64_t max_jump_ms = this->max_jump_ms();
-  if (max_jump_ms < 0 || MOLDAU_MUTANT("clock-jump-trusted")) return 0;
+  if (max_jump_ms < 0) return 0;
   const int64_t ahead_ms = environment_.wall_clock_ms() - steady_ms();
   return ahead_ms > max_jump_ms ? ahead_ms : 0;
 }

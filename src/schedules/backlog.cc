@@ -1,7 +1,5 @@
 #include "schedules/backlog.h"
 
-#include "base/mutant.h"
-
 namespace moldau::schedules {
 
 using delivery::DueRecords;
@@ -19,7 +17,7 @@ Backlog::Backlog(ScheduleContext& context, SourcePartition& source, Journal& jou
       pending_records_(source.log().log_start_offset().value()),
       unread_offsets_({0, end_offset_}) {
   MOLDAU_ASSERT(journal.is_loaded());
-  if (!MOLDAU_MUTANT("delivered-records-forgotten")) unread_offsets_ = unread_offsets_.without(journal.done_offsets());
+  unread_offsets_ = unread_offsets_.without(journal.done_offsets());
   unread_offsets_ = unread_offsets_.without(source.untruncated_offsets(journal.target_progress().intent_offsets,
                                                                        journal.target_progress().intent_leader_epoch));
 }
@@ -95,8 +93,7 @@ AsyncResult<Backlog::DueBatches> Backlog::take_due(int64_t max_count) {
   co_await context_.transfer_budget.wait_for_capacity();
   const int64_t now_ms = source_.now_ms();
   const std::vector<PendingRange> due_ranges =
-      pending_records_.take_due(std::min(now_ms, caught_up_ms_) + (MOLDAU_MUTANT("delivered-early") ? 1000 : 0),
-                                std::min(max_count, max_records_per_take_));
+      pending_records_.take_due(std::min(now_ms, caught_up_ms_), std::min(max_count, max_records_per_take_));
   OffsetSet offsets;
   for (const PendingRange& range : due_ranges) offsets.add(range.offsets);
   DueRecords records(options_, now_ms, false);

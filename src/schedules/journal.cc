@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/batch_builder.h"
 #include "protocol/topic_name.h"
 
@@ -181,10 +180,7 @@ void Journal::track_orphaned_entry(const JournalKey& key, const protocol::Record
 // previous leaders, which could otherwise append entries after we have finished reading.
 AsyncResult<> Journal::read(EntryCallback on_entry) {
   MOLDAU_CO_CHECK(co_await connect());
-  auto claimed = MOLDAU_MUTANT("former-schedule-leader-not-fenced")
-                     ? co_await client_->high_watermark()
-                     : co_await append(make_batch(claim_part, std::nullopt));
-  MOLDAU_CO_TRY(const int64_t end, claimed);
+  MOLDAU_CO_TRY(const int64_t end, co_await append(make_batch(claim_part, std::nullopt)));
   bool is_supported = true;
   const auto on_batch = [&](ByteView batch, int32_t leader_epoch) {
     protocol::RecordIterator records(batch, 4 * max_part_bytes);
@@ -241,7 +237,7 @@ AsyncResult<> Journal::load() {
   // of offsets read with the number recorded in the newest part.
   const bool is_complete =
       preceding_offset_count == head.preceding_offset_count && (head_part == claim_part || parts.contains(head_part));
-  if (!is_complete && !MOLDAU_MUTANT("missing-journal-part-unnoticed")) {
+  if (!is_complete) {
     log_warning("{}: entries of {} are missing; reading the target to find out which records were delivered",
                 source_.name(), client_->name());
     head_.target = {.topic_id = head_.target.topic_id};

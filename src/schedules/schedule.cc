@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/topic_name.h"
 #include "replicas/topic_settings.h"
 
@@ -111,8 +110,7 @@ void Schedule::apply_settings() {
   const auto backlog_options = [](const delivery::DeliveryOptions& value) {
     return std::tuple(value.delay_ms, value.priorities, value.needs_keys);
   };
-  if (backlog_options(next.options) != backlog_options(settings_.options) && !MOLDAU_MUTANT("changed-delay-forgotten"))
-    backlog_.reset();
+  if (backlog_options(next.options) != backlog_options(settings_.options)) backlog_.reset();
   if (target_changed || next.config != settings_.config) pacer_.reset();
   if (target_changed || next.target_config != settings_.target_config) next_retry_us_ = 0;
   if (target_changed || next.target_leader_epoch != settings_.target_leader_epoch) next_recovery_us_ = 0;
@@ -196,7 +194,7 @@ AsyncResult<> Schedule::deliver_due() {
   if (outcome) co_return outcome;
   // Release our transfer budget first. The holder of the read mutex may be waiting for that budget, in which case
   // catch_up() would deadlock.
-  if (!MOLDAU_MUTANT("failed-batches-keep-their-memory")) (void)Backlog::DueBatches(std::move(batches));
+  (void)Backlog::DueBatches(std::move(batches));
   MOLDAU_CO_CHECK(co_await backlog_->catch_up());
   co_return is_record_error(outcome.error().code) ? result<void, ScheduleError>() : outcome;
 }
@@ -209,11 +207,10 @@ AsyncResult<> Schedule::deliver(delivery::DueBatch& batch) {
   // (KIP-98).
   journal_.mutable_target_progress().intent_offsets = batch.offsets;
   journal_.mutable_target_progress().intent_leader_epoch = source_.leader_epoch();
-  if (!MOLDAU_MUTANT("delivery-intent-not-written"))
-    if (const auto committed = co_await journal_.commit(); !committed) {
-      drop_intent_record();
-      co_return fail(ScheduleError{committed.error().message});
-    }
+  if (const auto committed = co_await journal_.commit(); !committed) {
+    drop_intent_record();
+    co_return fail(ScheduleError{committed.error().message});
+  }
   next_commit_us_ = now_us() + commit_linger_us;
   auto offset = co_await settings_.target->append(std::move(batch.bytes), journal_.target_progress().intent_position());
   if (offset) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "schedules/schedule.h"
 
 namespace moldau::schedules {
@@ -63,8 +62,7 @@ AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
   const bool is_ahead = position && progress.position_after_intent().is_before(*position);
   const bool may_be_ahead =
       !position && (!progress.intent_offsets.empty() || (!has_recovered_ && has_pending_from_previous_leader()));
-  if ((is_ahead || may_be_ahead) && !MOLDAU_MUTANT("target-not-read-after-loss"))
-    MOLDAU_CO_CHECK(co_await scan_target(target, end, position));
+  if ((is_ahead || may_be_ahead)) MOLDAU_CO_CHECK(co_await scan_target(target, end, position));
   target_ahead_since_us_.reset();
   if (is_ahead) {
     drop_intent_record();
@@ -75,7 +73,7 @@ AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
     // The batch in the intent record was superseded by other batches, whose journal entries were lost. Drop the intent
     // record, so that the next attempt finds that the target is ahead of the journal.
     if (!retried && retried.error().code == protocol::ErrorCode::out_of_order_sequence_number && position &&
-        progress.position.is_before(*position) && !MOLDAU_MUTANT("replaced-intent-kept"))
+        progress.position.is_before(*position))
       drop_intent_record();
     co_return retried;
   }
@@ -160,8 +158,7 @@ AsyncResult<> Schedule::resend_intent_batch(const PartitionClient& target, bool 
   if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);
   const OffsetSet offsets = source_.untruncated_offsets(progress.intent_offsets, progress.intent_leader_epoch);
   MOLDAU_CO_TRY(Backlog::DueBatches batches, co_await backlog_->rebuild(offsets));
-  if (batches.all.size() == 1 && batches.all[0].offsets.count() == progress.intent_offsets.count() &&
-      !MOLDAU_MUTANT("intent-not-repeated")) {
+  if (batches.all.size() == 1 && batches.all[0].offsets.count() == progress.intent_offsets.count()) {
     auto offset = co_await target.append(std::move(batches.all[0].bytes), progress.intent_position());
     if (offset) {
       complete_intent_record(*offset);
@@ -169,7 +166,7 @@ AsyncResult<> Schedule::resend_intent_batch(const PartitionClient& target, bool 
     }
     if (!is_record_error(offset.error().code)) co_return fail(std::move(offset.error()));
   }
-  if (was_appended && !MOLDAU_MUTANT("intent-not-repeated"))
+  if (was_appended)
     complete_intent_record(-1);
   else
     drop_intent_record();

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "storage/segment/segment_verification.h"
 
@@ -31,7 +30,6 @@ runtime::task<void> SourcePartition::stop() {
 std::string SourcePartition::name() const { return fmt::format("{}-{}", partition_->topic(), index()); }
 
 OffsetSet SourcePartition::untruncated_offsets(const OffsetSet& offsets, int32_t leader_epoch) const {
-  if (MOLDAU_MUTANT("truncated-offsets-stay-done")) return offsets;
   const auto end = log().end_offset_for_epoch(LeaderEpoch(leader_epoch));
   int64_t divergence_offset = (end ? end->end_offset : log().log_end_offset()).value();
   // After an unclean leader election, this log may lack `leader_epoch` entirely and have records of an older epoch at
@@ -134,7 +132,7 @@ AsyncResult<> SourcePartition::filter_committed(Chunk& chunk) const {
     }
     return true;
   });
-  if (!has_completed_txn || MOLDAU_MUTANT("aborted-records-delivered")) co_return result<void, ScheduleError>();
+  if (!has_completed_txn) co_return result<void, ScheduleError>();
   const int64_t from = chunk.slices.front().offsets.first;
   const auto aborted =
       co_await partition_->aborted_transactions_between(Offset(from), Offset(chunk.slices.back().offsets.end));

@@ -1,7 +1,6 @@
 #include "server/node.h"
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "broker/create_missing_topics.h"
 #include "broker/write_markers.h"
 #include "coordinators/coordinator_lookup.h"
@@ -380,12 +379,11 @@ task<void> Node::stop() {
   if (replicas_.directories) co_await quorum_.stop();
   co_await shutdown_deadline_.stop();
   if (!replicas_.directories) co_return;
-  if (!logs_are_open_ && !MOLDAU_MUTANT("clean-marker-after-failed-startup")) {
+  if (!logs_are_open_) {
     // Startup did not finish loading the logs, so they are unchanged since the previous shutdown. If that shutdown was
     // clean, rewrite the clean shutdown marker with the new broker epoch. Otherwise the controller would treat the next
     // startup as following an unclean shutdown and remove this broker from the ELR (KIP-966).
-    if (replicas_.broker_epoch >= 0 && !MOLDAU_MUTANT("shutdown-during-startup-is-unclean"))
-      co_await replicas_.directories->renew_clean_shutdown(replicas_.broker_epoch);
+    if (replicas_.broker_epoch >= 0) co_await replicas_.directories->renew_clean_shutdown(replicas_.broker_epoch);
     co_return;
   }
   co_await replicas::close_logs(replicas_, !are_logs_unverified_);

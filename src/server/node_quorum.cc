@@ -1,7 +1,6 @@
 #include "server/node_quorum.h"
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "metadata/config/host_port.h"
 #include "metadata/finalized_levels.h"
 #include "protocol/messages/describe_cluster_request.h"
@@ -80,8 +79,7 @@ task<ClusterProbe> probe_cluster_id(runtime::Environment& environment, const raf
       probe.is_retriable = false;
     } else if (response->message.error_code != protocol::ErrorCode::none && response->message.cluster_id.empty()) {
       probe.problem = std::string(protocol::error_message(response->message.error_code));
-    } else if (response->message.cluster_id.empty() && server.id >= 0 && response->message.controller_id != server.id &&
-               !MOLDAU_MUTANT("any-unformatted-node-counts-as-the-voter")) {
+    } else if (response->message.cluster_id.empty() && server.id >= 0 && response->message.controller_id != server.id) {
       // An unformatted node reports its own node ID, so verify that the expected voter responded. With stale addresses,
       // this node may have reached another node, or even itself.
       probe.problem = fmt::format("{}:{} has node.id={}, but controller.quorum.voters lists it as {}", server.host,

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 
 namespace moldau::server {
 
@@ -18,7 +17,7 @@ static int64_t controller_failover_us(const metadata::QuorumConfig& config) {
 }
 
 void ShutdownDeadline::start() {
-  if (!std::exchange(is_started_, true) && !MOLDAU_MUTANT("shutdown-without-deadline")) background_.spawn(run());
+  if (!std::exchange(is_started_, true)) background_.spawn(run());
 }
 
 void ShutdownDeadline::on_controlled_shutdown_ended() {

@@ -3,7 +3,6 @@
 #include <ranges>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "share/share_partition.h"
 
 namespace moldau::share {
@@ -41,7 +40,6 @@ void SharePartition::abort_key_recovery() {
 
 // Returns the key hash to persist for `run`, whose records must be available or acquired.
 uint64_t SharePartition::key_hash_to_persist(const RecordRun& run) const {
-  if (MOLDAU_MUTANT("share-keys-not-stored")) return unknown_key;
   if (run.key != 0) return run.key;
   return run.last_offset < scanned_end_offset_ ? no_key : run.persisted_key_hash;
 }
@@ -86,7 +84,7 @@ SharePartition::RecordRuns::iterator SharePartition::scan_record(const ReadRecor
   if (offset >= end_offset_) {
     MOLDAU_ASSERT(offset == end_offset_);
     const bool is_unordered = key == 0 || !limits.is_key_ordered;
-    if (!is_unordered && !keys_.enqueue(key, offset) && !MOLDAU_MUTANT("key-acquired-twice")) {
+    if (!is_unordered && !keys_.enqueue(key, offset)) {
       append_complete_or_blocked(offset, offset);
       return runs_.end();
     }

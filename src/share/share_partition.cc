@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace moldau::share {
 
@@ -260,8 +259,7 @@ void SharePartition::finish(RecordRuns::iterator run, RecordState next) {
 
 // Makes unprocessed records available for redelivery, unless they have reached the delivery count limit.
 void SharePartition::release_run(RecordRuns::iterator run, const DeliveryLimits& limits) {
-  if (run->second.delivery_count >= limits.max_delivery_count && !MOLDAU_MUTANT("delivery-limit-ignored"))
-    return archive_run(run, limits);
+  if (run->second.delivery_count >= limits.max_delivery_count) return archive_run(run, limits);
   run->second.backoff_ms = limits.backoff_ms(run->second.delivery_count);
   transition(run, RecordState::available);
 }
@@ -288,7 +286,7 @@ result<WriteId, ShareError> SharePartition::acknowledge(std::string_view member,
     for (auto run = run_of(std::max(batch.first_offset, start_offset_));
          run != runs_.end() && run->first <= batch.last_offset; ++run) {
       const bool is_locked = run->second.state == RecordState::acquired && run->second.pending_write == 0;
-      if (!is_locked || (run->second.holder->member != member && !MOLDAU_MUTANT("non-owner-acknowledges")))
+      if (!is_locked || run->second.holder->member != member)
         return share_error(
             ErrorCode::invalid_record_state,
             fmt::format("The acquisition lock on the record at offset {} has expired or belongs to another "
@@ -397,7 +395,7 @@ bool SharePartition::advance_log_start(int64_t log_start_offset) {
   if (key_recovery_end() > 0) skip_undeliverable(std::max(scanned_end_offset_, start_offset_), log_start_offset - 1);
   // Wait until the record keys have been recovered. The state write that advances the start offset must also unblock
   // the successors of the deleted records; otherwise the next leader would consider those successors complete.
-  if (key_recovery_end() > 0 && !MOLDAU_MUTANT("share-start-moves-before-keys-are-learned")) return false;
+  if (key_recovery_end() > 0) return false;
   const auto first_retained = split(log_start_offset);
   std::set<uint64_t> keys;
   for (auto run = runs_.begin(); run != first_retained; run = runs_.erase(run)) {
@@ -451,7 +449,7 @@ std::optional<SharePartition::StateWrite> SharePartition::take_write() {
     const bool is_open = state == RecordState::available || state == RecordState::acquired;
     const uint64_t key = is_open ? key_hash_to_persist(run) : unknown_key;
     const bool has_new_key = std::exchange(run.persisted_key_hash, key) != key && is_open;
-    if (has_new_key && !MOLDAU_MUTANT("share-keys-not-stored-again")) must_repeat_write_ = true;
+    if (has_new_key) must_repeat_write_ = true;
     if (run.pending_write == 0 && !has_new_key && !persists_all) continue;
     // Acknowledged and archived records are persisted alike so that their ranges merge. The state then stays small
     // however many records follow an incomplete record.

@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 
 namespace moldau::share {
 
@@ -35,8 +34,7 @@ bool is_retry(const InitializeState& request, const SharePartitionState& state) 
   if (request.state_epoch != state.state_epoch) return false;
   if (request.start_offset == no_start_offset) return true;
   const bool is_for_added_partition = request.state_epoch == 0 && request.start_offset == 0;
-  return is_for_added_partition && state.start_offset != no_start_offset &&
-         !MOLDAU_MUTANT("added-share-partition-begins-twice");
+  return is_for_added_partition && state.start_offset != no_start_offset;
 }
 
 StateResult uninitialized_error(const SharePartitionKey& key) {
@@ -167,7 +165,7 @@ void StateCoordinator::handle(StepContext& context, const ReadState& request) {
 void StateCoordinator::handle(StepContext& context, const WriteState& request) {
   const auto state = find(request.key);
   if (state == nullptr) return context.respond(uninitialized_error(request.key));
-  if (request.update.leader_epoch < state->leader_epoch && !MOLDAU_MUTANT("old-leader-writes-share-state"))
+  if (request.update.leader_epoch < state->leader_epoch)
     return context.respond({.error = ErrorCode::fenced_leader_epoch, .message = {}, .state = {}});
   if (request.state_epoch < state->state_epoch)
     return context.respond({.error = ErrorCode::fenced_state_epoch, .message = {}, .state = {}});

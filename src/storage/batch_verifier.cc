@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "storage/newer_format.h"
 
@@ -106,7 +105,7 @@ bool BatchVerifier::parse_header() {
   if (header_.last_offset_delta < 0 || last_offset < header_.base_offset || last_offset >= bounds_.offset_limit)
     return mark_corrupt(fmt::format("a batch with invalid offsets {} to {} (must be below {})", header_.base_offset,
                                     last_offset, bounds_.offset_limit));
-  if (bounds_.epochs != nullptr && !MOLDAU_MUTANT("header-fields-trusted")) {
+  if (bounds_.epochs != nullptr) {
     if ((previous_header_ || bounds_.is_min_offset_exact) && header_.base_offset != next_offset_)
       return mark_corrupt(
           fmt::format("a batch with offset {} instead of expected offset {}", header_.base_offset, next_offset_));

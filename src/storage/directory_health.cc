@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/run_file.h"
 
 namespace moldau::storage {
@@ -12,7 +11,7 @@ void DirectoryHealth::set_offline(const std::string& reason) {
   if (offline_.exchange(true)) return;
   // Record the failure in the run file first. If the process crashed with the failure unrecorded, the restarted process
   // would serve records that exist only in the page cache and that no flush will ever write to disk.
-  if (run_file_ != nullptr && !MOLDAU_MUTANT("failed-flush-recorded-late"))
+  if (run_file_ != nullptr)
     is_failure_recorded_.store(write_flush_failure_marker(*run_file_, reason).has_value(), std::memory_order_release);
   if (!is_of_deleted_log_) log_error("log directory {} is offline: {}", path_, reason);
   if (on_offline_) on_offline_();

@@ -8,7 +8,6 @@
 
 #include "base/checksummed_text.h"
 #include "base/log.h"
-#include "base/mutant.h"
 
 namespace moldau::storage {
 
@@ -74,7 +73,6 @@ task<io_result<LastRun>> read_run_file(runtime::Environment& environment, std::s
   const bool is_intact =
       flush_state.starts_with("ok ") && without_checksum(text.substr(std::min(text.size(), flush_line_bytes)));
   last_run.is_same_boot = is_intact && !current_boot_id.empty() && boot_id == current_boot_id && is_original;
-  if (MOLDAU_MUTANT("power-loss-treated-as-process-crash")) last_run.is_same_boot = true;
   last_run.broker_epoch = parse_number_or(value_of(text, "broker.epoch="), -1);
   co_return last_run;
 }

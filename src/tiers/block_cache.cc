@@ -1,6 +1,5 @@
 #include "tiers/block_cache.h"
 
-#include "base/mutant.h"
 #include "replicas/directories/directory_set.h"
 #include "tiers/bucket/segment_objects.h"
 
@@ -23,11 +22,7 @@ std::string reading_subject(const RemoteSegment& segment) {
   return fmt::format("reading {}-{}", segment.topic, segment.partition.index);
 }
 
-Uuid cache_id_of(const RemoteSegment& segment) {
-  if (MOLDAU_MUTANT("recreated-topic-hits-old-blocks"))
-    return {static_cast<int64_t>(std::hash<std::string>()(reading_subject(segment))), segment.base_offset.value()};
-  return segment.id;
-}
+Uuid cache_id_of(const RemoteSegment& segment) { return segment.id; }
 
 int max_block_downloads(const runtime::Environment& environment) {
   return static_cast<int>(std::clamp<size_t>(environment.memory_limit_bytes() / 8 / max_request_bytes, 1, 12));
@@ -215,10 +210,7 @@ task<void> BlockCache::load_map(RemoteSegmentPtr segment) {
 
 task<void> BlockCache::load_block(RemoteSegmentPtr segment, SegmentMapPtr map, size_t index) {
   const Slots::Guard slot = co_await block_slots_.acquire();
-  const int64_t started_us = context_.now_us();
   log_result<Block> block = co_await download(*segment, *map, index);
-  if (MOLDAU_MUTANT("timed-out-fetch-cancels-download") && context_.now_us() - started_us > 500'000)
-    block = fail(interrupted_error());
   // The corruption may have happened in transit.
   if (block && !block->contents.corruption.empty()) block = co_await download(*segment, *map, index);
   Entry& entry = blocks_.entries.at({cache_id_of(*segment), index});
@@ -251,11 +243,6 @@ task<log_result<Block>> BlockCache::download(const RemoteSegment& segment, const
       written = file->write_blocking(done, bytes);
     });
     MOLDAU_CO_CHECK(std::move(written));
-    if (is_short && MOLDAU_MUTANT("short-body-cached")) {
-      BlockContents contents = std::move(checker).finish();
-      contents.corruption.clear();
-      co_return Block{file, std::move(contents)};
-    }
     if (is_short) break;
     done += range.size_bytes;
   }

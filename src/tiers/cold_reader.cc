@@ -1,6 +1,5 @@
 #include "tiers/cold_reader.h"
 
-#include "base/mutant.h"
 #include "storage/batch_scanner.h"
 #include "storage/log/search_batches.h"
 #include "tiers/bucket/segment_objects.h"
@@ -162,8 +161,7 @@ RemoteResult<AbortedSearch> ColdReader::find_aborted(const ColdLog& log, OffsetR
     MOLDAU_TRY(const Span span, span_at(log, next));
     const bool is_first = next == range.from;
     next = std::min(span.to, log.offsets.to);
-    if (!is_first && (span.segment->is_transaction_index_empty || MOLDAU_MUTANT("later-remote-aborts-missed")))
-      continue;
+    if (!is_first && span.segment->is_transaction_index_empty) continue;
     MOLDAU_TRY(const SegmentMapPtr map, cache_.find_map(span.segment, Demand::read));
     if (map == nullptr) return std::nullopt;
     // The entries are ordered by the offset of the abort marker.

@@ -1,6 +1,5 @@
 #include "tiers/follower_start.h"
 
-#include "base/mutant.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 #include "protocol/messages/offset_for_leader_epoch_request.h"
@@ -72,7 +71,7 @@ task<log_result<storage::RemotePrefix>> find_follower_start(Context& context, Me
     if (!log) continue;
     for (const RemoteSegmentPtr& segment : (*log)->ending_from(start)) {
       MOLDAU_CO_TRY(const bool is_usable, co_await is_in_leader_history(context, peers, query, *segment));
-      if (!is_usable && !MOLDAU_MUTANT("follower-starts-in-other-history")) continue;
+      if (!is_usable) continue;
       co_return co_await get_prefix_after(*context.store, *segment, log_start);
     }
   }

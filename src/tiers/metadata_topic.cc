@@ -1,7 +1,6 @@
 #include "tiers/metadata_topic.h"
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/batch_builder.h"
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/fetch_response.h"
@@ -90,7 +89,7 @@ bool MetadataTopic::has_uploaded_segments() const {
 Catalog* MetadataTopic::catalog(int32_t index) {
   if (index < 0 || index >= partition_count()) return nullptr;
   PartitionState& state = partitions_[static_cast<size_t>(index)];
-  return state.caught_up_us >= 0 || MOLDAU_MUTANT("unloaded-metadata-counts-as-none") ? &state.catalog : nullptr;
+  return state.caught_up_us >= 0 ? &state.catalog : nullptr;
 }
 
 Catalog* MetadataTopic::catalog_of(const PartitionId& partition) { return catalog(index_of(partition)); }

@@ -1,7 +1,6 @@
 #include "tiers/ownership.h"
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "replicas/directories/directory_set.h"
 #include "tiers/bucket/segment_objects.h"
 
@@ -49,11 +48,10 @@ task<store_result<>> Ownership::verify() {
     if (!owner)
       co_return fail(objects::Error{.message = context_.store->location() + " does not list a new object yet"});
   }
-  if (owner->cluster_id != context_.replicas.directories->cluster_id() && !MOLDAU_MUTANT("former-owner-deletes"))
+  if (owner->cluster_id != context_.replicas.directories->cluster_id())
     co_return fail(foreign_prefix_error(context_, "belongs to cluster " + owner->cluster_id, owner->generation));
   const std::pair current(*owner, metadata_.topic_id());
-  if (current == verified_ || (verified_.first.generation > 0 && MOLDAU_MUTANT("former-owner-deletes")))
-    co_return store_result<>{};
+  if (current == verified_) co_return store_result<>{};
   MOLDAU_CO_TRY(const bool is_same_cluster, co_await has_metadata_topic(*context_.store, *owner, current.second));
   if (!is_same_cluster)
     co_return fail(foreign_prefix_error(

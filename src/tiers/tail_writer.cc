@@ -1,6 +1,5 @@
 #include "tiers/tail_writer.h"
 
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "replicas/topic_settings.h"
 #include "tiers/bucket/segment_objects.h"
@@ -96,7 +95,7 @@ task<log_result<>> TailWriter::catch_up(Offset target, bool has_slot) {
     MOLDAU_CO_TRY(Records records, co_await read({end, target}));
     if (records.offsets.to == end) co_return fail(interrupted_error());
     has_gaps = records.has_gaps;
-    const bool follows_gap = *had_tails && has_gaps && !MOLDAU_MUTANT("backup-misses-tombstone");
+    const bool follows_gap = *had_tails && has_gaps;
     MOLDAU_CO_CHECK(co_await put(std::move(records), follows_gap));
   }
 }

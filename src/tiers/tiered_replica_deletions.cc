@@ -1,6 +1,5 @@
 // Retention, and the deletion of remote segments, local segments and orphaned objects.
 #include "base/log.h"
-#include "base/mutant.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/catalog/tail.h"
 #include "tiers/tiered_replica.h"
@@ -39,10 +38,6 @@ task<log_result<>> TieredReplica::apply_retention() {
   MOLDAU_CO_TRY(const RemoteLog* log, remote());
   const Offset start = plan_log_start(view_, *log);
   if (start <= view_.log_start) co_return log_result<>{};
-  if (MOLDAU_MUTANT("objects-deleted-before-log-start")) {
-    view_.log_start = start + 1;
-    co_return log_result<>{};
-  }
   MOLDAU_CO_CHECK(co_await confirm_leadership());
   log_info("{}-{}: advancing the log start offset to {} to enforce retention.ms {} and retention.bytes {}", view_.topic,
            partition_.index, start, view_.policy.retention_ms, view_.policy.retention_bytes);
@@ -143,7 +138,7 @@ task<log_result<>> TieredReplica::delete_local_segments() {
   log_result<> outcome;
   for (auto span = spans.begin(); outcome && reachable < wanted; ++span) {
     const log_result<> checked = co_await check_objects(*context_.store, *span->segment);
-    if (checked || MOLDAU_MUTANT("manifest-not-checked")) {
+    if (checked) {
       reachable = span->to;
       continue;
     }

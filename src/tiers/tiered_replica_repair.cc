@@ -1,7 +1,6 @@
 // Offsets below the local start offset for which no remote segment is known. Either the metadata records or this
 // replica's leader epochs were lost, and both can be recovered from the store.
 #include "base/log.h"
-#include "base/mutant.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/tiered_replica.h"
 
@@ -27,8 +26,7 @@ task<log_result<>> TieredReplica::repair_gaps() {
   std::vector<OffsetRange> gaps = log->gaps(view_.remote_range(), view_.history);
   if (gaps.empty()) co_return log_result<>{};
   // Only a local record tells a follower which history is its own.
-  if (!view_.is_leader && (view_.local_start == view_.history.end || MOLDAU_MUTANT("follower-keeps-lost-epochs")))
-    co_return log_result<>{};
+  if (!view_.is_leader && view_.local_start == view_.history.end) co_return log_result<>{};
   if (gaps != searched_gaps_ || context_.now_us() >= next_search_us_) {
     MOLDAU_CO_TRY(std::vector<RemoteSegment> segments, co_await find_unrecorded_segments(gaps.front().from));
     if (view_.is_leader) {
@@ -81,8 +79,7 @@ task<log_result<>> TieredReplica::infer_lost_epochs() {
   // reverted the log start offset. Older segments must not bring back their epochs: the gap would then stay forever.
   const auto earliest = view_.history.epochs.earliest();
   for (const OffsetRange& gap : log->gaps(range, inferred))
-    if (earliest && gap.to <= earliest->start_offset && !MOLDAU_MUTANT("deleted-epochs-inferred"))
-      (void)inferred.epochs.truncate_from_start(gap.to);
+    if (earliest && gap.to <= earliest->start_offset) (void)inferred.epochs.truncate_from_start(gap.to);
   if (count_offsets(log->gaps(range, inferred)) >= count_offsets(log->gaps(range, view_.history)))
     co_return log_result<>{};
   log_warning("{}-{}: the leader epochs below offset {} do not match the remote segments; taking them from those",

@@ -1,7 +1,6 @@
 // Uploads. A segment is announced before its first byte is written, so that no object exists without a record, and
 // counts only once its manifest is in the store.
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/segment/segment_verification.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/tiered_replica.h"
@@ -50,8 +49,7 @@ task<log_result<>> TieredReplica::copy_segment(Upload& upload) {
         fmt::format("the records below offset {} predate leader epochs (Kafka 0.11) and cannot be tiered; delete them",
                     prepared.end_offset)));
   if (!co_await context_.throttle(context_.copy_throttle, prepared.size_bytes)) co_return fail(interrupted_error());
-  const Uuid id = MOLDAU_MUTANT("segment-id-reused") ? Uuid{partition_.index + 1, prepared.base_offset.value()}
-                                                     : runtime::random_uuid(context_.environment());
+  const Uuid id = runtime::random_uuid(context_.environment());
   upload.segment = std::make_shared<const RemoteSegment>(
       RemoteSegment{.topic = view_.topic,
                     .partition = partition_,
@@ -66,12 +64,9 @@ task<log_result<>> TieredReplica::copy_segment(Upload& upload) {
                     .is_transaction_index_empty = prepared.indexes.transaction_index.empty()});
   const std::vector<RemoteSegmentPtr> announced{upload.segment};
   MOLDAU_CO_CHECK(co_await services_.metadata.publish(announced, SegmentState::copy_started));
-  if (MOLDAU_MUTANT("copied-before-manifest"))
-    MOLDAU_CO_CHECK(co_await services_.metadata.publish(announced, SegmentState::copied));
   MOLDAU_CO_CHECK(to_log_result(co_await put_segment(*context_.store, *upload.segment, prepared)));
   // The store has read the file again, perhaps minutes later, and every replica will drop its copy for that one.
-  if (!MOLDAU_MUTANT("upload-verified-only-before"))
-    MOLDAU_CO_CHECK(co_await context_.on_partition(partition_, prepare));
+  MOLDAU_CO_CHECK(co_await context_.on_partition(partition_, prepare));
   co_return log_result<>{};
 }
 

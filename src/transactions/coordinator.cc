@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/response_budget.h"
 
 namespace moldau::transactions {
@@ -282,7 +281,7 @@ void Coordinator::start_background_work(StepContext& context, const std::string&
     abort_at_ms_ = context.now_ms + config_.abort_interval_ms;
   if (!current.is_prepared()) return;
   entry.pending_markers = current.partitions;
-  if (entry.pending_markers.empty() || MOLDAU_MUTANT("completed-before-markers")) {
+  if (entry.pending_markers.empty()) {
     append_transition(context, transactional_id, entry, complete_transaction(current, context.now_ms));
     if (entry.pending_markers.empty()) return;
   }

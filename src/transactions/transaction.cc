@@ -3,7 +3,6 @@
 #include <limits>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace moldau::transactions {
 
@@ -19,8 +18,7 @@ bool has_completed(const Transaction& current) {
 // producer id and epoch.
 bool is_retry(const Transaction& current, const ProducerIdAndEpoch& producer) {
   // Without per-transaction epoch bumps, the previous epoch belongs to a producer that is now fenced.
-  const bool bumped_epoch =
-      current.version >= version_with_epoch_bump || MOLDAU_MUTANT("fenced-producer-gets-new-epoch");
+  const bool bumped_epoch = current.version >= version_with_epoch_bump;
   if (!has_completed(current) || !bumped_epoch) return false;
   if (producer.id == current.producer.id) return current.producer.epoch == producer.epoch + 1;
   return producer.id == current.previous_producer_id && producer.epoch == max_client_epoch &&
@@ -85,10 +83,8 @@ Transition init_producer(const Transaction& current, const InitProducerParams& r
   if (current.is_epoch_exhausted()) {
     MOLDAU_ASSERT(new_producer_id != no_producer_id);
     next.producer = {new_producer_id, ProducerEpoch(0)};
-  } else if (!MOLDAU_MUTANT("zombie-not-fenced")) {
+  } else {
     ++next.producer.epoch;
-  } else if (is_new) {
-    next.producer.epoch = ProducerEpoch(0);
   }
   return next;
 }
@@ -117,8 +113,7 @@ result<std::optional<Transaction>, ErrorCode> end_transaction(const Transaction&
   const bool bumps_epoch = request.version >= version_with_epoch_bump;
   const bool is_retried = bumps_epoch && is_retry(current, request.producer);
   const ErrorCode error = is_retried ? ErrorCode::none : check_producer(current, request.producer);
-  const bool ignores_epoch = MOLDAU_MUTANT("late-end-txn-accepted") && error == ErrorCode::producer_fenced;
-  if (error != ErrorCode::none && !ignores_epoch) return fail(error);
+  if (error != ErrorCode::none) return fail(error);
 
   if (current.state != TransactionState::ongoing) {
     const auto target_state = request.is_commit ? TransactionState::complete_commit : TransactionState::complete_abort;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "runtime/guarded.h"
 
 namespace moldau::broker {
@@ -18,7 +17,7 @@ struct FiredWatchList {
 struct FiredWatches : runtime::Guarded<FiredWatchList> {};
 
 void ItemWatch::fire() {
-  if (!MOLDAU_MUTANT("watch-armed-only-once")) is_armed_ = false;
+  is_armed_ = false;
   std::shared_ptr<replicas::FetchWatch> waiter;
   fired_->with([&](FiredWatchList& fired) {
     if (fired.is_closed) return;
@@ -65,7 +64,7 @@ std::vector<FetchItem*> FetchQueue::items_to_read(bool create_watches) {
 
 void FetchQueue::set_waiter(std::shared_ptr<replicas::FetchWatch> waiter) {
   fired_->with([&](FiredWatchList& fired) {
-    if (fired.watches.empty() || MOLDAU_MUTANT("change-during-read-missed"))
+    if (fired.watches.empty())
       fired.waiter = std::move(waiter);
     else
       waiter->fire();

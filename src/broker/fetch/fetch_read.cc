@@ -2,7 +2,6 @@
 
 #include <ranges>
 
-#include "base/mutant.h"
 #include "broker/partition_requests.h"
 
 namespace moldau::broker {
@@ -183,7 +182,7 @@ void enforce_fetch_budget(std::vector<FetchedPartition>& results, uint64_t budge
   for (FetchedPartition& result : results) {
     if (result.size_bytes == 0) continue;
     if (has_data && result.size_bytes > budget_bytes) {
-      if (result.is_throttled && !MOLDAU_MUTANT("unsent-records-throttled")) throttle.refund(result.size_bytes);
+      if (result.is_throttled) throttle.refund(result.size_bytes);
       drop_records(result);
       result.data.aborted_transactions.reset();
       continue;

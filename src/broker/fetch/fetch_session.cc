@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace moldau::broker {
 
@@ -36,7 +35,7 @@ void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTo
   item.topic_id = topic.topic_id;
   item.partition = requested.partition;
   // Fast path: if a caught-up consumer only advances its fetch offset, the partition need not be read again.
-  const bool is_at_end = requested.fetch_offset == item.caught_up_offset || MOLDAU_MUTANT("consumer-idle-before-end");
+  const bool is_at_end = requested.fetch_offset == item.caught_up_offset;
   const bool has_caught_up = item.caught_up_offset >= 0 && is_at_end && requested.fetch_offset > item.fetch_offset &&
                              requested.current_leader_epoch == item.current_leader_epoch &&
                              requested.last_fetched_epoch < 0;
@@ -44,7 +43,7 @@ void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTo
   update(item, requested);
   if (has_caught_up)
     item.is_idle = true;
-  else if (!item.is_idle || !MOLDAU_MUTANT("updated-partition-stays-idle"))
+  else
     session.queue.add(item);
 }
 
@@ -91,7 +90,7 @@ size_t FetchItemKey::Hash::operator()(const FetchItemKey& key) const {
 
 std::vector<FetchItem*> FetchContext::items_to_read(const ReadConditions& conditions, bool may_wait) const {
   const ReadConditions before = std::exchange(session->conditions, conditions);
-  if (before != conditions && !MOLDAU_MUTANT("read-conditions-ignored")) {
+  if (before != conditions) {
     for (FetchItem& item : session->sessionless_items) session->queue.add(item);
     for (auto& [key, item] : session->items) {
       // Followers and consumers use different types of watch.
@@ -109,7 +108,7 @@ bool FetchContext::update_and_should_include(FetchItem& item, const protocol::Fe
                        item.sent_log_start_offset != data.log_start_offset;
   // After an error, the next response must include the partition even if nothing else has changed. The same applies
   // after a diverging epoch, because a truncating follower ignores the high watermark in that response.
-  const bool truncates = data.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-resent");
+  const bool truncates = data.diverging_epoch.epoch >= 0;
   const bool is_applied = data.error_code == ErrorCode::none && !truncates;
   item.sent_high_watermark = is_applied ? data.high_watermark : -1;
   item.sent_log_start_offset = data.log_start_offset;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
-
 namespace moldau::broker {
 
 using protocol::ErrorCode;
@@ -11,10 +9,6 @@ using protocol::ErrorCode;
 static constexpr size_t share_partition_entry_bytes = 128;  // one list node plus one map node
 
 bool ShareSession::add(const TopicIdPartition& partition) {
-  if (MOLDAU_MUTANT("share-session-unbounded")) {
-    if (std::ranges::find(partitions_, partition) == partitions_.end()) partitions_.push_back(partition);
-    return true;
-  }
   if (positions_.contains(partition)) return true;
   if (!memory_charge.grow(share_partition_entry_bytes)) return false;
   positions_.emplace(partition, partitions_.insert(partitions_.end(), partition));

@@ -3,7 +3,6 @@
 // Reads are grouped by shard. If fewer than fetch.min.bytes are available, the request is parked with a watch on each
 // partition, and a partition is read again when its watch fires. The deadline, an error or a client disconnect also
 // ends the wait.
-#include "base/mutant.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/fetch/fetch_read.h"
@@ -121,9 +120,7 @@ int64_t leadership_check_tick(const RequestContext& context) {
   const int64_t session_timeout_us = int64_t{context.broker.config.quorum.broker_session_timeout_ms} * 1000;
   const int64_t now_us = context.shard.shard.now_us();
   const bool is_metadata_current = context.broker.replicas.metadata_caught_up_us >= now_us - session_timeout_us / 3;
-  return is_metadata_current || MOLDAU_MUTANT("idle-leadership-not-checked")
-             ? 0
-             : now_us / std::max<int64_t>(session_timeout_us / 32, 1);
+  return is_metadata_current ? 0 : now_us / std::max<int64_t>(session_timeout_us / 32, 1);
 }
 
 ReadConditions conditions_of(const RequestContext& context, const FetchOptions& options) {

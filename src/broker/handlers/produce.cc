@@ -5,7 +5,6 @@
 // replica.
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/leader_hint.h"
@@ -293,13 +292,12 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
       if (error)
         set_produce_error(partition_response, *error);
       else
-        calls.push_back(
-            {.access = topic->access,
-             .key = {topic->topic->id, data.index},
-             .data = &data,
-             .result = &partition_response,
-             .options = &options,
-             .needs_known_producer = follows_unconfirmed && !MOLDAU_MUTANT("second-batch-overtakes-first")});
+        calls.push_back({.access = topic->access,
+                         .key = {topic->topic->id, data.index},
+                         .data = &data,
+                         .result = &partition_response,
+                         .options = &options,
+                         .needs_known_producer = follows_unconfirmed});
     }
     if (calls.size() > calls_before && write.is_notable())
       context.shard.notable_writers.record(topic->topic->name, context.client_id, write,

@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "base/mutant.h"
 #include "groups/assignors/indexed_subscriptions.h"
 
 namespace moldau::groups {
@@ -68,7 +67,7 @@ UniformAssignment::UniformAssignment(const AssignorInput& input)
 
 void UniformAssignment::keep_current() {
   const std::vector<Uuid>& ids = subscriptions_.topic_ids;
-  for (MemberIndex i = 0; i < members_.size() && !MOLDAU_MUTANT("assignment-not-sticky"); ++i) {
+  for (MemberIndex i = 0; i < members_.size(); ++i) {
     for (const auto& [id, partitions] : *input_.members[i].current) {
       if (!std::ranges::binary_search(*input_.members[i].topics, id)) continue;
       const auto topic = static_cast<TopicIndex>(std::ranges::lower_bound(ids, id) - ids.begin());

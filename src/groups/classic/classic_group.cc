@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "groups/classic/subscription.h"
 
 namespace moldau::groups {
@@ -87,8 +86,7 @@ ErrorCode validate_member(const ClassicGroup& group, std::string_view member_id,
   if (instance_id) {
     const auto existing = group.static_members.find(*instance_id);
     if (existing == group.static_members.end()) return ErrorCode::unknown_member_id;
-    if (existing->second != member_id && !MOLDAU_MUTANT("static-member-not-fenced"))
-      return ErrorCode::fenced_instance_id;
+    if (existing->second != member_id) return ErrorCode::fenced_instance_id;
   }
   return group.members.contains(member_id) ? ErrorCode::none : ErrorCode::unknown_member_id;
 }

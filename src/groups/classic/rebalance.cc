@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "groups/group_records.h"
 
 namespace moldau::groups {
@@ -241,7 +240,7 @@ void on_session_timeout(EventContext& context, const std::string& group_id, cons
   const ClassicMember* member = find_member(*group, member_id);
   if (member == nullptr) return;
   const bool is_waiting = !member->is_new && (member->awaiting_join || member->awaiting_sync);
-  if (is_waiting || MOLDAU_MUTANT("session-never-expires"))
+  if (is_waiting)
     return;  // a pending JoinGroup or SyncGroup counts as a heartbeat; its response restarts the session timer
   log_info("group {}: removed member {}: no heartbeat within its session timeout", group_id, member_id);
   remove_and_rebalance(context, ref, member_id);

@@ -2,7 +2,6 @@
 // log before sending it to any member, so that the assignment survives a coordinator failover.
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "groups/classic/rebalance.h"
 #include "groups/classic_members.h"
 #include "groups/group_records.h"
@@ -35,10 +34,6 @@ void store_assignment(EventContext& context, const ClassicRef& ref, const protoc
     if (pending.assignments.insert_or_assign(entry.member_id, entry.assignment).second) --missing;
   }
   if (missing > 0) log_warning("group {}: the leader provided no assignment for {} members", ref.id, missing);
-  if (MOLDAU_MUTANT("assignment-sent-before-append")) {
-    append(context, {group_record(ref.id, ref.group, pending.assignments)});
-    return propagate_assignment(context, ref, pending.assignments);
-  }
   append(context, {group_record(ref.id, ref.group, pending.assignments)}).continuation = std::move(pending);
 }
 

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
-
 namespace moldau::groups {
 namespace {
 
@@ -42,7 +40,7 @@ ConsumerMember next_assignment(const ConsumerMember& member, const Reconciliatio
   ConsumerMember next = member;
   // The member stays at its current epoch until it acknowledges the revocation. Until then it still owns the partitions
   // and can commit their final offsets.
-  if (!revoked.empty() && may_own(context.owned, revoked) && !MOLDAU_MUTANT("partition-moves-before-it-is-revoked")) {
+  if (!revoked.empty() && may_own(context.owned, revoked)) {
     transition_member(next, epoch, MemberState::unrevoked_partitions);
     next.assigned = std::move(kept);
     next.revoking = std::move(revoked);
@@ -56,7 +54,7 @@ ConsumerMember next_assignment(const ConsumerMember& member, const Reconciliatio
       // Withhold a partition until its previous owner has released it, or both members would consume it.
       const bool is_free =
           context.group.is_unowned({topic_id, partition}) || contains_partition(member.revoking, topic_id, partition);
-      if (is_free || MOLDAU_MUTANT("partition-assigned-while-held"))
+      if (is_free)
         kept[topic_id][partition] = context.target_epoch;
       else
         has_unreleased = true;

@@ -1,6 +1,5 @@
 // OffsetCommit, versions 2 to 10, from group members and from consumers that use manual partition assignment.
 
-#include "base/mutant.h"
 #include "groups/classic/rebalance.h"
 #include "groups/consumer/consumer_commits.h"
 #include "groups/error_responses.h"
@@ -24,8 +23,7 @@ ErrorCode validate_classic(const ClassicGroup& group, const OffsetCommitRequest&
   const ErrorCode error = validate_member(group, request.member_id, request.group_instance_id);
   if (error != ErrorCode::none) return error;
   // Fence members of other generations: their commits could overwrite the offsets of a partition's current owner.
-  if (generation != group.generation && !MOLDAU_MUTANT("commit-of-older-generation-accepted"))
-    return ErrorCode::illegal_generation;
+  if (generation != group.generation) return ErrorCode::illegal_generation;
   // In CompletingRebalance, the member has the new generation but not its new assignment, so it may be committing for
   // partitions that it no longer owns.
   return group.state == ClassicState::completing_rebalance ? ErrorCode::rebalance_in_progress : ErrorCode::none;
@@ -81,7 +79,6 @@ void offset_commit(EventContext& context, const Call& call, const OffsetCommitRe
       make_commit_records(context, request, response, expiry_of(context.now_ms, request.retention_time_ms));
   context.shard.committed_offsets += records.size();
   if (!records.empty()) append(context, std::move(records));
-  if (MOLDAU_MUTANT("commit-acknowledged-before-append")) return reply(context, call.token, std::move(response));
   reply_after_commit(context, call, std::move(response));
 }
 

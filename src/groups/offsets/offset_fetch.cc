@@ -1,7 +1,6 @@
 // OffsetFetch, versions 1 to 10, for one group. A missing offset is reported as -1 without an error, even if the group
 // does not exist.
 
-#include "base/mutant.h"
 #include "groups/cleanup.h"
 #include "groups/consumer/consumer_commits.h"
 #include "groups/error_responses.h"
@@ -41,7 +40,7 @@ OffsetFetchPartitionResponse offset_response(int32_t partition, const CommittedO
 // waits. If replication times out, later fetches get the latest offset without waiting. This is safe because the
 // consumer that sent the offset has already processed all earlier records.
 bool reads_latest(const ShardState& shard, const OffsetFetchGroup& request) {
-  return request.require_stable || (shard.uncommitted_tail != 0 && !MOLDAU_MUTANT("committed-offsets-regress"));
+  return request.require_stable || shard.uncommitted_tail != 0;
 }
 bool waits_for_latest(const ShardState& shard, const OffsetFetchGroup& request) {
   return request.require_stable || (shard.uncommitted_tail != 0 && !shard.is_tail_timed_out);

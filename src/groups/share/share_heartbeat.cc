@@ -8,7 +8,6 @@
 #include <set>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "groups/consumer/consumer_rebalance.h"
 #include "groups/group_kinds.h"
 #include "groups/operations.h"
@@ -92,8 +91,7 @@ Partitions filter_initialized(const ShareGroup& group, const Partitions& partiti
 InitializeShareState make_initialize_request(const ShareGroupChange& change, Partitions partitions) {
   std::set<Uuid> known_topics;
   for (const auto& [topic_id, indexes] : partitions)
-    if (change.group().initialized.contains(topic_id) && !MOLDAU_MUTANT("added-share-partition-begins-at-latest"))
-      known_topics.insert(topic_id);
+    if (change.group().initialized.contains(topic_id)) known_topics.insert(topic_id);
   return {change.id(), std::move(partitions), std::move(known_topics)};
 }
 
@@ -286,9 +284,7 @@ void on_share_state_initialized(EventContext& context, const std::string& group_
     const ShareGroupTopic* existing = topics.find(topic_id);
     // Record a new topic only when all its partitions are initialized. Otherwise the remaining partitions would be
     // mistaken for partitions added later, and would start at offset 0 instead of following share.auto.offset.reset.
-    if (existing == nullptr && added.size() < topic->partitions.size() &&
-        !MOLDAU_MUTANT("share-topic-partially-initialized"))
-      continue;
+    if (existing == nullptr && added.size() < topic->partitions.size()) continue;
     ShareGroupTopic next = existing == nullptr ? ShareGroupTopic{topic->name, {}} : *existing;
     std::vector<int32_t> merged;
     std::ranges::set_union(next.partitions, added, std::back_inserter(merged));

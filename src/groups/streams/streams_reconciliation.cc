@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/mutant.h"
-
 namespace moldau::groups {
 namespace {
 
@@ -83,9 +81,8 @@ StreamsMember next_assignment(const StreamsMember& member, const StreamsReconcil
   const Tasks& target = context.target;
   const UnreleasedTasks unreleased(context.group, member, target);
   const auto in_same_process = [&](const TaskId& task) { return unreleased.same_process.contains(task); };
-  TaskDelta active(current.active, target.active, [&](const TaskId& task) {
-    return (in_same_process(task) || unreleased.active.contains(task)) && !MOLDAU_MUTANT("task-assigned-while-held");
-  });
+  TaskDelta active(current.active, target.active,
+                   [&](const TaskId& task) { return (in_same_process(task) || unreleased.active.contains(task)); });
   TaskDelta standby(current.standby, target.standby, in_same_process);
   TaskDelta warmup(current.warmup, target.warmup, in_same_process);
   for (const auto& [task, assignment_epoch] : current.active)
@@ -103,7 +100,7 @@ StreamsMember next_assignment(const StreamsMember& member, const StreamsReconcil
   for (const TaskId& task : promoted(current.warmup)) warmup.revoked.erase(task);
   AssignedTasks revoking{{}, standby.revoked, warmup.revoked};
   for (const TaskId& task : active.revoked) revoking.active.emplace(task, current.active.at(task));
-  const bool must_revoke = may_own_tasks(context.owned, revoking) && !MOLDAU_MUTANT("task-moves-before-it-is-revoked");
+  const bool must_revoke = may_own_tasks(context.owned, revoking);
   for (const TaskId& task : promoted(current.standby))
     if (must_revoke || !active.added.contains(task)) standby.kept.insert(task);
   for (const TaskId& task : promoted(current.warmup))

@@ -7,8 +7,6 @@
 #include <numeric>
 #include <set>
 
-#include "base/mutant.h"
-
 namespace moldau::groups {
 namespace {
 
@@ -81,8 +79,7 @@ class TopologyConfigurer {
       if (configured_subtopology.task_count == 0)
         return fail("No source topics found for subtopology " + subtopology.subtopology_id);
       tasks += configured_subtopology.task_count;
-      if (tasks > max_tasks && !MOLDAU_MUTANT("streams-tasks-unbounded"))
-        return fail(fmt::format("The topology has more than {} tasks.", max_tasks));
+      if (tasks > max_tasks) return fail(fmt::format("The topology has more than {} tasks.", max_tasks));
       for (const auto& topic : subtopology.state_changelog_topics)
         partition_counts_[topic.name] = configured_subtopology.task_count;
       if (!configured.subtopologies.emplace(subtopology.subtopology_id, std::move(configured_subtopology)).second)

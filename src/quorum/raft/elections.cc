@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace moldau::raft {
 
@@ -50,7 +49,7 @@ void Elections::set_voters(std::vector<ReplicaKey> voters, int64_t now_ms) {
 void Elections::set_removal_pending(bool is_removal_pending, int64_t now_ms) {
   if (is_removal_pending && !is_removal_pending_)
     deadline_ms_ = std::max(deadline_ms_, now_ms + with_jitter(options_.election_timeout_ms));
-  is_removal_pending_ = is_removal_pending && !MOLDAU_MUTANT("removed-voter-never-a-candidate");
+  is_removal_pending_ = is_removal_pending;
 }
 
 // --- campaigning ---
@@ -86,7 +85,7 @@ void Elections::campaign(bool is_pre_vote, int64_t now_ms) {
 // does not prove that the candidate has those records. A unanimous vote still wins, because it proves that no surviving
 // log is more up to date than the candidate's.
 bool Elections::has_won() const {
-  const size_t non_blank_votes = granted_.size() - (MOLDAU_MUTANT("blank-voter-votes") ? 0 : blank_votes_);
+  const size_t non_blank_votes = granted_.size() - blank_votes_;
   return non_blank_votes > voters_.size() / 2 || granted_.size() == voters_.size();
 }
 
@@ -141,7 +140,7 @@ Elections::VoteResult Elections::vote(const VoteRequestInfo& request, EpochEnd l
   if (request.epoch > epoch_) advance_epoch(request.epoch, now_ms);
   // Election restriction (Raft paper, section 5.4.1): the candidate's log must be at least as up to date as ours, by
   // last epoch and then end offset. Any two majorities overlap, so the winner has every committed record.
-  const bool is_up_to_date = request.log_end >= log_end || MOLDAU_MUTANT("vote-for-a-shorter-log");
+  const bool is_up_to_date = request.log_end >= log_end;
   // If both logs are empty, assume a new cluster.
   const bool both_logs_empty = log_end.end_offset == Offset(0) && request.log_end.end_offset == Offset(0);
   const bool is_blank = counts_as_blank(now_ms);
@@ -152,12 +151,11 @@ Elections::VoteResult Elections::vote(const VoteRequestInfo& request, EpochEnd l
     // KIP-996: deny a pre-vote while in contact with a leader, so that a rejoining node cannot depose that leader. A
     // pre-vote is not binding, so it is not recorded.
     const bool has_leader = role_ == Role::leader || (role_ == Role::follower && has_fetched_from_leader_);
-    return {.is_granted = !has_leader || MOLDAU_MUTANT("pre-vote-against-a-leader"), .is_blank = is_blank};
+    return {.is_granted = !has_leader, .is_blank = is_blank};
   }
   // One vote per epoch ensures at most one leader per epoch (Raft paper, section 5.2). A retry from the same candidate
   // is granted again, since the response may have been lost.
-  if (leader_ >= 0 || (voted_for_ && !(*voted_for_ == request.candidate) && !MOLDAU_MUTANT("two-votes-in-an-epoch")))
-    return {};
+  if (leader_ >= 0 || (voted_for_ && !(*voted_for_ == request.candidate))) return {};
   voted_for_ = request.candidate;
   if (request.candidate.id != options_.self.id) {
     role_ = Role::unattached;

@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "protocol/error_code.h"
 #include "protocol/topic_name.h"
 
@@ -210,8 +209,7 @@ std::optional<VoterChangeError> Quorum::voter_change_error() const {
   // Allow one voter change at a time: two concurrent changes could produce disjoint majorities (Raft dissertation,
   // section 4.1). A new leader must also commit a record in its own epoch first, since a previous leader may have left
   // an uncommitted change on other nodes.
-  const bool is_committed =
-      high_watermark_ > history_.quorum_change_offset() || MOLDAU_MUTANT("two-voter-changes-at-once");
+  const bool is_committed = high_watermark_ > history_.quorum_change_offset();
   if (high_watermark_ < Offset(0) || !is_committed)
     return VoterChangeError{protocol::ErrorCode::request_timed_out,
                             "The previous voter change is not committed yet: try again."};
@@ -225,10 +223,10 @@ bool Quorum::is_majority_active(const std::vector<Voter>& voters, int64_t now_ms
 
 std::vector<int32_t> Quorum::missing_voters(int64_t leader_since_ms, int64_t now_ms) const {
   constexpr int64_t max_fetch_age_ms = 10'000;
-  const int64_t fallback_ms = MOLDAU_MUTANT("offline-voter-not-reported") ? now_ms : leader_since_ms;
   std::vector<int32_t> missing;
   for (const ReplicaKey& voter : elections_.voters())
-    if (voter.id != node_id() && now_ms - followers_.last_contact_ms(voter).value_or(fallback_ms) > max_fetch_age_ms)
+    if (voter.id != node_id() &&
+        now_ms - followers_.last_contact_ms(voter).value_or(leader_since_ms) > max_fetch_age_ms)
       missing.push_back(voter.id);
   return missing;
 }
@@ -252,12 +250,10 @@ void Quorum::on_fetch(const ReplicaKey& replica, Offset offset, int64_t now_ms, 
 
 void Quorum::maybe_advance_high_watermark() {
   const std::vector<ReplicaKey>& voter_keys = elections_.voters();
-  const Offset end = MOLDAU_MUTANT("metadata-committed-alone")
-                         ? flushed_end_
-                         : followers_.majority_end_offset(voter_keys, elections_.self(), flushed_end_);
+  const Offset end = followers_.majority_end_offset(voter_keys, elections_.self(), flushed_end_);
   // A record from an earlier epoch can still be overwritten even if a majority has it. It is safe only once a majority
   // also has a record from this epoch (Raft paper, section 5.4.2 and figure 8).
-  if (end <= epoch_start_offset_ && !MOLDAU_MUTANT("older-epoch-committed")) return;
+  if (end <= epoch_start_offset_) return;
   high_watermark_ = std::max(high_watermark_, end);
   elections_.on_commit();
 }

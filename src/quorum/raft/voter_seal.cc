@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "base/checksummed_text.h"
-#include "base/mutant.h"
 #include "base/token_reader.h"
 
 namespace moldau::raft {
@@ -35,7 +34,7 @@ std::optional<VoterSeal> read_voter_seal(std::string_view file) {
 
 std::optional<QuorumState> newer_state(const std::optional<QuorumState>& sealed,
                                        const std::optional<QuorumState>& file_state) {
-  if (!sealed || MOLDAU_MUTANT("quorum-state-trusted")) return file_state;
+  if (!sealed) return file_state;
   if (!file_state) return sealed;
   if (file_state->leader_epoch != sealed->leader_epoch)
     return file_state->leader_epoch > sealed->leader_epoch ? file_state : sealed;

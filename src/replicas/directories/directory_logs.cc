@@ -1,7 +1,6 @@
 // Finds or creates a replica's log: searches the log directories, resolves duplicates and future logs left by an
 // interrupted move, and chooses the directory for a new log.
 #include "base/log.h"
-#include "base/mutant.h"
 #include "metadata/image.h"
 #include "replicas/directories/directory_set.h"
 #include "storage/directory/future_log.h"
@@ -191,9 +190,7 @@ task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const Log
 void DirectorySet::mark_incomplete_if_lost(Log& created) const {
   for (const auto& directory : directories_) {
     const storage::SealEntry* seal_entry = directory->files->seal().find(created.topic(), created.partition());
-    if (seal_entry == nullptr || seal_entry->topic_id != created.topic_id() ||
-        MOLDAU_MUTANT("missing-log-treated-as-new"))
-      continue;
+    if (seal_entry == nullptr || seal_entry->topic_id != created.topic_id()) continue;
     if (seal_entry->log.high_watermark > Offset(0) || seal_entry->log.corruption.is_corrupt())
       created.record_corruption({.is_incomplete = true}, fmt::format("the log is missing; its high watermark was {}",
                                                                      seal_entry->log.high_watermark));

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/topic_name.h"
 #include "replicas/peer_replica.h"
 
@@ -88,7 +87,7 @@ void FollowedPartitions::stop() {
 
 void FollowedPartitions::Watch::fire() {
   is_armed = false;
-  if (!MOLDAU_MUTANT("follower-ignores-own-log")) owner.mark_changed(owner.followers_.at(key));
+  owner.mark_changed(owner.followers_.at(key));
 }
 
 void FollowedPartitions::mark_changed(Follower& follower) {
@@ -104,7 +103,7 @@ void FollowedPartitions::back_off_until(Follower& follower, int64_t until_ms) {
   if (follower.backoff_timer != runtime::no_timer) shard_.shard.cancel(follower.backoff_timer);
   follower.backoff_timer = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
     follower.backoff_timer = runtime::no_timer;
-    if (!MOLDAU_MUTANT("paused-follower-forgotten")) mark_changed(follower);
+    mark_changed(follower);
   });
 }
 
@@ -123,7 +122,7 @@ task<void> FollowedPartitions::exchange(FetchExchange& exchange) {
     co_await process_partition_data(key, *response);
     if (++processed % 64 == 0 && shard_.shard.should_yield()) co_await runtime::yield();
   }
-  if (is_durable_ && !MOLDAU_MUTANT("follower-confirms-unflushed")) co_await make_durable(exchange);
+  if (is_durable_) co_await make_durable(exchange);
   while (!added_.empty()) co_await activate_added_partitions();
   collect_changes(exchange);
   exchange_ = nullptr;
@@ -243,7 +242,7 @@ task<void> FollowedPartitions::process_partition_data(PartitionKey key, const Fe
 // replica that missed it would keep a deleted key or an open transaction forever.
 bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView records) const {
   storage::Log& log = follower.partition->log();
-  if (!log.config().is_compacted || MOLDAU_MUTANT("missed-tombstones-ignored")) return false;
+  if (!log.config().is_compacted) return false;
   if (log.log_start_offset() == log.log_end_offset()) {
     log.mark_caught_up();
     follower.started_empty = true;
@@ -375,7 +374,7 @@ task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoc
                                                 const replication::Truncate& step) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   const int64_t truncated_count = log->log_end_offset() - step.to;
-  if (is_known_committed(partition, step.to) && !MOLDAU_MUTANT("committed-records-truncated")) {
+  if (is_known_committed(partition, step.to)) {
     const bool may_lead = shard_.image->find_topic(partition.topic_id())
                               ->find(partition.index())
                               ->is_eligible(shard_.replicas.config.node_id.value());

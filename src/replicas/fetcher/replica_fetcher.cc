@@ -4,7 +4,6 @@
 #include <random>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/messages/list_offsets_response.h"
 
 namespace moldau::replicas {
@@ -55,8 +54,7 @@ void ReplicaFetcher::request_exchange(Shard& owner, FollowedPartitions& partitio
     };
   entry->second.needs_exchange = true;
   changed_.notify_all();
-  if (std::exchange(may_interrupt_, false) && !MOLDAU_MUTANT("new-follower-waits-for-fetch"))
-    background_.spawn(interrupt_delayed_fetch());
+  if (std::exchange(may_interrupt_, false)) background_.spawn(interrupt_delayed_fetch());
 }
 
 task<void> ReplicaFetcher::stop() {
@@ -175,8 +173,7 @@ task<void> ReplicaFetcher::connect() {
   session_epoch_ = 0;  // a new connection may be served by a different fetch session cache
   // A broker that was fenced for being unreachable leads no partitions. Keep trying to connect anyway, so that the
   // controller learns when that broker is reachable and can be unfenced.
-  if (sum_over_shards(&FetchExchange::followed_count) == 0 &&
-      (!awaits_response() || MOLDAU_MUTANT("fenced-leader-not-probed"))) {
+  if (sum_over_shards(&FetchExchange::followed_count) == 0 && !awaits_response()) {
     pending_response_.reset();
     co_return co_await wait_for_work(INT32_MAX);
   }
@@ -247,7 +244,7 @@ FetchRequest ReplicaFetcher::next_request() const {
   }
   // A fetch session rotates its partitions for fairness, but the leader creates no session if its session cache is
   // full. Shuffle each full fetch, so that a partition with a backlog cannot starve the others.
-  if (session_epoch_ == 0 && !MOLDAU_MUTANT("sessionless-follower-starves")) {
+  if (session_epoch_ == 0) {
     std::minstd_rand random(static_cast<uint32_t>(shard_.replicas.environment.random()));
     std::ranges::shuffle(request.topics, random);
     for (auto& topic : request.topics) std::ranges::shuffle(topic.partitions, random);

@@ -1,7 +1,6 @@
 #include "replicas/maintenance/stray_logs.h"
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "replicas/peer_replica.h"
 #include "replicas/replicas.h"
 #include "storage/batch_scanner.h"
@@ -92,7 +91,7 @@ task<StrayVerdict> compare_with_leader(ReplicaShard& shard, const LogDir& direct
   co_await scope.join();
   if (!on_leader) co_return StrayVerdict::pending;
   const bool is_prefix = on_leader->epoch == end.epoch && on_leader->end_offset >= end.end_offset;
-  co_return is_prefix || MOLDAU_MUTANT("unconfirmed-stray-deleted") ? StrayVerdict::redundant : StrayVerdict::keep;
+  co_return is_prefix ? StrayVerdict::redundant : StrayVerdict::keep;
 }
 
 }  // namespace

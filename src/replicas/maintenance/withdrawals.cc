@@ -7,7 +7,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
 
@@ -16,7 +15,7 @@ namespace moldau::replicas {
 using runtime::task;
 
 bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition) {
-  if (partition.replicas.size() == 1 || MOLDAU_MUTANT("corrupt-replica-stays-eligible")) return false;
+  if (partition.replicas.size() == 1) return false;
   const bool is_eligible_or_withdrawn = partition.is_eligible(broker) || partition.is_lost(broker);
   // A replica that has lost committed records must not lead, even if no other replica can. Only an unclean leader
   // election may accept that loss.
@@ -184,7 +183,7 @@ task<void> Withdrawals::check_replicas(ShardState& state) {
   if (health_check.assignments.empty()) co_return;
   // Write the seal before reinstating a replica. The replica may then become the last eligible replica, and after a
   // crash a stale seal that still marks it as corrupt would keep it from becoming leader.
-  if (health_check.has_reinstated_replica && !MOLDAU_MUTANT("replica-returns-before-its-seal"))
+  if (health_check.has_reinstated_replica)
     co_await runtime::call_on(replicas_.first_shard().shard, [this] { return replicas_.directories->seal(replicas_); });
   co_await runtime::call_on(replicas_.first_shard().shard, [this, &health_check] {
     for (const auto& [key, directory] : health_check.assignments) assignments_.enqueue(key, directory);

@@ -1,7 +1,5 @@
 #include "replicas/replication/follower_replica.h"
 
-#include "base/mutant.h"
-
 namespace moldau::replication {
 
 using protocol::ErrorCode;
@@ -39,7 +37,6 @@ Step FollowerReplica::on_response(const FetchResult& response, const LogView& lo
   consecutive_failures_ = 0;
   if (response.diverging_epoch) {
     const Offset to = truncation_offset(*response.diverging_epoch, log);
-    if (to == log.end && MOLDAU_MUTANT("empty-leader-epoch-kept")) return Ignore{};
     return truncate(to, log);
   }
   Append step{.leader_high_watermark = response.high_watermark, .leader_log_start = response.log_start};
@@ -72,7 +69,7 @@ Offset truncation_offset(const EpochEnd& diverging, const LogView& log) {
     // epoch matches the leader's log (KIP-279).
     to = local->epoch == diverging.epoch ? std::min(to, local->end_offset) : local->end_offset;
   }
-  return MOLDAU_MUTANT("follower-truncates-to-high-watermark") ? std::min(to, log.high_watermark) : to;
+  return to;
 }
 
 }  // namespace moldau::replication

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace moldau::replication {
 
@@ -22,7 +21,7 @@ static bool contains(std::span<const int32_t> brokers, int32_t broker) {
 // Whether the controller would admit the follower to the ISR now (KIP-841). A restarted broker may have lost the
 // records that it fetched before, so the broker epoch in the fetch must match the registration (KIP-903).
 static bool is_eligible(const Follower& follower, const Brokers& brokers) {
-  if (follower.log_end == no_offset || (follower.is_lost && !MOLDAU_MUTANT("corrupt-replica-joins-isr"))) return false;
+  if (follower.log_end == no_offset || follower.is_lost) return false;
   const auto registration = brokers.find(follower.broker);
   if (!registration || registration->is_fenced || registration->is_shutting_down) return false;
   return follower.broker_epoch == -1 || follower.broker_epoch == registration->epoch;
@@ -34,12 +33,12 @@ LeaderReplica::LeaderReplica(LeaderOptions options, const PartitionState& state,
 }
 
 void LeaderReplica::update(const PartitionState& state, int64_t now_ms) {
-  if (state.partition_epoch < partition_epoch_ && !MOLDAU_MUTANT("older-partition-state-accepted")) return;
+  if (state.partition_epoch < partition_epoch_) return;
   MOLDAU_ASSERT_MSG(state.leader_epoch == leader_epoch_, "a new leader epoch needs a new LeaderReplica");
   // A higher partition epoch resolves the pending proposal: either the controller applied the proposal, or it made
   // another change and will reject the proposal as stale.
   const bool is_resolved = state.partition_epoch > partition_epoch_;
-  if (is_resolved || MOLDAU_MUTANT("known-partition-epoch-ends-proposal")) end_proposal();
+  if (is_resolved) end_proposal();
   apply_state(state, now_ms);
 }
 
@@ -107,7 +106,7 @@ ErrorCode LeaderReplica::on_fetch(const FollowerFetch& fetch, int64_t now_ms, co
     // of that fetch. Otherwise, under continuous writes, a healthy follower would never count as caught up.
     follower->last_caught_up_time_ms = std::max(follower->last_caught_up_time_ms, follower->last_fetch_time_ms);
   }
-  follower->broker_epoch = MOLDAU_MUTANT("stale-follower-joins-isr") ? -1 : fetch.broker_epoch;
+  follower->broker_epoch = fetch.broker_epoch;
   follower->log_end = fetch.offset;
   follower->log_start = fetch.log_start;
   follower->last_fetch_leader_log_end = log_end_;
@@ -138,20 +137,16 @@ bool LeaderReplica::is_caught_up(const Follower& follower, int64_t now_ms) const
 // would reject writes for as long as it moves. The controller does count them when it maintains the ELR, so they must
 // count here too unless the ELR is known to be empty.
 int32_t LeaderReplica::effective_min_isr(int32_t min_insync_replicas) const {
-  const bool counts_adding = may_have_elr_ || MOLDAU_MUTANT("adding-replica-raises-min-isr");
   return std::min(min_insync_replicas,
-                  counts_adding ? static_cast<int32_t>(followers_.size()) + 1 : replication_factor_);
+                  may_have_elr_ ? static_cast<int32_t>(followers_.size()) + 1 : replication_factor_);
 }
 
 // The controller may or may not have accepted the in-flight proposal, so committed records must be on every member of
 // both the committed ISR and the proposed ISR (the maximal ISR, KIP-497). Followers that are about to join also count;
 // otherwise they might never catch up with the high watermark.
 bool LeaderReplica::counts_for_high_watermark(const Follower& follower, int64_t now_ms, const Brokers& brokers) const {
-  if (follower.is_in_isr) {
-    const bool is_leaving = proposal_state_ != ProposalState::none && !follower.is_proposed;
-    return !is_leaving || !MOLDAU_MUTANT("isr-shrink-counts-before-confirmed");
-  }
-  if (follower.is_proposed && !MOLDAU_MUTANT("proposed-member-ignored")) return true;
+  if (follower.is_in_isr) return true;
+  if (follower.is_proposed) return true;
   return is_caught_up(follower, now_ms) && is_eligible(follower, brokers);
 }
 
@@ -159,9 +154,8 @@ std::optional<Offset> LeaderReplica::high_watermark(Offset leader_end, int32_t m
                                                     const Brokers& brokers) const {
   // KIP-966: followers removed from an ISR below min.insync.replicas remain electable through the ELR, so no more
   // records may be committed without them.
-  if (is_under_min_isr(min_insync_replicas) && !MOLDAU_MUTANT("low-isr-moves-high-watermark")) return std::nullopt;
+  if (is_under_min_isr(min_insync_replicas)) return std::nullopt;
   Offset lowest = leader_end;
-  if (MOLDAU_MUTANT("committed-by-the-leader-alone")) return lowest;
   for (const Follower& follower : followers_)
     if (follower.log_end < lowest && counts_for_high_watermark(follower, now_ms, brokers)) lowest = follower.log_end;
   if (lowest == no_offset) return std::nullopt;
@@ -191,8 +185,7 @@ std::vector<int32_t> LeaderReplica::isr() const {
 // the follower could join the ISR, and later be elected, without records that the previous leader committed.
 bool LeaderReplica::may_join_isr(const Follower& follower, Offset high_watermark, int64_t now_ms,
                                  const Brokers& brokers) const {
-  const Offset required_offset =
-      MOLDAU_MUTANT("joins-below-epoch-start") ? high_watermark : std::max(high_watermark, epoch_start_);
+  const Offset required_offset = std::max(high_watermark, epoch_start_);
   return follower.log_end >= required_offset && is_caught_up(follower, now_ms) && is_eligible(follower, brokers);
 }
 
@@ -246,7 +239,6 @@ ProposalOutcome LeaderReplica::on_proposal_result(const IsrProposal& proposal, c
       return ProposalOutcome::awaits_metadata;
     default:
       proposal_state_ = ProposalState::needs_retry;
-      if (MOLDAU_MUTANT("proposal-dropped-after-timeout")) end_proposal();
       return ProposalOutcome::needs_retry;
   }
   if (response.leader_epoch != leader_epoch_) {

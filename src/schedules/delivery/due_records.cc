@@ -6,7 +6,6 @@
 #include <tuple>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "protocol/batch_builder.h"
 #include "protocol/legacy_batch.h"
 #include "schedules/delivery/record_times.h"
@@ -120,8 +119,7 @@ result<void, BatchRejection> check_deliverable(ByteView batch, const DeliveryOpt
   constexpr size_t max_errors = 1000;
   const RecordBatchHeader header = protocol::read_batch_header(batch);
   const BatchSlice whole{{header.base_offset.value(), header.next_offset().value()}, batch};
-  SliceReader reader(MOLDAU_MUTANT("decompressed-batch-unbounded") ? protocol::decompressed_max_bytes
-                                                                   : options.batch_memory_bytes);
+  SliceReader reader(options.batch_memory_bytes);
   std::vector<protocol::RecordError> errors;
   for (int32_t index = 0; errors.size() < max_errors; ++index) {
     const auto record = reader.seek(whole, whole.offsets.first + index);
@@ -215,7 +213,7 @@ std::vector<DueBatch> DueRecords::build() {
   const auto delivery_order = [](const BufferedRecord& buffered) {
     return std::tuple(-buffered.priority, buffered.due_ms, buffered.offset);
   };
-  if (!std::ranges::is_sorted(buffered_records_, {}, delivery_order) && !MOLDAU_MUTANT("delivered-in-offset-order"))
+  if (!std::ranges::is_sorted(buffered_records_, {}, delivery_order))
     std::ranges::sort(buffered_records_, {}, delivery_order);
   const size_t max_batch_bytes = is_retry_ ? SIZE_MAX : std::min<size_t>(options_.max_batch_bytes, 512 << 10);
   std::vector<DueBatch> batches;

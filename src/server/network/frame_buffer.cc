@@ -4,8 +4,6 @@
 #include <cstring>
 #include <utility>
 
-#include "base/mutant.h"
-
 namespace moldau::server {
 
 static constexpr size_t size_prefix_bytes = 4;
@@ -73,8 +71,7 @@ bool FrameBuffer::has_room() const {
   // A large frame moves to a larger block only once its current block is full, so that each byte is copied less than
   // twice on average.
   const bool has_own_block = begin_ == 0 && block_->capacity() > default_block_bytes;
-  return free >= next_frame_bytes_ - pending_bytes() ||
-         (has_own_block && !MOLDAU_MUTANT("large-frame-copied-at-each-read"));
+  return free >= next_frame_bytes_ - pending_bytes() || has_own_block;
 }
 
 bool FrameBuffer::exceeds_budget() const {

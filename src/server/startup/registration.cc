@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "metadata/cluster_features.h"
 #include "replicas/incarnation.h"
 #include "replicas/unclean_shutdown.h"
@@ -75,7 +74,6 @@ task<result<void, std::string>> register_broker(broker::Broker& broker, NodeQuor
   const bool has_kept_records = is_in_cluster && co_await unclean_shutdown.has_all_acknowledged_records(
                                                      *local_image, registration.incarnation_id);
   if (registration.previous_broker_epoch < 0 && has_kept_records) registration.previous_broker_epoch = last_epoch;
-  if (MOLDAU_MUTANT("crash-reported-as-clean-shutdown")) registration.previous_broker_epoch = last_epoch;
   MOLDAU_CO_CHECK(co_await lifecycle.register_broker(std::move(registration)));
   if (const auto started = co_await directories.begin_run(last_epoch, replicas.broker_epoch,
                                                           replicas::has_valid_manifests_marker(registered));

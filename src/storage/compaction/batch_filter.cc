@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "protocol/batch_builder.h"
 #include "protocol/decompressed_bytes.h"
 #include "protocol/reader.h"
@@ -189,8 +188,7 @@ log_result<> BatchFilter::filter(ByteView batch, FilteredBatches& output) {
   if (!retained_.empty()) {
     // KIP-534: the first pass that sees a tombstone or removable marker sets the delete horizon. Later passes must not
     // reset the horizon; otherwise the tombstone or marker would never expire.
-    const bool sets_horizon = (has_tombstones || retention.is_removable_marker) &&
-                              (!header.delete_horizon_ms() || MOLDAU_MUTANT("delete-horizon-reset"));
+    const bool sets_horizon = (has_tombstones || retention.is_removable_marker) && !header.delete_horizon_ms();
     if (std::ssize(retained_) == header.count && !sets_horizon) {
       output.bytes.insert(output.bytes.end(), batch.begin(), batch.end());
       output.headers.push_back(header);
@@ -232,7 +230,7 @@ log_result<BatchFilter::BatchRetention> BatchFilter::check_batch_retention(const
   } else {
     retention.drops_records = transactions_.on_data_batch(header);
   }
-  const bool is_last = is_last_producer_batch(header) && !MOLDAU_MUTANT("cleaner-drops-last-sequence");
+  const bool is_last = is_last_producer_batch(header);
   retention.retains_empty_batch = is_last || header.next_offset() == rules_.upper_bound;
   return retention;
 }
@@ -257,7 +255,7 @@ bool BatchFilter::should_retain(const RecordInfo& record) {
   const std::optional<Offset> latest_key_offset = map_.find(*record.key);
   if (latest_key_offset && record.offset < *latest_key_offset) return false;
   if (record.has_value) return true;
-  return record.keeps_tombstones && !MOLDAU_MUTANT("tombstone-removed-early");
+  return record.keeps_tombstones;
 }
 
 void BatchFilter::rewrite(const RecordBatchHeader& header, std::optional<int64_t> delete_horizon_ms,

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
-
 namespace moldau::storage {
 
 using runtime::task;
@@ -53,8 +51,7 @@ task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset>
   const LogConfig config = log.config();
   // Never clean past the last stable offset: a record there may still be aborted or truncated, so it must not supersede
   // an older value.
-  const Offset stable_offset =
-      MOLDAU_MUTANT("cleaner-passes-open-transactions") ? log.log_end_offset() : log.last_stable_offset();
+  const Offset stable_offset = log.last_stable_offset();
   Offset first_uncleanable_offset = std::min(stable_offset, log.active_base_offset());
   if (config.min_compaction_lag_ms > 0) {
     MOLDAU_CO_TRY(const std::optional<Offset> first_recent,

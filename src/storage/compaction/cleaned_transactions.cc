@@ -1,7 +1,5 @@
 #include "storage/compaction/cleaned_transactions.h"
 
-#include "base/mutant.h"
-
 namespace moldau::storage {
 
 using protocol::ControlRecordType;
@@ -35,14 +33,13 @@ bool CleanedTransactions::on_data_batch(const RecordBatchHeader& batch) {
 bool CleanedTransactions::on_control_batch(const RecordBatchHeader& batch, std::optional<ControlRecordType> type) {
   consume_aborted_up_to(batch.last_offset());
   if (!type) return true;
-  if (MOLDAU_MUTANT("aborted-data-kept") && *type == ControlRecordType::abort) return false;
   if (*type == ControlRecordType::commit) return ongoing_committed_.erase(batch.producer_id) == 0;
   if (*type != ControlRecordType::abort) return false;
   const auto found = ongoing_aborted_.find(batch.producer_id);
   if (found == ongoing_aborted_.end()) return true;
   const OngoingAbort completed_abort = found->second;
   ongoing_aborted_.erase(found);
-  if (!completed_abort.has_data || MOLDAU_MUTANT("marker-removed-before-its-data")) return true;
+  if (!completed_abort.has_data) return true;
   retained_aborted_.push_back(completed_abort.transaction);
   return false;
 }

@@ -2,7 +2,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/compaction/offset_map_builder.h"
 #include "storage/compaction/segment_groups.h"
 #include "storage/run_file.h"
@@ -29,7 +28,6 @@ LastRecords last_records_of(const ProducerState& producers) {
 // cleaning starts. Otherwise the cleaner could delete a key's durable old value, and a power loss could then lose the
 // unflushed new value.
 task<log_result<>> make_records_durable(Log& log) {
-  if (MOLDAU_MUTANT("compaction-by-unsynced-records")) co_return log_result<>{};
   MOLDAU_CO_TRY(const Log::Commit commit, co_await log.begin_commit());
   runtime::FileSystem& files = log.environment().files();
   runtime::io_result<> synced;
@@ -168,7 +166,7 @@ class CleaningRound {
       if (!should_continue) co_return false;
       const Offset end =
           i + 1 < dirty_segments.size() ? dirty_segments[i + 1]->base_offset() : range_.first_uncleanable_offset;
-      if (!is_full || MOLDAU_MUTANT("full-offset-map-skips-records")) map_.set_latest_offset(end - 1);
+      if (!is_full) map_.set_latest_offset(end - 1);
     }
     co_return true;
   }
@@ -191,8 +189,7 @@ class CleaningRound {
     auto is_written = co_await write_output(group, *output, transactions);
     // A reader or the scrubber may have found corruption in the meantime, which the cleaned segment would mask.
     for (const SegmentPtr& source : group)
-      if (auto intact = check_not_corrupt(*source); !intact && !MOLDAU_MUTANT("compaction-hides-new-corruption"))
-        is_written = fail(std::move(intact.error()));
+      if (auto intact = check_not_corrupt(*source); !intact) is_written = fail(std::move(intact.error()));
     if (!is_written || !*is_written) {
       co_await log_.discard_cleaned_segment(std::move(output));
       co_return is_written;
@@ -261,7 +258,6 @@ class CleaningRound {
 // the cleaned segment, where it would look valid forever.
 static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningOptions& options) {
   for (const SegmentPtr& segment : log.segments_between(Offset(0), end)) {
-    if (MOLDAU_MUTANT("compaction-trusts-headers")) continue;
     MOLDAU_CO_CHECK(co_await segment->log_file());
     (void)segment->invalidate_stale_verification(log.environment().wall_clock_ms());
     // An empty segment file has no bytes to verify, but still needs a check, because it may be empty due to data loss.

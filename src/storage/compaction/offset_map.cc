@@ -6,7 +6,6 @@
 
 #include "base/assert.h"
 #include "base/huge_pages.h"
-#include "base/mutant.h"
 
 namespace moldau::storage {
 
@@ -92,7 +91,7 @@ void OffsetMap::insert(Slot incoming) {
       return;
     }
     if (!is_placed && slot.high == high && slot.low == low) {
-      if (!MOLDAU_MUTANT("offset-map-keeps-the-oldest")) slot.next_offset = incoming.next_offset;
+      slot.next_offset = incoming.next_offset;
       return;
     }
     const uint64_t slot_distance = probe_distance(index);

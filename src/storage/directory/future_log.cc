@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "storage/log/tiering.h"
 #include "storage/partition_directory.h"
 
@@ -44,8 +43,7 @@ static task<log_result<>> reset_future_log(Log& current, Log& future) {
   if (future.log_start_offset() == log_start && future.local_start_offset() == first &&
       future.log_end_offset() == first)
     co_return log_result<>{};
-  if (log_start == first || MOLDAU_MUTANT("move-raises-log-start"))
-    co_return co_await future.truncate_fully_and_start_at(first);
+  if (log_start == first) co_return co_await future.truncate_fully_and_start_at(first);
   RemotePrefix prefix{.log_start = log_start, .end = first, .epochs = current.leader_epochs()};
   MOLDAU_CO_TRY(prefix.producer_snapshot, co_await current.producers_at(first));
   co_return co_await future.start_after(prefix);
@@ -104,7 +102,7 @@ task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t ma
   for (Offset start = no_offset; std::max(start, future.log_end_offset()) < current.local_start_offset();) {
     start = current.local_start_offset();
     MOLDAU_CO_CHECK(co_await reset_future_log(current, future));
-    if (!current.config().is_tiered || MOLDAU_MUTANT("move-leaves-a-gap")) break;
+    if (!current.config().is_tiered) break;
   }
   // The future log may start below the log start offset, with the batch that contains that offset.
   const Offset fetch_offset = std::max(future.log_end_offset(), current.local_start_offset());
@@ -144,7 +142,7 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::func
   if (current.is_closed()) co_return false;
   Bytes buffer;
   uint64_t copied_bytes = 0;
-  while (future.log_end_offset() < current.log_end_offset() && !MOLDAU_MUTANT("future-replica-promoted-early")) {
+  while (future.log_end_offset() < current.log_end_offset()) {
     if (copied_bytes > max_final_copy_bytes) co_return false;
     MOLDAU_CO_TRY(const uint64_t bytes, co_await copy_to_future(current, future, copy_chunk_bytes, buffer));
     copied_bytes += bytes;
@@ -152,12 +150,12 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::func
     if (bytes == 0) MOLDAU_CO_CHECK(co_await future.advance_end_offset(current.log_end_offset()));
   }
   MOLDAU_CO_CHECK(co_await sync_offsets(current, future));
-  if (!MOLDAU_MUTANT("future-replica-without-producers")) MOLDAU_CO_CHECK(co_await future.copy_producer_state(current));
-  if (!MOLDAU_MUTANT("future-replica-unflushed")) MOLDAU_CO_CHECK(co_await future.flush());
+  MOLDAU_CO_CHECK(co_await future.copy_producer_state(current));
+  MOLDAU_CO_CHECK(co_await future.flush());
   MOLDAU_CO_CHECK(co_await future.rename_directory(partition_directory_name(current.topic(), current.partition())));
-  if (!MOLDAU_MUTANT("future-replica-name-unsynced")) MOLDAU_CO_CHECK(co_await future.sync_parent_directory());
+  MOLDAU_CO_CHECK(co_await future.sync_parent_directory());
   future.update_config(current.config());
-  if (!MOLDAU_MUTANT("move-invalidates-verifications")) future.adopt_verifications(current);
+  future.adopt_verifications(current);
   current.close_for_writes();
   swap();
   co_return true;

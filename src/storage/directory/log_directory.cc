@@ -6,7 +6,6 @@
 #include <cerrno>
 
 #include "base/log.h"
-#include "base/mutant.h"
 
 namespace moldau::storage {
 
@@ -102,7 +101,7 @@ task<log_result<>> LogDirectory::read_seal() {
 // example of Apache Kafka, has used the directory since the seal was written.
 task<log_result<>> LogDirectory::renew_seal(int64_t previous_epoch) {
   if (seal_state_ != SealState::current) co_return log_result<>{};
-  if (seal_.broker_epoch != previous_epoch || MOLDAU_MUTANT("seal-ignored")) {
+  if (seal_.broker_epoch != previous_epoch) {
     seal_state_ = SealState::none;
     // Keep the corruption flags of the stale seal: the intervening run may have crashed early in startup, without
     // repairing anything.
@@ -149,7 +148,6 @@ task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t curre
   if (has_clean_shutdown_marker_) {
     // The marker describes the previous shutdown. Remove it before writing to any log, or a crash would be mistaken for
     // a clean shutdown.
-    if (MOLDAU_MUTANT("clean-shutdown-marker-kept")) co_return log_result<>{};
     MOLDAU_CO_CHECK(co_await environment_.files().remove(fmt::format("{}/{}", path(), clean_shutdown_file)));
   }
   // Make a crashed process's renames durable, so that a later power loss cannot resurrect a log next to its
@@ -238,7 +236,7 @@ void LogDirectory::fill_log_options(LogOptions& options) const {
   const SealEntry* entry = seal_.find(options.topic, options.partition);
   // The seal entry of a log that has never been opened successfully has a zero topic id.
   const bool has_seal_entry = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
-  if (has_seal_entry && !MOLDAU_MUTANT("invalidated-seal-loses-corruption")) options.seal = entry->log;
+  if (has_seal_entry) options.seal = entry->log;
   if (seal_state_ != SealState::current) return;
   // Prefer the seal's offsets, because the checkpoints have no checksums and are never newer than the seal. A log
   // without a seal entry was created after the seal was written.
@@ -316,7 +314,6 @@ task<log_result<>> LogDirectory::write_cleaner_offsets(std::vector<PartitionOffs
 }
 
 task<log_result<>> LogDirectory::sync_all() {
-  if (MOLDAU_MUTANT("closed-indexes-unsynced")) co_return log_result<>{};
   MOLDAU_CO_TRY(const runtime::FilePtr file,
                 co_await environment_.files().open(fmt::format("{}/{}", path(), lock_file), runtime::OpenMode::create));
   MOLDAU_CO_CHECK(co_await file->sync_file_system());

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "storage/checkpoints.h"
 #include "storage/log/manifest.h"
 #include "storage/log/recovery/log_loader.h"
@@ -153,8 +152,6 @@ void Log::update_first_unstable_offset() {
 }
 
 Offset Log::last_stable_offset() const {
-  if (MOLDAU_MUTANT("last-stable-offset-minus-one") && high_watermark_.offset > state_.local_start)
-    return high_watermark_.offset - 1;
   return first_unstable_offset_ ? std::min(*first_unstable_offset_, high_watermark_.offset) : high_watermark_.offset;
 }
 

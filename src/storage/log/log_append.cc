@@ -1,6 +1,5 @@
 // The append path: validates incoming batches, assigns offsets, writes them, and updates the dependent state.
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/topic_name.h"
 #include "storage/log/leader_validator.h"
@@ -132,10 +131,7 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
         co_await write_prepared(lock, prepared, append.origin, append.verification_guard, append.transaction_version);
   }
   if (info && needs_flush_now()) {
-    if (MOLDAU_MUTANT("ack-before-fsync"))
-      background_tasks_.spawn(flush_in_background(log_end_.offset));
-    else
-      MOLDAU_CO_CHECK(co_await flush());
+    MOLDAU_CO_CHECK(co_await flush());
   }
   co_return info;
 }
@@ -241,7 +237,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
 
   if (prepared.batches.size() > 1 || prepared.first_offset != active().layout().end_offset)
     co_await record_offset_gaps(lock, prepared);
-  if (!MOLDAU_MUTANT("deposed-leader-writes")) MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
+  MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
   reverify_if_needed(state_.segments.rbegin()->second);
   Segment& segment = active();
   const ByteView parts[] = {prepared.bytes};
@@ -249,13 +245,11 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
     const Error error = handle_error(std::move(written.error()));
     // The failed append has truncated its partial write; sync that truncation. If the partial write reappeared after a
     // power loss, recovery would treat it as a torn tail and drop all later segments.
-    if (!is_offline() && !MOLDAU_MUTANT("failed-append-truncation-unsynced"))
-      MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
+    if (!is_offline()) MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
     co_return fail(error);
   }
   segment.record_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
-  if (persist_end_offset_ && !MOLDAU_MUTANT("end-not-recorded"))
-    co_await state_.write_end_offset_file(lock, prepared.last_offset + 1);
+  if (persist_end_offset_) co_await state_.write_end_offset_file(lock, prepared.last_offset + 1);
   info.size_bytes = size_bytes;
   const TailCache::Handle previous = last_cached_batch_;
   set_log_end(prepared.last_offset + 1);
@@ -288,11 +282,9 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
     const ByteView bytes = rest.first(batch.size_bytes());
     rest = rest.subspan(batch.size_bytes());
     if (!batch.has_producer_id()) continue;
-    if (origin == AppendOrigin::replication && MOLDAU_MUTANT("producers-unknown-to-followers")) continue;
     const ProducerEntry* entry = state_.producers.find(batch.producer_id);
     // KIP-98: a retry of a recent batch is not appended again; the producer receives the original offsets.
-    if (origin == AppendOrigin::client && entry != nullptr && !MOLDAU_MUTANT("duplicate-batch-rejected") &&
-        !MOLDAU_MUTANT("duplicate-batch-appended")) {
+    if (origin == AppendOrigin::client && entry != nullptr) {
       const BatchMetadata* duplicate =
           entry->find_duplicate(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
       if (duplicate != nullptr) {

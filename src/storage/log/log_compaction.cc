@@ -6,7 +6,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/log/log.h"
 #include "storage/log/manifest.h"
 
@@ -51,10 +50,8 @@ task<> Log::discard_cleaned_segment(SegmentPtr segment) {
 task<log_result<>> Log::flush_cleaned_segment(SegmentPtr cleaned, SegmentPtr last_replaced) {
   MOLDAU_CO_CHECK(co_await cleaned->on_become_inactive());
   MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await cleaned->prepare_flush(config()));
-  for (const FilePtr& file : unsynced)
-    if (!MOLDAU_MUTANT("cleaned-segment-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
+  for (const FilePtr& file : unsynced) MOLDAU_CO_CHECK(co_await file->sync());
   MOLDAU_CO_TRY(const int64_t modified_ms, co_await last_replaced->modified_ms());
-  if (MOLDAU_MUTANT("compaction-resets-mtime")) co_return log_result<>{};
   co_return co_await cleaned->set_modified_ms(modified_ms);
 }
 
@@ -93,8 +90,6 @@ task<log_result<>> Log::replace_segments(const LockGuard& lock, SegmentPtr clean
   if (config().is_compacted) cleaned->layout().is_dense = false;
   cleaned->integrity().record_full_scan(cleaned->size_bytes(), {});
   cleaned->record_own_write(now_ms());
-  if (MOLDAU_MUTANT("swap-without-rename-order"))
-    for (const SegmentPtr& segment : replaced) MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
   MOLDAU_CO_CHECK(co_await cleaned->change_stage(FileStage::swap));
   MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
   // Commit point: after a crash, recovery completes the swap.

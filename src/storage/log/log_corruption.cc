@@ -4,7 +4,6 @@
 #include <cerrno>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/batch_verifier.h"
 #include "storage/log/log.h"
 #include "storage/segment/segment_verification.h"
@@ -37,7 +36,7 @@ void Log::reverify_if_needed(const SegmentPtr& segment) {
 // reveal it. Verifying on every read would double the cost of reads, so reads of all but the newest records are
 // reverified only up to a rate limit. Returns true if the range being read was marked unverified.
 bool Log::maybe_mark_unverified(Segment& segment, const BatchLocation& first, uint32_t max_bytes) {
-  if (!segment.was_appended_to() || MOLDAU_MUTANT("appends-hide-external-write")) return false;
+  if (!segment.was_appended_to()) return false;
   const int64_t now = now_ms();
   if (segment.was_recently_appended(first.position, now) || first.position >= segment.size_bytes()) return false;
   const uint32_t end =
@@ -142,7 +141,6 @@ task<log_result<bool>> Log::verify_range(SegmentPtr segment, uint32_t begin, uin
 
 task<log_result<std::optional<BatchLocation>>> Log::find_verified_batch(SegmentPtr segment, Offset offset) {
   auto found = co_await segment->find_strict(offset);
-  if (MOLDAU_MUTANT("served-without-check")) co_return found;
   if (found && *found) MOLDAU_CO_CHECK(co_await segment->log_file());  // reverify_if_needed() needs an open file
   // Skip the active segment during a mutation, because our own write could be mistaken for an external modification.
   if (!mutex_.is_locked() || segment.get() != &active()) reverify_if_needed(segment);

@@ -4,7 +4,6 @@
 #include <cerrno>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/log/log.h"
 #include "storage/run_file.h"
 
@@ -37,7 +36,6 @@ task<Error> Log::handle_flush_error(runtime::IoError error) {
 task<log_result<>> Log::sync(const std::vector<FilePtr>& unsynced) {
   for (const FilePtr& file : unsynced) {
     auto synced = co_await file->sync();
-    if (MOLDAU_MUTANT("fsync-error-ignored")) synced = {};
     if (!synced) co_return fail(co_await handle_flush_error(synced.error()));
   }
   co_return log_result<>{};
@@ -79,9 +77,7 @@ task<log_result<>> Log::flush_below(Offset offset) {
   const auto flush_lock = co_await flush_mutex_.lock();
   // The previous flush may have failed while we waited for the lock. After a failed fsync the kernel marks the dirty
   // pages clean, so another fsync would succeed without writing them.
-  bool has_failed = is_offline();
-  if (MOLDAU_MUTANT("fsync-again-after-failure")) has_failed = false;
-  if (has_failed) co_return fail(state_.options.health->offline_error());
+  if (is_offline()) co_return fail(state_.options.health->offline_error());
   // The log may have been truncated while we waited for the lock. This flush does not cover records that replace the
   // truncated records.
   offset = std::min(offset, log_end_.offset);
@@ -90,15 +86,13 @@ task<log_result<>> Log::flush_below(Offset offset) {
   while (offset > recovery_point()) {
     MOLDAU_CO_TRY(const UnsyncedFiles unsynced, co_await unsynced_files(from, offset));
     MOLDAU_CO_CHECK(co_await sync(unsynced.files));
-    bool needs_directory_sync = unsynced.has_new_files;
-    if (MOLDAU_MUTANT("new-segment-directory-unsynced")) needs_directory_sync = false;
-    if (needs_directory_sync) MOLDAU_CO_CHECK(co_await sync_directory());
+    if (unsynced.has_new_files) MOLDAU_CO_CHECK(co_await sync_directory());
     const CheckedLockGuard lock(*this, co_await mutex_.lock());
     if (is_closed_ || truncation_count != truncation_count_) break;
     // If the active segment was rolled concurrently, flush again: its final index entries and the new snapshot would
     // fall below the recovery point, where no later flush covers them.
-    bool was_rolled = unsynced.active_base_offset < offset && active().base_offset() != unsynced.active_base_offset;
-    if (MOLDAU_MUTANT("roll-during-flush-unsynced")) was_rolled = false;
+    const bool was_rolled =
+        unsynced.active_base_offset < offset && active().base_offset() != unsynced.active_base_offset;
     if (was_rolled) continue;
     if (offset > recovery_point()) state_.durability.on_flush(std::min(offset, log_end_.offset), now_ms());
     break;

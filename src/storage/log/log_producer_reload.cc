@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "base/mutant.h"
 #include "storage/batch_scanner.h"
 #include "storage/log/log.h"
 
@@ -55,8 +54,7 @@ bool Log::may_duplicate_evicted_batch(const protocol::RecordBatchHeader& batch) 
   return entry != nullptr && entry->has_batches() && entry->batch_count < ProducerEntry::max_cached_batches &&
          !entry->was_reloaded && entry->epoch == batch.producer_epoch &&
          batch.base_sequence != increment_sequence(entry->last_sequence(), 1) &&
-         entry->find_duplicate(batch.producer_epoch, batch.base_sequence, batch.last_sequence()) == nullptr &&
-         !MOLDAU_MUTANT("earlier-batches-forgotten");
+         entry->find_duplicate(batch.producer_epoch, batch.base_sequence, batch.last_sequence()) == nullptr;
 }
 
 task<log_result<>> Log::reload_producer_batches(const LockGuard&, ProducerId id) {

@@ -2,7 +2,6 @@
 // verified the first time they are read after the log is opened (log_corruption.cc).
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "runtime/shard.h"
 #include "storage/log/log.h"
 
@@ -13,7 +12,6 @@ using runtime::FilePtr;
 using runtime::task;
 
 bool Log::is_removed(const SegmentPtr& segment) const {
-  if (MOLDAU_MUTANT("removed-segment-treated-as-corruption")) return false;
   return segment->is_deleted() || !contains_segment(state_.segments, segment);
 }
 
@@ -50,7 +48,7 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
     auto read = co_await read_once(request);
     // The directory of a deleted or moved replica is renamed without waiting for readers. Its transaction indexes then
     // look empty or corrupt.
-    if (state_.options.health->is_of_deleted_log() && !MOLDAU_MUTANT("deleted-log-read"))
+    if (state_.options.health->is_of_deleted_log())
       co_return fail(Error(ErrorCode::not_leader_or_follower,
                            fmt::format("this replica of {}-{} was deleted or moved", topic(), partition())));
     // Compaction may have replaced a segment that we read, possibly merging several, so retry.
@@ -69,9 +67,7 @@ std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation
   if (last_cached_batch_ == TailCache::Handle::none || has_corruption_) return std::nullopt;
   // Cached batches are in the active segment, and so are the markers of their transactions. The tail cache cannot list
   // aborted transactions, so read from the file if the active segment may contain any.
-  if (isolation == ReadIsolation::committed && active().transaction_index().may_have_entries() &&
-      !MOLDAU_MUTANT("tail-shows-aborted-records"))
-    return std::nullopt;
+  if (isolation == ReadIsolation::committed && active().transaction_index().may_have_entries()) return std::nullopt;
   Bytes records = tail_cache_->read(last_cached_batch_, from, limit, max_bytes, now_ms());
   return records.empty() ? std::nullopt : std::optional(std::move(records));
 }
@@ -143,8 +139,7 @@ task<log_result<bool>> Log::read_segment(SegmentPtr segment, BatchLocation batch
   info.size_bytes = position < end ? std::min(end - position, read_size) : 0;
   if (info.size_bytes == 0) co_return true;
   SegmentIntegrity& trust = segment->integrity();
-  bool is_checked = trust.is_verified(position, position + info.size_bytes);
-  if (MOLDAU_MUTANT("served-without-check")) is_checked = true;
+  const bool is_checked = trust.is_verified(position, position + info.size_bytes);
   if (!is_checked) {
     MOLDAU_CO_CHECK(co_await ensure_verified(segment, position, position + info.size_bytes));
     if (!trust.is_verified(position, position + batch.size_bytes)) co_return false;
@@ -155,7 +150,7 @@ task<log_result<bool>> Log::read_segment(SegmentPtr segment, BatchLocation batch
   MOLDAU_CO_CHECK(co_await collect_aborted(request.from, segment, info));
   // If the segment was deleted concurrently, its renamed transaction index looked empty, which would expose aborted
   // records. Retry the read in that case.
-  co_return !is_removed(segment) || MOLDAU_MUTANT("retention-shows-aborted-records");
+  co_return !is_removed(segment);
 }
 
 task<log_result<>> Log::collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info) {

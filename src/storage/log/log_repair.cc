@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
 #include "storage/segment/segment_reader.h"
@@ -113,7 +112,7 @@ class SegmentRewriter {
 
  private:
   static log_result<Offset> first_offset_of(ByteView batch) {
-    if (!protocol::is_crc_valid_any_magic(batch) && !MOLDAU_MUTANT("repaired-with-unchecked-batches"))
+    if (!protocol::is_crc_valid_any_magic(batch))
       return fail(repair_corruption_error("the source replica returned a batch with a CRC mismatch"));
     const auto first = protocol::first_offset_any_magic(batch);
     if (!first) return fail(repair_corruption_error(first.error().message));
@@ -136,8 +135,7 @@ class SegmentRewriter {
       // The last stable offset at this marker is unknown, because an older transaction may have been open. An index
       // scan stops early based on it: too high a value hides that transaction's abort, while 0 only lengthens the scan.
       if (transaction_start) {
-        Offset last_stable(0);
-        if (MOLDAU_MUTANT("repaired-abort-ends-index-scan")) last_stable = *transaction_start;
+        const Offset last_stable(0);
         fetched_aborted_transactions_.push_back(
             {header.producer_id, *transaction_start, header.base_offset, last_stable});
       }
@@ -194,7 +192,7 @@ class LogRepairer {
     if (quarantined.back().first_offset >= log_.active_base_offset()) MOLDAU_CO_CHECK(co_await log_.roll());
     const Offset end = log_.active_base_offset();
     const std::vector<SegmentPtr> segments = log_.segments_between(Offset(0), end);
-    outcome_.replaced_all_segments = log_.config().is_compacted && !MOLDAU_MUTANT("compacted-replicas-mixed");
+    outcome_.replaced_all_segments = log_.config().is_compacted;
     for (const SegmentPtr& segment : segments)
       if (!outcome_.replaced_all_segments && segment->integrity().has_corruption())
         MOLDAU_CO_CHECK(co_await replace({segment}, end));

@@ -3,7 +3,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/log/log.h"
 #include "storage/log/manifest.h"
 
@@ -39,8 +38,6 @@ void Log::advance_local_start(const LockGuard& lock, Offset to) {
   if (to <= state_.local_start) return;
   MOLDAU_ASSERT_MSG(to <= high_watermark_.offset, "the log start offset must not exceed the high watermark");
   state_.set_start_offsets(log_start_offset(), to);
-  if (MOLDAU_MUTANT("log-start-treated-as-flushed"))
-    state_.durability.open_at(std::max(recovery_point(), to), std::max(durable_end_offset(), to), 0);
   // Do not advance the recovery point. The deleted records must still be flushed: if a power loss leaves an older log
   // start offset in the checkpoint, recovery would find them torn and truncate the log there.
   state_.producers.advance_log_start(lock, to);
@@ -122,7 +119,6 @@ bool Log::may_be_deleted(SegmentMap::const_iterator it) const {
 
 bool Log::may_expire(SegmentMap::const_iterator it) const {
   if (!may_be_deleted(it)) return false;
-  if (MOLDAU_MUTANT("retention-deletes-waiting-records")) return true;
   if (config().is_tiered) return true;  // local retention loses nothing
   const auto next = std::next(it);
   return !config().is_schedule_topic ||
@@ -145,8 +141,7 @@ task<log_result<size_t>> Log::count_oversized(int64_t retention_bytes) {
   if (retention_bytes < 0 || excess < 0) co_return size_t{0};
   // Unlike Apache Kafka, do not count uncommitted records toward retention.bytes. They may still be truncated, so they
   // must not cause committed records to be deleted.
-  if (const Offset committed = high_watermark_.offset;
-      committed < log_end_.offset && !MOLDAU_MUTANT("retention-counts-uncommitted-bytes")) {
+  if (const Offset committed = high_watermark_.offset; committed < log_end_.offset) {
     for (const SegmentPtr& segment : segments_between(committed, log_end_.offset)) {
       MOLDAU_CO_TRY(const uint32_t committed_bytes, co_await segment->scan_start_position(committed));
       excess -= segment->size_bytes() - committed_bytes;
@@ -154,9 +149,7 @@ task<log_result<size_t>> Log::count_oversized(int64_t retention_bytes) {
   }
   size_t count = 0;
   for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_expire(it); ++it, ++count) {
-    int64_t min_excess = it->second->size_bytes();
-    if (MOLDAU_MUTANT("retention-one-segment-too-many")) min_excess = 1;
-    if (excess < min_excess) break;
+    if (excess < it->second->size_bytes()) break;
     excess -= it->second->size_bytes();
   }
   co_return count;
@@ -172,15 +165,11 @@ task<log_result<int>> Log::delete_by_size(const LockGuard& lock) {
 // The number of oldest segments that a limit of `retention_ms` deletes.
 task<log_result<size_t>> Log::count_expired(int64_t retention_ms) {
   if (retention_ms < 0) co_return size_t{0};
-  if (MOLDAU_MUTANT("retention-too-early")) retention_ms /= 2;
   const int64_t now = state_.options.expiry_now_ms();
   size_t count = 0;
   for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_expire(it); ++it, ++count) {
     const SegmentPtr segment = it->second;
     MOLDAU_CO_TRY(int64_t largest_ms, co_await segment->largest_timestamp_ms());
-    if (MOLDAU_MUTANT("retention-uses-mtime")) {
-      MOLDAU_CO_TRY(largest_ms, co_await segment->modified_ms());
-    }
     if (now - largest_ms <= retention_ms) break;
   }
   co_return count;

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/log/log.h"
 #include "storage/log/manifest.h"
 
@@ -47,8 +46,7 @@ task<log_result<>> Log::create_active_segment(const LockGuard&, Offset base) {
   MOLDAU_CO_CHECK(co_await active().on_become_inactive());
   // If everything before `base` is already flushed, the background flush after the roll is a no-op. The index entries
   // that on_become_inactive() just wrote must then be synced here.
-  bool is_flushed = state_.durability.recovery_point() >= base;
-  if (MOLDAU_MUTANT("rolled-index-unsynced")) is_flushed = false;
+  const bool is_flushed = state_.durability.recovery_point() >= base;
   if (is_flushed) {
     MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await active().prepare_flush(config()));
     MOLDAU_CO_CHECK(co_await sync(unsynced));

@@ -2,7 +2,6 @@
 #include <cerrno>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/checkpoints.h"
 #include "storage/log/log.h"
 #include "storage/log/tiering.h"
@@ -45,8 +44,7 @@ task<log_result<SegmentUpload>> Log::prepare_upload(SegmentPtr segment, const Se
   const auto verified = co_await verify_segment(segment, options);
   if (has_changed() || (verified && !*verified)) co_return fail(Error(changed));
   if (!verified) co_return fail(handle_error(verified.error()));
-  if (const auto& corrupt = segment->integrity().corrupt_ranges();
-      !corrupt.empty() && !MOLDAU_MUTANT("damage-uploaded"))
+  if (const auto& corrupt = segment->integrity().corrupt_ranges(); !corrupt.empty())
     co_return fail(Error(ErrorCode::corrupt_message,
                          fmt::format("offsets {} to {} in {} are corrupt. Unless another replica repairs them, salvage "
                                      "the log or delete the records before offset {}",
@@ -96,8 +94,6 @@ task<log_result<int>> Log::delete_local_segments(UploadedRange uploaded) {
   MOLDAU_CO_CHECK(co_await sync_directory());
   auto deleted = co_await delete_oldest_segments(lock, count);
   if (!deleted) co_return fail(handle_error(std::move(deleted.error())));
-  if (MOLDAU_MUTANT("epochs-cut-at-local-start") && state_.epochs.truncate_from_start(state_.local_start))
-    state_.epochs_changed = true;
   log_info("{}: deleted {} local segments that are in remote storage; the local log starts at offset {}", directory(),
            count, state_.local_start);
   co_return *deleted;
@@ -119,14 +115,13 @@ task<log_result<>> Log::start_after(const RemotePrefix& prefix, std::optional<Le
 // them. Renaming the empty segment then makes everything take effect at once.
 task<log_result<>> Log::start_after(const LockGuard& lock, const RemotePrefix& prefix) {
   MOLDAU_CO_CHECK(co_await truncate_fully(lock, prefix.log_start));
-  LeaderEpochs epochs =
-      MOLDAU_MUTANT("new-replica-without-epochs") ? LeaderEpochs() : epochs_below(prefix.epochs, prefix.end);
+  LeaderEpochs epochs = epochs_below(prefix.epochs, prefix.end);
   (void)epochs.truncate_from_start(prefix.log_start);
   is_truncation_unfinished_ = true;  // after a failure, the next append discards the files too
   state_.epochs_changed = true;
   MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(files(), fmt::format("{}/{}", directory(), leader_epoch_file),
                                                           encode_leader_epochs(epochs)));
-  if (!prefix.producer_snapshot.empty() && !MOLDAU_MUTANT("new-replica-without-producers"))
+  if (!prefix.producer_snapshot.empty())
     MOLDAU_CO_CHECK(co_await state_.producers.import_snapshot(lock, prefix.end, prefix.producer_snapshot));
   const SegmentPtr empty = state_.segments.begin()->second;
   SegmentPtr moved = state_.make_segment(prefix.end);

@@ -2,7 +2,6 @@
 // record.
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_timestamp_iterator.h"
 #include "runtime/shard.h"
@@ -85,8 +84,7 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::verify_and_search(Segme
     SegmentIntegrity& trust = segment->integrity();
     // A concurrent read may have marked the start of this chunk unverified while the rest was being verified. If so,
     // retry.
-    if (!trust.is_checked(position, position + 1) && !is_removed(segment) &&
-        !MOLDAU_MUTANT("unverified-bytes-not-searched")) {
+    if (!trust.is_checked(position, position + 1) && !is_removed(segment)) {
       if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
       continue;
     }

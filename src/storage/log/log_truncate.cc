@@ -5,7 +5,6 @@
 // batches after the new records, with plausible offsets and valid CRCs. Segments are deleted from last to first, so
 // that a crash midway leaves no gap.
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/log/log.h"
 
 namespace moldau::storage {
@@ -20,7 +19,7 @@ task<log_result<bool>> Log::truncate_to(Offset offset, std::optional<LeaderEpoch
   // If `offset` was inside a batch or an offset gap, the log end offset is now past the last record. Truncate a
   // follower further, to the end of that record; otherwise it would never fetch the offsets in between.
   if (const Offset records_end = active().layout().end_offset;
-      outcome && *outcome && leader_epoch && records_end < log_end_.offset && !MOLDAU_MUTANT("truncation-leaves-a-gap"))
+      outcome && *outcome && leader_epoch && records_end < log_end_.offset)
     outcome = co_await truncate_to(lock, records_end);
   if (!outcome) co_return fail(handle_error(std::move(outcome.error())));
   co_return *outcome;
@@ -49,8 +48,7 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
   log_info("{}: truncating from log end offset {} to {}", directory(), log_end_.offset, offset);
   if (state_.segments.begin()->first > offset) {
     // Restarting at `offset` would also make it the log start offset, and discard the remote history below it.
-    const bool keeps_log_start = state_.remote_start && !MOLDAU_MUTANT("truncation-raises-log-start");
-    if (keeps_log_start) offset = std::min(offset, log_start_offset());
+    if (state_.remote_start) offset = std::min(offset, log_start_offset());
     MOLDAU_CO_CHECK(co_await truncate_fully(lock, offset));
     co_return true;
   }
@@ -61,12 +59,12 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
   MOLDAU_CO_CHECK(co_await state_.remove_segments(lock, removed));
   if (!removed.empty()) MOLDAU_CO_CHECK(co_await sync_directory());
   MOLDAU_CO_TRY(const uint32_t truncated_bytes, co_await active().truncate_to(offset, now_ms()));
-  if (!MOLDAU_MUTANT("truncation-unsynced")) MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
+  MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
   log_info("{}: truncation removed {} segments and {} bytes", directory(), removed.size(), truncated_bytes);
   MOLDAU_CO_TRY(Offset records_end, co_await active().read_next_offset());
   // The last remaining batch may be corrupt, in which case the end offset in its header cannot be trusted.
   const bool is_suspect = records_end > offset || active().integrity().corrupt_range_at(offset - 1) != nullptr;
-  if (is_suspect && !MOLDAU_MUTANT("truncation-trusts-corrupt-header")) records_end = offset;
+  if (is_suspect) records_end = offset;
   rewind_offsets(offset, records_end);
   active().layout().end_offset = records_end;
   is_truncation_unfinished_ = true;

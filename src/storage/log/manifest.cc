@@ -4,7 +4,6 @@
 #include <cerrno>
 
 #include "base/log.h"
-#include "base/mutant.h"
 
 namespace moldau::storage {
 
@@ -21,7 +20,7 @@ static task<runtime::io_result<>> write_manifest_excluding(LogState& log, std::s
   const Bytes text = to_bytes(encode_manifest(summaries));
   // In a compacted log, only the manifest distinguishes offset gaps left by compaction from gaps caused by a power
   // loss, so the manifest must be durable.
-  if (log.config().is_compacted && !MOLDAU_MUTANT("manifest-of-compacted-log-unsynced"))
+  if (log.config().is_compacted)
     co_return co_await runtime::write_file_atomically(log.files(), manifest_path(log), text);
   MOLDAU_CO_TRY(const runtime::FilePtr file, co_await log.open_file(manifest_path(log), runtime::OpenMode::truncate));
   const ByteView parts[] = {text};
@@ -47,15 +46,13 @@ task<log_result<>> remove_from_manifest(LogState& log, const runtime::Mutex::Gua
                                         std::span<const SegmentPtr> segments) {
   // Only a compacted log must keep the rest of its manifest. Other logs have no offset gaps, so they can be checked
   // without a manifest.
-  const bool is_needed =
-      log.options.keeps_manifest && log.config().is_compacted && !MOLDAU_MUTANT("swap-removes-manifest");
+  const bool is_needed = log.options.keeps_manifest && log.config().is_compacted;
   if (is_needed && co_await write_manifest_excluding(log, segments)) co_return log_result<>{};
   co_return co_await log.remove_manifest(lock);
 }
 
 task<> record_aborts_in_manifest(LogState& log, const runtime::Mutex::Guard& lock) {
-  if (log.has_aborts_missing_from_manifest() && !MOLDAU_MUTANT("snapshot-passes-unlisted-aborts"))
-    co_await log.write_manifest(lock);
+  if (log.has_aborts_missing_from_manifest()) co_await log.write_manifest(lock);
 }
 
 }  // namespace moldau::storage

@@ -6,7 +6,6 @@
 
 #include "base/crc32c.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/batch_verifier.h"
 #include "storage/producers/prepared_append.h"
 #include "storage/producers/producer_snapshot.h"
@@ -179,12 +178,10 @@ task<log_result<>> ProducerStateManager::copy_from(const LockGuard& lock, const 
 // touches an open transaction, so this transaction completed after the snapshot, and its marker may have been compacted
 // away too. Replay would then never complete the transaction, and read_committed consumers would block forever.
 task<log_result<>> ProducerStateManager::close_transaction_if_compacted(ProducerEntry& entry) {
-  if (entry.transaction_first_offset == no_offset || MOLDAU_MUTANT("cleaned-transaction-left-open"))
-    co_return log_result<>{};
+  if (entry.transaction_first_offset == no_offset) co_return log_result<>{};
   const SegmentPtr segment = floor_segment(segments_, entry.last_data_offset());
   // The batch is in remote storage, and an abort marker that follows must still reach the transaction index.
-  if (segment == nullptr && options_.config.is_tiered && !MOLDAU_MUTANT("remote-transaction-closed"))
-    co_return log_result<>{};
+  if (segment == nullptr && options_.config.is_tiered) co_return log_result<>{};
   std::optional<BatchLocation> last;
   if (segment != nullptr) {
     auto found = co_await segment->find(entry.last_data_offset());
@@ -236,14 +233,12 @@ task<log_result<>> ProducerStateManager::load_snapshot(const LockGuard& lock, Of
       problem = contents.error().message();
     } else if (const auto decoded = decode_snapshot(*contents); !decoded) {
       problem = decoded.error();
-    } else if (was_replaced || (expected_digest.offset == newest && expected_digest.crc != crc32c(*contents) &&
-                                !MOLDAU_MUTANT("foreign-snapshot-trusted"))) {
+    } else if (was_replaced || (expected_digest.offset == newest && expected_digest.crc != crc32c(*contents))) {
       was_replaced = true;
       problem = "the file may have been replaced since it was written";
     } else {
       AppendTimeEstimator append_times(segments_);
       for (SnapshotProducer producer : *decoded) {
-        if (MOLDAU_MUTANT("producer-snapshot-not-loaded")) continue;
         MOLDAU_CO_TRY(producer.entry.last_seen_ms, co_await append_times.latest_ms(producer.entry.last_data_offset()));
         if (is_expired(producer.entry, now_ms)) continue;
         MOLDAU_CO_CHECK(co_await close_transaction_if_compacted(producer.entry));
@@ -363,7 +358,7 @@ task<log_result<>> ProducerStateManager::rebuild(const LockGuard& lock, Offset e
       set_end_offset(from);
       if (verified && std::ranges::find(offsets_to_snapshot, segment->base_offset()) != offsets_to_snapshot.end())
         MOLDAU_CO_CHECK(co_await write_snapshot(lock, true));
-      if (verified && !MOLDAU_MUTANT("producers-rebuilt-from-corrupt-batches")) {
+      if (verified) {
         verified = co_await verify_from(segment, from, end);
         verified_end = from;
       }

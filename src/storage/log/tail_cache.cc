@@ -4,8 +4,6 @@
 #include <cstdlib>
 #include <utility>
 
-#include "base/mutant.h"
-
 namespace moldau::storage {
 
 TailCache::Handle TailCache::add(Handle previous, ByteView batch, Offset first, Offset end, int64_t now_ms) {
@@ -29,8 +27,7 @@ Bytes TailCache::read(Handle newest, Offset from, Offset to, size_t max_bytes, i
     Entry entry{};
     std::memcpy(&entry, at, sizeof entry);
     if (entry.first < from || std::abs(now_ms - entry.appended_ms) >= max_age_ms) break;
-    if (entry.end <= to || MOLDAU_MUTANT("tail-read-beyond-limit"))
-      batches[count] = {at + sizeof entry, entry.size_bytes};
+    if (entry.end <= to) batches[count] = {at + sizeof entry, entry.size_bytes};
     total_bytes += batches[count].size();
     if (total_bytes > max_bytes) break;
     handle = entry.previous;

@@ -2,7 +2,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
 
 namespace moldau::storage {
 
@@ -53,8 +52,7 @@ const BatchMetadata* ProducerEntry::find_duplicate(ProducerEpoch batch_epoch, in
 log_result<> ProducerAppend::check_epoch(ProducerEpoch epoch, Offset offset, int transaction_version) const {
   // Transaction version 2 bumps the producer epoch with every marker, so a marker without an epoch bump is a delayed
   // marker from an earlier transaction. Accepting it would wrongly end the current transaction (KIP-1228).
-  const bool requires_bump = transaction_version >= 2 && updated.transaction_first_offset != no_offset &&
-                             !MOLDAU_MUTANT("marker-with-equal-epoch-accepted");
+  const bool requires_bump = transaction_version >= 2 && updated.transaction_first_offset != no_offset;
   const bool is_stale = requires_bump ? epoch <= updated.epoch : epoch < updated.epoch;
   if (!is_stale) return {};
   // The leader has already accepted this batch. Rejecting it here would stall replication or recovery.
@@ -92,9 +90,8 @@ log_result<> ProducerAppend::check_sequence(ProducerEpoch epoch, int32_t first_s
   const int32_t previous_sequence = updated.has_batches()    ? updated.last_sequence()
                                     : epoch == current.epoch ? current.last_sequence()
                                                              : no_sequence;
-  const bool is_in_sequence =
-      int64_t{first_sequence} == int64_t{previous_sequence} + 1 ||
-      (first_sequence == 0 && previous_sequence == INT32_MAX && !MOLDAU_MUTANT("sequence-wrap"));
+  const bool is_in_sequence = int64_t{first_sequence} == int64_t{previous_sequence} + 1 ||
+                              (first_sequence == 0 && previous_sequence == INT32_MAX);
   // An unknown producer may start at any sequence, because its state may have expired (KIP-360).
   if (current.epoch != no_producer_epoch && !is_in_sequence)
     return out_of_order(fmt::format("the last sequence in the log is {}", previous_sequence));
@@ -105,8 +102,7 @@ log_result<> ProducerAppend::append_data(ProducerEpoch epoch, int32_t first_sequ
                                          int64_t max_timestamp_ms, Offset first_offset, Offset last_offset,
                                          bool is_transactional) {
   MOLDAU_CHECK(check_epoch(epoch, first_offset, -1));
-  if (origin == AppendOrigin::client && !MOLDAU_MUTANT("duplicate-batch-appended"))
-    MOLDAU_CHECK(check_sequence(epoch, first_sequence, first_offset));
+  if (origin == AppendOrigin::client) MOLDAU_CHECK(check_sequence(epoch, first_sequence, first_offset));
   updated.set_epoch(epoch);
   updated.add_batch({last_sequence, static_cast<int32_t>(last_offset - first_offset), last_offset, max_timestamp_ms});
   updated.last_timestamp_ms = max_timestamp_ms;

@@ -5,7 +5,6 @@
 #include <optional>
 #include <vector>
 
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "storage/batch_scanner.h"
 #include "storage/file_names.h"
@@ -121,7 +120,7 @@ task<log_result<>> check_for_corruption(runtime::FileSystem& files, std::string 
       segments.push_back(*name);
   std::ranges::sort(segments, {}, &SegmentFileName::base_offset);
   Offset next_offset = segments.empty() ? Offset(0) : segments.front().base_offset;
-  for (size_t i = 0; i < segments.size() && !MOLDAU_MUTANT("corrupt-metadata-truncated"); ++i) {
+  for (size_t i = 0; i < segments.size(); ++i) {
     const std::string path = file_path(directory, segments[i].base_offset, FileKind::log);
     MOLDAU_CO_TRY(const runtime::FilePtr file, co_await files.open(path, runtime::OpenMode::read));
     MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());

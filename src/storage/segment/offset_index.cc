@@ -1,7 +1,6 @@
 #include "storage/segment/offset_index.h"
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "storage/segment/index_search.h"
 
 namespace moldau::storage {
@@ -77,8 +76,6 @@ task<io_result<OffsetPosition>> OffsetIndex::lookup(std::string path, Offset tar
                 co_await count_before<entry_size>(file_, path, [relative_target](const std::byte* at) {
                   return relative_offset(at) > relative_target;
                 }));
-  if (MOLDAU_MUTANT("offset-index-off-by-one") && entries_before < entries())
-    co_return co_await entry(std::move(path), entries_before);
   if (entries_before == 0) co_return OffsetPosition{base_offset_, 0};
   co_return co_await entry(std::move(path), entries_before - 1);
 }

@@ -6,8 +6,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mutant.h"
-#include "storage/segment/late_write_mutant.h"
 
 namespace moldau::storage {
 
@@ -64,7 +62,6 @@ task<log_result<>> Segment::open_existing() {
 bool Segment::invalidate_stale_verification(int64_t now_ms) {
   constexpr int64_t stat_interval_ms = 20;
   constexpr int64_t verification_ttl_ms = 300'000;  // by then the pages may have been evicted and reread from disk
-  if (MOLDAU_MUTANT("verification-never-expires")) return true;
   if (std::abs(now_ms - verified_since_ms_) > verification_ttl_ms) {
     integrity_.clear_verified();
     verified_since_ms_ = now_ms;
@@ -145,9 +142,7 @@ task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<co
     MOLDAU_CO_TRY(file, co_await log_file());
   }
   const uint32_t position = size_bytes_;
-  if (MOLDAU_MUTANT("ack-before-append")) {
-    write_late(file, position, parts);
-  } else if (auto written = co_await file->write_at(position, parts); !written) {
+  if (auto written = co_await file->write_at(position, parts); !written) {
     Error error(written.error());
     // Remove any partial write, so that the next append directly follows the acknowledged records.
     if (const auto truncated = co_await file->truncate(position); !truncated) {
@@ -247,8 +242,7 @@ task<log_result<uint32_t>> Segment::truncate_to(Offset offset, int64_t now_ms) {
   MOLDAU_CO_CHECK(co_await ensure_time_index());
   MOLDAU_CO_CHECK(co_await max_timestamp());
   MOLDAU_CO_CHECK(co_await offset_index_.truncate_to(path(FileKind::offset_index), offset));
-  if (!MOLDAU_MUTANT("time-index-not-truncated"))
-    MOLDAU_CO_CHECK(co_await time_index_.truncate_to(path(FileKind::time_index), offset));
+  MOLDAU_CO_CHECK(co_await time_index_.truncate_to(path(FileKind::time_index), offset));
   const uint32_t previous_size_bytes = size_bytes_;
   if (location) MOLDAU_CO_CHECK(co_await truncate_file(location->position));
   // Truncate the transaction index last, in case of a crash in between. An abort marker without its index entry would

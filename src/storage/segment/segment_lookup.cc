@@ -1,5 +1,4 @@
 // Offset and timestamp lookup within a segment.
-#include "base/mutant.h"
 #include "storage/segment/segment.h"
 
 namespace moldau::storage {
@@ -113,8 +112,7 @@ task<log_result<TimestampOffset>> Segment::max_timestamp() {
     const bool is_beyond_end = size_bytes_ > 0 && layout_.end_offset != no_offset && last.offset >= layout_.end_offset;
     const bool is_index_invalid = !max_timestamp_ && expected_max_timestamp_ms_ != SegmentSummary::unknown_timestamp &&
                                   (expected_max_timestamp_ms_ != last.timestamp_ms || is_beyond_end);
-    if (is_index_invalid && !MOLDAU_MUTANT("time-index-trusted"))
-      MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
+    if (is_index_invalid) MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
     if (!max_timestamp_) max_timestamp_ = time_index_.last_entry();
   }
   co_return *max_timestamp_;

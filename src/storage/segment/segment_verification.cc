@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "storage/batch_verifier.h"
 #include "storage/segment/index_verifier.h"
@@ -46,12 +45,6 @@ class SegmentVerifier {
     }
     IndexVerifier index_verifier(segment_->base_offset(), std::move(offset_index), std::move(time_index));
     uint64_t position = 0;
-    if (MOLDAU_MUTANT("scrubber-skips-first-batch")) {
-      if (auto first = co_await segment_->find(segment_->base_offset()); first && *first) {
-        position = (*first)->size_bytes;
-        next_offset_ = (*first)->last_offset + 1;
-      }
-    }
     while (position < result_.size_bytes) {
       BatchVerifier batch_verifier({.start_position = position,
                                     .stop_position = result_.size_bytes,
@@ -127,13 +120,11 @@ class SegmentVerifier {
       result_.corrupt_ranges.clear();
     // A single leader epoch mismatch indicates a corrupt batch. A wrong epoch history, as in a log copied from another
     // cluster, would cause many mismatches.
-    if (result_.corrupt_ranges.empty() && expected_layout_.header_crc == 0 && epoch_mismatches_ == 1 &&
-        !MOLDAU_MUTANT("epochs-trusted-without-manifest"))
+    if (result_.corrupt_ranges.empty() && expected_layout_.header_crc == 0 && epoch_mismatches_ == 1)
       result_.corrupt_ranges.push_back(first_epoch_mismatch_);
     // The header CRC shows that some batch header changed. In a segment with offset gaps there is no way to tell which
     // header, so quarantine the whole segment.
-    if (result_.corrupt_ranges.empty() && (reaches_expected_end || !expected_layout_.is_dense) && has_header_mismatch &&
-        !MOLDAU_MUTANT("compacted-headers-trusted"))
+    if (result_.corrupt_ranges.empty() && (reaches_expected_end || !expected_layout_.is_dense) && has_header_mismatch)
       result_.corrupt_ranges.push_back(
           {0, size, segment_->base_offset(), offset_limit_, "the batch headers differ from those originally written"});
     else if (!reaches_expected_end && next_offset_ < offset_limit_)
@@ -212,7 +203,6 @@ class SegmentVerifier {
 
   // Finds the first intact batch after the corruption. Returns null if the segment has none.
   task<log_result<std::optional<BatchStart>>> find_next_intact_batch(const BatchVerifier& batch_verifier) {
-    if (MOLDAU_MUTANT("quarantine-unbounded")) co_return std::optional<BatchStart>{};
     const uint64_t begin = batch_verifier.valid_end();
     // If only the payload is corrupt, the batch length still points to the next batch.
     if (const auto& corrupt_header = batch_verifier.corrupt_header();

@@ -1,7 +1,6 @@
 #include "storage/segment/time_index.h"
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "storage/segment/index_search.h"
 
 namespace moldau::storage {
@@ -77,8 +76,6 @@ task<io_result<TimestampOffset>> TimeIndex::lookup(std::string path, int64_t tim
   MOLDAU_CO_TRY(const uint32_t entries_before,
                 co_await count_before<entry_size>(
                     file_, path, [timestamp_ms](const std::byte* at) { return load_be<int64_t>(at) > timestamp_ms; }));
-  if (MOLDAU_MUTANT("time-index-off-by-one") && entries_before < entries())
-    co_return co_await entry(std::move(path), entries_before);
   if (entries_before == 0) co_return TimestampOffset{-1, base_offset_};
   co_return co_await entry(std::move(path), entries_before - 1);
 }

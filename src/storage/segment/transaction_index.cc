@@ -5,7 +5,6 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
-#include "base/mutant.h"
 
 namespace moldau::storage {
 
@@ -100,7 +99,7 @@ task<io_result<std::vector<AbortedTransaction>>> TransactionIndex::read_all(std:
 
 task<io_result<std::optional<std::vector<AbortedTransaction>>>> TransactionIndex::read_verified(std::string path) {
   MOLDAU_CO_TRY(std::vector<AbortedTransaction> entries, co_await read_all(path));
-  if (!digest_ || digest_of(entries) == *digest_ || MOLDAU_MUTANT("transaction-index-trusted")) co_return entries;
+  if (!digest_ || digest_of(entries) == *digest_) co_return entries;
   const auto guard = co_await write_mutex_.lock();  // the first read may have raced with a write
   MOLDAU_CO_TRY(entries, co_await read_all(std::move(path)));
   if (digest_of(entries) != *digest_) co_return std::nullopt;

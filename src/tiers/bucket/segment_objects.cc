@@ -1,7 +1,6 @@
 #include "tiers/bucket/segment_objects.h"
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "runtime/scope.h"
 #include "storage/checkpoints.h"
 #include "storage/producers/producer_snapshot.h"
@@ -70,7 +69,7 @@ task<log_result<>> check_objects(ObjectStore& store, const RemoteSegment& segmen
   for (const ObjectKind kind : {ObjectKind::indexes, ObjectKind::log}) {
     const uint64_t size_bytes = kind == ObjectKind::log ? segment.size_bytes : manifest.indexes_size_bytes();
     MOLDAU_CO_TRY(const objects::ObjectInfo found, to_log_result(co_await store.head(object_key(segment, kind))));
-    if (found.size_bytes != size_bytes && !MOLDAU_MUTANT("object-sizes-not-checked"))
+    if (found.size_bytes != size_bytes)
       co_return fail(
           corrupt_object_error(store, found.key, fmt::format("{} bytes instead of {}", found.size_bytes, size_bytes)));
   }

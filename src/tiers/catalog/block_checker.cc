@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
-
 namespace moldau::tiers {
 
 static constexpr uint32_t mark_interval_bytes = 32 << 10;
@@ -44,8 +42,7 @@ void BlockChecker::on_batch(const protocol::RecordBatchHeader& header, uint64_t 
   const bool is_first = position == start_.position;
   // Readers would skip records if they trusted such an index entry. Before magic 2, the header has the last offset.
   if (is_first && position > 0 && header.base_offset > start_.offset) contradicts_index_ = true;
-  is_offset_unconfirmed_ = is_dense_ && is_first && position > 0 && header.last_offset() != start_.offset &&
-                           !MOLDAU_MUTANT("first-offset-of-block-trusted");
+  is_offset_unconfirmed_ = is_dense_ && is_first && position > 0 && header.last_offset() != start_.offset;
   const auto relative = static_cast<uint32_t>(position - bounds_.position());
   if (is_first || relative - contents_.marks.back().position >= mark_interval_bytes)
     contents_.marks.push_back({is_first || header.magic >= 2 ? header.base_offset : contents_.end_offset, relative});

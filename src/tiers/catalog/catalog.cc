@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 
 namespace moldau::tiers {
@@ -66,7 +65,7 @@ Catalog::TrimPlan Catalog::plan_trim(int64_t max_dead_records, size_t max_repeat
   std::vector<const RemoteLog::Entry*> live;
   for (const auto& [partition, log] : logs_)
     for (const auto& [id, entry] : log.entries()) live.push_back(&entry);
-  if (live.empty() || MOLDAU_MUTANT("needed-metadata-trimmed")) return plan;
+  if (live.empty()) return plan;
   std::ranges::sort(live, {}, &RemoteLog::Entry::record_offset);
   plan.first_needed = live.front()->record_offset;
   // The second limit keeps the repeated records a constant share of all writes.

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/mutant.h"
-
 namespace moldau::tiers {
 
 namespace {
@@ -15,8 +13,7 @@ using Stretch = LocalSegment;
 // The whole log in order: remote segments below the local start offset, then local ones. Omits gaps.
 std::vector<Stretch> stretches_of(const ReplicaView& replica, const RemoteLog& remote) {
   std::vector<Stretch> stretches;
-  const bool counts_twice = MOLDAU_MUTANT("overlapping-bytes-count-twice");
-  const Offset end = counts_twice ? replica.history.end : replica.local_start;
+  const Offset end = replica.local_start;
   for (const Span& span : remote.spans({replica.log_start, end}, replica.history)) {
     const RemoteSegment& segment = *span.segment;
     const OffsetRange offsets{span.from, std::min(span.to, end)};
@@ -42,7 +39,7 @@ bool is_redundant(const ReplicaView& replica, const RemoteLog& remote, OffsetRan
 bool should_delete(const ReplicaView& replica, const RemoteLog& remote, const RemoteLog::Entry& entry) {
   const RemoteSegment& segment = *entry.segment;
   if (segment.last_epoch() > replica.leader_epoch) return false;  // this leader has been replaced
-  if (entry.state == SegmentState::deletion_started) return !MOLDAU_MUTANT("failed-deletion-forgotten");
+  if (entry.state == SegmentState::deletion_started) return true;
   if (!replica.policy.is_tiered) return replica.policy.deletes_on_disable;
   if (segment.end_offset <= replica.log_start) return true;
   // The record that finishes an earlier leader's attempt may still arrive, and a replica may then rely on it.
@@ -73,7 +70,7 @@ std::vector<LocalSegment> plan_uploads(const ReplicaView& replica, const RemoteL
     newer_bytes -= segment.size_bytes;
     if (segment.offsets.to > covered) covered = uploaded_end(remote, covered, replica.history);
     if (segment.offsets.to <= covered) continue;
-    if (segment.offsets.to > replica.last_stable && !MOLDAU_MUTANT("unstable-records-uploaded")) break;
+    if (segment.offsets.to > replica.last_stable) break;
     const bool is_old = policy.copy_lag_ms == 0 ||
                         (policy.copy_lag_ms > 0 && segment.max_timestamp_ms <= replica.now_ms - policy.copy_lag_ms);
     const bool is_far_behind = policy.copy_lag_bytes >= 0 && std::cmp_greater_equal(newer_bytes, policy.copy_lag_bytes);
@@ -93,8 +90,7 @@ Offset plan_log_start(const ReplicaView& replica, const RemoteLog& remote) {
   const Offset first_known = stretches.empty() ? replica.local_start : stretches.front().offsets.from;
   const auto earliest_epoch = replica.history.epochs.earliest();
   const Offset deleted_end = std::max(remote.deleted_end(), earliest_epoch ? earliest_epoch->start_offset : start);
-  start = std::max(
-      start, MOLDAU_MUTANT("log-start-passes-unknown-segments") ? first_known : std::min(first_known, deleted_end));
+  start = std::max(start, std::min(first_known, deleted_end));
 
   int64_t excess_bytes = replica.policy.retention_bytes < 0 ? INT64_MIN / 2 : -replica.policy.retention_bytes;
   for (const Stretch& stretch : stretches) excess_bytes += static_cast<int64_t>(stretch.size_bytes);
@@ -148,8 +144,7 @@ std::vector<std::string> plan_sweep(const ReplicaView& replica, const RemoteLog&
   std::vector<std::string> keys;
   for (const objects::ObjectInfo& object : listed) {
     const auto name = parse_object_key(object.key);
-    const bool is_old =
-        object.modified_ms < replica.now_ms - min_orphan_age_ms || MOLDAU_MUTANT("running-upload-swept");
+    const bool is_old = object.modified_ms < replica.now_ms - min_orphan_age_ms;
     if (!name || remote.entries().contains(name->segment_id) || !is_old) continue;
     const auto segment = std::ranges::find(unrecorded, name->segment_id, &RemoteSegment::id);
     if (segment == unrecorded.end() && with_manifest.contains(name->segment_id)) continue;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
-
 namespace moldau::tiers {
 
 void RemoteLog::add(RemoteSegment segment, Offset record_offset) {
@@ -12,7 +10,6 @@ void RemoteLog::add(RemoteSegment segment, Offset record_offset) {
   if (topic_.empty()) topic_ = segment.topic;
   if (is_new) entry.segment = std::make_shared<const RemoteSegment>(std::move(segment));
   (entry.state == SegmentState::copy_started ? entry.record_offset : entry.repeated_at) = record_offset;
-  if (MOLDAU_MUTANT("local-deletion-after-copy-started") && is_new) entry.state = SegmentState::copied;
   ++version_;
 }
 

@@ -6,7 +6,6 @@
 #include <array>
 #include <charconv>
 
-#include "base/mutant.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::tiers {
@@ -33,8 +32,6 @@ std::optional<std::string> RemoteSegment::problem() const {
 }
 
 Offset matching_end(const RemoteSegment& segment, const History& history) {
-  if (MOLDAU_MUTANT("segment-chosen-by-offset"))
-    return std::clamp(history.end, segment.base_offset, segment.end_offset);
   const auto known = history.epochs.entries();
   Offset end = segment.end_offset;
   for (auto entry = segment.epochs.entries().rbegin(); entry != segment.epochs.entries().rend(); ++entry) {

@@ -1,6 +1,5 @@
 #include "tiers/restore/log_writer.h"
 
-#include "base/mutant.h"
 #include "protocol/batch_builder.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/transaction_marker.h"
@@ -104,7 +103,6 @@ task<log_result<>> LogWriter::append_own(Bytes batch, LeaderEpoch epoch) {
 }
 
 task<log_result<int64_t>> LogWriter::abort_transactions(LeaderEpoch epoch) {
-  if (MOLDAU_MUTANT("restore-keeps-open-transaction")) co_return 0;
   if (log_ != nullptr)
     for (const storage::ActiveProducer& producer : log_->active_producers())
       if (producer.transaction_start_offset != no_offset) open_transactions_[producer.producer_id] = producer.epoch;

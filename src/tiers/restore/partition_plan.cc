@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
-
 namespace moldau::tiers {
 
 namespace {
@@ -91,7 +89,6 @@ PartitionPlan plan_partition(const StoredLog& stored) {
     plan.tails.push_back(tail);
     plan.log_start = std::max(plan.log_start, tail.log_start);
   }
-  if (MOLDAU_MUTANT("restore-keeps-deleted-records")) plan.log_start = Offset(0);
   plan.local_start = plan.log_start;
   follow_segments(stored, plan);
   if (stored.is_tiered && plan.last_segment == nullptr && !has_tail_at(plan.tails, plan.log_start))

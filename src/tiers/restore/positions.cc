@@ -1,6 +1,5 @@
 #include "tiers/restore/positions.h"
 
-#include "base/mutant.h"
 #include "groups/group_records.h"
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
@@ -76,7 +75,6 @@ void Positions::replay_share_state(ByteView key, std::optional<ByteView> value) 
 std::vector<groups::CoordinatorRecord> Positions::lower(const RestoredLogs& logs,
                                                         std::vector<LoweredOffset>& lowered) const {
   std::vector<groups::CoordinatorRecord> records;
-  if (MOLDAU_MUTANT("restore-keeps-offset-beyond-end")) return records;
   for (const auto& [key, committed] : committed_) {
     if (protocol::is_internal_topic(key.topic)) continue;
     const auto topic = logs.find(key.topic);

@@ -1,7 +1,6 @@
 #include "tiers/restore/restore.h"
 
 #include "base/human_readable.h"
-#include "base/mutant.h"
 #include "tiers/bucket/patient_store.h"
 #include "tiers/catalog/tail_plan.h"
 #include "tiers/restore/cluster_plan.h"
@@ -333,7 +332,6 @@ task<log_result<RestoreReport>> ClusterRestore::run() {
   }
   if (takes_over()) MOLDAU_CO_CHECK(co_await check_ownership());
   plan_.next_producer_id += margins_ * producer_id_margin;
-  if (MOLDAU_MUTANT("restore-reuses-producer-ids")) plan_.next_producer_id = 0;
   plan_.settings.insert(plan_.settings.end(), options_.users.begin(), options_.users.end());
   NodeDirectories::NewMetadata metadata{owner_.cluster_id, metadata_offset_ + margins_ * metadata_offset_margin,
                                         snapshot_records(plan_, config_.node.node_id.value())};

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/batch_scanner.h"
 #include "storage/log/recovery/log_loader.h"
 
@@ -24,7 +23,7 @@ task<log_result<>> LogLoader::check_gaps() {
         summary != nullptr && summary != &manifest_->back() && summary->size_bytes == segment->size_bytes();
     // The last segment in the manifest may have grown since the manifest was written. If that segment's file is
     // missing, an offset gap is the only evidence of data loss.
-    if (matches_manifest && summary + 1 == &manifest_->back() && !MOLDAU_MUTANT("last-listed-segment-treated-as-empty"))
+    if (matches_manifest && summary + 1 == &manifest_->back())
       matches_manifest = summary[1].size_bytes > 0 || log_.segments.contains(summary[1].base_offset);
     const bool was_recovered = !all_writes_survived() && next->base_offset() >= options.recovery_point;
     if (matches_manifest || next->base_offset() <= options.log_start_offset ||
@@ -50,7 +49,6 @@ task<log_result<>> LogLoader::check_gaps() {
 // A power loss can drop whole batches from the end of a closed segment while later segments survive.
 bool LogLoader::has_torn_tail(Segment& segment, Offset end) const {
   if (all_writes_survived() || end < std::max(log_.options.recovery_point, min_written_end_offset_)) return false;
-  if (MOLDAU_MUTANT("lost-segment-tail-skipped")) return false;
   const SegmentSummary* summary = manifest_entry(segment.base_offset());
   if (summary != nullptr && summary->size_bytes > segment.size_bytes()) return true;
   const bool is_compacted = log_.config().is_compacted;
@@ -82,7 +80,6 @@ static task<log_result<bool>> is_dense(SegmentPtr segment) {
 }
 
 task<log_result<bool>> LogLoader::is_gap_corruption(SegmentPtr segment, Offset next_base) {
-  if (MOLDAU_MUTANT("gap-between-segments-trusted")) co_return false;
   const bool is_compacted = log_.config().is_compacted;
   if (!log_.options.keeps_manifest) co_return segment->layout().is_dense && !is_compacted;
   if (is_manifest_corrupt_) co_return true;
@@ -101,12 +98,12 @@ task<log_result<bool>> LogLoader::is_gap_corruption(SegmentPtr segment, Offset n
   // Even without a valid seal, the manifest still applies unless the log has rolled since the manifest was written.
   // After a roll, Apache Kafka may have compacted the log.
   const bool has_listed_size = summary + 1 != manifest->end() && summary->size_bytes == segment->size_bytes();
-  if (log_.active().base_offset() <= manifest->back().base_offset && !MOLDAU_MUTANT("invalidated-manifest-ignored"))
+  if (log_.active().base_offset() <= manifest->back().base_offset)
     co_return !has_listed_size || summary[1].base_offset < next_base;
   // The log has rolled since the manifest was written. Either Apache Kafka compacted the segment, or a backup was
   // copied over the log, restoring an old manifest and leaving an offset gap before the newer segments. Compaction
   // rarely removes only the end of a segment, so a segment without internal gaps indicates a backup.
-  if (has_listed_size || MOLDAU_MUTANT("older-manifest-trusted")) co_return false;
+  if (has_listed_size) co_return false;
   co_return co_await is_dense(std::move(segment));
 }
 

@@ -95,7 +95,7 @@ task<log_result<Offset>> LogLoader::find_log_end_offset() {
 void LogLoader::set_offsets(Offset end) {
   const LogOptions& options = log_.options;
   const Offset first = log_.segments.begin()->first;
-  const bool has_remote_prefix = options.config.is_tiered && !MOLDAU_MUTANT("restart-raises-log-start");
+  const bool has_remote_prefix = options.config.is_tiered;
   log_.set_start_offsets(has_remote_prefix ? options.log_start_offset : std::max(options.log_start_offset, first),
                          first);
   const Offset durable_end = options.had_clean_shutdown ? end : std::min(options.recovery_point, end);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "runtime/shard.h"
 #include "storage/log/recovery/log_loader.h"
@@ -51,7 +50,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   BatchScanner scanner(file, from.position, size_bytes, ScanDepth::whole_batches);
   Offset next = from.base_offset;
   uint32_t valid_bytes = from.position;
-  bool is_dense = segment->layout().is_dense && !MOLDAU_MUTANT("recovery-trusts-base-offsets");
+  bool is_dense = segment->layout().is_dense;
   std::string reason = "the file ends inside a batch";
   while (true) {
     const ScanStep step = scanner.next();
@@ -81,7 +80,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
                            batch.last_offset(), next);
       break;
     }
-    if (!protocol::is_crc_valid_any_magic(scanner.bytes()) && !MOLDAU_MUTANT("crc-unchecked-in-recovery")) {
+    if (!protocol::is_crc_valid_any_magic(scanner.bytes())) {
       reason = fmt::format("CRC mismatch in the batch at offset {}", batch.base_offset);
       // After a process crash, only the last batch in the file can be torn.
       const bool may_be_torn = !log_.options.crashed_without_reboot || scanner.next_position() == size_bytes;
@@ -102,7 +101,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   MOLDAU_CO_CHECK(co_await segment->finish_recovery());
   log_.producers.set_end_offset(std::max(log_.producers.end_offset(), next));
   segment->layout().end_offset = std::max(segment->layout().end_offset, next);
-  if (valid_bytes == size_bytes || MOLDAU_MUTANT("torn-tail-kept")) co_return RecoveryOutcome::intact;
+  if (valid_bytes == size_bytes) co_return RecoveryOutcome::intact;
   MOLDAU_CO_CHECK(co_await log_.remove_manifest(lock_));
 
   if (next < flushed_below) {
@@ -123,7 +122,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   MOLDAU_CO_CHECK(co_await segment->truncate_file(valid_bytes));
   // Without a sync, the torn tail could reappear after the next power loss, and recovery would then drop all segments
   // rolled since.
-  if (!MOLDAU_MUTANT("torn-tail-truncation-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
+  MOLDAU_CO_CHECK(co_await file->sync());
   co_return RecoveryOutcome::truncated;
 }
 

@@ -2,7 +2,6 @@
 // write it, because the kernel marks those pages clean. Unflushed segments are therefore copied to new files and
 // flushed before they are served. Recovery has already verified them and truncated any invalid tail.
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/log/recovery/log_loader.h"
 
 namespace moldau::storage {
@@ -14,7 +13,6 @@ static constexpr std::string_view rewritten_suffix = ".rewritten";  // ignored b
 static constexpr size_t rewrite_block_bytes = 256 * 1024;
 
 task<log_result<>> LogLoader::rewrite_unflushed(Offset end) {
-  if (MOLDAU_MUTANT("failed-flush-page-cache-trusted")) co_return log_result<>{};
   const Offset first_unflushed = std::max(log_.durability.recovery_point() - 1, Offset(0));
   for (const SegmentPtr& segment : segments_between(log_.segments, first_unflushed, Offset(INT64_MAX))) {
     MOLDAU_CO_CHECK(co_await rewrite(segment));

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "runtime/file.h"
 #include "storage/batch_scanner.h"
 #include "storage/checkpoints.h"
@@ -22,7 +21,6 @@ using runtime::task;
 task<log_result<>> LogLoader::read_manifest() {
   if (!log_.options.keeps_manifest || std::ranges::find(other_files_, manifest_file) == other_files_.end())
     co_return log_result<>{};
-  if (MOLDAU_MUTANT("manifest-ignored")) co_return co_await log_.remove_manifest(lock_);
   const std::string name = fmt::format("{}/{}", log_.directory(), manifest_file);
   MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), name));
   auto decoded = decode_manifest(as_text(text));
@@ -131,7 +129,7 @@ task<log_result<>> LogLoader::check_transaction_index(SegmentPtr segment,
   const std::string name = segment->path(FileKind::transaction_index);
   MOLDAU_CO_TRY(const std::vector<AbortedTransaction> found, co_await segment->transaction_index().read_all(name));
   segment->transaction_index().set_digest(TransactionIndex::digest_of(found));
-  if (!expected || MOLDAU_MUTANT("transaction-index-trusted")) co_return log_result<>{};
+  if (!expected) co_return log_result<>{};
   const size_t compared = may_have_more ? std::min<size_t>(expected->count, found.size()) : found.size();
   if (TransactionIndex::digest_of(std::span(found).first(compared)) != *expected)
     require_recovery_from(segment->base_offset(), name + " is corrupt");
@@ -195,7 +193,7 @@ void LogLoader::require_recovery_from(Offset offset, const std::string& reason) 
 
 task<log_result<>> LogLoader::check_epochs(Offset end) {
   const std::optional<LogSeal>& seal = log_.options.seal;
-  if (log_.local_start == end || MOLDAU_MUTANT("epoch-history-trusted")) co_return log_result<>{};
+  if (log_.local_start == end) co_return log_result<>{};
   const bool epochs_match_seal = seal && seal->epochs_crc == log_.epochs_crc(end);
   // Compaction removes batches, so the leader epoch history cannot always be rebuilt exactly. Neither can the
   // part that belongs to remote segments.
@@ -203,11 +201,10 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   const bool can_match_seal = (has_epoch_checkpoint_ || is_dense) && !log_.remote_start;
   // Also compare the epochs with the batches after a forced recovery: a segment may have been replaced by an older copy
   // that holds records that were later truncated.
-  if (!epochs_match_seal || (forced_recovery_offset_ && !MOLDAU_MUTANT("epochs-of-older-segment-trusted"))) {
+  if (!epochs_match_seal || forced_recovery_offset_) {
     // The epoch history is truncated as soon as the log start offset advances, but a crash can revert that offset.
     const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
-    if (covered_from > log_.local_start && !MOLDAU_MUTANT("trimmed-history-treated-as-corruption"))
-      MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
+    if (covered_from > log_.local_start) MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
     MOLDAU_CO_TRY(const std::optional<Offset> mismatch, co_await find_epoch_mismatch(end));
     if (mismatch) {
       // If the leader epoch history matches the seal, the batches are wrong. If the history may have changed after the
@@ -223,8 +220,7 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   // A stale segment and an equally stale epoch history agree with each other, and even the segment size may match. Only
   // the seal reveals this.
   const bool is_seal_final = seal && log_.options.had_clean_shutdown && seal->active_segment.layout.end_offset == end;
-  if (is_seal_final && can_match_seal && seal->epochs_crc != log_.epochs_crc(end) &&
-      !MOLDAU_MUTANT("rebuilt-epochs-not-compared"))
+  if (is_seal_final && can_match_seal && seal->epochs_crc != log_.epochs_crc(end))
     report_corruption("the leader epochs of the record batches have changed since the last shutdown",
                       {.truncation_offset = log_.local_start});
   for (const EpochEntry& entry : log_.epochs.entries())
@@ -280,7 +276,6 @@ void LogLoader::check_log_end_offset(Offset end) {
   const LogSeal& seal = *log_.options.seal;
   if (seal.corruption.is_corrupt())
     report_corruption("corruption detected before the restart has not been repaired yet", seal.corruption);
-  if (MOLDAU_MUTANT("short-log-treated-as-clean")) return;
   const LeaderEpoch epoch = log_.epochs.epoch_of(std::min(end, seal.high_watermark) - 1).value_or(no_leader_epoch);
   if (seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch) {
     log_.options.high_watermark = Offset(0);  // an unclean leader election has replaced the committed records
@@ -302,7 +297,7 @@ task<log_result<>> LogLoader::refresh_manifest() {
   log_.manifest_aborted_digest = log_.active().summary().transaction_index;
   // Do not rewrite the manifest yet. Until the seal records the corruption, the old manifest (or its absence) is the
   // only evidence from which the next startup can detect the corruption again.
-  if (log_.corruption.needs_truncation() && !MOLDAU_MUTANT("new-manifest-hides-corruption")) {
+  if (log_.corruption.needs_truncation()) {
     // The next seal would make this untrusted manifest look trusted. Empty the file so that it cannot make any offset
     // gap appear legitimate.
     if (untrusted_manifest_)

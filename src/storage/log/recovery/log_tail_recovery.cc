@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "storage/log/recovery/log_loader.h"
 
@@ -47,7 +46,6 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover_tail(SegmentPtr 
   const Offset producer_state_end = log_.producers.end_offset();
   MOLDAU_CO_CHECK(co_await last->truncate_transaction_index(std::max(producer_state_end, last->base_offset())));
   for (const SegmentPtr& segment : segments_between(log_.segments, producer_state_end, indexed_end.base_offset)) {
-    if (MOLDAU_MUTANT("producer-state-not-replayed")) break;
     const Offset from = std::max(segment->base_offset(), log_.producers.end_offset());
     MOLDAU_CO_CHECK(co_await log_.producers.replay(lock_, segment, from, indexed_end.base_offset, segment == last));
     const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
@@ -59,8 +57,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover_tail(SegmentPtr 
   report_.bytes_checked = last->size_bytes() - scanned_end.position;
   // Record the unverified offset range even if no producer was found, because a corrupt header may hide the log's only
   // producer.
-  if (log_.options.keeps_manifest &&
-      !(log_.producers.is_empty() && MOLDAU_MUTANT("corruption-hides-the-only-producer"))) {
+  if (log_.options.keeps_manifest) {
     log_.unverified_replay_start = producer_state_end;
     log_.unverified_replay_end = scanned_end.base_offset;
   }
