@@ -1,4 +1,4 @@
-# Cold sources are outside the data path: they handle neither records nor offset commits. The release build compiles
+# Cold sources are outside the data path: they handle neither records nor offset commits. The dev build compiles
 # them without optimization, which takes less than half the time. Packages optimize everything.
 option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 

@@ -1,5 +1,5 @@
 # Precompiles the third-party headers that nearly every source includes. Parsing them for each source takes a sixth of
-# the release build time and half of the sanitizer build time. The debug build does not precompile, so it catches
+# the dev build time and half of the sanitizer build time. The debug build does not precompile, so it catches
 # missing includes.
 option(MOLDAU_PRECOMPILED "Precompile the standard library's, fmt's and GoogleTest's headers (Clang only)" OFF)
 

@@ -86,7 +86,7 @@ def shards(pytestconfig):
 
 @pytest.fixture
 def program():
-    """The node binary; None means build/release/moldau."""
+    """The node binary; None means build/dev/moldau."""
 
 
 @pytest.fixture

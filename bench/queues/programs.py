@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-RELEASE = ROOT / "build" / "release"
+RELEASE = ROOT / "build" / "dev"
 MOLDAU = RELEASE / "moldau"
 LOAD = RELEASE / "bench" / "moldau_load"
 SHARE_LOAD = RELEASE / "bench" / "moldau_share_load"

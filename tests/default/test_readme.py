@@ -22,7 +22,7 @@ def test_readme_commands_print_documented_output(world):
     check(session, "README.md shows no console session")
     for command, expected in session:
         command = command.replace("127.0.0.1:9092", world.bootstrap)
-        command = command.replace("build/release/moldau", f"{shlex.quote(str(moldau_binary()))} -b {world.bootstrap}")
+        command = command.replace("build/dev/moldau", f"{shlex.quote(str(moldau_binary()))} -b {world.bootstrap}")
         result = subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                 stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
         equal((result.returncode, result.stdout), (0, expected), f"exit code and output of {command}")

@@ -18,7 +18,7 @@ from tests.harness import apache_kafka
 from tests.harness.checks import TIMEOUT
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-BUILD = pathlib.Path(os.environ.get("MOLDAU_BUILD", ROOT / "build" / "release"))
+BUILD = pathlib.Path(os.environ.get("MOLDAU_BUILD", ROOT / "build" / "dev"))
 DATA = ROOT / "tests" / "data"
 PROGRAMS = ROOT / "tests" / "programs"
 API_VERSIONS_V0 = struct.pack(">ihhih", 10, 18, 0, 1, -1)

@@ -9,7 +9,7 @@ from tests.harness.checks import check
 from tests.harness.node import ROOT
 from tests.mutants import catalog
 
-BUILD = ROOT / "build" / "mutants" / "build" / "release"
+BUILD = ROOT / "build" / "mutants" / "build" / "dev"
 
 
 @functools.cache

@@ -1,5 +1,5 @@
 """Tests packages in clean chroots. With --campaign, uses the output of `./dev package`; otherwise packages
-build/release/moldau.
+build/dev/moldau.
 """
 import contextlib
 import functools
