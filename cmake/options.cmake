@@ -7,6 +7,7 @@ option(BUILD_TESTING "Build the unit tests, the simulator and the fuzzers" OFF)
 option(CMAKE_UNITY_BUILD "Compile several sources as one translation unit (cmake/unity.cmake)" ON)
 option(MOLDAU_WERROR "Treat compiler warnings as errors" OFF)
 option(MOLDAU_LINE_TABLES "Emit line tables for debuggers and profilers; adds 10% to the build time" OFF)
+set(MOLDAU_BUILD_KIND "" CACHE STRING "The kind of build that --version names; by default, the build type")
 set(MOLDAU_SANITIZE "" CACHE STRING "Sanitizers: empty, 'address,undefined' or 'thread'")
 
 set(CMAKE_CXX_STANDARD 23)

@@ -58,7 +58,14 @@ moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_balancer moldau_groups 
 moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor moldau_schemas Boost::json)
 include(page)
 moldau_module(console NO_SANITIZED_TESTS LIBRARIES moldau_server moldau_tooling moldau_page Boost::url)
-moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_console moldau_restore moldau_verify moldau_record_json CLI11::CLI11)
+# A library of its own, so that a new commit recompiles only four lines.
+add_custom_target(moldau_find_commit BYPRODUCTS build_info.cc
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=build_info.cc -DKIND=$<IF:$<BOOL:${MOLDAU_BUILD_KIND}>,${MOLDAU_BUILD_KIND},$<CONFIG>>
+          -P ${CMAKE_SOURCE_DIR}/cmake/build_info.cmake COMMENT "Checking the commit")
+add_library(moldau_build_info STATIC ${CMAKE_CURRENT_BINARY_DIR}/build_info.cc)
+target_link_libraries(moldau_build_info PRIVATE moldau_options)
+add_dependencies(moldau_build_info moldau_find_commit)
+moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_build_info moldau_console moldau_restore moldau_verify moldau_record_json CLI11::CLI11)
 
 add_executable(moldau cli/main.cc)
 moldau_link_hot_first(moldau schemas tooling cli)

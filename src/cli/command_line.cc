@@ -5,8 +5,8 @@
 #include <boost/json/object.hpp>
 #include <cstdio>
 
-#include "base/version.h"
 #include "cli/arguments.h"
+#include "cli/build_info.h"
 #include "cli/commands.h"
 #include "cli/context.h"
 #include "cli/profiles.h"
@@ -39,9 +39,9 @@ constexpr const char* command_footer = R"(
 void add_version(Command app, const Context& context) {
   app.add_command("version", "Print the version of this program").set_handler([&context] {
     if (context.is_json)
-      print_json(boost::json::object{{"version", program_version}});
+      print_json(boost::json::object{{"version", program_version}, {"commit", build_commit}, {"build", build_kind}});
     else
-      print(fmt::format("moldau {}\n", program_version));
+      print(describe_build() + "\n");
     return ExitCode::ok;
   });
 }
@@ -52,7 +52,7 @@ std::unique_ptr<CommandLine> make_command_line(Context& context) {
   auto command_line = std::make_unique<CommandLine>(
       CommandLine::Program{.name = "moldau",
                            .description = "Moldau: an Apache Kafka broker and its command-line client in one program.",
-                           .version = fmt::format("moldau {}", program_version),
+                           .version = describe_build(),
                            .footer = footer,
                            .command_footer = command_footer});
   Command app = command_line->root();

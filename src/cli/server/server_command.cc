@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/log.h"
+#include "cli/build_info.h"
 #include "cli/commands.h"
 #include "cli/config_file.h"
 #include "cli/server/local_host.h"
@@ -61,6 +62,7 @@ bool exposes_plaintext_listener(const metadata::NetworkConfig& network) {
 }
 
 int run(Arguments& arguments) {
+  log_info("starting {}", describe_build());
   std::optional<SecureNode> secure;
   if (arguments.is_secure) {
     auto prepared = prepare_secure_node(

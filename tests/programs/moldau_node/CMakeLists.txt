@@ -5,5 +5,5 @@ foreach(name arguments config_file config_providers examples habits help host_na
 endforeach()
 add_executable(moldau_node EXCLUDE_FROM_ALL ${sources})
 moldau_compile(moldau_node cold_test ${sources})
-target_link_libraries(moldau_node PRIVATE moldau_console CLI11::CLI11)
+target_link_libraries(moldau_node PRIVATE moldau_build_info moldau_console CLI11::CLI11)
 set_target_properties(moldau_node PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
