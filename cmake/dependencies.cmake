@@ -63,7 +63,7 @@ endif()
 # and GSSAPI are loaded at run time. The symlinks let a toolchain with its own C library use them without seeing the
 # rest of /usr/include.
 file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/include)
-foreach(header avro/value.h protozero/pbf_reader.hpp valijson/validator.hpp curl/curl.h gssapi/gssapi_ext.h)
+foreach(header avro/value.h protozero/pbf_reader.hpp curl/curl.h gssapi/gssapi_ext.h)
   get_filename_component(library ${header} DIRECTORY)
   find_path(moldau_${library}_include ${header} REQUIRED)
   if(NOT moldau_${library}_include IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)

@@ -1,8 +1,5 @@
-// JSON Schema, drafts 4 to 2020-12. valijson checks the keywords that look at a single value. The keywords that apply
-// other schemas are walked here, because valijson follows `$ref` without a bound, matches patterns by backtracking, and
-// ignores the keywords after draft 7. `format`, `unevaluated*` and `$dynamicRef` are not checked.
-#define VALIJSON_USE_EXCEPTIONS 1  // otherwise it aborts on an invalid schema
-
+// JSON Schema, drafts 4 to 2020-12, with bounds on depth and time. json_assertions.h has the simple keywords. `format`,
+// `unevaluated*` and `$dynamicRef` are not checked.
 #include <fmt/format.h>
 #include <re2/re2.h>
 
@@ -12,12 +9,9 @@
 #include <cmath>
 #include <map>
 #include <unordered_set>
-#include <valijson/adapters/boost_json_adapter.hpp>
-#include <valijson/schema.hpp>
-#include <valijson/schema_parser.hpp>
-#include <valijson/validator.hpp>
 
 #include "base/human_readable.h"
+#include "schemas/json_assertions.h"
 #include "schemas/json_node.h"
 #include "schemas/schema.h"
 
@@ -33,7 +27,7 @@ constexpr size_t bytes_per_validation_step = 4;  // ties the time limit to the c
 constexpr size_t bytes_per_schema_node = 300;
 constexpr int64_t bytes_per_pattern = 64 << 10;
 
-// valijson takes neither 1.0 nor an unsigned 64-bit number for an integer.
+// In JSON Schema, 1.0 is an integer, and equals 1.
 void normalize_numbers(json::value& value) {
   constexpr double int64_limit = 0x1p63;
   if (value.is_uint64()) value = INT64_MAX;
@@ -109,7 +103,7 @@ class JsonSchema final : public Schema {
         return fail(to_utf8(violation->starts_with(": ") ? violation->substr(2) : "at " + *violation));
     } catch (const LimitExceeded& limit) {
       return fail(limit.reason);
-    } catch (const std::exception& error) {  // from valijson
+    } catch (const std::exception& error) {
       return fail(fmt::format("the schema is invalid: {:.300}", error.what()));
     }
     return document;
@@ -124,11 +118,6 @@ class JsonSchema final : public Schema {
   [[nodiscard]] size_t memory_bytes() const override { return memory_bytes_; }
 
  private:
-  struct Assertions {
-    valijson::Schema schema;
-    size_t weight = 0;
-  };
-
   // A violation is a path and a reason, as in ".items[2]: ...".
   Violation check(const json::value& schema, const json::value& value);
   Violation check_assertions(const json::object& schema, const json::value& value);
@@ -136,7 +125,6 @@ class JsonSchema final : public Schema {
   Violation check_combinations(const json::object& schema, const json::value& value);
   Violation check_items(const json::object& schema, const json::value& value);
   Violation check_properties(const json::object& schema, const json::value& value);
-  const Assertions& assertions_of(const json::object& schema);
   const json::value* find_identified(const json::value& within, std::string_view keyword, std::string_view id);
   std::optional<bool> matches(std::string_view pattern, std::string_view text);
   void spend(size_t steps) {
@@ -145,7 +133,6 @@ class JsonSchema final : public Schema {
   }
 
   std::map<std::string, json::value, std::less<>> documents_;  // the root has no name
-  std::map<const json::object*, std::unique_ptr<Assertions>> assertions_;
   std::map<std::string, RE2, std::less<>> patterns_;
   size_t memory_bytes_ = 0;
   bool ignores_siblings_of_references_ = false;  // up to draft 7
@@ -174,40 +161,17 @@ Violation JsonSchema::check(const json::value& schema, const json::value& value)
   return violation;
 }
 
-const JsonSchema::Assertions& JsonSchema::assertions_of(const json::object& schema) {
-  if (const auto found = assertions_.find(&schema); found != assertions_.end()) return *found->second;
-  json::object own;
-  for (const char* keyword :
-       {"const", "enum", "exclusiveMaximum", "exclusiveMinimum", "maxItems", "maxLength", "maxProperties", "maximum",
-        "minItems", "minLength", "minProperties", "minimum", "required", "type"})
-    if (const json::value* found = schema.if_contains(keyword); found != nullptr) own[keyword] = *found;
-  // The members of a `type` array could be schemas in draft 3.
-  for (const json::value& type : member_or_empty<json::array>(own, "type"))
-    if (!type.is_string()) throw std::runtime_error("a type is not a string");
-  if (const json::value* type = own.if_contains("type"); type != nullptr && type->is_object()) own.erase("type");
-  const auto is_flag = [&own](const char* keyword) { return own.contains(keyword) && own[keyword].is_bool(); };
-  const bool is_draft_4 = is_flag("exclusiveMaximum") || is_flag("exclusiveMinimum");
-  const json::value source = std::move(own);
-  auto assertions = std::make_unique<Assertions>();
-  assertions->weight = weight_of(source);
-  valijson::SchemaParser(is_draft_4 ? valijson::SchemaParser::kDraft4 : valijson::SchemaParser::kDraft7)
-      .populateSchema(valijson::adapters::BoostJsonAdapter(source), assertions->schema);
-  return *(assertions_[&schema] = std::move(assertions));
-}
-
 Violation JsonSchema::check_assertions(const json::object& schema, const json::value& value) {
-  const Assertions& assertions = assertions_of(schema);
-  spend(assertions.weight + (value.is_string() ? weight_of(value) : 0));
+  spend(1 + (value.is_string() ? weight_of(value) : 0));
+  for (const char* keyword : {"type", "const", "enum", "required"})
+    if (const json::value* constants = schema.if_contains(keyword)) spend(weight_of(*constants));
   if (const json::value* unique = schema.if_contains("uniqueItems"); unique && *unique == true && value.is_array()) {
-    spend(weight_of(value));  // valijson would compare all pairs
+    spend(weight_of(value));
     const json::array& items = value.get_array();
     if (std::unordered_set<json::value>(items.begin(), items.end()).size() < items.size())
       return ": its items are not unique";
   }
-  valijson::ValidationResults results;
-  if (assertions.weight > 1 &&
-      !valijson::Validator().validate(assertions.schema, valijson::adapters::BoostJsonAdapter(value), &results))
-    return fmt::format(": {:.300}", results.numErrors() > 0 ? results.begin()->description : "it is not allowed");
+  if (const Violation violation = find_failed_assertion(schema, value)) return fmt::format(": {:.300}", *violation);
   if (const json::value* pattern = schema.if_contains("pattern"); pattern && pattern->is_string() && value.is_string())
     if (!matches(pattern->get_string(), value.get_string()).value_or(true))
       return fmt::format(": it does not match the pattern {:.200}", std::string_view(pattern->get_string()));
