@@ -136,13 +136,13 @@ task<std::string> find_main_topic_backlog(Cluster& cluster, const Workload& work
   co_return "";
 }
 
-// A failed read stays in the health check for a minute.
 std::string find_tiering_problem(const Workload& workload) {
-  for (const Server* broker : workload.brokers)
-    for (const std::string& problem : broker->problems())
-      if (problem.starts_with("tiered storage: ") && !problem.starts_with("tiered storage: reading ") &&
-          !problem.ends_with("more errors are in the log"))
-        return fmt::format("broker {} reports: {}", broker->id, problem);
+  for (const Server* broker : workload.brokers) {
+    const auto problem = workload.tiering_problems.find(&broker->machine);
+    if (problem == workload.tiering_problems.end())
+      return fmt::format("broker {} has not reported its health", broker->id);
+    if (!problem->second.empty()) return fmt::format("broker {} reports: {}", broker->id, problem->second);
+  }
   return "";
 }
 

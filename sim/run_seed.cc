@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 
+#include "base/events.h"
 #include "base/log.h"
 #include "checker/checker.h"
 #include "clients.h"
@@ -27,6 +28,10 @@ namespace {
 
 constexpr int64_t second_us = 1'000'000;
 constexpr int64_t recovery_timeout_us = 120 * second_us;  // limit for each step after the faults have healed
+// Keys of SeedResult::checks, besides the anomalies.
+constexpr const char* local_deletion_audit = "audit after a local deletion";
+constexpr const char* remote_deletion_audit = "audit after a remote deletion";
+constexpr const char* balancer_move = "move by the balancer";
 
 std::vector<std::pair<std::string, std::string>> topic_configs(const Plan& plan) {
   return {{"retention.ms", std::to_string(plan.retention_ms)},
@@ -78,15 +83,16 @@ class Scenario {
       world_.set_trace_sink([](std::string line) { fmt::print(stderr, "{}\n", line); });
     }
     set_log_sink([this, trace = options.trace](LogLevel, std::string_view line) {
-      record_full_truncation(line);
-      if (line.starts_with("balancer: moving")) ++workload_.moves;
-      if (auditor_ && line.contains("segments")) auditor_->audit();  // around each deletion
       if (!trace) return;
       const Node* node = world_.current_node();
       fmt::print(stderr, "{:>12} log {}: {}\n", world_.now_us(), node == nullptr ? "" : node->host, line);
     });
+    if (options.tiered) result_.checks = {{local_deletion_audit, 0}, {remote_deletion_audit, 0}};
+    if (options.balancer) result_.checks[balancer_move] = 0;
+    events::observer = [this](const events::Event& event) {
+      std::visit([this](const auto& each) { this->observe(each); }, event);
+    };
   }
-  ~Scenario() { set_log_sink(nullptr); }
 
   SeedResult run() {
     for (const auto& server : servers_) server->keep_running();
@@ -111,22 +117,40 @@ class Scenario {
       if (faults_ && server.get() != faults_->faulty_node() && !server->failure().empty())
         result_.failures.push_back(fmt::format("healthy node {} exited: {}", server->id, server->failure()));
     for (std::string& violation : workload_.violations) result_.failures.push_back(std::move(violation));
-    for (const Finding& finding : check(workload_.history))
+    const Verdict verdict = check(workload_.history);
+    for (const auto& [anomaly, count] : verdict.checks) result_.checks[std::string(name_of(anomaly))] = count;
+    for (const Finding& finding : verdict.findings)
       result_.failures.push_back(fmt::format("{}: {}", name_of(finding.anomaly), finding.text));
     summarize();
     return std::move(result_);
   }
 
  private:
-  // Records the offset at which a follower truncated its log fully. No API exposes this offset, so it is parsed from
-  // the follower's log message.
-  void record_full_truncation(std::string_view line) {
-    constexpr std::string_view offset_prefix = ", starts at offset ";
-    const size_t position = line.find(offset_prefix);
-    if (position == std::string_view::npos || !line.contains("truncating fully")) return;
-    const Partition partition(line.substr(0, line.find(':')));
-    workload_.history.full_truncation_offsets[partition].insert(
-        std::stoll(std::string(line.substr(position + offset_prefix.size()))));
+  void observe(const events::LocalSegmentsDeleted&) { audit_tiers(local_deletion_audit); }
+  void observe(const events::RemoteSegmentsDeleted&) { audit_tiers(remote_deletion_audit); }
+  void observe(const events::TieringHealth& health) {
+    workload_.tiering_problems[world_.current_node()] = health.lasting_problem;
+  }
+  void observe(const events::BalancerStartsMove&) {
+    ++workload_.moves;
+    ++result_.checks[balancer_move];
+  }
+  void observe(const events::FollowerTruncatesFully& truncation) {
+    const Partition partition = fmt::format("{}-{}", truncation.topic, truncation.partition);
+    full_truncation_offsets_[{world_.current_node(), partition}] = truncation.start_offset;
+  }
+  void observe(const events::LeaderAppends& append) {
+    const Partition partition = fmt::format("{}-{}", append.topic, append.partition);
+    const auto truncation = full_truncation_offsets_.find({world_.current_node(), partition});
+    if (truncation == full_truncation_offsets_.end()) return;
+    workload_.history.appends_after_full_truncation.push_back(
+        {partition, truncation->second, append.first_offset, append.last_offset});
+  }
+
+  void audit_tiers(const char* occasion) {
+    if (!auditor_) return;
+    auditor_->audit();
+    ++result_.checks[occasion];
   }
 
   void add_servers() {
@@ -369,7 +393,8 @@ class Scenario {
   FaultTargets targets_;
   std::unique_ptr<Faults> faults_;
   std::optional<TierAuditor> auditor_;
-  std::vector<std::string> producers_;  // producer hosts
+  std::map<std::pair<const Node*, Partition>, int64_t> full_truncation_offsets_;  // the latest of each replica
+  std::vector<std::string> producers_;                                            // producer hosts
   std::vector<std::string> groups_;
   // Output arguments of client tasks. They are stored here because a client that timed out still refers to them.
   std::deque<bool> reads_done_;
@@ -384,6 +409,7 @@ SeedResult run_seed(const SeedOptions& options) {
   auto* const scenario = new Scenario(options);
   SeedResult result = scenario->run();
   set_log_sink(nullptr);
+  events::observer = nullptr;
   return result;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,8 @@ struct SeedOptions {
 };
 
 struct SeedResult {
-  std::vector<std::string> failures;  // empty if the seed passed
+  std::vector<std::string> failures;     // empty if the seed passed
+  std::map<std::string, size_t> checks;  // how often each check for this kind of run had something to examine
   uint64_t trace_hash = 0;
   uint64_t events = 0;
   int64_t simulated_us = 0;

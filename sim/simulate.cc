@@ -1,13 +1,14 @@
 // Runs one simulation per seed, each in its own process, and reports the seeds that failed.
 //
 //   simulate [--cluster | --balancer] [--tiered] [--seeds N | A..B] [--jobs 2] [--again 10] [--until-failure]
-//            [--limit-seconds 120] [--hashes] [--trace]
+//            [--limit-seconds 120] [--all-checks] [--hashes] [--trace]
 //
 // Each run has a single node or, with --cluster, three brokers and a controller. With --balancer, it has five brokers,
 // which the controller balances. --tiered adds tiered storage. --seeds 200 runs seeds 0 to 199. To check determinism,
 // every seed divisible by --again runs twice and must produce the same trace. --until-failure starts no more seeds
 // after a failure. --hashes prints each seed's trace hash, to compare builds. --trace requires a single seed and prints
-// every event. The exit code is 1 if a seed failed.
+// every event. The exit code is 1 if a seed failed or, with --all-checks, if a check had nothing to examine in any
+// seed.
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/time.h>
@@ -38,6 +39,7 @@ struct Settings {
   uint64_t rerun_every = 10;
   int limit_seconds = 120;  // CPU time per seed, so that a busy machine causes no false failures
   bool until_failure = false;
+  bool all_checks = false;
   bool hashes = false;
   bool trace = false;
 };
@@ -47,7 +49,7 @@ struct Settings {
       "usage: simulate [--cluster | --balancer] [--tiered] [--seeds N | A..B] [--jobs 2] [--again 10] "
       "[--until-failure] "
       "[--limit-seconds 120] "
-      "[--hashes] [--trace]\n",
+      "[--all-checks] [--hashes] [--trace]\n",
       stderr);
   std::exit(2);
 }
@@ -57,9 +59,10 @@ Settings parse(int argc, char** argv) {
   for (int i = 1; i < argc; ++i) {
     const std::string argument = argv[i];
     const std::map<std::string, bool*> flags{
-        {"--cluster", &settings.cluster}, {"--balancer", &settings.balancer},
-        {"--tiered", &settings.tiered},   {"--trace", &settings.trace},
-        {"--hashes", &settings.hashes},   {"--until-failure", &settings.until_failure}};
+        {"--cluster", &settings.cluster},      {"--balancer", &settings.balancer},
+        {"--tiered", &settings.tiered},        {"--trace", &settings.trace},
+        {"--hashes", &settings.hashes},        {"--until-failure", &settings.until_failure},
+        {"--all-checks", &settings.all_checks}};
     if (const auto flag = flags.find(argument); flag != flags.end()) {
       *flag->second = true;
       continue;
@@ -85,7 +88,8 @@ Settings parse(int argc, char** argv) {
   return settings;
 }
 
-// Runs a seed and writes the result to `out`: a summary line "hash H ...", then a line "fault TEXT" for each failure.
+// Runs a seed and writes the result to `out`: a summary line "hash H ...", then "fault TEXT" for each failure and
+// "check COUNT NAME" for each check.
 void run_in_child(SeedOptions options, int out) {
   const SeedResult result = run_seed(options);
   std::string text =
@@ -93,6 +97,7 @@ void run_in_child(SeedOptions options, int out) {
                   result.trace_hash, result.events, result.simulated_us / 1000, result.acknowledged, result.read,
                   result.commits, result.boots, result.moves);
   for (const std::string& failure : result.failures) text += "fault " + failure + "\n";
+  for (const auto& [name, count] : result.checks) text += fmt::format("check {} {}\n", count, name);
   for (size_t bytes_written = 0; bytes_written < text.size();) {
     const ssize_t n = write(out, text.data() + bytes_written, text.size() - bytes_written);
     if (n <= 0) break;
@@ -130,7 +135,7 @@ struct ChildExit {
   std::vector<std::string> failures;
 };
 
-ChildExit finish(Child& child, int limit_seconds) {
+ChildExit finish(Child& child, int limit_seconds, std::map<std::string, size_t>& checks) {
   int status = 0;
   waitpid(child.process, &status, 0);
   close(child.pipe);
@@ -144,6 +149,8 @@ ChildExit finish(Child& child, int limit_seconds) {
       outcome.failures.push_back(line.substr(6));
     else if (line.starts_with("hash "))
       outcome.summary_line = line;
+    else if (line.starts_with("check "))
+      checks[line.substr(line.find(' ', 6) + 1)] += std::stoull(line.substr(6));
     else if (other_output.size() < 600)
       other_output += "\n    " + line;
     position = end + 1;
@@ -160,6 +167,7 @@ int run_all(const Settings& settings) {
   const auto started = std::chrono::steady_clock::now();
   std::vector<Child> running;
   std::map<uint64_t, std::string> summary_lines;
+  std::map<std::string, size_t> checks;
   uint64_t next = settings.first_seed;
   std::vector<uint64_t> reruns;
   int passed = 0;
@@ -192,7 +200,7 @@ int run_all(const Settings& settings) {
       }
       Child child = std::move(running[i]);
       running.erase(running.begin() + static_cast<ptrdiff_t>(i));
-      ChildExit outcome = finish(child, settings.limit_seconds);
+      ChildExit outcome = finish(child, settings.limit_seconds, checks);
       if (const auto first = summary_lines.find(child.seed); first != summary_lines.end()) {
         if (outcome.failures.empty() && first->second == outcome.summary_line) continue;
         if (first->second != outcome.summary_line)
@@ -227,6 +235,11 @@ int run_all(const Settings& settings) {
                  settings.tiered ? "--tiered " : "", child.seed);
       std::fflush(stdout);
     }
+  }
+  for (const auto& [name, count] : checks) {
+    if (count > 0 || !settings.all_checks) continue;
+    fmt::print("this check never fired: {}\n", name);
+    ++failed;
   }
   const auto seconds =
       std::chrono::duration_cast<std::chrono::seconds>(std::chrono::steady_clock::now() - started).count();

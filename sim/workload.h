@@ -77,6 +77,7 @@ struct Workload {
   std::set<std::pair<int64_t, int64_t>> deliveries;  // (due time, schedule topic offset) of each delivered record
   int64_t next_delayed_offset = 0;                   // the delayed-record consumer's position
   int64_t side_topic_settled_us = 0;                 // after this time, no request can still change the side topic
+  std::map<const runtime::simulated::Node*, std::string> tiering_problems;  // each broker's latest TieringHealth
   // Violations detected by clients, such as a rejected sequence number. Each one fails the seed.
   std::vector<std::string> violations;
 

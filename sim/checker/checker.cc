@@ -64,11 +64,13 @@ std::string_view name_of(Anomaly anomaly) {
       return "never acknowledged";
     case Anomaly::key_order_violation:
       return "key order violation";
+    case Anomaly::count:
+      break;
   }
   return "?";
 }
 
-std::vector<Finding> check(const History& history, size_t limit) {
+Verdict check(const History& history, size_t limit) {
   Findings findings(limit);
   const ObservedLogs observed = observe(history);
   check_log(history, observed, findings);

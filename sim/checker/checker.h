@@ -5,6 +5,7 @@
 // between offsets alone are not an anomaly, because transaction markers and compaction leave gaps.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,7 @@ enum class Anomaly : uint8_t {
   locked_twice,                // two members of a share group had a lock on the same record
   never_acknowledged,          // a share group moved past a record that was never accepted or rejected
   key_order_violation,         // a record was delivered before an earlier same-key record completed
+  count,                       // not an anomaly
 };
 
 [[nodiscard]] std::string_view name_of(Anomaly anomaly);
@@ -52,7 +54,12 @@ struct Finding {
   std::string text;  // the values, offsets and times involved
 };
 
+struct Verdict {
+  std::vector<Finding> findings;
+  std::map<Anomaly, size_t> checks;  // how often the history gave an occasion to look for each anomaly
+};
+
 // Returns all anomalies, but at most `limit` of each kind.
-[[nodiscard]] std::vector<Finding> check(const History& history, size_t limit = 10);
+[[nodiscard]] Verdict check(const History& history, size_t limit = 10);
 
 }  // namespace moldau::sim

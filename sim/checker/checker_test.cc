@@ -38,7 +38,7 @@ History valid_history() {
 
 std::vector<Anomaly> anomalies_in(const History& history) {
   std::vector<Anomaly> found;
-  for (const Finding& finding : check(history)) found.push_back(finding.anomaly);
+  for (const Finding& finding : check(history).findings) found.push_back(finding.anomaly);
   return found;
 }
 bool has_anomaly(const History& history, Anomaly anomaly) {
@@ -47,8 +47,8 @@ bool has_anomaly(const History& history, Anomaly anomaly) {
 }
 
 TEST(Checker, accepts_a_valid_history) {
-  EXPECT_TRUE(check(valid_history()).empty());
-  EXPECT_TRUE(check({}).empty());
+  EXPECT_TRUE(check(valid_history()).findings.empty());
+  EXPECT_TRUE(check({}).findings.empty());
 }
 
 TEST(Checker, finds_a_lost_acknowledged_value) {
@@ -64,13 +64,13 @@ TEST(Checker, finds_a_lost_value_of_unknown_outcome_if_it_was_read) {
   history.final_reads[0].read.pop_back();
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::lost_write}));
   history.operations.pop_back();  // if no consumer read the value, it may never have been written
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
 }
 
 TEST(Checker, accepts_that_retention_removes_values) {
   History history = valid_history();
   history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.final_reads[0].log_start_offset = 1;
   EXPECT_TRUE(has_anomaly(history, Anomaly::lost_write));
 }
@@ -81,13 +81,27 @@ TEST(Checker, finds_a_value_at_two_offsets) {
   EXPECT_TRUE(has_anomaly(history, Anomaly::duplicate));
 }
 
-TEST(Checker, accepts_duplicate_only_if_original_precedes_a_full_truncation) {
-  for (const int64_t truncation_offset : {0, 3, 6}) {
+TEST(Checker, accepts_duplicate_only_from_a_leader_that_never_had_the_original) {
+  const auto is_accepted = [](const History::AppendAfterFullTruncation& append) {
     History history = valid_history();
     history.final_reads[0].read.push_back({p, 5, 101});
-    history.full_truncation_offsets[p] = {truncation_offset};
-    EXPECT_EQ(has_anomaly(history, Anomaly::duplicate), truncation_offset != 3) << truncation_offset;
-  }
+    history.appends_after_full_truncation = {append};
+    return !has_anomaly(history, Anomaly::duplicate);
+  };
+  EXPECT_TRUE(is_accepted({p, 3, 5, 5}));
+  EXPECT_FALSE(is_accepted({p, 0, 5, 5})) << "it had the original";
+  EXPECT_FALSE(is_accepted({p, 3, 3, 4})) << "a later leader wrote the copy";
+  EXPECT_FALSE(is_accepted({p, 3, 6, 7})) << "an earlier leader wrote the copy";
+  EXPECT_FALSE(is_accepted({"t-1", 3, 5, 5}));
+}
+
+TEST(Checker, counts_only_checks_that_had_something_to_examine) {
+  const Verdict empty = check({});
+  for (const auto& [anomaly, count] : empty.checks) EXPECT_EQ(count, 0U) << name_of(anomaly);
+  const Verdict verdict = check(valid_history());
+  EXPECT_GT(verdict.checks.at(Anomaly::lost_write), 0U);
+  EXPECT_EQ(verdict.checks.at(Anomaly::torn_transaction), 0U);
+  EXPECT_EQ(verdict.checks.at(Anomaly::key_order_violation), 0U);
 }
 
 TEST(Checker, finds_two_values_at_one_offset) {
@@ -119,7 +133,7 @@ TEST(Checker, finds_skips_and_rewinds_within_and_between_polls) {
   history.operations[5].read.pop_back();  // reads 0, then 3: skips 1
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::skipped_between_polls}));
   history.operations[6].repositioned.insert(p);
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
 
   history = valid_history();
   history.operations.push_back(poll(4, 90, 95, {{0, 101}, {3, 102}}));
@@ -153,7 +167,7 @@ TEST(Checker, finds_real_time_order_violations) {
 
 TEST(Checker, finds_decreasing_watermarks_unless_the_requests_overlap) {
   History history{.watermarks = {{p, 10, 20, 5, 5}, {p, 15, 30, 4, 4}, {p, 40, 50, 6, 6}}};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.watermarks.push_back({p, 60, 70, 5, 5});
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::watermark_regression, Anomaly::watermark_regression}));
   history.watermarks.back() = {p, 60, 70, 6, 5};
@@ -162,7 +176,7 @@ TEST(Checker, finds_decreasing_watermarks_unless_the_requests_overlap) {
 
 TEST(Checker, accepts_lower_watermark_from_new_leader) {
   History history{.watermarks = {{p, 10, 20, 5, 5, 1}, {p, 30, 40, 4, 4, 2}}};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.watermarks.push_back({p, 50, 60, 4, 4, 1});
   EXPECT_TRUE(has_anomaly(history, Anomaly::watermark_regression));
 }
@@ -191,7 +205,7 @@ TEST(Checker, accepts_group_offsets_that_follow_the_commits) {
                      .fetched_offsets = {fetched_offset(5, -1), fetched_offset(15, -1), fetched_offset(16, 5),
                                          fetched_offset(25, 5), fetched_offset(35, 5), fetched_offset(36, 8),
                                          fetched_offset(65, 8), fetched_offset(90, 9), fetched_offset(91, 8)}})
-                  .empty());
+                  .findings.empty());
 }
 
 TEST(Checker, finds_lost_and_phantom_group_offsets) {
@@ -212,7 +226,7 @@ TEST(Checker, accepts_stale_group_offsets_only_while_deposed_leader_may_respond)
   History history{.commits = {commit(10, 20, 1, 5), commit(30, 40, 1, 8)}, .fetched_offsets = {{"g", p, 50, 60, 5}}};
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::lost_commit}));
   history.max_staleness_us = 10;
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.fetched_offsets = {{"g", p, 51, 60, 5}};
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::lost_commit}));
 }
@@ -220,7 +234,7 @@ TEST(Checker, accepts_stale_group_offsets_only_while_deposed_leader_may_respond)
 TEST(Checker, finds_commits_of_an_old_generation_and_of_unprocessed_records) {
   EXPECT_EQ(anomalies_in({.commits = {commit(10, 20, 2, 5), commit(30, 40, 1, 8)}}),
             (std::vector{Anomaly::stale_commit}));
-  EXPECT_TRUE(check({.commits = {commit(10, 20, 2, 5), commit(15, 40, 1, 8)}}).empty());
+  EXPECT_TRUE(check({.commits = {commit(10, 20, 2, 5), commit(15, 40, 1, 8)}}).findings.empty());
   Commit early = commit(10, 20, 1, 5);
   early.processed_offset = 4;
   EXPECT_EQ(anomalies_in({.commits = {early}}), (std::vector{Anomaly::commit_ahead_of_processing}));
@@ -231,9 +245,9 @@ TEST(Checker, finds_a_commit_after_a_member_learned_of_a_newer_generation) {
       {.group = "g", .identity = "a", .generation = 2, .assigned_us = 25, .partitions = {p}}};
   EXPECT_EQ(anomalies_in({.commits = {commit(30, 40, 1, 8)}, .memberships = second}),
             (std::vector{Anomaly::stale_commit}));
-  EXPECT_TRUE(check({.commits = {commit(20, 40, 1, 8)}, .memberships = second}).empty());
-  EXPECT_TRUE(
-      check({.commits = {commit(30, 40, 1, 8, Outcome::info), commit(30, 40, 2, 8)}, .memberships = second}).empty());
+  EXPECT_TRUE(check({.commits = {commit(20, 40, 1, 8)}, .memberships = second}).findings.empty());
+  EXPECT_TRUE(check({.commits = {commit(30, 40, 1, 8, Outcome::info), commit(30, 40, 2, 8)}, .memberships = second})
+                  .findings.empty());
 }
 
 TEST(Checker, ignores_a_generation_whose_assignment_no_member_received) {
@@ -241,7 +255,8 @@ TEST(Checker, ignores_a_generation_whose_assignment_no_member_received) {
     return Membership{.group = "g", .identity = "a", .generation = generation, .assigned_us = at_us, .partitions = {p}};
   };
   const std::vector<Commit> commits = {commit(10, 20, 8, 5), commit(40, 50, 6, 8)};
-  EXPECT_TRUE(check({.commits = commits, .memberships = {membership_at(6, 30), membership_at(8, 60)}}).empty());
+  EXPECT_TRUE(
+      check({.commits = commits, .memberships = {membership_at(6, 30), membership_at(8, 60)}}).findings.empty());
   EXPECT_EQ(anomalies_in({.commits = commits, .memberships = {membership_at(8, 15), membership_at(6, 30)}}),
             (std::vector{Anomaly::stale_commit}));
 }
@@ -252,7 +267,7 @@ TEST(Checker, finds_a_partition_owned_by_two_members_in_one_generation) {
                                   {.group = "g", .identity = "a", .generation = 1, .partitions = {"t-0", "t-1"}},
                                   {.group = "g", .identity = "b", .generation = 2, .partitions = {"t-0", "t-1"}},
                                   {.group = "h", .identity = "c", .generation = 1, .partitions = {"t-0"}}}};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.memberships[1].partitions.insert("t-1");
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::owned_twice, Anomaly::owned_twice}));
 }
@@ -262,7 +277,7 @@ TEST(Checker, finds_a_group_offset_that_skipped_an_unread_value) {
   for (size_t i : {5, 6}) history.operations[i].group = "g";
   history.commits = {commit(36, 38, -1, 2), commit(76, 78, -1, 5)};
   history.fetched_offsets = {fetched_offset(40, 2), fetched_offset(80, 5)};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.operations[5].group = "other";
   EXPECT_EQ(anomalies_in(history),
             (std::vector{Anomaly::commit_past_unread_record, Anomaly::commit_past_unread_record}));
@@ -282,7 +297,7 @@ TEST(Checker, accepts_that_a_group_skips_removed_values) {
   int64_t first_read = INT64_MAX;
   for (const ConsumedRecord& read : history.operations[6].read) first_read = std::min(first_read, read.offset);
   history.log_starts = {{.partition = p, .completed_us = 71, .offset = first_read, .wall_clock_ms = 10'000}};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
 }
 
 TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
@@ -297,7 +312,7 @@ TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
                       .found_offset = found};
   };
   history.lookups = {lookup(0, 0), lookup(101, 1), lookup(200, 1), lookup(301, 4), lookup(401, -1), lookup(300, -1, 5)};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   for (const TimeLookup& wrong : {lookup(200, 3), lookup(301, 3), lookup(401, 4), lookup(300, -1)}) {
     history.lookups = {wrong};
     EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::wrong_timestamp_lookup})) << wrong.timestamp_ms;
@@ -306,7 +321,7 @@ TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
   history.retention_ms = 500;
   history.lookups = {lookup(200, 3)};
   history.lookups[0].wall_clock_ms = 801;
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.lookups[0].wall_clock_ms = 800;
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::wrong_timestamp_lookup}))
       << "retention could not remove the second record yet";
@@ -316,7 +331,7 @@ TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
   history.retention_ms = -1;
   history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);  // lookups below the log start offset cannot be checked
   history.lookups = {lookup(100, 0)};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
 }
 
 TEST(Checker, accepts_a_log_start_only_up_to_the_offset_of_delete_records) {
@@ -324,7 +339,7 @@ TEST(Checker, accepts_a_log_start_only_up_to_the_offset_of_delete_records) {
   history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);
   history.log_starts = {{.partition = p, .completed_us = 81, .offset = 3}};
   history.deleted_before[p] = 3;
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.deleted_before[p] = 2;
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::removed_too_early}));
 }
@@ -336,14 +351,14 @@ TEST(Checker, finds_values_that_retention_should_have_kept) {
   history.operations[1].sent[0].timestamp_ms = 900;  // older, but in the same segment as the newer record
   history.log_starts = {{.partition = p, .completed_us = 81, .offset = 3, .wall_clock_ms = 1501}};
   history.retention_ms = 500;
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.log_starts[0].wall_clock_ms = 1499;
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::removed_too_early}));
   history.retention_ms = -1;
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::removed_too_early})) << "retention is off";
   history.retention_bytes = 100;
   history.final_reads[0].size_bytes = 100;
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.final_reads[0].size_bytes = 99;
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::removed_too_early}));
 }
@@ -362,15 +377,15 @@ Membership member(std::string identity, int epoch, int64_t requested_us, int64_t
 TEST(Checker, finds_two_owners_of_a_partition_in_a_group_with_member_epochs) {
   History history{.memberships = {member("a", 5, 10, 12, 20), member("b", 6, 15, 22, 30)},
                   .groups_with_member_epochs = {"g"}};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.memberships[0].held_until_us = 25;
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::owned_twice}));
   history.max_staleness_us = 5;
-  EXPECT_TRUE(check(history).empty()) << "a stale coordinator may have responded";
+  EXPECT_TRUE(check(history).findings.empty()) << "a stale coordinator may have responded";
   // The group was recreated.
   EXPECT_TRUE(check({.memberships = {member("a", 5, 10, 12, 20), member("b", 5, 25, 28, 30)},
                      .groups_with_member_epochs = {"g"}})
-                  .empty());
+                  .findings.empty());
 }
 
 TEST(Checker, finds_commit_for_partition_reassigned_to_another_member) {
@@ -380,10 +395,10 @@ TEST(Checker, finds_commit_for_partition_reassigned_to_another_member) {
   History history{.commits = {late}, .memberships = {member("b", 6, 15, 22, 0)}, .groups_with_member_epochs = {"g"}};
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::stale_commit}));
   history.commits[0].assigned_us = 16;  // member a may have been assigned the partition after member b
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.commits[0] = late;
   history.memberships[0].partitions = {"t-1"};
-  EXPECT_TRUE(check(history).empty()) << "an older epoch alone is not an anomaly";
+  EXPECT_TRUE(check(history).findings.empty()) << "an older epoch alone is not an anomaly";
 }
 
 Operation transaction(int process, int64_t from_us, int64_t to_us, std::vector<SentRecord> sent,
@@ -396,11 +411,11 @@ TEST(Checker, finds_partially_applied_transaction) {
   History history = valid_history();
   history.has_transactions = true;
   history.operations.push_back(transaction(4, 80, 90, {{p, 401, {}}, {p, 402, {}}}, Outcome::info));
-  EXPECT_TRUE(check(history).empty()) << "none of its records are visible";
+  EXPECT_TRUE(check(history).findings.empty()) << "none of its records are visible";
   history.final_reads[0].read.push_back({p, 6, 401});
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::torn_transaction}));
   history.final_reads[0].read.push_back({p, 7, 402});
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.operations.back().outcome = Outcome::fail;
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::aborted_read, Anomaly::aborted_read}));
 }
@@ -408,13 +423,13 @@ TEST(Checker, finds_partially_applied_transaction) {
 TEST(Checker, accepts_that_retention_removes_a_part_of_a_transaction) {
   History history{.operations = {transaction(4, 80, 90, {{p, 401, 3}, {p, 402, 4}, {p, 403, {}}}, Outcome::info)},
                   .final_reads = {final_read({{4, 402}}, 4)}};
-  EXPECT_TRUE(check(history).empty());
+  EXPECT_TRUE(check(history).findings.empty());
   history.final_reads = {final_read({{3, 401}}, 3)};
   EXPECT_EQ(anomalies_in(history), (std::vector{Anomaly::torn_transaction}));
 }
 
 TEST(Checker, finds_a_last_stable_offset_beyond_the_high_watermark) {
-  EXPECT_TRUE(check({.watermarks = {{p, 10, 20, 5, 4}}, .has_transactions = true}).empty());
+  EXPECT_TRUE(check({.watermarks = {{p, 10, 20, 5, 4}}, .has_transactions = true}).findings.empty());
   EXPECT_EQ(anomalies_in({.watermarks = {{p, 10, 20, 5, 6}}, .has_transactions = true}),
             (std::vector{Anomaly::invalid_last_stable_offset}));
 }
@@ -433,7 +448,7 @@ History processing_history() {
 }
 
 TEST(Checker, finds_records_that_a_group_processed_twice_or_never) {
-  EXPECT_TRUE(check(processing_history()).empty());
+  EXPECT_TRUE(check(processing_history()).findings.empty());
 
   History duplicated_history = processing_history();
   duplicated_history.operations.push_back(transaction(6, 92, 94, {{"u-0", 903, 2, -1, 101}}));
@@ -441,7 +456,7 @@ TEST(Checker, finds_records_that_a_group_processed_twice_or_never) {
   duplicated_history.final_reads[1].read.push_back({"u-0", 2, 903});
   EXPECT_EQ(anomalies_in(duplicated_history), (std::vector{Anomaly::processed_twice}));
   duplicated_history.operations.back().group = "another";
-  EXPECT_TRUE(check(duplicated_history).empty());
+  EXPECT_TRUE(check(duplicated_history).findings.empty());
 
   History skipped_history = processing_history();
   skipped_history.operations[7].sent.pop_back();
@@ -449,7 +464,7 @@ TEST(Checker, finds_records_that_a_group_processed_twice_or_never) {
   EXPECT_EQ(anomalies_in(skipped_history), (std::vector{Anomaly::never_processed}));
   skipped_history.log_starts = {{.partition = p, .completed_us = 96, .offset = 2}};
   skipped_history.retention_bytes = 0;
-  EXPECT_TRUE(check(skipped_history).empty()) << "records deleted before they were read need no processing";
+  EXPECT_TRUE(check(skipped_history).findings.empty()) << "records deleted before they were read need no processing";
 }
 
 TEST(Checker, finds_transactional_offsets_visible_after_abort_or_lost_after_commit) {
@@ -517,7 +532,7 @@ History share_group_history() {
 }
 
 TEST(Checker, finds_share_group_delivery_anomalies) {
-  EXPECT_TRUE(check(share_group_history()).empty());
+  EXPECT_TRUE(check(share_group_history()).findings.empty());
   History history = share_group_history();
   history.share_deliveries.push_back({p, 0, 101, 2, "b", 120, 125, 130});
   EXPECT_EQ(anomalies_in(history), std::vector{Anomaly::delivered_again});
@@ -535,7 +550,7 @@ TEST(Checker, finds_share_group_delivery_anomalies) {
 TEST(Checker, accepts_random_valid_histories_and_finds_a_fault_planted_in_each) {
   for (uint64_t seed = 0; seed < 300; ++seed) {
     const History valid = random_history(seed, 60);
-    ASSERT_TRUE(check(valid).empty()) << check(valid)[0].text;
+    ASSERT_TRUE(check(valid).findings.empty()) << check(valid).findings[0].text;
     std::mt19937_64 random(seed);
     auto& last = valid.final_reads[0].read;
     const size_t victim = random() % last.size();
@@ -555,7 +570,7 @@ TEST(Checker, accepts_random_valid_histories_and_finds_a_fault_planted_in_each) 
           if (operation.outcome == Outcome::ok && !operation.sent.empty() && operation.sent[0].offset)
             ++*operation.sent[0].offset;
     }
-    EXPECT_FALSE(check(wrong).empty()) << "seed " << seed;
+    EXPECT_FALSE(check(wrong).findings.empty()) << "seed " << seed;
   }
 }
 

@@ -61,6 +61,7 @@ void check_generations(const std::vector<const Commit*>& commits, const std::vec
   };
   for (const Commit* candidate : commits) {
     if (candidate->outcome != Outcome::ok || candidate->generation < 0) continue;
+    findings.look_for(Anomaly::stale_commit);
     if (const auto newer = newer_generation_before(*candidate))
       findings.add(Anomaly::stale_commit,
                    "group {} accepted offset {} of {} from generation {} at {} us, after generation {} had started",
@@ -92,6 +93,8 @@ void check_commits(const History& history, Findings& findings) {
   std::map<std::pair<std::string, Partition>, std::vector<const Commit*>> groups;
   for (const Commit& commit : history.commits) {
     groups[{commit.group, commit.partition}].push_back(&commit);
+    findings.look_for(Anomaly::commit_ahead_of_processing);
+    if (commit.outcome == Outcome::fail) findings.look_for(Anomaly::aborted_commit_visible);
     if (commit.offset > commit.processed_offset)
       findings.add(Anomaly::commit_ahead_of_processing, "group {} committed {} offset {}, processed up to {}",
                    commit.group, commit.partition, commit.offset, commit.processed_offset);
@@ -105,6 +108,7 @@ void check_commits(const History& history, Findings& findings) {
   for (const CommittedOffset& observation : history.fetched_offsets) {
     const auto group = groups.find({observation.group, observation.partition});
     const Commit* superseding_commit = nullptr;
+    findings.look_for(Anomaly::lost_commit, Anomaly::phantom_commit);
     if (const auto anomaly = check_fetched_offset(observation, group == groups.end() ? no_commits : group->second,
                                                   history.max_staleness_us, superseding_commit))
       findings.add(*anomaly, "group {}: the coordinator returned offset {} of {} at {} us{}", observation.group,

@@ -46,6 +46,7 @@ void check_coverage(const History& history, Findings& findings) {
             suspect_offset = record->offset;
           }
         }
+        if (suspect_offset >= 0) findings.look_for(Anomaly::commit_past_unread_record);
         if (last_read_us > observation->completed_us)
           findings.add(Anomaly::commit_past_unread_record,
                        "group {} was at offset {} of {} at {} us, but none of its consumers had read offset {}", group,
@@ -84,6 +85,7 @@ void check_memberships(const History& history, Findings& findings) {
                                    overlaps(member, other, history.max_staleness_us) ||
                                    overlaps(other, member, history.max_staleness_us);
         if (!is_concurrent) continue;
+        findings.look_for(Anomaly::owned_twice);
         if (const auto shared = find_shared_partition(member, other))
           findings.add(Anomaly::owned_twice, "group {}: {} is assigned to both {} (generation {}) and {} ({})", group,
                        *shared, member.identity, member.generation, other.identity, other.generation);

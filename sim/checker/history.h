@@ -167,10 +167,15 @@ struct History {
   int64_t retention_bytes = -1;
   // The highest offset of a DeleteRecords request, whatever its outcome.
   std::map<Partition, int64_t> deleted_before;
-  // Offsets at which a follower restarted its log after a full truncation, because the leader had deleted the earlier
-  // records. The follower never receives the producer state for those records, so if it becomes leader, it cannot
-  // recognize their retries as duplicates.
-  std::map<Partition, std::set<int64_t>> full_truncation_offsets;
+  // A batch written by a leader that, as a follower, had truncated its log fully, because the records below
+  // `start_offset` were deleted. It never received their producer state, so it cannot recognize their retries.
+  struct AppendAfterFullTruncation {
+    Partition partition;
+    int64_t start_offset = 0;
+    int64_t first_offset = 0;
+    int64_t last_offset = 0;
+  };
+  std::vector<AppendAfterFullTruncation> appends_after_full_truncation;
   // A read of a whole partition, from the log start offset to the end, after all other operations. Records that are
   // missing here are lost, unless they are below the log start offset.
   struct FinalRead {

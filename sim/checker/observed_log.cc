@@ -2,6 +2,8 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 namespace moldau::sim {
 
 namespace {
@@ -44,14 +46,16 @@ int ObservedLogs::values_between(const Partition& partition, int64_t low, int64_
 void check_log(const History& history, const ObservedLogs& observed, Findings& findings) {
   std::map<Value, int> occurrences;
   for (const auto& [partition, log] : observed.logs) {
-    const auto truncations = history.full_truncation_offsets.find(partition);
     const auto is_retry_after_full_truncation = [&](Value value, int64_t offset) {
-      if (truncations == history.full_truncation_offsets.end()) return false;
-      const auto& [first_partition, first_offset] = observed.location.at(value);
-      const auto start = truncations->second.upper_bound(first_offset);
-      return first_partition == partition && start != truncations->second.end() && *start <= offset;
+      const auto& [original_partition, original_offset] = observed.location.at(value);
+      return original_partition == partition &&
+             std::ranges::any_of(history.appends_after_full_truncation, [&](const auto& append) {
+               return append.partition == partition && original_offset < append.start_offset &&
+                      append.first_offset <= offset && offset <= append.last_offset;
+             });
     };
     for (const auto& [offset, values] : log.values_at) {
+      findings.look_for(Anomaly::inconsistent_offset, Anomaly::duplicate);
       if (values.size() > 1)
         findings.add(Anomaly::inconsistent_offset, "{} offset {} holds {}", partition, offset,
                      fmt::join(values, " and "));
@@ -75,6 +79,7 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
     std::set<Value> present;
     for (const ConsumedRecord& read : final_read.read) present.insert(read.value);
     for (const Operation& operation : history.operations) {
+      if (!operation.sent.empty() && operation.outcome == Outcome::ok) findings.look_for(Anomaly::lost_write);
       if (operation.outcome == Outcome::fail) continue;
       for (const SentRecord& sent : operation.sent) {
         if (sent.partition != final_read.partition || present.contains(sent.value)) continue;
@@ -90,11 +95,14 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
     }
   }
   for (const Operation& operation : history.operations)
-    for (const SentRecord& sent : operation.sent)
+    for (const SentRecord& sent : operation.sent) {
+      if (operation.outcome == Outcome::fail) findings.look_for(Anomaly::aborted_read);
+      if (!operation.read.empty()) findings.look_for(Anomaly::own_read);
       for (const ConsumedRecord& read : operation.read)
         if (read.value == sent.value)
           findings.add(Anomaly::own_read, "process {} read {} in the operation that wrote it", operation.process,
                        read.value);
+    }
 }
 
 }  // namespace moldau::sim

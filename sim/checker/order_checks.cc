@@ -23,6 +23,7 @@ std::map<int, std::vector<const Operation*>> by_process(const History& history) 
 
 void check_consecutive_reads(const ObservedLogs& observed, const Partition& partition, int64_t from, int64_t to,
                              int process, Anomaly backwards, Anomaly skipped, Findings& findings) {
+  findings.look_for(backwards, skipped);
   if (to <= from) {
     findings.add(backwards, "process {} read {} offset {} and then {}", process, partition, from, to);
   } else if (const int count = observed.values_between(partition, from, to)) {
@@ -75,6 +76,7 @@ void check_order(const History& history, const ObservedLogs& observed, Findings&
         if (!offset) continue;
         const auto [before, is_first] = last_offsets.try_emplace(sent.partition, *offset);
         if (is_first) continue;
+        findings.look_for(Anomaly::reordered_send);
         if (*offset <= before->second)
           findings.add(Anomaly::reordered_send, "process {} sent value {} to {} offset {} after one at {}", process,
                        sent.value, sent.partition, *offset, before->second);
@@ -110,6 +112,7 @@ void check_order(const History& history, const ObservedLogs& observed, Findings&
       for (; completed_count < by_end.size() && by_end[completed_count]->completed_us < write->invoked_us;
            ++completed_count)
         if (highest == nullptr || by_end[completed_count]->offset > highest->offset) highest = by_end[completed_count];
+      if (highest != nullptr) findings.look_for(Anomaly::real_time_order_violation);
       if (highest != nullptr && write->offset < highest->offset)
         findings.add(Anomaly::real_time_order_violation,
                      "{}: value {} started at {} us and got offset {}, but value {} had ended at {} us with offset {}",
@@ -132,6 +135,7 @@ void check_watermarks(const History& history, Findings& findings) {
     int64_t last_stable_offset = -1;
     size_t completed_count = 0;
     for (const Watermarks* current : by_start) {
+      findings.look_for(Anomaly::invalid_last_stable_offset);
       if (history.has_transactions ? current->last_stable_offset > current->high_watermark
                                    : current->last_stable_offset != current->high_watermark)
         findings.add(Anomaly::invalid_last_stable_offset, "{}: last stable offset {} with high watermark {} at {} us",
@@ -142,6 +146,7 @@ void check_watermarks(const History& history, Findings& findings) {
         if (by_end[completed_count]->last_stable_offset > by_end[completed_count]->log_start_offset)
           last_stable_offset = std::max(last_stable_offset, by_end[completed_count]->last_stable_offset);
       }
+      if (high_watermark >= 0) findings.look_for(Anomaly::watermark_regression);
       if (current->high_watermark < high_watermark)
         findings.add(Anomaly::watermark_regression, "{}: high watermark {} at {} us after {}", partition,
                      current->high_watermark, current->completed_us, high_watermark);

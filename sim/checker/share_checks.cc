@@ -24,11 +24,13 @@ void check_record(const std::pair<Partition, int64_t>& location, const RecordLif
                   int64_t max_staleness_us, Findings& findings) {
   const auto& [partition, offset] = location;
   for (const ShareDelivery* later : lifecycle.deliveries) {
+    if (lifecycle.ack_confirmed_us < INT64_MAX) findings.look_for(Anomaly::delivered_again);
     if (later->requested_us - max_staleness_us > lifecycle.ack_confirmed_us)
       findings.add(Anomaly::delivered_again,
                    "offset {} of {} was acknowledged at {} us, but was delivered to {} at {} us", offset, partition,
                    lifecycle.ack_confirmed_us, later->member, later->received_us);
     if (max_staleness_us > 0) continue;  // skip in clusters: a leader change releases all acquisition locks
+    if (lifecycle.deliveries.size() > 1) findings.look_for(Anomaly::locked_twice);
     for (const ShareDelivery* earlier : lifecycle.deliveries)
       if (earlier->received_us < later->requested_us && later->received_us < earlier->held_until_us)
         findings.add(Anomaly::locked_twice,
@@ -40,6 +42,7 @@ void check_record(const std::pair<Partition, int64_t>& location, const RecordLif
 }  // namespace
 
 void check_share_group(const History& history, Findings& findings) {
+  if (history.max_staleness_us > 0) findings.rule_out(Anomaly::locked_twice);
   if (!history.has_share_group) return;
   // With retention, a record in the final read may never have been delivered: retention may have deleted it, and a
   // power loss may then have undone the deletion.
@@ -66,7 +69,9 @@ void check_share_group(const History& history, Findings& findings) {
     for (const ConsumedRecord& record : log.read) {
       const auto found = lifecycles.find({log.partition, record.offset});
       const bool is_done = found != lifecycles.end() && found->second.ack_sent_us < INT64_MAX;
-      if (!is_done && history.drained_share_partitions.contains(log.partition) && !has_retention)
+      const bool must_be_done = history.drained_share_partitions.contains(log.partition) && !has_retention;
+      if (must_be_done) findings.look_for(Anomaly::never_acknowledged);
+      if (must_be_done && !is_done)
         findings.add(Anomaly::never_acknowledged,
                      "no member accepted or rejected offset {} of {}, which was delivered {} times", record.offset,
                      log.partition, found == lifecycles.end() ? 0 : found->second.deliveries.size());
@@ -78,6 +83,7 @@ void check_share_group(const History& history, Findings& findings) {
       const auto keyed = history.keys.find(record.value);
       if (history.share_keys == 0 || keyed == history.keys.end()) continue;
       int64_t& unblocked_us = unblocked_us_by_key[keyed->second];
+      if (unblocked_us > 0) findings.look_for(Anomaly::key_order_violation);
       for (const ShareDelivery* delivery : found->second.deliveries)
         if (delivery->received_us < unblocked_us)
           findings.add(Anomaly::key_order_violation,

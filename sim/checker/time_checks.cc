@@ -30,6 +30,7 @@ void check_lookups(const History& history, const ObservedLogs& observed, Finding
     const std::vector<ConsumedRecord>& reads = log->second->read;
     const auto matches = [&](const ConsumedRecord& read) { return read.timestamp_ms >= lookup.timestamp_ms; };
     const auto first = std::ranges::find_if(reads, matches);
+    findings.look_for(Anomaly::wrong_timestamp_lookup);
     if (lookup.found_offset < 0) {
       // "No record" is correct unless a matching record was acknowledged before the request.
       const auto writer = first != reads.end() ? observed.writer.find(first->value) : observed.writer.end();
@@ -67,6 +68,7 @@ void check_retention(const History& history, const ObservedLogs& observed, Findi
   }
   for (const LogStart& observation : history.log_starts) {
     if (observation.offset <= deleted_before(history, observation.partition)) continue;
+    findings.look_for(Anomaly::removed_too_early);
     if (is_retention_disabled) {
       findings.add(Anomaly::removed_too_early, "{}: the log starts at offset {} at {} us, although retention is off",
                    observation.partition, observation.offset, observation.completed_us);

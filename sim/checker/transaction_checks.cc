@@ -42,6 +42,7 @@ void check_transactions(const History& history, const ObservedLogs& observed, Fi
       else if (!may_be_removed)
         missing = &sent;
     }
+    if (visible != nullptr) findings.look_for(Anomaly::torn_transaction);
     if (visible != nullptr && missing != nullptr)
       findings.add(Anomaly::torn_transaction,
                    "process {} sent value {} to {}, which is visible, and {} to {}, which is not", operation.process,
@@ -59,6 +60,7 @@ void check_processing(const History& history, Findings& findings) {
       const auto log = logs.find(sent.partition);
       if (log == logs.end() || !log->second.values.contains(sent.value)) continue;
       const auto [first, is_new] = group_outputs.try_emplace(*sent.source, sent.value);
+      findings.look_for(Anomaly::processed_twice);
       if (!is_new)
         findings.add(Anomaly::processed_twice, "group {} derived both {} and {} from value {}", operation.group,
                      first->second, sent.value, *sent.source);
@@ -78,6 +80,7 @@ void check_processing(const History& history, Findings& findings) {
     for (const History::FinalRead& log : history.final_reads) {
       const auto position = positions.find({group, log.partition});
       if (position == positions.end()) continue;
+      findings.look_for(Anomaly::never_processed);
       for (const ConsumedRecord& read : log.read)
         if (read.offset >= max_log_start_offsets[log.partition] && read.offset < position->second &&
             !group_outputs.contains(read.value))

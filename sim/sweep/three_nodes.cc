@@ -42,9 +42,6 @@ metadata::LoadedConfig config_of(int id, bool is_tiered) {
   return std::move(*loaded);
 }
 
-// Progress messages, such as "the node is opening its logs", are not actionable.
-bool is_actionable(const std::string& reason) { return !reason.starts_with("the node is ") || reason.contains(':'); }
-
 bool is_in_compacted_topic(const std::string& path) {
   return path.contains("/compacted-") || (path.contains("/__") && !path.contains("/__cluster_metadata-"));
 }
@@ -131,6 +128,7 @@ void ThreeNodes::set_victim(int id) {
       if (other_id != id && path.ends_with(".log") && machine(other_id).disk.find(path, file) == 0)
         committed_segments_.push_back({other_id, path, file, file->cached.size()});
     }
+  if (committed_segments_.empty()) throw InvariantViolation{"the healthy nodes have no segments to watch"};
 }
 
 void ThreeNodes::check_segments() const {
@@ -158,11 +156,9 @@ void ThreeNodes::check_healthy_nodes() const {
 void ThreeNodes::check_victim() {
   const Process& process = *member(victim_).process;
   reported_problem_ = process.failure;
-  if (const server::Node* running = node(victim_); running != nullptr && reported_problem_.empty()) {
+  // A step of the startup that merely takes long is not a report.
+  if (const server::Node* running = node(victim_); running != nullptr && reported_problem_.empty())
     reported_problem_ = fmt::format("{}", fmt::join(running->problems(), "; "));
-    if (!running->is_ready() && is_actionable(running->not_ready_reason()))
-      reported_problem_ = running->not_ready_reason();
-  }
   if (reported_problem_.empty()) last_healthy_us_ = world.now_us();
   if (machine(victim_).is_running() || process.failure.empty() || restarts_left_ == 0) return;
   --restarts_left_;

@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/events.h"
 #include "base/human_readable.h"
 #include "base/log.h"
 
@@ -73,6 +74,7 @@ void ContinuousBalancer::record(const Actions& actions) {
     for (const Move::Directory& directory : move.directories)
       copies += fmt::format("; copying it to {} on broker {}", directory.path, directory.broker);
     log_info("balancer: moving {} from {} to {}{}", move.partition.name(), move.from, move.to, copies);
+    events::emit(events::BalancerStartsMove{});
   }
   for (const PartitionId& partition : actions.cancellations)
     log_warning(

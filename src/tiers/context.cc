@@ -1,5 +1,6 @@
 #include "tiers/context.h"
 
+#include "base/events.h"
 #include "base/log.h"
 
 namespace moldau::tiers {
@@ -41,11 +42,14 @@ void Problems::publish() {
   const int64_t now_ms = Shard::current().now_ms();
   std::erase_if(by_subject_, [now_ms](const auto& entry) { return entry.second.expires_ms <= now_ms; });
   std::map<std::string, std::pair<std::string, size_t>> by_action;  // the first message, and how many there are
+  events::TieringHealth health;
   for (const auto& [subject, problem] : by_subject_) {
     if (now_ms - problem.since_ms < min_duration_ms) continue;
+    if (problem.expires_ms == INT64_MAX) health.lasting_problem = problem.message;
     auto& [message, count] = by_action[subject.substr(0, subject.rfind(' '))];
     if (++count == 1) message = fmt::format("tiered storage: {}: {}", subject, problem.message);
   }
+  events::emit(health);
   std::vector<std::string> messages;
   for (const auto& [action, group] : by_action)
     messages.push_back(group.second == 1 ? group.first

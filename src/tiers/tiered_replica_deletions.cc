@@ -1,4 +1,5 @@
 // Retention, and the deletion of remote segments, local segments and orphaned objects.
+#include "base/events.h"
 #include "base/log.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/catalog/tail.h"
@@ -55,6 +56,7 @@ task<log_result<>> TieredReplica::delete_remote_segments() {
   const bool has_more = segments.size() > max_deletions_per_round;
   if (has_more) segments.resize(max_deletions_per_round);
   MOLDAU_CO_CHECK(co_await delete_segments(segments));
+  events::emit(events::RemoteSegmentsDeleted{});
   log_info("{}-{}: deleted {} remote segments, the last of which ended at offset {}", view_.topic, partition_.index,
            segments.size(), segments.back()->end_offset - 1);
   has_more_work_ = has_more_work_ || has_more;

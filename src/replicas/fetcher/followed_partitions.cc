@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/events.h"
 #include "base/log.h"
 #include "protocol/topic_name.h"
 #include "replicas/peer_replica.h"
@@ -281,6 +282,7 @@ task<void> FollowedPartitions::execute_step(PartitionKey key, std::shared_ptr<Pa
   } else if (const auto* full = std::get_if<replication::TruncateFully>(&step)) {
     log_warning("{}-{}: the log on the leader, node {}, starts at offset {}; truncating fully and fetching from there",
                 partition->topic(), partition->index(), leader_, full->start_offset);
+    events::emit(events::FollowerTruncatesFully{partition->topic(), partition->index(), full->start_offset.value()});
     const runtime::Mutex::Guard truncation_lock = co_await partition->begin_truncation();
     outcome = co_await partition->shared_log()->truncate_fully_and_start_at(full->start_offset, epoch);
   } else if (std::holds_alternative<replication::ListLeaderOffsets>(step)) {

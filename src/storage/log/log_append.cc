@@ -1,5 +1,6 @@
 // The append path: validates incoming batches, assigns offsets, writes them, and updates the dependent state.
 #include "base/assert.h"
+#include "base/events.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/topic_name.h"
 #include "storage/log/leader_validator.h"
@@ -239,6 +240,9 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
     co_await record_offset_gaps(lock, prepared);
   MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
   reverify_if_needed(state_.segments.rbegin()->second);
+  if (origin == AppendOrigin::client)
+    events::emit(
+        events::LeaderAppends{topic(), partition(), prepared.first_offset.value(), prepared.last_offset.value()});
   Segment& segment = active();
   const ByteView parts[] = {prepared.bytes};
   if (auto written = co_await segment.append(parts, prepared.batches, config()); !written) {

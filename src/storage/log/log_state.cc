@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/crc32c.h"
+#include "base/events.h"
 #include "base/log.h"
 #include "storage/checkpoints.h"
 
@@ -33,6 +34,7 @@ task<log_result<>> LogState::remove_segments(const LockGuard&, std::vector<Segme
     schedule_file_deletion(*segment);
     segments.erase(segment->base_offset());
   }
+  if (!removed.empty()) events::emit(events::LocalSegmentsDeleted{});
   co_return log_result<>{};
 }
 
