@@ -16,25 +16,34 @@ def events(lines):
 
 
 def check_writes(lines, log=None, same_writer=True):
-    return history.writer_violations(events(lines), log or LOG, lambda _, offset: None if same_writer else offset)
+    return list(history.writer_violations(events(lines), log or LOG, lambda _, offset: None if same_writer else offset))
 
 
 class HistoryTest(unittest.TestCase):
     def assert_single(self, violations, text):
+        violations = list(violations)
         self.assertEqual(len(violations), 1, violations)
-        self.assertIn(text, violations[0])
+        self.assertIn(text, str(violations[0]))
 
     def test_valid_history_has_no_violations(self):
         self.assertEqual(check_writes(WRITTEN), [])
-        self.assertEqual(history.reader_violations(events(READ), LOG), [])
-        self.assertEqual(history.group_violations(events(PROCESSED), LOG), [])
+        self.assertEqual(list(history.reader_violations(events(READ), LOG)), [])
+        self.assertEqual(list(history.group_violations(events(PROCESSED), LOG)), [])
 
     def test_detects_failed_client_and_replaced_producer(self):
         for kind in ("failed", "replaced"):
             self.assert_single(history.client_violations(events([f"5 a {kind} fenced"])), "a failed: fenced")
 
     def test_detects_lost_record(self):
-        self.assert_single(check_writes([*WRITTEN, "6 b acknowledged 0 1 4"]), "found at no offset")
+        self.assert_single(check_writes([*WRITTEN, "6 b acknowledged 0 1 4"]), "unseen write")
+        self.assert_single(check_writes(WRITTEN, {0: LOG[0][1:]}), "lost write")
+
+    def test_detects_torn_transaction_of_unknown_outcome(self):
+        added = ["1 a added 0 0 0", "1 a added 0 1 0", "1 a added 0 2 2", "1 a added 0 3 2", "1 a added 0 4 4"]
+        self.assert_single(history.transaction_violations(events(added), LOG), "[2, 3] together, but [2] are missing")
+
+    def test_detects_aborted_record_that_only_one_reader_saw(self):
+        self.assert_single(history.reader_violations(events([*WRITTEN, *READ, "5 r read 0 4 a 2"]), LOG), "aborted read")
 
     def test_detects_record_at_wrong_offset(self):
         self.assert_single(check_writes(["1 a acknowledged 0 0 1"]), "acknowledged at 1; found at [0]")
@@ -51,20 +60,20 @@ class HistoryTest(unittest.TestCase):
         self.assert_single(check_writes([], {0: [(0, ("a", 1)), (1, ("a", 0))]}), "follows its record 1")
 
     def test_detects_reader_that_skips_repeats_or_stops_early(self):
-        for read, violation in ((READ[:1] + READ[2:], "read [(2, ('a', 1))] where the log has [(1, ('b', 0))]"),
-                                (READ[:2] + READ[1:], "read [(1, ('b', 0))] where the log has [(2, ('a', 1))]"),
-                                (READ[:3], "read nothing more where the log has [(3, ('a', 3))]")):
+        for read, violation in ((READ[:1] + READ[2:], "skip"),
+                                (READ[:2] + READ[1:], "read 1 after 1"),
+                                (READ[:3], "unseen write")):
             self.assert_single(history.reader_violations(events(read), LOG), violation)
 
     def test_detects_record_replaced_after_being_read(self):
-        self.assert_single(history.reader_violations(events([*READ[:3], "4 r read 0 3 b 9"]), LOG), "read [(3, ('b', 9))]")
+        self.assert_single(history.reader_violations(events([*READ[:3], "4 r read 0 3 b 9"]), LOG), "inconsistent offset")
 
     def test_detects_lost_commit(self):
         again = [*PROCESSED[:5], "6 n processed 0 1 b 0", *PROCESSED[5:]]
         self.assert_single(history.group_violations(events(again), LOG), "began at 1 after 2 was committed")
 
     def test_detects_record_skipped_by_group(self):
-        self.assert_single(history.group_violations(events(PROCESSED[:5] + PROCESSED[6:]), LOG), "no member of the group read 2")
+        self.assert_single(history.group_violations(events(PROCESSED[:5] + PROCESSED[6:]), LOG), "never read 1 records, the first at 2")
 
     def test_longest_ack_gap_at_start_in_middle_and_at_end(self):
         for times, longest in (((150, 160, 200), 50), ((110, 180, 190), 70), ((90, 110, 120, 250), 80), ((), 100)):

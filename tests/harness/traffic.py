@@ -3,6 +3,7 @@
 tests/programs/clients/README.md describes the clients and the events they report.
 """
 import bisect
+import contextlib
 import json
 import subprocess
 import sys
@@ -10,7 +11,7 @@ import time
 
 from tests.harness import apache_kafka, history
 from tests.harness.checks import TIMEOUT, check, eventually, settle
-from tests.harness.clients import Librdkafka, Record
+from tests.harness.clients import BUILT, Librdkafka, Record
 from tests.harness.log_files import batches, difference
 from tests.harness.node import PROGRAMS
 from tests.harness.tools import CLASSES
@@ -27,12 +28,16 @@ LIBRDKAFKA = ({"kind": "producer", "name": "librdkafka", "settings": {"compressi
 class Program:
     """A process that runs clients and writes their events to a file."""
 
-    def __init__(self, command, options, path):
-        self.names = {client["name"] for client in options["clients"]}
+    def __init__(self, library, clients, path, version=apache_kafka.VERSION):
+        """`library` is "java", "librdkafka" or "franz-go"."""
+        command = [BUILT / "franz-go", "traffic"] if library == "franz-go" else [sys.executable, LIBRDKAFKA_PROGRAM]
+        if library == "java":
+            command = apache_kafka.java("Traffic", jvm=JVM, level="ERROR", classpath=[CLASSES], version=version)
+        self.names = {client["name"] for client in clients}
         self.events, self.has_finished_writing = [], False
         self.errors = path.with_suffix(".err")
         with open(path, "w") as out, open(self.errors, "w") as err:
-            self.process = subprocess.Popen([*command, json.dumps(options)], stdin=subprocess.PIPE, stdout=out,
+            self.process = subprocess.Popen([*command, json.dumps(clients)], stdin=subprocess.PIPE, stdout=out,
                                             stderr=err, text=True)
         self.reports = open(path)
 
@@ -67,12 +72,8 @@ class Traffic:
         """Starts the clients, and waits until each has written or read a record. The topic must exist and be empty."""
         self.cluster, self.topic, self.partitions = cluster, topic, len(cluster.metadata().topics[topic])
         options = {"bootstrap": cluster.bootstrap, "topic": topic, "partitions": self.partitions, "pause_ms": pause_ms}
-        commands = {"librdkafka": ([sys.executable, str(LIBRDKAFKA_PROGRAM)], librdkafka)}
-        if java:
-            commands["java"] = (apache_kafka.java("Traffic", jvm=JVM, level="ERROR", classpath=[CLASSES],
-                                                  version=cluster.tools.version), java)
-        self.programs = [Program(command, {**options, "clients": clients}, cluster.directory / f"{topic}-{name}.txt")
-                         for name, (command, clients) in commands.items()]
+        self.programs = [Program(library, [options | client for client in clients], cluster.directory / f"{topic}-{library}.txt",
+                                 cluster.tools.version) for library, clients in (("librdkafka", librdkafka), ("java", java)) if clients]
         names = set().union(*(p.names for p in self.programs))
         settle(lambda: names - {e.client for e in self.events()})
 
@@ -111,8 +112,8 @@ class Traffic:
         member suffices. Fails if a client has failed, because it would never catch up.
         """
         events = self.events()
-        failures = history.client_violations(events)
-        check(not failures, "\n".join(failures[:10]))
+        failures = list(history.client_violations(events))
+        check(not failures, "\n".join(map(str, failures[:10])))
         last = {(partition, records[-1][0]) for partition, records in log.items() if records}
         consumed = {}
         for e in events:
@@ -124,8 +125,8 @@ class Traffic:
         events = self.events()
         violations = [*history.client_violations(events), *history.reader_violations(events, log),
                       *history.writer_violations(events, log, writers(self.cluster, self.topic)),
-                      *history.group_violations(events, log)]
-        check(not violations, f"{len(violations)} violations:\n" + "\n".join(violations[:10]))
+                      *history.transaction_violations(events, log), *history.group_violations(events, log)]
+        check(not violations, f"{len(violations)} violations:\n" + "\n".join(map(str, violations[:10])))
         check_replicas(self.cluster, self.topic)
         acknowledged = len(history.of_kind(events, "acknowledged"))
         duplicates = sum(map(len, log.values())) - acknowledged
@@ -141,17 +142,21 @@ class Traffic:
 
 def read(cluster, topic):
     """Returns the records that Traffic clients wrote to a topic, as a read_committed consumer sees them."""
-    from confluent_kafka import Consumer, KafkaError, TopicPartition
-    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "none", "enable.auto.commit": False,
-                         "auto.offset.reset": "error", "enable.partition.eof": True, "log_level": 0})
-    log = {p: [] for p in cluster.metadata().topics[topic]}
-    consumer.assign([TopicPartition(topic, p, 0) for p in log])
+    return read_partitions({"bootstrap.servers": cluster.bootstrap}, topic, cluster.metadata().topics[topic])
+
+
+def read_partitions(settings, topic, partitions):
+    from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
+    consumer = Consumer({"group.id": "none", "enable.auto.commit": False, "auto.offset.reset": "error",
+                         "enable.partition.eof": True, "log_level": 0, **settings})
+    log = {p: [] for p in partitions}
+    consumer.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in log])
     remaining = set(log)
 
     def poll_remaining():
-        for message in consumer.consume(1000, timeout=0.5):
+        for message in consumer.consume(20_000, timeout=0.5):
             if message.error() is None:
-                producer, number, _ = message.value().decode().split(":", 2)
+                producer, number, _ = (message.value() or message.headers()[0][1]).decode().split(":", 2)
                 log[message.partition()].append((message.offset(), (producer, int(number))))
             elif message.error().code() == KafkaError._PARTITION_EOF:
                 remaining.discard(message.partition())
@@ -159,8 +164,8 @@ def read(cluster, topic):
                 raise AssertionError(f"reading {topic} failed: {message.error()}")
         return remaining
 
-    settle(poll_remaining)
-    consumer.close()
+    with contextlib.closing(consumer):
+        settle(poll_remaining)
     return log
 
 

@@ -3,6 +3,7 @@
 
 README.md describes the options, the commands on standard input, and the output events.
 """
+import itertools
 import json
 import random
 import sys
@@ -11,21 +12,38 @@ import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
+RECORDS_PER_TRANSACTION = 8
+
+
+def now_ms():
+    return time.monotonic_ns() // 1_000_000
+
+
+def retry(step):
+    """Repeats a step of a transaction until it has an outcome."""
+    while True:
+        try:
+            return step(10)
+        except KafkaException as error:
+            if not error.args[0].retriable():
+                raise
+
 
 class Client:
-    def __init__(self, common, options, writing, reading):
-        self.topic, self.partitions = common["topic"], common["partitions"]
-        self.interval_seconds = common["pause_ms"] / 1000
+    def __init__(self, options, writing, reading):
+        self.topic, self.partitions = options["topic"], options["partitions"]
+        self.interval_seconds = options["pause_ms"] / 1000
         self.name, self.options, self.writing, self.reading = options["name"], options, writing, reading
         # A frozen broker keeps its connections open, so only this timeout makes a client fail over.
-        self.settings = {"bootstrap.servers": common["bootstrap"], "client.id": self.name, "socket.timeout.ms": 5000,
+        self.settings = {"bootstrap.servers": options["bootstrap"], "client.id": self.name, "socket.timeout.ms": 5000,
                          "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 200, "log_level": 0,
                          "error_cb": self.on_error, **options.get("settings", {})}
+        self.numbers, self.random = itertools.count(), random.Random(self.name)
         self.thread = threading.Thread(target=self.run)
         self.thread.start()
 
     def emit(self, event, *details):
-        fields = (time.monotonic_ns() // 1_000_000, self.name, event, *details)
+        fields = (now_ms(), self.name, event, *details)
         sys.stdout.write(" ".join(map(str, fields)) + "\n")
 
     def on_error(self, error):
@@ -34,33 +52,64 @@ class Client:
 
     def run(self):
         try:
-            {"producer": self.produce, "reader": self.read, "member": self.read_as_member}[self.options["kind"]]()
+            kinds = {"producer": self.produce, "transactions": self.transact, "reader": self.read, "member": self.read_as_member}
+            kinds[self.options["kind"]]()
         except Exception as error:
             self.emit("failed", repr(error))
 
+    def producer(self, **more):
+        return Producer({"enable.idempotence": True, "acks": "all", "linger.ms": 5, "request.timeout.ms": 5000,
+                         "retry.backoff.ms": 50, "retry.backoff.max.ms": 200, **self.settings, **more})
+
+    def send(self, producer, partition, number, on_delivery):
+        """Calls on_delivery(error, the details of an `acknowledged` event)."""
+        sent_ms, record = now_ms(), {"value": f"{self.name}:{number}:" + "x" * self.random.randrange(200)}
+        if "keys" in self.options:
+            record["key"] = f"{partition}-{number % self.options['keys']}"
+            if number % self.options["delete_every"] == 0:
+                record |= {"value": None, "headers": {"id": record["value"]}}
+        producer.produce(self.topic, partition=partition, **record, on_delivery=lambda error, message: on_delivery(
+            error, (partition, number, -1 if message.offset() is None else message.offset(), sent_ms)))
+        while (remaining := self.interval_seconds - (now_ms() - sent_ms) / 1000) > 0:
+            producer.poll(remaining + 0.001)
+
     def produce(self):
-        producer = Producer({"enable.idempotence": True, "acks": "all", "linger.ms": 5, "message.timeout.ms": 0,
-                             "request.timeout.ms": 5000, "retry.backoff.ms": 50, "retry.backoff.max.ms": 200,
-                             **self.settings})
-        numbers, rng = [0] * self.partitions, random.Random(self.name)
+        def on_delivery(error, details):
+            if error:
+                self.emit("failed", "record", details[1], "of partition", details[0], error)
+            else:
+                self.emit("acknowledged", *details)
 
-        def delivery_callback(partition, number):
-            def callback(error, message):
-                if error:
-                    self.emit("failed", "record", number, "of partition", partition, error)
-                else:
-                    self.emit("acknowledged", partition, number, -1 if message.offset() is None else message.offset())
-            return callback
-
+        producer = self.producer(**{"message.timeout.ms": 0})
         while self.writing.is_set():
-            partition = rng.randrange(self.partitions)
-            number = numbers[partition]
-            numbers[partition] += 1
-            value = f"{self.name}:{number}:" + "x" * rng.randrange(200)
-            producer.produce(self.topic, value, partition=partition, on_delivery=delivery_callback(partition, number))
-            producer.poll(self.interval_seconds)
+            self.send(producer, self.random.randrange(self.partitions), next(self.numbers), on_delivery)
         while producer.flush(10):
             pass
+
+    def transact(self):
+        """Commits most transactions and aborts every fifth. After an error, a new producer takes over."""
+        while True:
+            producer = self.producer(**{"transactional.id": self.name, "error_cb": lambda _: None})
+            retry(producer.init_transactions)
+            try:
+                for count in itertools.takewhile(lambda _: self.writing.is_set(), itertools.count(1)):
+                    self.run_transaction(producer, count % 5 != 0)
+                return
+            except KafkaException as error:
+                self.emit("replaced", error)
+
+    def run_transaction(self, producer, should_commit):
+        numbers, delivered = list(itertools.islice(self.numbers, RECORDS_PER_TRANSACTION)), []
+        producer.begin_transaction()
+        for number in numbers:
+            partition = self.random.randrange(self.partitions)
+            self.emit("added", partition, number, numbers[0])
+            if not should_commit:
+                self.emit("aborted", partition, number)
+            self.send(producer, partition, number, lambda _, details: delivered.append(details))
+        retry(producer.commit_transaction if should_commit else producer.abort_transaction)
+        for details in delivered if should_commit else ():
+            self.emit("acknowledged", *details)
 
     def emit_records(self, event, messages):
         for message in messages:
@@ -106,17 +155,16 @@ class Client:
 
 
 def main():
-    common = json.loads(sys.argv[1])
     sys.stdout.reconfigure(line_buffering=True)
     writing, reading = threading.Event(), threading.Event()
     writing.set()
     reading.set()
-    clients = [Client(common, options, writing, reading) for options in common["clients"]]
+    clients = [Client(options, writing, reading) for options in json.loads(sys.argv[1])]
     finished = sys.stdin.readline()
     writing.clear()
     if finished:
         for client in clients:
-            if client.options["kind"] == "producer":
+            if client.options["kind"] in ("producer", "transactions"):
                 client.thread.join()
         sys.stdout.write("written\n")
         sys.stdin.readline()

@@ -47,6 +47,10 @@ func must(err error) {
 }
 
 func main() {
+	if os.Args[1] == "traffic" {
+		runTraffic(os.Args[2])
+		return
+	}
 	var o options
 	must(json.Unmarshal([]byte(os.Args[2]), &o))
 	if os.Args[1] == "produce" {
@@ -77,7 +81,7 @@ func newPartitioner() kgo.Partitioner {
 
 // connectionOpts returns the options shared by producers and consumers: bootstrap servers, TLS and SASL.
 func connectionOpts(o options) []kgo.Opt {
-	opts := []kgo.Opt{kgo.SeedBrokers(o.Bootstrap)}
+	opts := []kgo.Opt{kgo.SeedBrokers(strings.Split(o.Bootstrap, ",")...)}
 	s := o.Security
 	if strings.HasSuffix(s.Protocol, "SSL") {
 		config := &tls.Config{RootCAs: x509.NewCertPool()}

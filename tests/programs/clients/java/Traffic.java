@@ -16,6 +16,7 @@ import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -38,33 +39,29 @@ public final class Traffic {
 
     private final String name;
     private final String topic;
-    private final int partitions;
     private final int intervalMs;
     private final JsonNode options;
     private final Map<String, Object> settings = new HashMap<>();
     private final Random random = new Random();
-    private final int[] numbers;
+    private int nextNumber;
 
-    private Traffic(JsonNode common, JsonNode options) {
+    private Traffic(JsonNode options) {
         this.options = options;
         name = options.get("name").asText();
-        topic = common.get("topic").asText();
-        partitions = common.get("partitions").asInt();
-        intervalMs = common.get("pause_ms").asInt();
-        numbers = new int[partitions];
+        topic = options.get("topic").asText();
+        intervalMs = options.get("pause_ms").asInt();
         // A frozen broker keeps its connections open, so only these timeouts make a client fail over.
-        settings.putAll(Map.of("bootstrap.servers", common.get("bootstrap").asText(), "client.id", name,
+        settings.putAll(Map.of("bootstrap.servers", options.get("bootstrap").asText(), "client.id", name,
             "request.timeout.ms", 5000, "reconnect.backoff.max.ms", 200, "retry.backoff.ms", 50,
             "retry.backoff.max.ms", 200));
         options.path("settings").fields().forEachRemaining(e -> settings.put(e.getKey(), e.getValue().asText()));
     }
 
     public static void main(String[] args) throws Exception {
-        JsonNode common = new ObjectMapper().readTree(args[0]);
         List<Thread> writers = new ArrayList<>();
         List<Thread> readers = new ArrayList<>();
-        for (JsonNode options : common.get("clients")) {
-            Traffic client = new Traffic(common, options);
+        for (JsonNode options : new ObjectMapper().readTree(args[0])) {
+            Traffic client = new Traffic(options);
             String kind = options.get("kind").asText();
             Thread thread = new Thread(() -> client.run(kind));
             (kind.equals("producer") || kind.equals("transactions") ? writers : readers).add(thread);
@@ -90,6 +87,7 @@ public final class Traffic {
                 case "transactions" -> transact();
                 case "reader" -> read();
                 case "member" -> readAsMember();
+                case "worker" -> work();
                 case "copier" -> copy();
                 default -> throw new IllegalArgumentException(kind);
             }
@@ -98,9 +96,13 @@ public final class Traffic {
         }
     }
 
+    private static long nowMs() {
+        return System.nanoTime() / 1_000_000;
+    }
+
     private void emit(String event, Object... details) {
         StringBuilder line = new StringBuilder();
-        line.append(System.nanoTime() / 1_000_000).append(' ').append(name).append(' ').append(event);
+        line.append(nowMs()).append(' ').append(name).append(' ').append(event);
         for (Object detail : details) line.append(' ').append(detail);
         System.out.println(line);
     }
@@ -114,11 +116,10 @@ public final class Traffic {
         return new KafkaProducer<>(all, new StringSerializer(), new StringSerializer());
     }
 
-    private record RecordId(int partition, int number) { }
+    private record RecordId(int partition, int number, long sentMs) { }
 
-    private RecordId next() {
-        int partition = random.nextInt(partitions);
-        return new RecordId(partition, numbers[partition]++);
+    private RecordId next(KafkaProducer<String, String> producer) {
+        return new RecordId(random.nextInt(producer.partitionsFor(topic).size()), nextNumber++, nowMs());
     }
 
     private ProducerRecord<String, String> recordOf(RecordId id) {
@@ -129,9 +130,9 @@ public final class Traffic {
     private void produce() throws InterruptedException {
         try (var producer = producer()) {
             while (writing) {
-                RecordId id = next();
+                RecordId id = next(producer);
                 producer.send(recordOf(id), (metadata, error) -> {
-                    if (error == null) emit("acknowledged", id.partition, id.number, metadata.offset());
+                    if (error == null) emit("acknowledged", id.partition, id.number, metadata.offset(), id.sentMs);
                     else emit("failed", "record", id.number, "of partition", id.partition, error);
                 });
                 Thread.sleep(intervalMs);
@@ -160,27 +161,28 @@ public final class Traffic {
 
     private void runTransaction(KafkaProducer<String, String> producer, boolean shouldCommit) throws Exception {
         Map<RecordId, Future<RecordMetadata>> all = new HashMap<>();
-        boolean committed = false;
         try {
             producer.beginTransaction();
+            int first = nextNumber;
             for (int i = 0; i < RECORDS_PER_TRANSACTION; ++i) {
-                RecordId id = next();
+                RecordId id = next(producer);
+                emit("added", id.partition, id.number, first);
+                if (!shouldCommit) emit("aborted", id.partition, id.number);
                 all.put(id, producer.send(recordOf(id)));
                 Thread.sleep(intervalMs);
             }
             if (shouldCommit) {
                 retryOnTimeout(producer::commitTransaction);
-                committed = true;
+                for (RecordId id : all.keySet()) {
+                    emit("acknowledged", id.partition, id.number, all.get(id).get().offset(), id.sentMs);
+                }
+                return;
             }
         } catch (KafkaException e) {
             emit("retries", e);
         }
-        for (var e : all.entrySet()) {
-            RecordId id = e.getKey();
-            if (committed) emit("acknowledged", id.partition, id.number, e.getValue().get().offset());
-            else emit("aborted", id.partition, id.number);
-        }
-        if (!committed) retryOnTimeout(producer::abortTransaction);  // fails if the error was fatal
+        retryOnTimeout(producer::abortTransaction);  // if the error was fatal, this fails and the outcome is unknown
+        if (shouldCommit) all.keySet().forEach(id -> emit("aborted", id.partition, id.number));
     }
 
     private static void retryOnTimeout(Runnable step) {
@@ -215,7 +217,7 @@ public final class Traffic {
         settings.put("auto.offset.reset", "none");
         try (var consumer = consumer()) {
             List<TopicPartition> all = new ArrayList<>();
-            for (int p = 0; p < partitions; ++p) all.add(new TopicPartition(topic, p));
+            for (int p = 0; p < options.get("partitions").asInt(); ++p) all.add(new TopicPartition(topic, p));
             consumer.assign(all);
             all.forEach(p -> consumer.seek(p, 0));
             while (reading) emitRecords("read", consumer.poll(Duration.ofMillis(200)));
@@ -236,7 +238,11 @@ public final class Traffic {
 
     private void configureGroup() {
         settings.putAll(Map.of("group.id", options.get("group").asText(), "auto.offset.reset", "earliest",
-            "session.timeout.ms", 6000, "heartbeat.interval.ms", 500, "default.api.timeout.ms", 10_000));
+            "default.api.timeout.ms", 10_000));
+        if (!"consumer".equals(settings.get("group.protocol"))) {  // with KIP-848, the timeouts are broker configs
+            settings.putIfAbsent("session.timeout.ms", 6000);
+            settings.putIfAbsent("heartbeat.interval.ms", 500);
+        }
     }
 
     private void readAsMember() {
@@ -264,6 +270,22 @@ public final class Traffic {
             offsets.put(new TopicPartition(r.topic(), r.partition()), new OffsetAndMetadata(r.offset() + 1));
         }
         return offsets;
+    }
+
+    private void work() {
+        settings.put("group.id", options.get("group").asText());
+        try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            consumer.subscribe(List.of(topic));
+            while (reading) {
+                ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
+                if (records.isEmpty()) continue;
+                emitRecords("processed", records);
+                consumer.commitSync(Duration.ofSeconds(10)).forEach((partition, error) -> {
+                    if (error.isPresent()) emit("retries", error.get());
+                    else records.records(partition.topicPartition()).forEach(r -> emit("accepted", r.partition(), r.offset()));
+                });
+            }
+        }
     }
 
     /** Copies the topic to another one exactly once: records and offsets are committed in the same transaction. */
