@@ -3,15 +3,18 @@
 The test has its own mount namespace, so its mounts never outlive it.
 """
 import ctypes
+import fcntl
 import functools
 import os
 import pathlib
 import shutil
+import struct
 import subprocess
 
 import pytest
 
 CLONE_NEWNS = 0x20000
+EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH = 0x8004587D, 2
 
 
 @functools.cache
@@ -20,6 +23,8 @@ def enter_mount_namespace():
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS):
         pytest.skip(f"mounting needs root: {os.strerror(ctypes.get_errno())}")
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+    # `ip netns exec` copies the mounts. Unless an unmount reaches these copies, the file system stays in use.
+    subprocess.run(["mount", "--make-rshared", "/"], check=True)
 
 
 class Volume:
@@ -51,6 +56,8 @@ class Volume:
     def fill(self, leave_bytes=0):
         """Fills the file system except for `leave_bytes`."""
         with open(self.ballast, "ab") as file:
+            if (bulk := self.free_bytes() - leave_bytes - (8 << 20)) > 0:
+                os.posix_fallocate(file.fileno(), file.tell(), bulk)
             for block in (1 << 20, 4096):
                 while self.free_bytes() >= leave_bytes + block:
                     try:
@@ -66,6 +73,27 @@ class Volume:
         """Makes all writes fail, as after an error in ext4's journal. A tmpfs becomes read-only."""
         option = "remount,abort" if self.kind == "ext4" else "remount,ro"
         return subprocess.run(["mount", "-o", option, self.path], capture_output=True).returncode == 0
+
+    def freeze(self):
+        """Makes all writes hang until thaw(). Only for ext4, like lose_power() and replace()."""
+        assert self.path.is_mount(), "this would freeze the machine's own file system"
+        subprocess.run(["fsfreeze", "--freeze", self.path], check=True)
+
+    def thaw(self):
+        subprocess.run(["fsfreeze", "--unfreeze", self.path], capture_output=True)
+
+    def lose_power(self):
+        """Stops all I/O at once. After repair(), whatever was only in the page cache is gone."""
+        root = os.open(self.path, os.O_RDONLY)
+        try:
+            fcntl.ioctl(root, EXT4_IOC_SHUTDOWN, struct.pack("I", EXT4_GOING_FLAGS_NOLOGFLUSH))
+        finally:
+            os.close(root)
+
+    def replace(self):
+        """Mounts an empty file system in place of this one, which must not be in use."""
+        for command in (["umount", self.path], ["mkfs.ext4", "-qF", "-m", "0", self.image], ["mount", "-o", "loop", self.image, self.path]):
+            subprocess.run(command, check=True, capture_output=True)
 
     def repair(self):
         """Repairs and remounts the file system, which must not be in use."""
