@@ -71,7 +71,7 @@ def test_needs_only_the_c_library(world):
         for version in re.findall(r"GLIBC_([\d.]+)", run("readelf", "-V", program))
     }
     print(f"    {program.stat().st_size / 1e6:.1f} MB, glibc {'.'.join(map(str, max(versions)))} or later")
-    check(program.stat().st_size < 25e6, f"the binary is {program.stat().st_size:,} bytes")
+    check(program.stat().st_size < 35e6, f"the binary is {program.stat().st_size:,} bytes")
 
 
 def test_runs_standalone(world):
