@@ -3,15 +3,16 @@ import json
 import pathlib
 import subprocess
 
+import packaged
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-RELEASE = ROOT / "build" / "dev"
-MOLDAU = RELEASE / "moldau"
-LOAD = RELEASE / "bench" / "moldau_load"
-SHARE_LOAD = RELEASE / "bench" / "moldau_share_load"
+MOLDAU = packaged.BUILD / "moldau"
+LOAD = packaged.BUILD / "bench" / "moldau_load"
+SHARE_LOAD = packaged.BUILD / "bench" / "moldau_share_load"
 
 
 def build():
-    run("ninja", "-C", RELEASE, "--quiet", *(program.name for program in (MOLDAU, LOAD, SHARE_LOAD)))
+    packaged.build(LOAD.name, SHARE_LOAD.name)
 
 
 def run(*command, timeout=600):
