@@ -14,8 +14,6 @@ std::string_view name_of(Anomaly anomaly) {
       return "lost write";
     case Anomaly::aborted_read:
       return "aborted read";
-    case Anomaly::own_read:
-      return "own read";
     case Anomaly::skipped_in_poll:
       return "skipped in a poll";
     case Anomaly::backwards_in_poll:

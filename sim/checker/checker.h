@@ -19,7 +19,6 @@ enum class Anomaly : uint8_t {
   duplicate,            // one value at two offsets
   lost_write,           // a value was acknowledged or read, but is missing at the end
   aborted_read,         // a consumer read a value whose write failed
-  own_read,             // an operation read a value that it was still writing
   skipped_in_poll,      // one poll skipped a value that is in the log
   backwards_in_poll,
   skipped_between_polls,

@@ -122,12 +122,6 @@ TEST(Checker, finds_a_failed_value_that_was_read) {
   EXPECT_TRUE(has_anomaly(history, Anomaly::aborted_read));
 }
 
-TEST(Checker, finds_an_operation_that_reads_its_own_value) {
-  History history = valid_history();
-  history.operations[6].sent.push_back({p, 102, 3});
-  EXPECT_TRUE(has_anomaly(history, Anomaly::own_read));
-}
-
 TEST(Checker, finds_skips_and_rewinds_within_and_between_polls) {
   History history = valid_history();
   history.operations[5].read.pop_back();  // reads 0, then 3: skips 1

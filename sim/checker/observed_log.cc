@@ -94,15 +94,8 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
       }
     }
   }
-  for (const Operation& operation : history.operations)
-    for (const SentRecord& sent : operation.sent) {
-      if (operation.outcome == Outcome::fail) findings.look_for(Anomaly::aborted_read);
-      if (!operation.read.empty()) findings.look_for(Anomaly::own_read);
-      for (const ConsumedRecord& read : operation.read)
-        if (read.value == sent.value)
-          findings.add(Anomaly::own_read, "process {} read {} in the operation that wrote it", operation.process,
-                       read.value);
-    }
+  for (const auto& [value, writer] : observed.writer)
+    if (writer->outcome == Outcome::fail) findings.look_for(Anomaly::aborted_read);
 }
 
 }  // namespace moldau::sim
