@@ -2,14 +2,15 @@
 // time in a fresh copy of the same simulated cluster, and checks that clients and the other nodes are unaffected. See
 // docs/internals/simulation.md.
 //
-//   sweep [--tiered] [--only REGEX] [--every 12] [--list] [--verbose] [--trace]
+//   sweep [--tiered] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]
 //
 // A case is one corruption in one of 12 situations, which combine the corrupted node's role with its process state.
 // --every 1 runs all cases, --every 12 runs each file corruption in one situation, and --every 120 runs a tenth of the
-// file corruptions. --only selects cases by name (an extended regular expression); without --every, all matching cases
-// run. --list only lists the cases, --verbose also prints passing cases, and --trace prints each case's events and logs
-// (including the setup phase, unless --only is given). The output ends with a table of outcomes. The exit code is 1 if
-// a case failed. With --tiered, two topics are tiered, and the cases corrupt their files and objects.
+// file corruptions. --part chooses which: the parts 0 to N - 1 of --every N cover all cases. --only selects cases by
+// name (an extended regular expression); without --every, all matching cases run. --list only lists the cases,
+// --verbose also prints passing cases, and --trace prints each case's events and logs (including the setup phase,
+// unless --only is given). The output ends with a table of outcomes. The exit code is 1 if a case failed. With
+// --tiered, two topics are tiered, and the cases corrupt their files and objects.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <regex.h>
@@ -44,6 +45,7 @@ constexpr int case_limit_seconds = 30;  // CPU time
 struct Settings {
   std::string only;
   size_t every = 0;
+  size_t part = 0;
   bool is_tiered = false;
   bool list_only = false;
   bool is_verbose = false;
@@ -51,7 +53,7 @@ struct Settings {
 };
 
 [[noreturn]] void usage() {
-  std::fputs("usage: sweep [--tiered] [--only REGEX] [--every 12] [--list] [--verbose] [--trace]\n", stderr);
+  std::fputs("usage: sweep [--tiered] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]\n", stderr);
   std::exit(2);
 }
 
@@ -71,6 +73,8 @@ Settings parse(int argc, char** argv) {
       settings.only = argv[++i];
     else if (argument == "--every" && i + 1 < argc)
       settings.every = std::strtoull(argv[++i], nullptr, 10);
+    else if (argument == "--part" && i + 1 < argc)
+      settings.part = std::strtoull(argv[++i], nullptr, 10);
     else
       usage();
   }
@@ -154,7 +158,8 @@ class Table {
       for (const char* fault : faults) fmt::print(" {} |", cell(row[fault]));
       fmt::print("\n");
     }
-    fmt::print("\nsweep: {} in sync, {} out, {} failed\n", total[in_sync], total[out_of_service], total[failed]);
+    fmt::print("\nsweep: {} passed, {} failed; {} in sync, {} out\n", total[in_sync] + total[out_of_service],
+               total[failed], total[in_sync], total[out_of_service]);
   }
 
   using Counts = std::array<int, 3>;
@@ -192,10 +197,10 @@ std::string run_case(SweepCluster& cluster, const Case& test_case, const Setting
 }
 
 // Directory-level corruptions are few and depend heavily on the situation, so they are sampled more densely.
-bool is_sampled(const Case& candidate, size_t situation, size_t every) {
+bool is_sampled(const Case& candidate, size_t shift, size_t every) {
   if (candidate.corruption.path.empty()) return true;
   if (candidate.kind == "directory" || candidate.kind == "volume") every = std::max<size_t>(every / situation_count, 1);
-  return (crc32c(as_bytes(candidate.name())) + situation) % every == 0;
+  return (crc32c(as_bytes(candidate.name())) + shift) % every == 0;
 }
 
 // Runs the selected cases in one situation. Returns one outcome line per case, in the format that Table::add() reads.
@@ -214,7 +219,8 @@ std::string run_situation(SweepCluster& cluster, size_t situation_index, const s
   std::string lines;
   for (const Case& test_case : cases) {
     const std::string name = fmt::format("{}, {}: {}", role_names[role], state_names[state], test_case.name());
-    if (!is_sampled(test_case, situation_index, settings.every) || regexec(&only, name.c_str(), 0, nullptr, 0) != 0)
+    if (!is_sampled(test_case, situation_index + settings.part, settings.every) ||
+        regexec(&only, name.c_str(), 0, nullptr, 0) != 0)
       continue;
     if (settings.list_only) {
       fmt::print("{}\n", name);
