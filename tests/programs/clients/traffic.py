@@ -107,6 +107,8 @@ class Client:
             if not should_commit:
                 self.emit("aborted", partition, number)
             self.send(producer, partition, number, lambda _, details: delivered.append(details))
+        while producer.flush(10):  # also before an abort: findings/librdkafka-abort-reuses-a-sequence.sh
+            pass
         retry(producer.commit_transaction if should_commit else producer.abort_transaction)
         for details in delivered if should_commit else ():
             self.emit("acknowledged", *details)
