@@ -37,8 +37,8 @@ class Key:
 
 
 def read_descriptions(schema_dir):
-    lines = [l.split(None, 1) for l in (schema_dir / "descriptions").read_text().splitlines() if l and not l.startswith("#")]
-    if [l[0] for l in lines] != sorted({l[0] for l in lines}):
+    lines = [line.split(None, 1) for line in (schema_dir / "descriptions").read_text().splitlines() if line and not line.startswith("#")]
+    if [line[0] for line in lines] != sorted({line[0] for line in lines}):
         sys.exit(f"{schema_dir}/descriptions: the keys must be sorted and unique")
     return dict(lines)
 
@@ -82,16 +82,16 @@ def read_table(schema_dir, table):
 
 
 def read_removed(schema_dir):
-    lines = [l.split(None, 2) for l in (schema_dir / "removed").read_text().splitlines() if l and not l.startswith("#")]
-    return sorted(tuple(l) for l in lines)
+    lines = [line.split(None, 2) for line in (schema_dir / "removed").read_text().splitlines() if line and not line.startswith("#")]
+    return sorted(tuple(line) for line in lines)
 
 
 def read_classes(schema_dir):
     """Returns (key, built-in names, advice) for each key that names Java classes."""
-    lines = [l.split(None, 2) for l in (schema_dir / "classes").read_text().splitlines() if l and not l.startswith("#")]
+    lines = [line.split(None, 2) for line in (schema_dir / "classes").read_text().splitlines() if line and not line.startswith("#")]
     keys = read_table(schema_dir, "broker")
     marked = [k.name for k in keys if k.support == "classes"]
-    if [l[0] for l in lines] != marked:
+    if [line[0] for line in lines] != marked:
         sys.exit(f"{schema_dir}/classes must list, in order, the keys marked `classes`")
     for k in keys:
         if k.support != "classes" and (k.type == "class" or re.search(r"\.(class|class\.name|assignors|reporters|providers)$", k.name)):

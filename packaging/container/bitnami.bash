@@ -159,9 +159,10 @@ print_bitnami_client_properties() {
   done
   listener_names | grep -qxF "$listener" || return 0
   echo "security.protocol=$(protocol_of "$listener")"
+  # shellcheck disable=SC2046 # one line per word
   mechanism=${KAFKA_CLIENT_SASL_MECHANISM:-$(printf '%s\n' $(mechanisms_of "$listener") | sort | tail -1)}
-  [[ -z $client_users ]] || printf '%s\n' "sasl.mechanism=${mechanism^^}" "sasl.jaas.config=$(escaped \
-    "${login_module[${mechanism,,}]} required username=$(jaas_quoted "$client_users") password=$(jaas_quoted "$client_passwords");")"
+  [[ -z ${client_users[0]} ]] || printf '%s\n' "sasl.mechanism=${mechanism^^}" "sasl.jaas.config=$(escaped \
+    "${login_module[${mechanism,,}]} required username=$(jaas_quoted "${client_users[0]}") password=$(jaas_quoted "${client_passwords[0]}");")"
 }
 
 # Health checks pass these files to --command-config.

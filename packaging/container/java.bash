@@ -43,7 +43,7 @@ tokenize_jaas_file() {
       case ${BASH_REMATCH[1]} in
         '/*') in_comment=true ;;
         /*) ;;
-        *) tokens+=("${BASH_REMATCH[1]}") lines+=($number) ;;
+        *) tokens+=("${BASH_REMATCH[1]}") lines+=("$number") ;;
       esac
     done
   done <"$jaas_file"
@@ -52,6 +52,7 @@ tokenize_jaas_file() {
 # expect_token PATTERN DESCRIPTION. The message quotes nothing, because any token may be a password.
 expect_token() {
   token=${tokens[position]}
+  # shellcheck disable=SC2053 # $1 is a pattern
   [[ ${token,,} == $1 ]] || fail "$jaas_file:${lines[position]:-${lines[-1]}}: expected $2. The syntax is:" \
     "KafkaServer { ${login_module[plain]} required user_alice=\"PASSWORD\"; };"
   ((++position))
@@ -84,7 +85,7 @@ read_jaas_file() {
       while [[ ${tokens[position]} != ';' ]]; do
         expect_token "$word" "an option or a semicolon"
         options+=" $token="
-        expect_token = "an equals sign"
+        expect_token '=' "an equals sign"
         expect_token "$word" "a value in double quotes"
         expand_token
         options+=$token
@@ -103,6 +104,7 @@ read_jaas_file() {
 default_login() {
   local module
   for module in ${jaas_section[$2]}; do
+    # shellcheck disable=SC2046 # one argument per module
     [[ " ${login_module[*]} " == *" $module "* ]] ||
       fail "$jaas_file: $2 uses $module, but Moldau cannot load Java classes. Use one of:" \
         $(printf '%s\n' "${login_module[@]}" | sort -u)

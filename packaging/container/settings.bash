@@ -82,7 +82,7 @@ listener_names() {
 }
 
 protocol_of() {
-  local entry protocol=$1 map=${setting[listener.security.protocol.map]// /}
+  local entry map=${setting[listener.security.protocol.map]// /} protocol=$1
   for entry in ${map//,/ }; do
     [[ ${entry,,} != "$1":* ]] || protocol=${entry#*:}
   done

@@ -39,7 +39,7 @@ read_variables() {
     [[ -n $value || $key != @(node.id|process.roles|?(advertised.)listeners|log.dirs) ]] || continue
     # A YAML block has line breaks, with or without a backslash before them.
     value=${value%$'\n'}
-    while [[ $value =~ \\$'\n'[[:blank:]]* ]]; do value=${value/"$BASH_REMATCH"/}; done
+    while [[ $value =~ \\$'\n'[[:blank:]]* ]]; do value=${value/"${BASH_REMATCH[0]}"/}; done
     value=${value//$'\n'/\\n}
     ! is_continued "$value" || value+=\\
     assign "$key" "$value" "$variable"
@@ -54,6 +54,7 @@ restore_listener_names() {
     [[ $key == listener.name.* && $key != listener.name.@(${listeners//$'\n'/|}).$suffix ]] || continue
     for listener in $listeners; do
       rest=${key#"listener.name.${listener//[_-]/.}."}
+      # shellcheck disable=SC2053 # a pattern
       [[ $rest == $suffix ]] || continue
       assign "listener.name.$listener.$rest" "${setting[$key]}" "${variable_of[$key]}"
       unset 'setting[$key]'
@@ -90,7 +91,7 @@ default_log_directory() {
       [[ $directory/ == "$mount"/* ]] || continue
       [[ ! -e $directory/meta.properties ]] || { echo $directory; return; }
       if [[ $directory != /tmp/* || -w $directory || $mount == "$directory" && ! -x $mount ]]; then  # unreadable, so it may hold data
-        volumes+=($directory)
+        volumes+=("$directory")
       elif [[ $mount == "$directory" ]]; then
         warn "the volume at $mount is not used, because user $UID cannot write to it. Mount it at /var/lib/kafka/data."
       fi

@@ -24,7 +24,7 @@ def source(messages: list[Message]) -> str:
 
 
 def codec(message: Message, fields: list[Field], type_name: str) -> list[str]:
-    uses_version = f"[[maybe_unused]] int16_t version"
+    uses_version = "[[maybe_unused]] int16_t version"
     lines = ["", f"void read(Reader& reader, {type_name}& message, {uses_version}) {{"]
     lines += [f"  {line}" for line in read_body(message, fields)]
     lines += ["}", f"void write(Writer& writer, const {type_name}& message, {uses_version}) {{"]
