@@ -100,6 +100,7 @@ function(moldau_module directory)
     target_link_libraries(${fuzzer} PRIVATE moldau_${name} ${arg_TEST_LIBRARIES})
     target_link_options(${fuzzer} PRIVATE -fsanitize=fuzzer)
     add_test(NAME corpus.${fuzzer} COMMAND ${fuzzer} -runs=0 ${CMAKE_BINARY_DIR}/seeds/${fuzzer})
+    set_tests_properties(corpus.${fuzzer} PROPERTIES LABELS corpus)
   endforeach()
 
   find_package(benchmark QUIET)

@@ -1,5 +1,5 @@
 # Test helper programs, and the CTest tests other than unit tests and fuzz corpus replays (cmake/modules.cmake). Tests
-# labeled `faults` belong to that suite; all others belong to the default suite.
+# labeled `faults` belong to that suite; all others belong to the default suite. CI skips those labeled `qualify`.
 add_subdirectory(programs/check_vectors)
 add_subdirectory(programs/moldau_node)
 
@@ -33,11 +33,18 @@ if(MOLDAU_SANITIZE)
   return()
 endif()
 
-foreach(part RANGE 5)
-  add_test(NAME fuzz_node.part_${part} COMMAND fuzz_node --every 24 --part ${part})
-  if(part GREATER 0)
-    set_tests_properties(fuzz_node.part_${part} PROPERTIES LABELS faults)
+# moldau_test(SUITE NAME COMMAND...): SUITE is default, faults, or qualify for the part of faults that CI skips.
+function(moldau_test suite name)
+  add_test(NAME ${name} COMMAND ${ARGN})
+  set_tests_properties(${name} PROPERTIES COST 100)  # the long tests start first
+  if(NOT suite STREQUAL "default")
+    set_tests_properties(${name} PROPERTIES LABELS "faults;${suite}")
   endif()
+endfunction()
+
+moldau_test(default fuzz_node.part_0 fuzz_node --every 24 --part 0)
+foreach(part RANGE 1 5)
+  moldau_test(qualify fuzz_node.part_${part} fuzz_node --every 24 --part ${part})
 endforeach()
 
 function(moldau_check name)
@@ -53,27 +60,27 @@ moldau_check(mutants tests/mutants/catalog.py)
 moldau_check(client_traps tests/clients/traps/table.py)
 moldau_check(upstream_counts tests/kafka/upstream/verdicts.py)
 
-# moldau_seeds(NAME FIRST COUNT FIRST_OF_FAULTS END COMMAND...): adds a test NAME.A-B for each range of COUNT seeds in
-# [FIRST, END). SEEDS in COMMAND is replaced with A..B. Ranges from FIRST_OF_FAULTS onward belong to the faults suite.
-function(moldau_seeds name first count first_of_faults end)
-  math(EXPR stop "${end} - 1")
-  foreach(from RANGE ${first} ${stop} ${count})
-    math(EXPR to "${from} + ${count} - 1")
-    list(TRANSFORM ARGN REPLACE SEEDS ${from}..${to} OUTPUT_VARIABLE command)
-    add_test(NAME ${name}.${from}-${to} COMMAND ${command})
-    if(from GREATER_EQUAL first_of_faults)
-      set_tests_properties(${name}.${from}-${to} PROPERTIES LABELS faults)
+# moldau_seeds(NAME DEFAULT FAULTS QUALIFY COMMAND...): adds a test for each of the three ranges, which replaces SEEDS in
+# COMMAND. The last two are long enough for every check of the simulator to fire.
+function(moldau_seeds name default faults qualify)
+  foreach(suite default faults qualify)
+    list(TRANSFORM ARGN REPLACE SEEDS ${${suite}} OUTPUT_VARIABLE command)
+    if(suite STREQUAL "default")
+      list(REMOVE_ITEM command --all-checks)
     endif()
+    string(REPLACE .. - range ${${suite}})
+    moldau_test(${suite} ${name}.${range} ${command})
   endforeach()
 endfunction()
-moldau_seeds(simulation.node 0 10 40 200 simulate --jobs 1 --seeds SEEDS)
-moldau_seeds(simulation.cluster 0 10 40 300 simulate --jobs 1 --cluster --seeds SEEDS)
-moldau_seeds(simulation.balancer 0 5 5 25 simulate --jobs 1 --balancer --seeds SEEDS)
-add_test(NAME simulation.sweep.sample COMMAND sweep --every 120)
-add_test(NAME simulation.sweep.larger_sample COMMAND sweep --every 25)
-moldau_seeds(simulation.tiered_node 0 6 6 24 simulate --jobs 1 --tiered --seeds SEEDS)
-moldau_seeds(simulation.tiered_cluster 0 6 6 30 simulate --jobs 1 --tiered --cluster --seeds SEEDS)
-add_test(NAME simulation.sweep.tiered_sample COMMAND sweep --tiered --every 2000)
-add_test(NAME simulation.sweep.larger_tiered_sample COMMAND sweep --tiered --every 250)
-set_tests_properties(simulation.sweep.larger_sample simulation.sweep.larger_tiered_sample PROPERTIES LABELS faults)
-moldau_seeds(model 1000 100 1100 2500 env MOLDAU_LOG_MODEL=SEEDS $<TARGET_FILE:storage_test> --gtest_filter=LogModel.*)
+set(simulate simulate --jobs 1 --all-checks --seeds SEEDS)
+moldau_seeds(simulation.node 0..39 40..69 70..199 ${simulate})
+moldau_seeds(simulation.cluster 0..39 40..69 70..299 ${simulate} --cluster)
+moldau_seeds(simulation.tiered_node 18..23 0..17 24..49 ${simulate} --tiered)
+moldau_seeds(simulation.tiered_cluster 12..17 0..11 18..49 ${simulate} --tiered --cluster)
+moldau_test(default simulation.balancer.0-4 simulate --jobs 1 --balancer --seeds 0..4)
+moldau_test(qualify simulation.balancer.5-24 simulate --jobs 1 --balancer --seeds 5..24 --all-checks)
+moldau_seeds(model 1000..1099 1100..1199 1200..2499 env MOLDAU_LOG_MODEL=SEEDS $<TARGET_FILE:storage_test> --gtest_filter=LogModel.*)
+moldau_test(default simulation.sweep.sample sweep --every 120)
+moldau_test(qualify simulation.sweep.larger_sample sweep --every 25)
+moldau_test(default simulation.sweep.tiered_sample sweep --tiered --every 2000)
+moldau_test(qualify simulation.sweep.larger_tiered_sample sweep --tiered --every 250)

@@ -24,8 +24,9 @@ OPTIONS = {
                  "help": "the implementation under test; use kafka to validate the test itself"},
     "--kafka": {"default": apache_kafka.VERSION, "metavar": "VERSION", "help": "Apache Kafka version to use in clusters"},
     "--record": {"action": "store_true", "help": "record the observed results in tests/data/golden and docs/compatibility.md"},
-    "--campaign": {"action": "store_true", "help": "also run the tests marked `campaign`"},
+    "--qualify": {"action": "store_true", "help": "also run the tests marked `qualify`"},
     "--scale": {"type": int, "default": 1, "help": "multiplier for the number of process kills, leader moves and faults"},
+    "--part": {"metavar": "K/N", "help": "run only every Nth test, starting with the Kth"},
     "--earlier": {"metavar": "PROGRAM", "help": "an older moldau binary to upgrade a cluster from"},
 }
 
@@ -46,7 +47,7 @@ def changed_options(config):
     """Yields the command-line arguments for the OPTIONS that differ from their defaults."""
     for option, arguments in OPTIONS.items():
         value = config.getoption(option)
-        if value and value != arguments.get("default"):
+        if value and value != arguments.get("default") and option != "--part":
             yield option if value is True else f"{option}={value}"
 
 
@@ -54,9 +55,13 @@ def pytest_collection_modifyitems(config, items):
     """Records the properties that tests/report needs: expected skips, and each test's rerun command and artifact
     directory.
     """
+    if config.option.part:
+        part, parts = map(int, config.option.part.split("/"))
+        items[:] = items[part - 1::parts]
     results = pathlib.Path(config.option.xmlpath).parent if config.option.xmlpath else ROOT / "build" / "test-results"
     for item in items:
-        for marker, applies in (("campaign", not config.option.campaign), ("moldau_only", config.option.target == "kafka")):
+        for marker, applies in (("qualify", not config.option.qualify), ("earlier", not config.option.earlier),
+                                ("moldau_only", config.option.target == "kafka")):
             if applies and (mark := item.get_closest_marker(marker)):
                 item.add_marker(pytest.mark.skip(reason=f"{marker}: {mark.args[0]}"))
                 item.user_properties.append(("expected_skip", marker))

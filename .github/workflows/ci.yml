@@ -1,4 +1,4 @@
-# Every job is one command of ./dev, so a failure can be reproduced locally (CONTRIBUTING.md).
+# The suites of .ci/run, side by side. `./dev qualify` has all other checks (CONTRIBUTING.md).
 name: CI
 
 on:
@@ -28,12 +28,7 @@ jobs:
           - test
           - test faults
           - test clients
-          - test sanitizers
-          - test threads
-          - lint
-          - portability clang
-          - portability gcc
-          - portability arm64
+          - test fuzzers
     env:
       CCACHE_DIR: /var/cache/ccache
     steps:
@@ -44,9 +39,8 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.command == 'portability gcc' || matrix.command == 'test clients'
+        if: matrix.command == 'test clients'
       - uses: actions/cache@v4
-        if: startsWith(matrix.command, 'test')
         with:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ strategy.job-index }}-${{ github.sha }}

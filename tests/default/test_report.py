@@ -27,7 +27,7 @@ def test_process_crashes(world):
 def test_skips():
     pytest.skip("expected 3 nodes")
 
-@pytest.mark.campaign("too long")
+@pytest.mark.qualify("too long")
 def test_long():
     pass
 """
@@ -49,7 +49,7 @@ def test_pytest(tmp_path):
     code, output = report(results / "default.pytest.xml")
     assert code == 1
     for text in ("planted failure", ": ready", "had crashed with code -6", "unexpected skip: expected 3 nodes", "(seed 7)",
-                 "skipped tests/test_planted.py::test_long (campaign: too long)", "default: 1 passed, 4 failed, 1 skipped"):
+                 "skipped tests/test_planted.py::test_long (qualify: too long)", "default: 1 passed, 4 failed, 1 skipped"):
         assert text in output
     assert output.endswith("  ./dev test tests/test_planted.py::test_skips --seed=7\n")
     artifacts = results / "test_planted"

@@ -1,4 +1,4 @@
-"""Object stores for tiered storage: a directory, and three S3 servers that `tests/install stores` installs.
+"""Object stores for tiered storage: a directory, and three S3 servers, each installed on first use.
 
     store = Minio(world).start()
     node = world.start_node(store.settings())
@@ -6,6 +6,7 @@
 All have the same methods. Keys are relative to the store's prefix. The world stops a server at teardown.
 """
 import datetime
+import functools
 import hashlib
 import hmac
 import http.client
@@ -20,7 +21,11 @@ from xml.etree import ElementTree
 from tests.harness.checks import TIMEOUT, check, eventually
 from tests.harness.node import ROOT
 
-PROGRAMS = ROOT / "build" / "clients" / "stores" / "bin"
+
+@functools.cache
+def installed(package, program):
+    subprocess.run([ROOT / "tests" / "install", package], check=True)
+    return ROOT / "build" / "clients" / package / "bin" / program
 
 
 class DirectoryStore:
@@ -92,7 +97,6 @@ class S3Server:
 
     def start(self):
         """Returns self, once the server stores objects."""
-        check(PROGRAMS.is_dir(), "the S3 servers are missing; install micromamba, and run: tests/install stores")
         with open(self.directory / "output.log", "ab") as log:
             self.process = subprocess.Popen(self.command(), cwd=self.directory, stdout=log, stderr=log,
                                             env={**os.environ, "HOME": str(self.directory), **self.environment()})
@@ -183,13 +187,15 @@ class S3Server:
 
 
 class Minio(S3Server):
-    """Serves HTTPS if it is given an Authority (certificates.py)."""
+    """Serves HTTPS if it is given an Authority (certificates.py). `host` is the name in its certificate; with any but
+    the default, it listens on all addresses.
+    """
 
-    def __init__(self, world, authority=None, **options):
+    def __init__(self, world, authority=None, host="localhost", **options):
         super().__init__(world, **options)
-        self.authority = authority
+        self.authority, self.address = authority, "127.0.0.1" if host == "localhost" else ""
         if authority:
-            issued, certificates = authority.issue("localhost"), self.directory / ".minio" / "certs"
+            issued, certificates = authority.issue(host), self.directory / ".minio" / "certs"
             certificates.mkdir(parents=True)
             shutil.copy(issued.key, certificates / "private.key")
             shutil.copy(issued.certificate, certificates / "public.crt")
@@ -202,7 +208,7 @@ class Minio(S3Server):
         return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=TIMEOUT, context=context)
 
     def command(self):
-        return [PROGRAMS / "minio", "server", "--quiet", "--address", f"127.0.0.1:{self.port}", self.directory / "data"]
+        return [installed("minio", "minio"), "server", "--quiet", "--address", f"{self.address}:{self.port}", self.directory / "data"]
 
     def environment(self):
         return {"MINIO_ROOT_USER": self.access_key_id, "MINIO_ROOT_PASSWORD": self.secret_access_key,
@@ -215,7 +221,7 @@ class SeaweedFs(S3Server):
 
     def command(self):
         ports = [f"-{part}.{kind}" for part in ("s3", "master", "volume", "filer") for kind in ("port", "port.grpc")]
-        return [PROGRAMS / "weed", "server", f"-dir={self.directory}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3",
+        return [installed("seaweedfs", "weed"), "server", f"-dir={self.directory}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3",
                 *(f"{option}={self.port + index}" for index, option in enumerate(ports)), "-s3.port.iceberg=0",
                 "-s3.localSocket=s3.socket", "-filer.localSocket=filer.socket", "-master.telemetry=false",
                 "-master.volumeSizeLimitMB=1024",
@@ -250,13 +256,13 @@ class Garage(S3Server):
             s3_region = "{self.region}"
             api_bind_addr = "127.0.0.1:{self.port}"
             """)
-        return [PROGRAMS / "garage", "-c", "garage.toml", "server"]
+        return [installed("garage", "garage"), "-c", "garage.toml", "server"]
 
     def environment(self):
         return {"RUST_LOG": "warn"}
 
     def admin(self, *arguments):
-        done = subprocess.run([PROGRAMS / "garage", "-c", "garage.toml", *arguments], cwd=self.directory,
+        done = subprocess.run([installed("garage", "garage"), "-c", "garage.toml", *arguments], cwd=self.directory,
                               capture_output=True, text=True, timeout=TIMEOUT)
         check(done.returncode == 0, f"garage {' '.join(arguments)}: {done.stderr}")
         return done.stdout
@@ -269,6 +275,3 @@ class Garage(S3Server):
         self.admin("key", "import", "--yes", self.access_key_id, self.secret_access_key)
         self.admin("bucket", "create", self.bucket)
         self.admin("bucket", "allow", "--read", "--write", "--key", self.access_key_id, self.bucket)
-
-
-S3_SERVERS = (Minio, SeaweedFs, Garage)

@@ -24,7 +24,7 @@ NOT_TRIED = {}
 
 def program(name, version, kind, tried, light=False):
     """Declares a row. `version` is the version that the test installs, and `tried` summarizes the test. Only `light`
-    tests run outside a campaign. A test returns None, a note for the table, or a list with the partition of each
+    tests run outside the qualification. A test returns None, a note for the table, or a list with the partition of each
     of KEYS (None where it varies).
     """
     assert kind in SECTIONS
@@ -39,7 +39,7 @@ def program(name, version, kind, tried, light=False):
                 record(world, name, row)
                 raise
             record(world, name, row | {"works": True, "partitions" if isinstance(outcome, list) else "note": outcome})
-        return case if light else pytest.mark.campaign("installing it takes minutes")(case)
+        return case if light else pytest.mark.qualify("installing it takes minutes")(case)
     return declare
 
 

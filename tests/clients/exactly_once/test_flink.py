@@ -10,7 +10,7 @@ def test_incrementing(world):
         run_copy(world.directory / "incrementing", node, 3 * world.options.scale)
 
 
-@pytest.mark.campaign("it differs from the test above only inside Flink")
+@pytest.mark.qualify("it differs from the test above only inside Flink")
 def test_pooling(world):
     """Like test_incrementing, with a pool of transactional ids."""
     with world.start_node() as node:

@@ -1,4 +1,4 @@
-"""Tests packages in clean chroots. With --campaign, uses the output of `./dev package`; otherwise packages
+"""Tests packages in clean chroots. With --qualify, uses the output of `./dev package`; otherwise packages
 build/dev/moldau.
 """
 import contextlib
@@ -19,8 +19,8 @@ class PackagesWorld(World):
         return self.enter_context(contextlib.closing(Network(self.port, 3)))
 
     def package(self, pattern, builder):
-        """Returns the path of a package. Outside a campaign, builds it with packaging/`builder`."""
-        if self.options.campaign:
+        """Returns the path of a package. Outside the qualification, builds it with packaging/`builder`."""
+        if self.options.qualify:
             found = sorted((ROOT / "build" / "packages").glob(pattern))
             assert len(found) == 1, f"build/packages has {len(found)} files matching {pattern}; build them with ./dev package"
             return found[0]

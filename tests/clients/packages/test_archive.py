@@ -14,7 +14,7 @@ from tests.clients.packages.commands import run
 from tests.harness.checks import TIMEOUT, check, eventually
 from tests.harness.node import moldau_binary
 
-pytestmark = pytest.mark.campaign("the dev build links Debian's libraries")
+pytestmark = pytest.mark.qualify("the dev build links Debian's libraries")
 
 C_LIBRARY = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
 

@@ -103,7 +103,7 @@ def build_upgrade(world, package):
     return world.directory / "newer.deb"
 
 
-@pytest.mark.campaign("bootstrapping Debian takes minutes")
+@pytest.mark.qualify("bootstrapping Debian takes minutes")
 def test_package_lifecycle(world):
     """Install, start, upgrade, remove and purge on a clean Debian system."""
     debian, package = Debian(world), world.package("moldau_*.deb", "deb")
@@ -132,7 +132,7 @@ def test_package_lifecycle(world):
     equal(leftovers, [], "the files left after purge")
 
 
-@pytest.mark.campaign("it needs strace")
+@pytest.mark.qualify("it needs strace")
 def test_allowed_calls(world):
     """The unit's SystemCallFilter allows every system call that a busy node makes."""
     calls, program = world.directory / "calls", world.directory / "traced"

@@ -380,7 +380,7 @@ def test_acls_and_configs_are_listed(world):
         check(result.returncode == 1 and message in result.stdout, f"{options}: {result}")
 
 
-@pytest.mark.campaign("starts a JVM")
+@pytest.mark.qualify("starts a JVM")
 def test_output_matches_kafka(world):
     project = Project(world, {"services": {"kafka": {"environment": dict(AUTHORIZER)}}})
     node, address = project.nodes[0], f"{project.network.address(1)}:9092"

@@ -8,7 +8,7 @@ from tests.clients.packages.commands import run
 from tests.harness.checks import check, equal
 from tests.harness.node import ROOT
 
-pytestmark = pytest.mark.campaign("a virtual machine takes minutes")
+pytestmark = pytest.mark.qualify("a virtual machine takes minutes")
 
 PACKAGES = "systemd,systemd-sysv,linux-image-cloud-amd64"
 

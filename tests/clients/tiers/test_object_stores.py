@@ -9,10 +9,12 @@ import pytest
 from tests.harness.certificates import Authority
 from tests.harness.checks import TIMEOUT, check, equal
 from tests.harness.node import BUILD
-from tests.harness.object_stores import S3_SERVERS, DirectoryStore, Garage, Minio, SeaweedFs
+from tests.harness.object_stores import DirectoryStore, Garage, Minio, SeaweedFs
 from tests.harness.store_proxy import StoreProxy
 
 pytestmark = pytest.mark.moldau_only("tests a library of Moldau")
+OTHER_SERVER = pytest.mark.qualify("CI uses one S3 server")
+S3_SERVERS = (Garage, pytest.param(Minio, marks=OTHER_SERVER), pytest.param(SeaweedFs, marks=OTHER_SERVER))
 
 
 def run_case(case, store, **changes):
@@ -69,6 +71,7 @@ def test_s3(world, server):
         run_case("reads", store, key="from/python", text="text")
 
 
+@OTHER_SERVER
 def test_tls(world):
     authority = Authority(world.directory / "authority")
     store = Minio(world, authority=authority).start()

@@ -6,10 +6,11 @@ import subprocess
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from tests.clients.tiers.test_object_stores import S3_SERVERS
 from tests.harness import tiering
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.node import ROOT, moldau_binary
-from tests.harness.object_stores import S3_SERVERS, DirectoryStore, Garage
+from tests.harness.object_stores import DirectoryStore, Garage
 from tests.harness.pages import commands
 from tests.harness.records import FAST_RECONNECT, committed, write
 from tests.harness.store_proxy import StoreProxy

@@ -8,7 +8,7 @@ from tests.clients.traps import table
 from tests.clients.traps.libraries import COMMANDS, Library
 from tests.harness import log_files
 from tests.harness.checks import TIMEOUT, check, eventually
-from tests.harness.node import moldau_binary
+from tests.harness.node import ROOT, moldau_binary
 from tests.harness.world import World
 
 
@@ -51,6 +51,11 @@ class TrapWorld(World):
         """Returns the doctor's findings about client libraries. Apache Kafka does not report clients."""
         report = json.loads(self.moldau("doctor", "--json", *options, exit_codes=(0, 10), bootstrap=bootstrap))
         return [finding for finding in report["findings"] if finding["pitfall"] in table.rows()]
+
+
+@pytest.fixture(scope="session", autouse=True)
+def install_libraries():
+    subprocess.run([ROOT / "tests" / "install", "traps"], check=True)
 
 
 @pytest.fixture

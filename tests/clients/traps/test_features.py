@@ -2,11 +2,15 @@
 import re
 import time
 
+import pytest
+
 from tests.clients.traps.forwarder import Forwarder
 from tests.clients.traps.libraries import expect, for_each
 from tests.clients.traps.table import affected
 from tests.harness import log_files, records
 from tests.harness.checks import equal, eventually
+
+pytestmark = pytest.mark.qualify("installing eight libraries takes minutes")
 
 
 def test_share_groups(world, libraries):

@@ -1,9 +1,13 @@
 """Traps in SASL authentication."""
 import time
 
+import pytest
+
 from tests.clients.traps.forwarder import Forwarder
 from tests.clients.traps.libraries import expect, for_each
 from tests.harness.checks import check, equal, eventually
+
+pytestmark = pytest.mark.qualify("installing eight libraries takes minutes")
 
 SASL_HANDSHAKE = 17
 SESSION_S = 3

@@ -8,6 +8,8 @@ from tests.clients.traps.libraries import for_each
 from tests.clients.traps.table import affected
 from tests.harness.checks import equal, eventually
 
+pytestmark = pytest.mark.qualify("installing eight libraries takes minutes")
+
 BYTES_PER_SECOND = 1000
 BURST_S = 10
 DEFAULT_TIMEOUTS_S = {"kafka-go": 10, "@platformatic/kafka": 30, "confluent-kafka": 60, "aiokafka": 40}
@@ -62,7 +64,6 @@ def test_short_timeouts(world, libraries):
     for_each(libraries, observe)
 
 
-@pytest.mark.campaign("waits for the clients' default timeouts")
 def test_default_timeouts(world, libraries):
     """The timeouts that the table and the doctor state."""
     start(world)

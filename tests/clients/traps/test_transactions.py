@@ -1,12 +1,16 @@
 """Traps in reading and writing transactions."""
 import confluent_kafka
 
+import pytest
+
 from tests.clients.traps.libraries import expect, for_each
 from tests.clients.traps.table import PROGRAMS, SECTION, affected
 from tests.harness import records
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Security
 from tests.harness.console import call_api, ok
+
+pytestmark = pytest.mark.qualify("installing eight libraries takes minutes")
 
 MARKER = "\0" * 6
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}

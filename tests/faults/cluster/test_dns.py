@@ -72,7 +72,7 @@ def test_broker_looks_up_its_peers_before_it_needs_them(world):
     eventually(lambda: (network.address(0), name_of(second)) in dns.answered, "the first broker looks up the second")
 
 
-@pytest.mark.campaign("takes a minute")
+@pytest.mark.qualify("takes a minute")
 def test_node_returns_with_a_new_address_while_dns_is_slow(world):
     cluster, dns = start_cluster(world)
     network, moved = cluster.network, cluster.broker(3)
@@ -90,7 +90,7 @@ def test_node_returns_with_a_new_address_while_dns_is_slow(world):
         traffic.await_writes()
 
 
-@pytest.mark.campaign("takes a minute")
+@pytest.mark.qualify("takes a minute")
 def test_long_outage_is_logged_and_nodes_stop_cleanly(world):
     cluster, dns = start_cluster(world)
     with writes(cluster, replicas_on(cluster.brokers, 3)):

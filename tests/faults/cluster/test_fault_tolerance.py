@@ -1,6 +1,7 @@
-"""Three combined-mode nodes on separate hosts lose no data under node and network faults."""
+"""Three combined-mode nodes on separate hosts lose no data under node and network faults. `./dev soak` has
+many more kinds of fault.
+"""
 import contextlib
-import random
 import re
 import subprocess
 import time
@@ -14,10 +15,8 @@ from tests.harness.history import of_kind
 from tests.harness.network import Network
 from tests.harness.node import moldau_binary
 from tests.harness.traffic import LIBRDKAFKA, Traffic, read, records_of
-from tests.harness.volume import Volume
 
 PARTITIONS = 6
-DISK_MB = 300
 NEWEST_METADATA_VERSION = 33
 # Clients of every kind. The copier is a transactional consume-transform-produce loop.
 JAVA = ({"kind": "producer", "name": "java"}, {"kind": "transactions", "name": "transactions"},
@@ -29,15 +28,11 @@ LOWERED_CONFIGS = ("broker.session.timeout.ms", "broker.heartbeat.interval.ms", 
 class Nemesis:
     """Injects faults into three combined-mode nodes under client load. Most methods are faults to pass to inject()."""
 
-    def __init__(self, cluster, traffic, volumes):
-        self.cluster, self.traffic, self.volumes = cluster, traffic, volumes
+    def __init__(self, cluster, traffic):
+        self.cluster, self.traffic = cluster, traffic
 
     def others(self, node):
         return [b for b in self.cluster.brokers if b is not node]
-
-    def block(self, pairs):
-        for source, target in pairs:
-            self.cluster.network.block(source, target)
 
     def killed(self, node):
         node.kill()
@@ -45,31 +40,11 @@ class Nemesis:
     def stopped(self, node):
         node.stop()
 
-    def frozen(self, node):
-        node.freeze()
-
     def isolated(self, node):
         """Isolates the node from the other nodes, but not from clients."""
-        self.outbound_dropped(node)
-        self.inbound_dropped(node)
-
-    def unreachable(self, node):
-        self.isolated(node)
-        self.block([(0, node.number), (node.number, 0)])
-
-    def outbound_dropped(self, node):
-        self.block((node.number, other.number) for other in self.others(node))
-
-    def inbound_dropped(self, node):
-        self.block((other.number, node.number) for other in self.others(node))
-
-    def partially_partitioned(self, node):
-        """Partitions the node from one other node. The third node can still reach both."""
-        pair = node.number, self.others(node)[0].number
-        self.block([pair, pair[::-1]])
-
-    def disk_full(self, node):
-        self.volumes[node.number - 1].fill()
+        for other in self.others(node):
+            self.cluster.network.block(node.number, other.number)
+            self.cluster.network.block(other.number, node.number)
 
     def all_killed(self, _):
         for node in self.cluster.brokers:
@@ -77,20 +52,12 @@ class Nemesis:
         self.cluster.start()
 
     def inject(self, fault, node):
-        """Injects a fault, waits until every partition accepts writes despite the fault, then heals the network and
-        frees disk space.
-        """
+        """Injects a fault, waits until every partition accepts writes despite the fault, then heals the network."""
         self.cluster.ensure_healthy()
         print(f"{time.strftime('%T')} node {node.number} {fault.__name__.replace('_', ' ')}")
         fault(self, node)
         self.traffic.await_writes()
         self.cluster.network.heal()
-        for volume in self.volumes:
-            volume.free_up_space()
-
-
-FAULTS = (Nemesis.killed, Nemesis.stopped, Nemesis.frozen, Nemesis.isolated, Nemesis.unreachable, Nemesis.outbound_dropped, Nemesis.inbound_dropped, Nemesis.partially_partitioned,
-          Nemesis.disk_full, Nemesis.all_killed)
 
 
 def format_for(release, node):
@@ -103,21 +70,16 @@ def format_for(release, node):
 
 
 @contextlib.contextmanager
-def fault_test(world, with_disks=False, earlier=None):
+def fault_test(world, earlier=None):
     """Yields a Nemesis. Fails on exit if a record was lost, duplicated or reordered.
 
-    `with_disks` gives each node its own small disk. `earlier` is the binary that the nodes initially run.
+    `earlier` is the binary that the nodes initially run.
     """
     network = world.enter_context(contextlib.closing(Network(world.port, 3)))
     cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3, network=network)
-    volumes = []
     for node in cluster.brokers:
         node.properties = {k: v for k, v in node.properties.items() if k not in LOWERED_CONFIGS}
         node.properties["min.insync.replicas"] = "2"
-        if with_disks:
-            volumes.append(world.enter_context(contextlib.closing(Volume(node.directory, "disk", DISK_MB))))
-            (volumes[-1].path / "data").mkdir()
-            node.data.symlink_to(volumes[-1].path / "data")
         if earlier:
             node.program = earlier
             format_for("4.2", node)
@@ -125,7 +87,7 @@ def fault_test(world, with_disks=False, earlier=None):
     for topic in ("written", "copies"):
         cluster.create_topic(topic, replicas_on(cluster.brokers, PARTITIONS))
     with Traffic(cluster, "written", JAVA, LIBRDKAFKA) as traffic:
-        yield Nemesis(cluster, traffic, volumes)
+        yield Nemesis(cluster, traffic)
         log = traffic.finish()
     equal(records_of(read(cluster, "copies")), records_of(log), "the records that were copied exactly once")
 
@@ -153,15 +115,14 @@ def test_isolated_controller(world):
         nemesis.inject(Nemesis.isolated, active_controller(nemesis.cluster))
 
 
-@pytest.mark.campaign("requires --earlier PROGRAM")
+@pytest.mark.earlier("requires --earlier PROGRAM")
 def test_upgrade(world):
-    """No data is lost in a rolling upgrade from an earlier version, followed by a feature upgrade."""
-    if not world.options.earlier:
-        pytest.skip("requires --earlier PROGRAM")
+    """No data is lost in a rolling upgrade from an earlier version, a rollback, another upgrade, and a feature upgrade."""
     with fault_test(world, earlier=world.options.earlier) as nemesis:
-        for node in nemesis.cluster.brokers:
-            node.program = moldau_binary()
-            nemesis.inject(Nemesis.stopped, node)
+        for program in (moldau_binary(), world.options.earlier, moldau_binary()):
+            for node in nemesis.cluster.brokers:
+                nemesis.inject(Nemesis.stopped, node)
+                node.program = program
         nemesis.cluster.ensure_healthy()
         before = metadata_version(nemesis.cluster)
         nemesis.cluster.tool("kafka-features", "upgrade", "--feature", f"metadata.version={NEWEST_METADATA_VERSION}").ok()
@@ -172,11 +133,3 @@ def test_upgrade(world):
 def metadata_version(cluster):
     output = cluster.tool("kafka-features", "describe").ok()
     return re.search(r"metadata.version.*FinalizedVersionLevel: (\S+)", output).group(1)
-
-
-@pytest.mark.campaign("each kind of fault takes up to half a minute")
-def test_random_faults(world):
-    """No data is lost under random faults."""
-    with fault_test(world, with_disks=True) as nemesis:
-        for fault in random.sample(FAULTS * world.options.scale, len(FAULTS) * world.options.scale):
-            nemesis.inject(fault, random.choice(nemesis.cluster.brokers))

@@ -28,11 +28,11 @@ def directory(request):
 
 
 def pytest_generate_tests(metafunc):
-    """Omits the tests that need Kafka internals unless --campaign is given; as skips, they would clutter the report."""
+    """Omits the tests that need Kafka internals unless --qualify is given; as skips, they would clutter the report."""
     if "name" in metafunc.fixturenames:
         metafunc.parametrize("name", [pytest.param(name, id=f"{verdict.kind.replace(' ', '_')}-{name}")
                                       for name, verdict in sorted(VERDICTS.items())
-                                      if verdict.kind != verdicts.NEEDS_INTERNALS or metafunc.config.option.campaign])
+                                      if verdict.kind != verdicts.NEEDS_INTERNALS or metafunc.config.option.qualify])
 
 
 def test_every_test_has_a_verdict(runner, directory):

@@ -11,7 +11,7 @@ from tests.clients.packages.kubernetes.release import Release
 from tests.clients.packages.test_chart import PRODUCTION
 from tests.harness.checks import check, equal, eventually
 
-pytestmark = pytest.mark.campaign("each test starts a Kubernetes control plane, and takes a minute or more")
+pytestmark = pytest.mark.qualify("each test starts a Kubernetes control plane, and takes a minute or more")
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ FIXED_ADDRESSES = ["setarch", "--addr-no-randomize"]  # libFuzzer's mutations de
 OWN_PEAK_RSS = ["sh", "-c", '"$@"; exit', "sh"]
 
 
-@pytest.mark.timeout(0)  # campaigns run for a long time, and libFuzzer has its own per-input timeout
+@pytest.mark.timeout(0)  # the qualification runs them for a long time, and libFuzzer has its own per-input timeout
 @pytest.mark.parametrize("fuzzer", sorted(source.stem for source in ROOT.glob("src/**/*_fuzz.cc")))
 def test_fuzzer(world, fuzzer):
     corpus = world.directory / "corpus"
