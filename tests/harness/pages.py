@@ -14,6 +14,12 @@ def commands(page):
             yield command, output
 
 
+def properties(page, heading):
+    """Returns the first properties block after a heading, as a dict."""
+    block = re.search(rf"^#+ {heading}\n.*?^```properties\n(.*?)^```$", page, re.M | re.S)[1]
+    return dict(line.split("=", 1) for line in block.splitlines() if line and not line.startswith("#"))
+
+
 def sections(page):
     """Yields (heading, text) for each section of a page."""
     _, *parts = HEADING.split(re.sub(r"^```properties\n.*?^```$", "", page, flags=re.M | re.S))
@@ -21,6 +27,6 @@ def sections(page):
 
 
 def anchors(page):
-    """Returns the anchors that a Git hosting site generates for a page's headings."""
+    """Returns the anchors that a Git hosting site generates for a page's headings, and the explicit ones."""
     headings = re.findall(r"^#+ (.+)$", re.sub(r"^```.*?^```$", "", page, flags=re.M | re.S), re.M)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings} | set(re.findall(r'<a id="(.*?)">', page))
