@@ -1,0 +1,47 @@
+"""Finds what piles up on a node: memory, file descriptors and files."""
+import os
+import re
+
+from tests.harness.history import Violation
+
+MEMORY, DESCRIPTORS, STRAY_FILES = "memory growth", "descriptor growth", "stray files"
+
+# What a log directory holds when nothing is being written, moved or deleted.
+DIRECTORY_FILES = re.compile(r"\.lock|\.moldau_[a-z]+|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint")
+LOG_FILES = re.compile(r"\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)|moldau\.[a-z]+|leader-epoch-checkpoint"
+                       r"|partition\.metadata|quorum-state")
+
+# (anomaly, field of Usage, how much it may rise in a calm period)
+RESOURCES = ((MEMORY, "megabytes", 5), (DESCRIPTORS, "descriptors", 20))
+
+
+def usage_violations(usage, first_calm, last_calm):
+    """`usage` is by host, and the calm periods are (start, end). Peaks come and go, so this compares minimums.
+
+    A steady leak shows within the last period. One that each fault adds to shows against the first, where the bound is
+    wider, because the faults have moved replicas, leaders and connections.
+    """
+    def floor(samples, field, start, end):
+        return min((getattr(sample, field) for sample in samples if start <= sample.time <= end), default=0)
+
+    def last_third(start, end):
+        return end - (end - start) / 3, end
+
+    start, end = last_calm
+    for anomaly, field, allowance in RESOURCES:
+        initial = max(floor(samples, field, *last_third(*first_calm)) for samples in usage.values())
+        for host, samples in usage.items():
+            before, after = floor(samples, field, start + (end - start) / 3, end - (end - start) / 3), floor(samples, field, *last_third(start, end))
+            if after > before + allowance:
+                yield Violation(anomaly, f"{host} went from {before:.0f} to {after:.0f} {field} under a steady load")
+            elif after > 3 * initial:
+                yield Violation(anomaly, f"{host} has {after:.0f} {field}; before the faults, no node had more than {initial:.0f}")
+
+
+def stray_files(directory, replicas):
+    """Yields the paths in a log directory that belong neither to it nor to one of these replicas."""
+    for name in os.listdir(directory):
+        if name in replicas or name == "__cluster_metadata-0":
+            yield from (path for path in (directory / name).glob("*") if not LOG_FILES.fullmatch(path.name))
+        elif not DIRECTORY_FILES.fullmatch(name):
+            yield directory / name
