@@ -1,0 +1,290 @@
+"""What happens to the cluster. Each event starts on a healthy cluster, says which service the manual promises in the
+meantime, and ends with the operator's steps from the runbooks. The soak then expects a full recovery.
+"""
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import ssl
+import time
+
+from tests.harness.checks import TIMEOUT, eventually, settle
+from tests.soak import workload
+
+EVENTS = {}
+MAX_PARTITIONS = 12
+FAULT_SECONDS = 10  # more than the session timeout of a broker, and the interval of its checkpoints
+
+
+def event(function):
+    EVENTS[function.__name__] = function
+    return function
+
+
+def cut(soak, machine, others, directions=("in", "out")):
+    for other, direction in itertools.product(set(others) - {machine.number}, directions):
+        soak.site.network.block(*((other, machine.number) if direction == "in" else (machine.number, other)))
+
+
+def nodes(soak):
+    return [machine.number for machine in soak.site.machines]
+
+
+def restart(soak, machine):
+    """As in docs/clusters.md, "Rolling restarts"."""
+    eventually(lambda: machine.get("/safe-to-stop")[0] == 200, f"{machine} is safe to stop")
+    machine.stop()
+    machine.start()
+
+
+# ---- processes
+
+
+@event
+def kill(soak):
+    machine = soak.choose_node()
+    machine.kill()
+    soak.expect_failover()
+    machine.start()
+
+
+@event
+def kill_all(soak):
+    for machine in soak.site.machines:
+        machine.kill()
+    soak.site.start(soak.site.machines)
+
+
+@event
+def pause(soak):
+    machine = soak.choose_node()
+    machine.freeze()
+    soak.expect_failover()
+    machine.thaw()
+
+
+@event
+def kill_job(soak):
+    soak.applications.job.kill()
+    soak.applications.start_job()
+
+
+# ---- the network
+
+
+@event
+def unplug(soak):
+    cut(soak, soak.choose_node(), [0, *nodes(soak)])
+    soak.expect_failover()
+    soak.site.network.heal()
+
+
+@event
+def isolate(soak):
+    """Clients still reach the node, and may cling to it: docs/runbooks/network-partition.md."""
+    machine = soak.choose_node()
+    cut(soak, machine, nodes(soak), soak.choose([("in", "out"), ("in",), ("out",)]))
+    if not soak.is_served_within(60):
+        soak.note("stopped, because clients were stuck")
+        machine.stop()
+        soak.expect_failover()
+    soak.site.network.heal()
+    if not machine.process:
+        machine.start()
+
+
+@event
+def cut_link(soak):
+    first, second = soak.choose(list(itertools.combinations(soak.site.brokers, 2)))
+    cut(soak, first, [second.number])
+    soak.expect_failover()
+    soak.site.network.heal()
+
+
+@event
+def store_down(soak):
+    soak.site.store.stop()
+    soak.expect_failover()
+    soak.site.store.start()
+
+
+# ---- disks: docs/runbooks/disk.md
+
+
+@event
+def full_disk(soak):
+    disk = soak.choose_disk(soak.choose(soak.site.brokers))
+    disk.fill()
+    soak.expect_failover()
+    disk.free_up_space()
+
+
+@event
+def two_full_disks(soak):
+    """Replicas grow together, so their disks fill up together. A partition that is on neither must take writes."""
+    pair = soak.choose([(a, b) for a, b in itertools.combinations(soak.site.brokers, 2) if a.rack != b.rack])
+    affected = {name for machine in pair for name in os.listdir(machine.disks[1].path / "moldau")}
+    for machine in pair:
+        machine.disks[1].fill()
+    time.sleep(FAULT_SECONDS)
+    soak.expect_writes(lambda client, partition: f"{client.topic}-{partition}" not in affected)
+    for machine in pair:
+        machine.disks[1].free_up_space()
+
+
+def hang(soak, disk):
+    try:
+        disk.freeze()
+        soak.expect_failover()
+    finally:
+        disk.thaw()
+
+
+@event
+def hung_disk(soak):
+    hang(soak, soak.choose_disk(soak.choose(soak.site.brokers)))
+
+
+def move_replicas(soak, machine, names, disk):
+    for name in names:
+        soak.site.run(f"moldau directory move {' '.join(name.rsplit('-', 1))} {disk.path}/moldau -b {machine.bootstrap}")
+    settle(lambda: set(names) - set(os.listdir(disk.path / "moldau")))
+
+
+@event
+def hung_dedicated_disk(soak):
+    """The operator has given one partition a disk of its own, so most of the node goes on when that disk hangs."""
+    machine = soak.choose(soak.site.brokers)
+    replicas = soak.site.replicas()[machine.number]
+    others = replicas & set(os.listdir(machine.disks[1].path / "moldau"))
+    chosen = soak.choose(sorted(name for name in replicas if name.startswith(("orders-", "clicks-", "jobs-"))))
+    move_replicas(soak, machine, others - {chosen}, machine.disks[0])
+    move_replicas(soak, machine, [chosen], machine.disks[1])
+    hang(soak, machine.disks[1])
+    soak.expect_replicas()
+    move_replicas(soak, machine, others & soak.site.replicas()[machine.number], machine.disks[1])
+
+
+def fail_disk(soak, machine, disk):
+    disk.inject_failure()
+    soak.expect_failover()
+    machine.end_service()  # it has exited if the disk had the metadata log
+
+
+@event
+def failed_disk(soak):
+    machine = soak.choose(soak.site.brokers)
+    disk = soak.choose_disk(machine)
+    fail_disk(soak, machine, disk)
+    disk.repair()
+    machine.boot()
+    machine.start()
+
+
+def replace_disk(soak, index):
+    machine = soak.choose(soak.site.brokers)
+    fail_disk(soak, machine, machine.disks[index])
+    machine.disks[index].replace()
+    machine.start()
+
+
+@event
+def replaced_data_disk(soak):
+    replace_disk(soak, 1)
+
+
+@event
+def replaced_metadata_disk(soak):
+    replace_disk(soak, 0)
+
+
+# ---- power: docs/runbooks/node-down.md
+
+
+@contextlib.contextmanager
+def without_power(soak, machines):
+    for machine in machines:
+        machine.freeze()
+    for machine in machines:
+        for disk in machine.disks:
+            disk.lose_power()
+    for machine in machines:
+        cut(soak, machine, [0] if len(machines) > 1 else [0, *nodes(soak)])  # or its peers would see the connections close
+        machine.kill()
+    yield
+    for machine in machines:
+        for disk in machine.disks:
+            disk.repair()
+        machine.boot()
+    soak.site.network.heal()
+    soak.site.start(machines)
+
+
+@event
+def power_loss(soak):
+    with without_power(soak, [soak.choose_node()]):
+        soak.expect_failover()
+
+
+@event
+def blackout(soak):
+    """Without durable acknowledgments, this may lose the unflushed records, and the soak keeps it for last. New
+    producers must then be served, and the records from before the event must be intact.
+    """
+    may_lose_records = not soak.site.layout.has_durable_acks
+    if may_lose_records:
+        soak.site.run(f"sync -f {' '.join(str(disk.path) for machine in soak.site.machines for disk in machine.disks)}")
+        soak.applications.start(kinds=("producer", "transactions"))
+        soak.expect_writes()
+        time.sleep(FAULT_SECONDS)
+    with without_power(soak, soak.site.machines):
+        if may_lose_records:
+            soak.applications.kill()
+    if may_lose_records:
+        soak.expect_replicas()
+        soak.applications.start(kinds=("producer", "transactions"))
+
+
+# ---- maintenance
+
+
+@event
+def rolling_restart(soak):
+    for machine in soak.site.machines:
+        restart(soak, machine)
+
+
+@event
+def new_certificates(soak):
+    for machine in soak.site.machines:
+        machine.renew_certificate()
+    for broker in soak.site.brokers:
+        expected = broker.certificate.certificate.read_text()
+        eventually(lambda: ssl.get_server_certificate((broker.host, broker.port), timeout=TIMEOUT) == expected, f"{broker} has its new certificate")
+
+
+@event
+def added_partitions(soak):
+    for topic in workload.GROWING_TOPICS:
+        if soak.applications.partitions[topic] < MAX_PARTITIONS:
+            soak.site.run(f"moldau topic add-partitions {topic} -n 1 -y")
+            soak.applications.partitions[topic] += 1
+
+
+@event
+def added_and_drained_broker(soak):
+    """As in docs/balancing.md."""
+    site, machine = soak.site, soak.site.spare
+    machine.start()
+    site.machines.append(machine)
+    eventually(lambda: len(site.replicas()[machine.number]) >= 20, f"the balancer fills {machine}")
+    soak.expect_service()
+    site.run(f"moldau cluster config --broker {machine.number} --set 'cordoned.log.dirs=*'")
+    with concurrent.futures.ThreadPoolExecutor() as terminal:
+        drain = terminal.submit(site.run, f"moldau cluster drain {machine.number} --unregister -y", seconds=2 * TIMEOUT)
+        eventually(lambda: (drain.done() and drain.result()) or not site.replicas()[machine.number], f"{machine} is drained")
+        site.machines.remove(machine)
+        machine.stop()
+        drain.result()
+    for disk in machine.disks:
+        disk.replace()

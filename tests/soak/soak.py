@@ -1,0 +1,249 @@
+"""Soak: takes the cluster through its events, and collects what goes wrong. See docs/internals/soak.md."""
+import contextlib
+import dataclasses
+import random
+import time
+
+from tests.harness.checks import TIMEOUT, shortened
+from tests.harness.history import Anomaly, Violation
+from tests.harness.node import NodeFailed
+from tests.soak import anomalies, events, growth, workload
+from tests.soak.known import FAILED_PROCEDURE, KNOWN_FAILURES, NO_RECOVERY, NO_SERVICE
+from tests.soak.monitor import Monitor
+
+CRASH, SILENT_STALL, LASTING_ALARM, IDLE_CHECK = "crash", "silent stall", "lasting alarm", "idle check"
+
+# The manual's longest failover takes 30 s. The rest is for the clients' timeouts and backoffs.
+WRITE_SECONDS = 60
+SILENCE_SECONDS = 60
+ALARM_SECONDS = 180  # /health shows a failed read from the store for two minutes
+CALM_SECONDS = 60
+
+
+@dataclasses.dataclass
+class Step:
+    name: str
+    start: float
+    end: float = 0  # of the event; the recovery lasts until the next step
+    choices: list = dataclasses.field(default_factory=list)  # its victims
+    notes: list[str] = dataclasses.field(default_factory=list)
+
+
+@dataclasses.dataclass
+class Finding:
+    step: Step
+    anomaly: str
+    text: str
+    row: str  # in docs/limits.md; empty if the failure is not known
+
+
+class Stuck(Exception):
+    """The cluster has not recovered, so further events would exceed what it promises to survive."""
+
+
+class Soak:
+    def __init__(self, site, applications, seed):
+        self.site, self.applications, self.random = site, applications, random.Random(seed)
+        self.monitor = site.world.enter_context(contextlib.closing(Monitor(site)))
+        self.started, self.steps, self.findings, self.occasions = time.monotonic(), [], [], {}
+        self.logs, self.silent_stalls = {}, set()
+
+    def log(self, text):
+        print("{:3.0f}:{:02.0f}".format(*divmod(int(time.monotonic() - self.started), 60)), text, flush=True)
+
+    def note(self, text):
+        self.steps[-1].notes.append(text)
+        self.log(f"  {text}")
+
+    # ---- for events
+
+    def choose(self, choices):
+        choice = self.random.choice(choices)
+        self.steps[-1].choices.append(choice)
+        self.note(" and ".join(map(str, choice)) if isinstance(choice, tuple) else str(choice))
+        return choice
+
+    def choose_node(self):
+        return self.choose([*self.site.brokers, self.site.active_controller()])
+
+    def choose_disk(self, machine):
+        return machine.disks[self.choose(["metadata disk", "data disk"]) == "data disk"]
+
+    def is_served_within(self, seconds):
+        since = time.monotonic() + events.FAULT_SECONDS
+        while (waiting := self.applications.unserved(since, lambda *_: True)) and time.monotonic() < since + seconds:
+            time.sleep(0.5)
+        return not waiting
+
+    def expect_writes(self, is_expected=lambda client, partition: True):
+        since = time.monotonic()
+        return self.expect(NO_SERVICE, lambda: self.applications.unserved(
+            since, lambda client, partition: client.kind == "producer" and is_expected(client, partition)), WRITE_SECONDS)
+
+    def expect_service(self):
+        if not self.expect_writes():
+            return False
+        since = time.monotonic()
+        return self.expect(NO_SERVICE, lambda: self.applications.unserved(since, lambda *_: True))
+
+    def expect_failover(self):
+        """Lets a fault take effect, and then expects service in spite of it."""
+        time.sleep(events.FAULT_SECONDS)
+        self.expect_service()
+
+    def expect_replicas(self):
+        if not self.expect(NO_RECOVERY, self.site.status_problem):
+            raise Stuck
+
+    # ---- findings
+
+    def find_known(self, anomaly, text, seconds=TIMEOUT):
+        """A row explains one failure in a step. If that goes on after the remedy, it had another cause."""
+        step = self.steps[-1]
+        used = {finding.row for finding in self.findings if finding.step is step}
+        return next((known for known in KNOWN_FAILURES if step.name in known.events and anomaly in known.anomalies and seconds >= known.seconds
+                     and not (known.remedy and known.row in used) and known.has_evidence(self, text)), None)
+
+    def report(self, anomaly, text, known=None):
+        """Returns whether a remedy was applied."""
+        known = known or self.find_known(anomaly, text)
+        text = shortened(" ".join(text.replace(f"{self.site.directory}/", "").split()), 800)
+        self.findings.append(Finding(self.steps[-1], anomaly, text, known.row if known else ""))
+        self.log(f"  {f'known (docs/limits.md#{known.row})' if known else 'FAILED'}: {anomaly}: {text}")
+        if known and known.remedy:
+            known.remedy(self)
+        return bool(known and known.remedy)
+
+    def report_all(self, violations):
+        """Reports the first of each anomaly and subject."""
+        groups = {}
+        for anomaly, text in violations:
+            groups.setdefault((anomaly, text.split()[0], self.find_known(anomaly, text)), []).append(text)
+        for (anomaly, _, known), texts in groups.items():
+            self.report(anomaly, texts[0] + f" (and {len(texts) - 1} more)" * (len(texts) > 1), known)
+
+    def expect(self, anomaly, find_problem, seconds=TIMEOUT):
+        """Waits until there is no problem. Otherwise reports it and returns False."""
+        since = time.monotonic()
+        while problem := find_problem():
+            waited = time.monotonic() - since
+            text = f"after {waited:.0f} s: {problem}"
+            if (known := self.find_known(anomaly, text, waited)) or waited > seconds:
+                return self.report(anomaly, text, known) and self.expect(anomaly, find_problem, seconds)
+            time.sleep(1)
+        return True
+
+    def check_stalls(self):
+        stalls = [stall for stall in (*self.applications.current_stalls(), *self.applications.stalls)
+                  if stall[:3] not in self.silent_stalls and stall.end - stall.start > SILENCE_SECONDS
+                  and self.monitor.longest_silence(stall.start, stall.end) > SILENCE_SECONDS]
+        self.silent_stalls |= {stall[:3] for stall in stalls}
+        self.report_all((SILENT_STALL, f"{stall.application} had no service on partition {stall.partition} for {stall.end - stall.start:.0f} s, "
+                                       "while the doctor and /health saw no problem") for stall in stalls)
+
+    # ---- steps
+
+    def begin(self, name):
+        self.steps.append(Step(name, time.monotonic()))
+        self.log(name.replace("_", " "))
+        return self.steps[-1]
+
+    def perform(self, event):
+        """Runs an event, and waits for the recovery."""
+        step = self.begin(event.__name__)
+        try:
+            try:
+                event(self)
+            except (AssertionError, NodeFailed) as error:
+                if not self.report(FAILED_PROCEDURE, str(error)):
+                    raise Stuck from error
+            step.end = time.monotonic()
+            self.expect_recovery()
+        finally:
+            self.check_stalls()
+        return step
+
+    def expect_recovery(self):
+        self.restart_crashed_nodes()
+        self.expect_replicas()
+        if not self.expect_service():
+            raise Stuck
+        since = time.monotonic()
+        self.expect(LASTING_ALARM, lambda: self.monitor.alarms(since), ALARM_SECONDS)
+
+    def restart_crashed_nodes(self):
+        for machine in self.site.machines:
+            if machine.process and not machine.running():
+                self.report(CRASH, f"{machine} exited with code {machine.process.returncode}: {machine.output(3)}")
+                machine.process = None
+                machine.launch()
+
+    def run(self, schedule):
+        """`schedule` yields the events."""
+        def start(_):
+            self.site.set_up(schedule_targets=["reminders"])
+            self.applications.create()
+            self.applications.start()
+            self.applications.start_job()
+            self.expect_service()
+
+        def calm(_):
+            time.sleep(max(CALM_SECONDS, (time.monotonic() - self.started) / 10))
+
+        ends_with_blackout = False
+        try:
+            self.perform(start)
+            first = self.perform(calm)
+            for event in schedule:
+                if event is events.blackout and not self.site.layout.has_durable_acks:
+                    ends_with_blackout = True
+                else:
+                    self.perform(event)
+            last = self.perform(calm)
+            self.report_all(growth.usage_violations(self.monitor.usage, (first.start, first.end), (last.start, last.end)))
+            self.check_files()
+        except Stuck:
+            ends_with_blackout = False
+        self.judge_history()
+        if ends_with_blackout:
+            with contextlib.suppress(Stuck):
+                self.perform(events.blackout)
+                self.check_flushed_records()
+        self.restart_crashed_nodes()
+        self.report_all((IDLE_CHECK, f"monitoring failed: {error}") for error in self.monitor.errors)
+
+    def check_files(self):
+        def list_strays():
+            replicas = self.site.replicas()
+            return {str(path) for machine in self.site.machines for disk in machine.disks
+                    for path in growth.stray_files(disk.path / "moldau", replicas[machine.number])}
+
+        def lasting_strays():
+            strays.intersection_update(list_strays())
+            return sorted(strays)
+
+        strays = list_strays()
+        self.expect(growth.STRAY_FILES, lasting_strays)
+
+    def judge_history(self):
+        """Stops the writers, lets the consumers finish, and replays every topic."""
+        self.begin("verdict")
+        applications = self.applications
+        if not applications.programs:
+            return
+        applications.stop_writers()
+        self.expect(NO_SERVICE, applications.unfinished_writers)
+        self.expect(NO_SERVICE, applications.busy_consumers)
+        self.logs = {topic: applications.read(topic) for topic in workload.TOPICS}
+        applications.kill()
+        self.report_all(anomalies.violations(applications.clients, applications.events, self.logs))
+        self.occasions = anomalies.occasions(self.site.layout, applications.events, self.logs) | self.site.verify_store()
+        self.report_all((IDLE_CHECK, f"there were no {name}") for name, count in self.occasions.items() if count <= 0)
+
+    def check_flushed_records(self):
+        self.applications.stop_writers()
+        self.expect(NO_SERVICE, self.applications.unfinished_writers)
+        for topic in self.logs.keys() - {"profiles"}:  # whose records have been replaced
+            log = self.applications.read(topic)
+            self.report_all(Violation(Anomaly.LOST_WRITE, f"{topic}: partition {partition} has lost or changed records that were flushed")
+                            for partition, records in self.logs[topic].items() if log[partition][:len(records)] != records)
