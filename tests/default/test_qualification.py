@@ -1,0 +1,36 @@
+"""The ledger says what really happened."""
+import subprocess
+
+import pytest
+
+from tests.harness.node import ROOT
+from tests.qualification import ledger, runner
+
+
+@pytest.mark.parametrize("commands, expected", [
+    (["true", "echo a: 3 passed, 0 failed, 2 skipped"], (4, 0, 2, "green")),
+    (["echo a: 3 passed, 1 failed; false", "echo b: 2 passed, 0 failed"], (5, 1, 0, "red")),
+    (["echo a: 3 passed, 1 failed"], (3, 1, 0, "red")),
+    (["echo a: 3 passed, 0 failed; false | cat"], (3, 1, 0, "red")),
+    (["false", "echo stale: 3 passed, 0 failed"], (0, 1, 0, "red")),
+])
+def test_result(tmp_path, commands, expected):
+    row = runner.run("stage", commands, 7, tmp_path / "log")
+    assert (row.passed, row.failed, row.skipped, row.result) == expected
+
+
+def test_time_limit(tmp_path):
+    assert runner.run("stage", ["sleep 600", "true"], 7, tmp_path / "log", seconds=0.5).result == "timeout"
+
+
+def test_row_has_the_seed(tmp_path):
+    path = tmp_path / "ledger"
+    path.write_text(ledger.PATH.read_text())
+    ledger.append(runner.run("stage", ["echo a: $SEED passed, 0 failed"], 7, tmp_path / "log"), path)
+    row = ledger.read(path)[-1]
+    assert (row.stage, row.seed, row.passed) == ("stage", "7", "7")
+
+
+def test_unknown_stage():
+    done = subprocess.run([ROOT / "dev", "qualify", "lnit"], capture_output=True, text=True)
+    assert done.returncode == 2 and "no such stage: lnit" in done.stderr

@@ -1,0 +1,62 @@
+"""Runs the checks that CI has no time for, in stages of at most 40 minutes, and appends each result to
+tests/qualification/ledger.tsv. Without a stage, it runs all that are not green on this commit.
+"""
+import argparse
+import fnmatch
+import random
+import signal
+import sys
+
+from tests.qualification import ledger, runner
+from tests.qualification.stages import STAGES
+
+LOGS = runner.ROOT / "build" / "qualification"
+
+
+def describe(row):
+    counts = ", ".join(f"{getattr(row, name)} {name}" for name in ledger.COUNTS if int(getattr(row, name)))
+    return f"{row.result} on {row.commit} ({row.date}), {row.minutes} min: {counts}"
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="./dev qualify", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     epilog="stages:\n" + "\n".join(f"  {name:18}{stage.summary}" for name, stage in STAGES.items()))
+    parser.add_argument("stages", nargs="*", metavar="STAGE", help="a stage; NAME also stands for NAME-1, NAME-2, ...")
+    parser.add_argument("--seed", type=int, help="repeat a row of the ledger (default: a new seed for each stage)")
+    parser.add_argument("--status", action="store_true", help="only show each stage's last result; exits with 0 if all are green on this commit")
+    options = parser.parse_args()
+    names = []
+    for wanted in options.stages:
+        names += [name for name in STAGES if name == wanted or fnmatch.fnmatch(name, f"{wanted}-[0-9]*")] \
+            or parser.error(f"no such stage: {wanted}; --help lists them")
+
+    commit, latest = runner.current_commit(), {row.stage: row for row in ledger.read()}
+    pending = [name for name in names or STAGES
+               if name not in latest or (latest[name].commit, latest[name].result) != (commit, "green") or commit.endswith("-modified")]
+    if options.status:
+        for name in names or STAGES:
+            print(f"{name:18}{describe(latest[name]) if name in latest else 'never run'}")
+        print(f"Stages that are not green on {commit}: {len(pending)}")
+        return bool(pending)
+
+    LOGS.mkdir(parents=True, exist_ok=True)
+    failed = []
+    for name in names or pending:
+        seed, log = random.randrange(10**6, 10**9) if options.seed is None else options.seed, LOGS / f"{name}.log"
+        print(f"{name}: running; see {log.relative_to(runner.ROOT)}", flush=True)
+        row = runner.run(name, STAGES[name].commands, seed, log)
+        ledger.append(row)
+        if row.result != "green":
+            failed.append(f"./dev qualify {name} --seed {seed}")
+            print(*(f"    {line[:300]}" for line in log.read_text(errors="replace").splitlines()[-20:]), sep="\n")
+        print(f"{name}: {describe(row)}", flush=True)
+    print("\n  ".join(["To repeat what failed:", *failed]) if failed else f"Green. Commit {ledger.PATH.relative_to(runner.ROOT)}.")
+    return bool(failed)
+
+
+for number in (signal.SIGTERM, signal.SIGHUP):
+    signal.signal(number, signal.default_int_handler)
+try:
+    sys.exit(main())
+except KeyboardInterrupt:
+    sys.exit("./dev qualify: interrupted; the unfinished stage is not in the ledger")

@@ -1,0 +1,85 @@
+"""The stages of `./dev qualify`, in order. A stage is a list of shell commands; $SEED is new for each run.
+
+Each stage builds what it needs. The first ones only build, so that no later stage spends its 40 minutes on that.
+"""
+import collections
+
+Stage = collections.namedtuple("Stage", "summary commands")
+
+EARLIER_COMMIT = "57de07b4"  # the oldest that a cluster can be upgraded from, and rolled back to
+
+
+def build(kind, targets):
+    return f"./dev install build unit && ./dev compile {kind} {targets}"
+
+
+def packaged(*tests):
+    """Runs pytest tests against the packaged program, including those that CI skips."""
+    return [build("package", "moldau"), *(f"MOLDAU_BINARY=$PWD/build/package/moldau ./dev test {each} --qualify --seed $SEED" for each in tests)]
+
+
+def simulate(options, seeds):
+    return f"build/package/sim/simulate {options} --all-checks --jobs $(nproc) --seeds $SEED..$((SEED + {seeds - 1}))"
+
+
+def sweep(options, every):
+    """Runs two of `every` parts of a sweep; the seed chooses which."""
+    return f"seq $SEED $((SEED + 1)) | xargs -P 2 -n 1 build/package/sim/sweep {options} --every {every} --part"
+
+
+def parts(name, count, summary, commands):
+    return {f"{name}-{part}": Stage(f"{summary}, part {part} of {count}", commands(f"{part}/{count}")) for part in range(1, count + 1)}
+
+
+def soak(layout):
+    return [f"./dev soak --seed $((SEED / 8 * 8 + {layout}))"]
+
+
+SLOW_CLIENTS = "ecosystem", "packages", "exactly_once"
+
+STAGES = {
+    "build-dev": Stage("the tests' helper programs", [build("dev", "all")]),
+    "build-package": Stage("the packages, and the optimized simulator and benchmarks", ["./dev package", build("package", "simulate sweep fuzz_node benchmarks")]),
+    "build-sanitizers": Stage("the programs of the stage `sanitizers`", [build("fuzz", "unit_tests fuzz_node check_vectors moldau_node")]),
+
+    "default": Stage("the default suite, and the interop tests with one shard", packaged("default", "tests/clients/interop --shards 1")),
+    "faults": Stage("the faults suite, with more kills", packaged("faults --scale 3")),
+    "clients": Stage("the clients suite, with three S3 servers and the traps of eight libraries",
+                     packaged("clients " + " ".join(f"--ignore tests/clients/{name}" for name in SLOW_CLIENTS), "tests/clients/exactly_once --scale 3")),
+    "ecosystem": Stage("third-party programs", packaged("tests/clients/ecosystem")),
+    "packages": Stage("the packages in clean roots, containers and a virtual machine",
+                      ["./dev package", "./dev install machine", *packaged("tests/clients/packages --ignore tests/clients/packages/kubernetes -n 2")]),
+    "kubernetes": Stage("the Helm chart under a real control plane", ["./dev package", *packaged("tests/clients/packages/kubernetes -n 0")]),
+    "upgrade": Stage(f"an upgrade from {EARLIER_COMMIT} and a rollback, under load", [
+        f"mkdir -p build/earlier && git archive {EARLIER_COMMIT} | tar -x -C build/earlier && build/earlier/dev build",
+        *packaged("tests/faults/cluster/test_fault_tolerance.py::test_upgrade --earlier=$PWD/build/earlier/build/release/moldau")]),
+
+    "kafka": Stage("clusters and directories shared with Apache Kafka", packaged("kafka --ignore tests/kafka/upstream")),
+    "kafka-reference": Stage("clusters with Kafka 4.3, and the interop tests against Kafka itself",
+                             packaged("tests/kafka/cluster --kafka 4.3.1", "tests/clients/interop --target kafka")),
+    **parts("upstream", 3, "Apache Kafka's own tests", lambda part: packaged(f"tests/kafka/upstream --part {part} -k 'not needs_internals'")),
+
+    "sanitizers": Stage("unit tests and the console under AddressSanitizer and UndefinedBehaviorSanitizer", ["./dev test sanitizers"]),
+    "threads": Stage("nodes with real clients under ThreadSanitizer", ["./dev test threads --seed $SEED"]),
+    "fuzz": Stage("every fuzzer with new inputs",
+                  ["./dev test fuzzers --scale 10 --seed $SEED", build("package", "fuzz_node"), "build/package/sim/fuzz_node --seed $SEED"]),
+    "mutants": Stage("each mutant is caught by its test", ["./dev test mutants"]),
+    "fixed-seeds": Stage("all fixed seeds and samples of the faults suite", ["./dev test faults -R ."]),
+    "seeds": Stage("new seeds: 500 nodes, 500 clusters, 100 with the balancer, 200 and 200 tiered, 3,000 log models", [
+        build("package", "simulate"), simulate("", 500), simulate("--cluster", 500), simulate("--balancer", 100),
+        simulate("--tiered", 200), simulate("--tiered --cluster", 200),
+        "MOLDAU_LOG_MODEL=$SEED..$((SEED + 2999)) ./dev test -R '^storage\\.LogModel\\.'"]),
+    "sweeps": Stage("a sixth of the corruption sweep, and a twelfth of the tiered one", [build("package", "sweep"), sweep("", 12), sweep("--tiered", 24)]),
+
+    "lint": Stage("ruff, ShellCheck, Prettier and clang-tidy", ["./dev lint"]),
+    "debug": Stage("each source compiles alone, and the simulator's traces do not depend on the build",
+                   [build("debug", "moldau"), "tests/programs/compare_simulations 20", "tests/programs/compare_simulations 20 --cluster"]),
+    "clang": Stage("plain CMake, and an installation", ["./dev portability clang"]),
+    "gcc": Stage("GCC with current libraries, and all unit tests", ["./dev portability gcc"]),
+    "arm64": Stage("a cross build, and unit tests under emulation", ["./dev portability arm64"]),
+
+    "soak-1": Stage("every event: old features, no durable acknowledgments; either kind of controllers", soak("1 + (SEED & 2)")),
+    "soak-2": Stage("every event: current features, dedicated controllers; durable or not", soak("2 + (SEED & 4)")),
+    "soak-3": Stage("every event: combined controllers, durable acknowledgments; old or current features", soak("4 + (SEED & 1)")),
+    "planted-faults": Stage("a planted fault of each class turns the soak red", packaged("tests/soak -n 0")),
+}
