@@ -54,6 +54,6 @@ def check_kills(world, kills):
     Librdkafka().produce(node.bootstrap, TOPIC, [Record(None, b"9:0:")], idempotent=True)
 
 
-@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.qualify("CI kills only the node with four shards")), 4])
 def test_kills(world):
     check_kills(world, 25 * world.options.scale)

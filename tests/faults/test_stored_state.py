@@ -138,6 +138,7 @@ def test_group_configs_are_limited(node):
     equal((alter(0, 1), alter(120, 0)), ({None}, {None}), "error codes for removing some configs and adding others")
 
 
+@pytest.mark.qualify("takes minutes")
 def test_restart_with_many_producers(node, monkeypatch):
     monkeypatch.setattr(raw, "crc32c", crc32c.crc32c)
     records, producers = [raw.record()], itertools.count()

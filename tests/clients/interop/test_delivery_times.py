@@ -21,6 +21,7 @@ pytestmark = pytest.mark.moldau_only("Apache Kafka has no schedule topics")
 AHEAD = 20
 
 
+@pytest.mark.qualify("installs three more clients")
 def test_eight_clients_read_the_target(world):
     """Includes kafka-go, which would expose a transaction marker to the application."""
     def positions(records):

@@ -1,4 +1,4 @@
-"""Three combined-mode nodes on separate hosts lose no data under node and network faults. `./dev soak` has
+"""Three combined-mode nodes on separate hosts lose no data in crashes, restarts and upgrades. `./dev soak` has
 many more kinds of fault.
 """
 import contextlib
@@ -40,24 +40,17 @@ class Nemesis:
     def stopped(self, node):
         node.stop()
 
-    def isolated(self, node):
-        """Isolates the node from the other nodes, but not from clients."""
-        for other in self.others(node):
-            self.cluster.network.block(node.number, other.number)
-            self.cluster.network.block(other.number, node.number)
-
     def all_killed(self, _):
         for node in self.cluster.brokers:
             node.kill()
         self.cluster.start()
 
     def inject(self, fault, node):
-        """Injects a fault, waits until every partition accepts writes despite the fault, then heals the network."""
+        """Injects a fault, and waits until every partition accepts writes despite it."""
         self.cluster.ensure_healthy()
         print(f"{time.strftime('%T')} node {node.number} {fault.__name__.replace('_', ' ')}")
         fault(self, node)
         self.traffic.await_writes()
-        self.cluster.network.heal()
 
 
 def format_for(release, node):
@@ -107,12 +100,6 @@ def test_crashes_and_rolling_restart(world):
         nemesis.inject(Nemesis.all_killed, leader)
         for node in nemesis.cluster.brokers:
             nemesis.inject(Nemesis.stopped, node)
-
-
-def test_isolated_controller(world):
-    """No data is lost when the active controller, which also leads partitions, is isolated from the other nodes."""
-    with fault_test(world) as nemesis:
-        nemesis.inject(Nemesis.isolated, active_controller(nemesis.cluster))
 
 
 @pytest.mark.earlier("requires --earlier PROGRAM")

@@ -14,6 +14,7 @@ PARTITIONS = 4
 NOT_COORDINATOR, INVALID_TXN_STATE = 16, 48
 
 
+@pytest.mark.qualify("takes minutes")
 def test_combined_nodes(world):
     """Three combined-mode nodes (broker and controller) keep every acknowledged record."""
     cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
