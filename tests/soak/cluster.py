@@ -17,6 +17,9 @@ import urllib.error
 import urllib.request
 import uuid
 
+from confluent_kafka import KafkaException
+from confluent_kafka.admin import AdminClient
+
 from tests.harness import apache_kafka, pages
 from tests.harness.certificates import Authority
 from tests.harness.checks import TIMEOUT, check, eventually
@@ -81,9 +84,9 @@ class Machine(Node):
         sections = {"Every node": True, "Every broker": self.is_broker, "Broker and controller": self.is_broker and self.is_controller,
                     "Only a broker": not self.is_controller, "Only a controller": not self.is_broker,
                     "Durable acknowledgments": self.is_broker and self.site.layout.has_durable_acks}
-        lines = [f"{key}={value}\n" for heading, applies in sections.items() if applies for key, value in pages.properties(MANUAL, heading).items()]
+        self.properties = {key: value for heading, applies in sections.items() if applies for key, value in pages.properties(MANUAL, heading).items()}
         self.properties_file.parent.mkdir(parents=True)
-        self.properties_file.write_text(self.localize("".join(lines)))
+        self.properties_file.write_text(self.localize("".join(f"{key}={value}\n" for key, value in self.properties.items())))
         shutil.copy(self.site.authority.certificate, self.properties_file.with_name("ca.pem"))
 
     def renew_certificate(self):
@@ -112,6 +115,16 @@ class Machine(Node):
             return error.code, error.read().decode().strip()
         except OSError as error:
             return 0, f"no response ({error})"
+
+    def metadata(self):
+        """This broker's view; None if it does not respond. The moldau command would also wait for the other brokers."""
+        admin = AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0, **self.site.security("admin").for_librdkafka()})
+        with contextlib.suppress(KafkaException):
+            return admin.list_topics(timeout=3)
+
+    def leader_of(self, replica):
+        (topic, partition), metadata = replica.rsplit("-", 1), self.metadata()
+        return metadata and metadata.topics[topic].partitions[int(partition)].leader
 
     def http(self, path):
         return self.get(path)[1]
@@ -220,13 +233,13 @@ class Site:
     def active_controller(self):
         return self.machines[eventually(lambda: self.query("cluster quorum"), "the quorum responds")["leader"] - 1]
 
-    def replicas(self):
+    def replicas(self, only_leaders=False):
         """Returns broker id -> the directory names of its replicas."""
         topics = " ".join(topic["topic"] for topic in json.loads(self.run("moldau --json topic list --internal")))
         replicas = collections.defaultdict(set)
         for topic in map(json.loads, self.run(f"moldau --json topic describe {topics}").splitlines()):
             for partition in topic["partitions"]:
-                for broker in partition["replicas"]:
+                for broker in [partition["leader"]] if only_leaders else partition["replicas"]:
                     replicas[broker].add(f"{topic['topic']}-{partition['partition']}")
         return replicas
 

@@ -10,9 +10,11 @@ import time
 
 from tests.harness.checks import TIMEOUT, eventually, settle
 from tests.soak import workload
+from tests.soak.known import NO_SERVICE
 
 EVENTS = {}
 MAX_PARTITIONS = 12
+FAILOVER_SECONDS = 15  # docs/clusters.md, "a machine stops responding"
 FAULT_SECONDS = 10  # more than the session timeout of a broker, and the interval of its checkpoints
 
 
@@ -132,17 +134,19 @@ def two_full_disks(soak):
         machine.disks[1].free_up_space()
 
 
-def hang(soak, disk):
+@contextlib.contextmanager
+def hanging(disk):
     try:
         disk.freeze()
-        soak.expect_failover()
+        yield
     finally:
         disk.thaw()
 
 
 @event
 def hung_disk(soak):
-    hang(soak, soak.choose_disk(soak.choose(soak.site.brokers)))
+    with hanging(soak.choose_disk(soak.choose(soak.site.brokers))):
+        soak.expect_failover()
 
 
 def move_replicas(soak, machine, names, disk):
@@ -154,13 +158,17 @@ def move_replicas(soak, machine, names, disk):
 @event
 def hung_dedicated_disk(soak):
     """The operator has given one partition a disk of its own, so most of the node goes on when that disk hangs."""
-    machine = soak.choose(soak.site.brokers)
-    replicas = soak.site.replicas()[machine.number]
-    others = replicas & set(os.listdir(machine.disks[1].path / "moldau"))
-    chosen = soak.choose(sorted(name for name in replicas if name.startswith(("orders-", "clicks-", "jobs-"))))
+    led = {number: sorted(name for name in names if name.startswith(("orders-", "clicks-", "jobs-")))
+           for number, names in soak.site.replicas(only_leaders=True).items()}
+    machine = soak.choose([broker for broker in soak.site.brokers if led.get(broker.number)])
+    others = soak.site.replicas()[machine.number] & set(os.listdir(machine.disks[1].path / "moldau"))
+    chosen = soak.choose(led[machine.number])
     move_replicas(soak, machine, others - {chosen}, machine.disks[0])
     move_replicas(soak, machine, [chosen], machine.disks[1])
-    hang(soak, machine.disks[1])
+    witness = next(broker for broker in soak.site.brokers if broker is not machine)
+    with hanging(machine.disks[1]):
+        if soak.expect(NO_SERVICE, lambda: witness.leader_of(chosen) in (None, machine.number) and f"{machine} still leads {chosen}", FAILOVER_SECONDS):
+            soak.expect_service()
     soak.expect_replicas()
     move_replicas(soak, machine, others & soak.site.replicas()[machine.number], machine.disks[1])
 
@@ -277,14 +285,19 @@ def added_and_drained_broker(soak):
     site, machine = soak.site, soak.site.spare
     machine.start()
     site.machines.append(machine)
+    if not site.layout.has_old_features:
+        site.run(f"moldau cluster config --broker {machine.number} --unset cordoned.log.dirs")  # from its last visit
     eventually(lambda: len(site.replicas()[machine.number]) >= 20, f"the balancer fills {machine}")
     soak.expect_service()
-    site.run(f"moldau cluster config --broker {machine.number} --set 'cordoned.log.dirs=*'")
+    scope, key, value = ("", "moldau.balancer.enable", "false") if site.layout.has_old_features else (f"--broker {machine.number}", "cordoned.log.dirs", "*")
+    site.run(f"moldau cluster config {scope} --set '{key}={value}'")
     with concurrent.futures.ThreadPoolExecutor() as terminal:
         drain = terminal.submit(site.run, f"moldau cluster drain {machine.number} --unregister -y", seconds=2 * TIMEOUT)
         eventually(lambda: (drain.done() and drain.result()) or not site.replicas()[machine.number], f"{machine} is drained")
         site.machines.remove(machine)
         machine.stop()
         drain.result()
+    if site.layout.has_old_features:
+        site.run(f"moldau cluster config --unset {key}")
     for disk in machine.disks:
         disk.replace()

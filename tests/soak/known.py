@@ -7,7 +7,7 @@ import typing
 from tests.harness.checks import TIMEOUT
 from tests.harness.history import Anomaly
 
-NO_SERVICE, NO_RECOVERY, FAILED_PROCEDURE = "no service", "no recovery", "failed procedure"
+NO_SERVICE, NO_RECOVERY, FAILED_PROCEDURE, SILENT_STALL = "no service", "no recovery", "failed procedure", "silent stall"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,11 +39,16 @@ def grant_read(soak):
 
 
 def are_both_fenced(soak, _):
-    return sorted(fenced(soak)) == [machine.number for machine in victim(soak)]
+    return not soak.steps[-1].end and sorted(fenced(soak)) == [machine.number for machine in victim(soak)]
 
 
-def is_hung_but_not_fenced(soak, _):
-    return victim(soak).number not in fenced(soak)
+def is_partly_hung(soak, _):
+    """A broker whose heartbeats go on may be fenced later, as unreachable, and still holds on to some clients."""
+    return not soak.steps[-1].end and victim(soak).metric("moldau_hung_shards") < int(victim(soak).properties["moldau.shards"])
+
+
+def follows_hung_disk(soak, _):
+    return any(finding.step is soak.steps[-1] and finding.row == "hung-disk" for finding in soak.findings)
 
 
 def refuses_to_start(soak, _):
@@ -75,7 +80,8 @@ KNOWN_FAILURES = [
     KnownFailure("starting-node-closes-connections", ("verdict",), (Anomaly.CLIENT_FAILURE,), is_first_read_eof),
     KnownFailure("replication-needs-read", ("start",), (NO_SERVICE, NO_RECOVERY), are_followers_denied, grant_read, seconds=15),
     KnownFailure("full-disk-fences-broker", ("two_full_disks",), (NO_SERVICE,), are_both_fenced, seconds=30),
-    KnownFailure("hung-disk", ("hung_disk", "hung_dedicated_disk"), (NO_SERVICE,), is_hung_but_not_fenced),
+    KnownFailure("hung-disk", ("hung_disk", "hung_dedicated_disk"), (NO_SERVICE,), is_partly_hung),
+    KnownFailure("hung-disk", ("hung_disk", "hung_dedicated_disk"), (SILENT_STALL,), follows_hung_disk),
     KnownFailure("replaced-metadata-disk", ("replaced_metadata_disk",), (FAILED_PROCEDURE,), refuses_to_start, wipe_and_start),
     KnownFailure("no-leaders-after-power-loss", ("blackout",), (NO_RECOVERY,), needs_elections, elect_uncleanly, seconds=60),
 ]

@@ -8,10 +8,10 @@ from tests.harness.checks import TIMEOUT, shortened
 from tests.harness.history import Anomaly, Violation
 from tests.harness.node import NodeFailed
 from tests.soak import anomalies, events, growth, workload
-from tests.soak.known import FAILED_PROCEDURE, KNOWN_FAILURES, NO_RECOVERY, NO_SERVICE
+from tests.soak.known import FAILED_PROCEDURE, KNOWN_FAILURES, NO_RECOVERY, NO_SERVICE, SILENT_STALL
 from tests.soak.monitor import Monitor
 
-CRASH, SILENT_STALL, LASTING_ALARM, IDLE_CHECK = "crash", "silent stall", "lasting alarm", "idle check"
+CRASH, LASTING_ALARM, IDLE_CHECK = "crash", "lasting alarm", "idle check"
 
 # The manual's longest failover takes 30 s. The rest is for the clients' timeouts and backoffs.
 WRITE_SECONDS = 60
@@ -203,6 +203,7 @@ class Soak:
             self.report_all(growth.usage_violations(self.monitor.usage, (first.start, first.end), (last.start, last.end)))
             self.check_files()
         except Stuck:
+            assert not all(finding.row for finding in self.findings), "the soak must be able to go on after a known failure"
             ends_with_blackout = False
         self.judge_history()
         if ends_with_blackout:

@@ -183,7 +183,8 @@ func (c *trafficClient) OnFetchBatchRead(broker kgo.BrokerMetadata, topic string
 
 func (c *trafficClient) read(reading context.Context) {
 	client := c.connect(kgo.ConsumeTopics(c.Topic), kgo.ConsumeResetOffset(kgo.NoResetOffset().AtStart()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.Rack(c.Rack), kgo.WithHooks(c))
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.Rack(c.Rack), kgo.WithHooks(c),
+		kgo.RecheckPreferredReplicaInterval(15*time.Second)) // or it stays with a dead follower for 30 minutes
 	defer client.Close()
 	c.reader.Store(client)
 	for reading.Err() == nil {
