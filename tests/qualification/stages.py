@@ -74,6 +74,7 @@ STAGES = {
     "lint": Stage("ruff, ShellCheck, Prettier and clang-tidy", ["./dev lint"]),
     "debug": Stage("each source compiles alone, and the simulator's traces do not depend on the build",
                    [build("debug", "moldau"), "tests/programs/compare_simulations 20", "tests/programs/compare_simulations 20 --cluster"]),
+    "quick-start": Stage("./dev run on a new machine", ["./dev portability debian"]),
     "clang": Stage("plain CMake, and an installation", ["./dev portability clang"]),
     "gcc": Stage("GCC with current libraries, and all unit tests", ["./dev portability gcc"]),
     "arm64": Stage("a cross build, and unit tests under emulation", ["./dev portability arm64"]),
