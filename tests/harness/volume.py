@@ -32,7 +32,7 @@ class Volume:
         enter_mount_namespace()
         self.path = pathlib.Path(directory) / name
         self.path.mkdir(parents=True)
-        self.kind = None
+        self.kind, self.is_frozen = None, False
         self.image = image = pathlib.Path(directory) / f"{name}.img"
         with open(image, "wb") as file:
             file.truncate(size_mb << 20)
@@ -78,9 +78,11 @@ class Volume:
         """Makes all writes hang until thaw(). Only for ext4, like lose_power() and replace()."""
         assert self.path.is_mount(), "this would freeze the machine's own file system"
         subprocess.run(["fsfreeze", "--freeze", self.path], check=True)
+        self.is_frozen = True
 
     def thaw(self):
         subprocess.run(["fsfreeze", "--unfreeze", self.path], capture_output=True)
+        self.is_frozen = False
 
     def lose_power(self):
         """Stops all I/O at once. After repair(), whatever was only in the page cache is gone."""

@@ -155,9 +155,7 @@ def move_replicas(soak, machine, names, disk):
     settle(lambda: set(names) - set(os.listdir(disk.path / "moldau")))
 
 
-@event
-def hung_dedicated_disk(soak):
-    """The operator has given one partition a disk of its own, so most of the node goes on when that disk hangs."""
+def survives_hung_dedicated_disk(soak):
     led = {number: sorted(name for name in names if name.startswith(("orders-", "clicks-", "jobs-")))
            for number, names in soak.site.replicas(only_leaders=True).items()}
     machine = soak.choose([broker for broker in soak.site.brokers if led.get(broker.number)])
@@ -167,10 +165,21 @@ def hung_dedicated_disk(soak):
     move_replicas(soak, machine, [chosen], machine.disks[1])
     witness = next(broker for broker in soak.site.brokers if broker is not machine)
     with hanging(machine.disks[1]):
-        if soak.expect(NO_SERVICE, lambda: witness.leader_of(chosen) in (None, machine.number) and f"{machine} still leads {chosen}", FAILOVER_SECONDS):
-            soak.expect_service()
+        survives = soak.expect(NO_SERVICE, lambda: witness.leader_of(chosen) in (None, machine.number) and f"{machine} still leads {chosen}",
+                               FAILOVER_SECONDS) and soak.expect_service()
     soak.expect_replicas()
     move_replicas(soak, machine, others & soak.site.replicas()[machine.number], machine.disks[1])
+    return survives
+
+
+@event
+def hung_dedicated_disk(soak):
+    """The operator has given one partition a disk of its own, so most of the node goes on when that disk hangs. What goes
+    on depends on the partition's shard, so this tries several.
+    """
+    for _ in range(3):
+        if not survives_hung_dedicated_disk(soak):
+            break
 
 
 def fail_disk(soak, machine, disk):

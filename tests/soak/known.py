@@ -44,7 +44,8 @@ def are_both_fenced(soak, _):
 
 def is_partly_hung(soak, _):
     """A broker whose heartbeats go on may be fenced later, as unreachable, and still holds on to some clients."""
-    return not soak.steps[-1].end and victim(soak).metric("moldau_hung_shards") < int(victim(soak).properties["moldau.shards"])
+    return any(broker.running() and broker.metric("moldau_hung_shards") < int(broker.properties["moldau.shards"])
+               for broker in soak.site.brokers if any(disk.is_frozen for disk in broker.disks))
 
 
 def follows_hung_disk(soak, _):
