@@ -1,5 +1,5 @@
-# Cold sources are outside the data path: they handle neither records nor offset commits. The dev build compiles
-# them without optimization, which takes less than half the time. Packages optimize everything.
+# Cold sources are outside the path of local produce, fetch and offset commit requests. The dev build compiles them
+# without optimization, which takes less than half the time. Packages optimize everything.
 option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 
 # Regular expressions for paths below src/ or generated/, without `.cc`. A source is cold if it matches the first list and not the second.
