@@ -43,7 +43,8 @@ moldau_system_library(moldau_snappy snappy.h snappy)
 moldau_system_library(moldau_xxhash xxhash.h xxhash)
 moldau_system_library(moldau_pugixml pugixml.hpp pugixml)
 moldau_system_library(moldau_protobuf google/protobuf/compiler/parser.h protobuf)
-find_library(moldau_avro_path avro REQUIRED)  # its headers are found below
+# conda-forge has no Avro C, and its compiler does not know Debian's library directory. The headers are found below.
+find_library(moldau_avro_path avro PATH_SUFFIXES ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu REQUIRED)
 add_library(moldau_avro INTERFACE)
 target_link_libraries(moldau_avro INTERFACE ${moldau_avro_path})
 if(MOLDAU_STATIC_LIBRARIES)
