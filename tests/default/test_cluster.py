@@ -1,13 +1,16 @@
 """Small clusters, with librdkafka clients and the CLI. tests/faults/cluster covers the other faults."""
 import subprocess
 
-from tests.harness.checks import TIMEOUT, eventually, settle
+import pytest
+
+from tests.harness.checks import TIMEOUT, equal, eventually, settle
 from tests.harness.cluster import replicas_on
 from tests.harness.node import moldau_binary
-from tests.harness.requests import list_offsets_error
+from tests.harness.records import write
+from tests.harness.requests import fetch_error, list_offsets_error
 from tests.harness.traffic import LIBRDKAFKA, Traffic
 
-UNKNOWN_LEADER_EPOCH = 75
+OFFSET_OUT_OF_RANGE, NOT_LEADER_OR_FOLLOWER, UNKNOWN_LEADER_EPOCH = 1, 6, 75
 MEMBER = {"kind": "member", "name": "member", "group": "billing"}
 
 
@@ -51,6 +54,21 @@ def test_follower_checks_the_leader_epoch(world):
     follower = next(broker for broker in cluster.brokers if broker.number != state.leader)
     eventually(lambda: list_offsets_error(follower.port, "orders", 0, state.epoch + 100) == UNKNOWN_LEADER_EPOCH,
                "the follower returns UNKNOWN_LEADER_EPOCH")
+
+
+@pytest.mark.moldau_only("Apache Kafka returns OFFSET_OUT_OF_RANGE")
+def test_stale_follower_does_not_reset_a_consumer(world):
+    cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=2)
+    cluster.start()
+    cluster.create_topic("orders", [[1, 2]], {"min.insync.replicas": "1"})
+    leader, follower = cluster.brokers
+    eventually(lambda: fetch_error(follower.port, "orders", 1) == OFFSET_OUT_OF_RANGE, "an in-sync follower rejects the offset")
+    follower.stop()
+    write(leader, "orders", ["a"])
+    leader.stop()
+    follower.start()
+    eventually(lambda: fetch_error(follower.port, "orders", 0) == 0, "the follower serves what it has")
+    equal(fetch_error(follower.port, "orders", 1), NOT_LEADER_OR_FOLLOWER, "the error for an offset that only the leader has")
 
 
 def test_bootstrap_list_may_contain_spaces(world):

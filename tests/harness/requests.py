@@ -6,7 +6,7 @@ import struct
 
 from tests.harness.checks import TIMEOUT
 
-LIST_OFFSETS, METADATA, FIND_COORDINATOR, CREATE_TOPICS, INIT_PRODUCER_ID, END_TXN = 2, 3, 10, 19, 22, 26
+FETCH, LIST_OFFSETS, METADATA, FIND_COORDINATOR, CREATE_TOPICS, INIT_PRODUCER_ID, END_TXN = 1, 2, 3, 10, 19, 22, 26
 
 Partition = collections.namedtuple("Partition", "leader epoch replicas isr offline")
 
@@ -104,6 +104,13 @@ def list_offsets_error(port, topic, partition, leader_epoch, host="127.0.0.1"):
     partitions = array([struct.pack(">iiq", partition, leader_epoch, -1)])
     response = send_request(port, LIST_OFFSETS, 4, struct.pack(">ib", -1, 0) + array([string(topic) + partitions]), host=host)
     return struct.unpack_from(">h", response, 4 + 4 + len(string(topic)) + 4 + 4)[0]
+
+
+def fetch_error(port, topic, offset):
+    """Fetches from partition 0 as a consumer that may read from a follower. Returns the error code."""
+    topics = array([string(topic) + array([struct.pack(">iiqqi", 0, -1, offset, -1, 1)])])
+    response = send_request(port, FETCH, 11, struct.pack(">iiiibii", -1, 0, 0, 1, 0, 0, -1) + topics + array([]) + string(""))
+    return struct.unpack_from(">h", response, 10 + 4 + len(string(topic)) + 4 + 4)[0]
 
 
 def transaction_coordinator(port, transactional_id):

@@ -31,6 +31,7 @@ struct FetchCall {
   FetchBudget* budget = nullptr;  // the budget of the partition's owning shard
   const FetchOptions* options = nullptr;
   const metadata::MetadataImage* image = nullptr;
+  int32_t node_id = -1;
 
   // The leader always accepts follower fetches, because they confirm its leadership. While a partition has no leader,
   // any replica accepts them, so that replicas can recover missing records from each other
@@ -45,6 +46,15 @@ struct FetchCall {
   void reject(ErrorCode error) const { broker::reject(*result, error); }
 
  private:
+  // A follower that is catching up cannot tell whether an offset exists. Kafka returns OFFSET_OUT_OF_RANGE anyway, and
+  // relies on the consumer to ask the leader before it resets its position, which librdkafka does not always do.
+  [[nodiscard]] ErrorCode error_for_consumer(const Partition& partition, ErrorCode error) const {
+    const bool is_catching_up =
+        !partition.is_leader() && !image->find_topic(key.topic_id)->find(key.partition)->is_eligible(node_id);
+    return error == ErrorCode::offset_out_of_range && is_catching_up ? ErrorCode::not_leader_or_follower
+                                                                     : partition.error_for_consumer(error);
+  }
+
   static task<void> read_one(const FetchCall& call, Partition& partition);
 };
 
@@ -143,7 +153,7 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   if (read.error != ErrorCode::none) {
     call.result->data.aborted_transactions.reset();
     const bool is_from_broker = call.options->follower || call.options->is_debugging_consumer;
-    call.reject(is_from_broker || read.is_remote ? read.error : partition.error_for_consumer(read.error));
+    call.reject(is_from_broker || read.is_remote ? read.error : call.error_for_consumer(partition, read.error));
     call.result->data.high_watermark = read.high_watermark;
     call.result->data.log_start_offset = read.log_start_offset;
     co_return;
@@ -241,7 +251,8 @@ task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas
                        .result = &results[i],
                        .budget = &budgets[static_cast<size_t>(owner.index())],
                        .options = &options,
-                       .image = &image});
+                       .image = &image,
+                       .node_id = replicas.config.node_id.value()});
     }
   }
   co_await call_partitions(replicas, std::move(calls), options.metered_client);
