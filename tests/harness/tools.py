@@ -1,5 +1,6 @@
 """Apache Kafka's command-line tools and our Java clients, run one after another in one JVM (see programs/clients/java/ToolServer.java)."""
 import json
+import os
 import pathlib
 import select
 import subprocess
@@ -29,7 +30,9 @@ class Tools:
         self.process = None
 
     def start(self):
-        if self.process is None or self.process.poll() is not None:
+        """Restarts a JVM from before volume.py made a mount namespace, because it would not see the volumes."""
+        if self.process is None or self.process.poll() is not None or not os.path.samefile(f"/proc/{self.process.pid}/ns/mnt", "/proc/self/ns/mnt"):
+            self.close()
             command = apache_kafka.java("ToolServer", jvm=self.jvm, level="ERROR", classpath=[CLASSES], version=self.version)
             self.process = subprocess.Popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                             stderr=subprocess.DEVNULL, env=self.environment)
