@@ -22,7 +22,10 @@ in_both_directions = pytest.mark.parametrize("direction", (1, -1), ids=("kafka_f
 def offset_at(node, timestamp):
     """Returns the node's answer to ListOffsets: an offset or the name of an error."""
     request = {"replicaId": -1, "topics": [{"name": TOPIC, "partitions": [{"timestamp": timestamp}]}], "timeoutMs": TIMEOUT * 500}
+    deadline = time.monotonic() + TIMEOUT / 2
     (answer,) = call(node.port, "ListOffsets", 10, request)["topics"][0]["partitions"]
+    if node.target == "kafka" and answer.get("errorCode") == "REQUEST_TIMED_OUT" and time.monotonic() < deadline:
+        return offset_at(node, timestamp)  # Kafka sends this placeholder if the lookup ends between two of its checks
     return answer.get("errorCode") or answer.get("offset", -1)
 
 
