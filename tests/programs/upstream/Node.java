@@ -85,7 +85,10 @@ public final class Node {
         ProcessBuilder builder = new ProcessBuilder(System.getProperty("moldau.program"), "server", file.toString(), "--shards", "" + shards)
             .redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.appendTo(log().toFile()));
         builder.environment().put("KRB5_CONFIG", System.getProperty("java.security.krb5.conf", "/dev/null"));
-        process = builder.start();
+        // Until its exec, another node's process has copies of this JVM's sockets, including those that claimPorts() closed.
+        synchronized (Node.class) {
+            process = builder.start();
+        }
         roles = newRoles;
         wasStarted = true;
     }
