@@ -5,6 +5,7 @@ import pytest
 
 from tests.harness.checks import TIMEOUT, equal, eventually, settle
 from tests.harness.cluster import replicas_on
+from tests.harness.messages import call
 from tests.harness.node import moldau_binary
 from tests.harness.records import write
 from tests.harness.requests import fetch_error, list_offsets_error
@@ -69,6 +70,13 @@ def test_stale_follower_does_not_reset_a_consumer(world):
     follower.start()
     eventually(lambda: fetch_error(follower.port, "orders", 0) == 0, "the follower serves what it has")
     equal(fetch_error(follower.port, "orders", 1), NOT_LEADER_OR_FOLLOWER, "the error for an offset that only the leader has")
+
+
+@pytest.mark.moldau_only("Apache Kafka names broker 0")
+def test_share_fetch_error_names_no_false_leader(world):
+    request = {"groupId": "workers", "memberId": "a", "topics": [{"topicId": b"no such topic id", "partitions": [{}]}]}
+    (answer,) = call(world.node.port, "ShareFetch", 1, request)["responses"][0]["partitions"]
+    equal((answer["errorCode"], answer.get("currentLeader")), ("UNKNOWN_TOPIC_ID", {"leaderId": -1, "leaderEpoch": -1}), "the response")
 
 
 def test_bootstrap_list_may_contain_spaces(world):

@@ -188,10 +188,13 @@ task<std::vector<SharePartitionRead>> read_share_partitions(RequestContext& cont
   co_return reads;
 }
 
-// Adds the current leader for a client that contacted the wrong broker.
+// Adds the current leader for a client that contacted the wrong broker. Any other error gets "unknown": unlike in
+// Fetch, the field's default is a valid broker id.
 template <class Response, class PartitionResponse>
 void add_share_leader_hint(const RequestContext& context, const TopicIdPartition& topic_partition, ErrorCode error,
                            Response& response, PartitionResponse& partition_response) {
+  if (error != ErrorCode::none)
+    partition_response.current_leader.leader_id = partition_response.current_leader.leader_epoch = -1;
   add_leader_hint(context, context.image()->find_topic(topic_partition.topic_id), topic_partition.partition, error,
                   response, partition_response);
 }
