@@ -2,6 +2,7 @@
 
 #include "base/human_readable.h"
 #include "tiers/bucket/patient_store.h"
+#include "tiers/catalog/metadata_records.h"
 #include "tiers/catalog/tail_plan.h"
 #include "tiers/restore/cluster_plan.h"
 #include "tiers/restore/former_cluster.h"
