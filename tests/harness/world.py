@@ -7,6 +7,7 @@ from tests.harness.checks import equal, eventually
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
 from tests.harness.transcript import Transcript
+from tests.harness.volume import Volume
 
 FIRST_NODE_PORT = 100  # offset into the port block
 
@@ -24,6 +25,11 @@ class World(contextlib.ExitStack):
         self.target = options.target
         self.port = self.enter_context(ports.reserved_block())
         self.node_ports = iter(range(self.port + FIRST_NODE_PORT, self.port + ports.BLOCK_SIZE, 10))
+        self.mounts = self.enter_context(contextlib.ExitStack())
+
+    def new_volume(self, name, size_mb, directory=None):
+        """It stays mounted until all nodes are killed, because a node that loses its disk exits with an error."""
+        return self.mounts.enter_context(contextlib.closing(Volume(directory or self.directory, name, size_mb)))
 
     def new_node(self, properties=None, *, target=None, directory=None, **settings):
         """Returns an unstarted node with ten ports. `settings` are properties with `_` instead of `.`."""

@@ -27,7 +27,7 @@ from tests.harness.clients import Security
 from tests.harness.network import Network
 from tests.harness.node import ROOT, Node
 from tests.harness.object_stores import Minio
-from tests.harness.volume import Volume, enter_mount_namespace
+from tests.harness.volume import enter_mount_namespace
 
 MANUAL = (ROOT / "docs" / "production.md").read_text()
 CONTROLLERS, BROKERS, RACKS = 3, 4, 3
@@ -63,8 +63,7 @@ class Machine(Node):
         self.is_broker = not (self.is_controller and site.layout.has_dedicated_controllers)
         self.environment = {"NODE_ID": str(number), "HOST": self.host, "RACK": self.rack, "AWS_REGION": site.store.region,
                             "AWS_ACCESS_KEY_ID": site.store.access_key_id, "AWS_SECRET_ACCESS_KEY": site.store.secret_access_key}
-        self.disks = [site.world.enter_context(contextlib.closing(Volume(self.directory / "disks", name, DISK_MB)))
-                      for name in ("ab" if self.is_broker else "a")]
+        self.disks = [site.world.new_volume(name, DISK_MB, self.directory / "disks") for name in ("ab" if self.is_broker else "a")]
         check(all(disk.kind == "ext4" for disk in self.disks), "the soak needs loop devices and mkfs.ext4")
         self.configure()
         self.renew_certificate()

@@ -13,7 +13,6 @@ from tests.harness.cluster import replicas_on
 from tests.harness.cluster_node import ClusterNode
 from tests.harness.node import moldau_binary
 from tests.harness.traffic import LIBRDKAFKA, Traffic, check_replicas, produce
-from tests.harness.volume import Volume
 
 BALANCE = ("balance", "--sample", "0", "--max-disk-percent", "100")  # however full this machine's disk is
 STALLED = (*BALANCE, "--throttle", "1", "--max-moves", "2")
@@ -74,8 +73,7 @@ def check_error(outcome, text):
 
 def with_empty_broker(world, properties=None, **options):
     """Returns a cluster with data on brokers 1 to 3, and an empty broker 4. `options` are those of Cluster."""
-    volume = Volume(world.directory, "disk", 256)  # plans and findings depend on the free space
-    world.callback(volume.close)
+    volume = world.new_volume("disk", 256)  # plans and findings depend on the free space
     cluster = world.new_cluster(peers=0, brokers_under_test=3, **options)
     for node in (*cluster.controllers, *cluster.brokers):
         node.properties |= properties or {}
@@ -209,9 +207,7 @@ def test_dedicated_controller_fills_a_new_broker_and_replaces_a_lost_one(world):
 
 def test_controller_avoids_and_relieves_a_full_disk(world):
     cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=2)
-    volumes = only, crowded, spacious = [Volume(world.directory, name, 64) for name in ("only", "crowded", "spacious")]
-    for volume in volumes:
-        world.callback(volume.close)
+    volumes = only, crowded, spacious = [world.new_volume(name, 64) for name in ("only", "crowded", "spacious")]
     for broker, disks in zip(cluster.brokers, ([only], [crowded, spacious])):
         broker.properties |= {"log.dirs": ",".join(f"{disk.path}/data" for disk in disks), "metadata.log.dir": str(broker.data)}
     cluster.ensure_healthy()
@@ -235,9 +231,8 @@ def test_controller_avoids_and_relieves_a_full_disk(world):
 def with_small_disks(world):
     """Returns three brokers and their disks. Brokers 1 and 2 have six partitions of 1 MB each."""
     cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=3)
-    volumes = [Volume(world.directory, f"disk-{broker.number}", 64) for broker in cluster.brokers]
+    volumes = [world.new_volume(f"disk-{broker.number}", 64) for broker in cluster.brokers]
     for broker, volume in zip(cluster.brokers, volumes):
-        world.callback(volume.close)
         broker.properties |= {"log.dirs": f"{volume.path}/data", "metadata.log.dir": str(broker.data),
                               "log.segment.delete.delay.ms": "5000"}
     cluster.ensure_healthy()
@@ -257,9 +252,7 @@ def test_a_second_run_does_not_relieve_a_disk_again(world):
 def start_stalled_relief(world):
     """Returns a cluster, the destination of a move between its broker's directories, and the command that waits for it."""
     cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=1)
-    volumes = full, spacious = [Volume(world.directory, name, 64) for name in ("full", "spacious")]
-    for volume in volumes:
-        world.callback(volume.close)
+    full, spacious = [world.new_volume(name, 64) for name in ("full", "spacious")]
     cluster.broker(1).properties |= SMALL_FETCHES | {
         "log.dirs": f"{full.path}/data,{spacious.path}/data", "metadata.log.dir": str(cluster.broker(1).data),
         "log.segment.delete.delay.ms": "3000", "offsets.topic.replication.factor": "1"}

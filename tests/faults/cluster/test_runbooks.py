@@ -16,7 +16,6 @@ from tests.harness.cluster import replicas_on
 from tests.harness.network import Network
 from tests.harness.node import ROOT, moldau_binary
 from tests.harness.pages import commands, sections
-from tests.harness.volume import Volume
 
 PAGES = ROOT / "docs" / "runbooks"
 DISK_MB = 300
@@ -29,8 +28,8 @@ class Drill:
     INCIDENTS inject the faults.
     """
 
-    def __init__(self, cluster):
-        self.cluster, self.volumes, self.written = cluster, [], collections.Counter()
+    def __init__(self, world, cluster):
+        self.world, self.cluster, self.volumes, self.written = world, cluster, [], collections.Counter()
         self.environment = {**os.environ, "PATH": f"{cluster.directory}:{os.environ['PATH']}"}
 
     def set_up(self):
@@ -43,7 +42,7 @@ class Drill:
 
     def replace_disk(self, node):
         """Replaces a node's disk with a new, empty one."""
-        self.volumes.append(Volume(node.directory, f"disk{len(self.volumes)}", DISK_MB))
+        self.volumes.append(self.world.new_volume(f"disk{len(self.volumes)}", DISK_MB, node.directory))
         node.data.unlink(missing_ok=True)
         node.data.symlink_to(self.volumes[-1].path / "data")
         node.data.resolve().mkdir()
@@ -239,7 +238,6 @@ def test_every_runbook_is_tested():
 def test_runbook(world, name):
     """A runbook's commands restore a three-node cluster to full health."""
     network = world.enter_context(contextlib.closing(Network(world.port, 3)))
-    drill = Drill(world.new_cluster(controller=None, peers=0, brokers_under_test=3, network=network))
-    world.callback(lambda: [volume.close() for volume in drill.volumes])
+    drill = Drill(world, world.new_cluster(controller=None, peers=0, brokers_under_test=3, network=network))
     drill.set_up()
     follow_runbook(drill, name)

@@ -1,18 +1,16 @@
 """A node with each log directory on its own volume, and helpers that write to it and read from it."""
-import contextlib
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.harness.checks import TIMEOUT
 from tests.harness.records import commit
-from tests.harness.volume import Volume
 
 
 class NodeOnVolumes:
     def __init__(self, world, name, volumes=1, size_mb=96, properties=None):
         directory = world.directory / name
-        self.volumes = [world.enter_context(contextlib.closing(Volume(directory, f"disk{i}", size_mb))) for i in range(volumes)]
+        self.volumes = [world.new_volume(f"disk{i}", size_mb, directory) for i in range(volumes)]
         self.node = world.new_node({
             "log.dirs": ",".join(str(v.path / "data") for v in self.volumes), "log.segment.bytes": "1048576",
             "offsets.topic.num.partitions": "4", **(properties or {})}, directory=directory)
