@@ -2,6 +2,7 @@
 
 The test has its own mount namespace, so its mounts never outlive it.
 """
+import contextlib
 import ctypes
 import fcntl
 import functools
@@ -32,7 +33,7 @@ class Volume:
         enter_mount_namespace()
         self.path = pathlib.Path(directory) / name
         self.path.mkdir(parents=True)
-        self.kind, self.is_frozen = None, False
+        self.kind = None
         self.image = image = pathlib.Path(directory) / f"{name}.img"
         with open(image, "wb") as file:
             file.truncate(size_mb << 20)
@@ -74,15 +75,19 @@ class Volume:
         option = "remount,abort" if self.kind == "ext4" else "remount,ro"
         return subprocess.run(["mount", "-o", option, self.path], capture_output=True).returncode == 0
 
-    def freeze(self):
-        """Makes all writes hang until thaw(). Only for ext4, like lose_power() and replace()."""
-        assert self.path.is_mount(), "this would freeze the machine's own file system"
-        subprocess.run(["fsfreeze", "--freeze", self.path], check=True)
-        self.is_frozen = True
+    @contextlib.contextmanager
+    def frozen(self):
+        """Makes all writes hang. Only for ext4, like lose_power() and replace().
 
-    def thaw(self):
-        subprocess.run(["fsfreeze", "--unfreeze", self.path], capture_output=True)
-        self.is_frozen = False
+        Nothing can kill a process that waits for such a write. So a process that our cleanups spare does the thawing,
+        also if this one is killed.
+        """
+        assert self.path.is_mount(), "this would freeze the machine's own file system"
+        script = 'trap "" PIPE; fsfreeze --freeze "$0" || exit; echo; read -r line; fsfreeze --unfreeze "$0"'
+        with subprocess.Popen(["sh", "-c", script, self.path], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              env={"PATH": os.environ["PATH"]}, start_new_session=True) as guard:
+            assert guard.stdout.readline(), f"cannot freeze {self.path}"
+            yield
 
     def lose_power(self):
         """Stops all I/O at once. After repair(), whatever was only in the page cache is gone."""

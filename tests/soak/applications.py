@@ -110,6 +110,10 @@ class Applications:
                     waiting.setdefault(client.application, set()).add(partition)
         return ", ".join(f"{application} {sorted(partitions)}" for application, partitions in waiting.items())
 
+    def starting_programs(self):
+        self.update()
+        return [library for library, program in zip(workload.LIBRARIES, self.programs) if not program.reports.tell()]
+
     def stop_writers(self):
         self.stalls += self.current_stalls()
         for program in self.programs:

@@ -135,17 +135,20 @@ def two_full_disks(soak):
 
 
 @contextlib.contextmanager
-def hanging(disk):
-    try:
-        disk.freeze()
+def hanging(soak, machine, disk):
+    with disk.frozen():
+        soak.hung_machine = machine
         yield
-    finally:
-        disk.thaw()
+    soak.hung_machine = None
+    if soak.has_met("hung-disk"):  # and has sent the signal
+        machine.kill()
+        machine.start()
 
 
 @event
 def hung_disk(soak):
-    with hanging(soak.choose_disk(soak.choose(soak.site.brokers))):
+    machine = soak.choose(soak.site.brokers)
+    with hanging(soak, machine, soak.choose_disk(machine)):
         soak.expect_failover()
 
 
@@ -155,7 +158,7 @@ def move_replicas(soak, machine, names, disk):
     settle(lambda: set(names) - set(os.listdir(disk.path / "moldau")))
 
 
-def survives_hung_dedicated_disk(soak):
+def hang_dedicated_disk(soak):
     led = {number: sorted(name for name in names if name.startswith(("orders-", "clicks-", "jobs-")))
            for number, names in soak.site.replicas(only_leaders=True).items()}
     machine = soak.choose([broker for broker in soak.site.brokers if led.get(broker.number)])
@@ -164,12 +167,11 @@ def survives_hung_dedicated_disk(soak):
     move_replicas(soak, machine, others - {chosen}, machine.disks[0])
     move_replicas(soak, machine, [chosen], machine.disks[1])
     witness = next(broker for broker in soak.site.brokers if broker is not machine)
-    with hanging(machine.disks[1]):
-        survives = soak.expect(NO_SERVICE, lambda: witness.leader_of(chosen) in (None, machine.number) and f"{machine} still leads {chosen}",
-                               FAILOVER_SECONDS) and soak.expect_service()
+    with hanging(soak, machine, machine.disks[1]):
+        if soak.expect(NO_SERVICE, lambda: witness.leader_of(chosen) in (None, machine.number) and f"{machine} still leads {chosen}", FAILOVER_SECONDS):
+            soak.expect_service()
     soak.expect_replicas()
     move_replicas(soak, machine, others & soak.site.replicas()[machine.number], machine.disks[1])
-    return survives
 
 
 @event
@@ -178,7 +180,8 @@ def hung_dedicated_disk(soak):
     on depends on the partition's shard, so this tries several.
     """
     for _ in range(3):
-        if not survives_hung_dedicated_disk(soak):
+        hang_dedicated_disk(soak)
+        if soak.has_met("hung-disk"):
             break
 
 

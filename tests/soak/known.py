@@ -5,7 +5,6 @@ import dataclasses
 import typing
 
 from tests.harness.checks import TIMEOUT
-from tests.harness.history import Anomaly
 
 NO_SERVICE, NO_RECOVERY, FAILED_PROCEDURE, SILENT_STALL = "no service", "no recovery", "failed procedure", "silent stall"
 
@@ -17,7 +16,7 @@ class KnownFailure:
     anomalies: tuple[str, ...]
     has_evidence: typing.Callable  # takes the soak and the violation's text
     remedy: typing.Callable | None = None  # takes the soak
-    seconds: int = TIMEOUT  # how long the failure must last for the evidence to be conclusive
+    seconds: int = TIMEOUT  # after which the evidence is conclusive, even before the check's own deadline
 
 
 def victim(soak):
@@ -42,19 +41,13 @@ def are_both_fenced(soak, _):
     return not soak.steps[-1].end and sorted(fenced(soak)) == [machine.number for machine in victim(soak)]
 
 
-def is_partly_hung(soak, _):
-    """A broker whose heartbeats go on may be fenced later, as unreachable, and still holds on to some clients."""
-    return any(broker.running() and broker.metric("moldau_hung_shards") < int(broker.properties["moldau.shards"])
-               for broker in soak.site.brokers if any(disk.is_frozen for disk in broker.disks))
+def kill_hung_broker(soak):
+    """If that does not help, the disk was not the cause. The process cannot exit before its disk responds."""
+    soak.hung_machine.process.kill()
 
 
-def follows_hung_disk(soak, _):
-    return any(finding.step is soak.steps[-1] and finding.row == "hung-disk" for finding in soak.findings)
-
-
-def refuses_to_start(soak, _):
-    machine = victim(soak)
-    return not machine.process and not (machine.disks[0].path / "moldau" / "__cluster_metadata-0").exists()
+def refuses_to_start(_, text):
+    return "exited with code 1 during startup" in text and "start with all log directories empty" in text
 
 
 def wipe_and_start(soak):
@@ -73,16 +66,11 @@ def elect_uncleanly(soak):
         soak.site.run("moldau cluster elect --unclean --topic {topic} --partition {partition} -y".format(**partition))
 
 
-def is_first_read_eof(_, text):
-    return "franz-go failed: record" in text and "closed the connection immediately" in text
-
-
 KNOWN_FAILURES = [
-    KnownFailure("starting-node-closes-connections", ("verdict",), (Anomaly.CLIENT_FAILURE,), is_first_read_eof),
     KnownFailure("replication-needs-read", ("start",), (NO_SERVICE, NO_RECOVERY), are_followers_denied, grant_read, seconds=15),
     KnownFailure("full-disk-fences-broker", ("two_full_disks",), (NO_SERVICE,), are_both_fenced, seconds=30),
-    KnownFailure("hung-disk", ("hung_disk", "hung_dedicated_disk"), (NO_SERVICE,), is_partly_hung),
-    KnownFailure("hung-disk", ("hung_disk", "hung_dedicated_disk"), (SILENT_STALL,), follows_hung_disk),
+    KnownFailure("hung-disk", ("hung_disk", "hung_dedicated_disk"), (NO_SERVICE,), lambda soak, _: soak.hung_machine, kill_hung_broker),
+    KnownFailure("hung-disk", ("hung_disk", "hung_dedicated_disk"), (SILENT_STALL,), lambda soak, _: soak.has_met("hung-disk")),
     KnownFailure("replaced-metadata-disk", ("replaced_metadata_disk",), (FAILED_PROCEDURE,), refuses_to_start, wipe_and_start),
     KnownFailure("no-leaders-after-power-loss", ("blackout",), (NO_RECOVERY,), needs_elections, elect_uncleanly, seconds=60),
 ]

@@ -46,7 +46,7 @@ class Soak:
         self.site, self.applications, self.random = site, applications, random.Random(seed)
         self.monitor = site.world.enter_context(contextlib.closing(Monitor(site)))
         self.started, self.steps, self.findings, self.occasions = time.monotonic(), [], [], {}
-        self.logs, self.silent_stalls = {}, set()
+        self.logs, self.silent_stalls, self.hung_machine = {}, set(), None
 
     def log(self, text):
         print("{:3.0f}:{:02.0f}".format(*divmod(int(time.monotonic() - self.started), 60)), text, flush=True)
@@ -97,12 +97,14 @@ class Soak:
 
     # ---- findings
 
+    def has_met(self, row):
+        return any(finding.step is self.steps[-1] and finding.row == row for finding in self.findings)
+
     def find_known(self, anomaly, text, seconds=TIMEOUT):
         """A row explains one failure in a step. If that goes on after the remedy, it had another cause."""
         step = self.steps[-1]
-        used = {finding.row for finding in self.findings if finding.step is step}
         return next((known for known in KNOWN_FAILURES if step.name in known.events and anomaly in known.anomalies and seconds >= known.seconds
-                     and not (known.remedy and known.row in used) and known.has_evidence(self, text)), None)
+                     and not (known.remedy and self.has_met(known.row)) and known.has_evidence(self, text)), None)
 
     def report(self, anomaly, text, known=None):
         """Returns whether a remedy was applied."""
@@ -185,6 +187,7 @@ class Soak:
             self.applications.create()
             self.applications.start()
             self.applications.start_job()
+            self.expect(NO_RECOVERY, lambda: self.site.status_problem() or self.applications.starting_programs())
             self.expect_service()
 
         def calm(_):

@@ -73,7 +73,8 @@ func (c *trafficClient) connect(more ...kgo.Opt) *kgo.Client {
 	// A frozen broker keeps its connections open, so only these timeouts make a client fail over. Each request that is
 	// queued for that broker waits for its own TLS handshake.
 	opts := append(connectionOpts(c.options), kgo.ClientID(c.Name), kgo.DialTimeout(2*time.Second), kgo.RequestTimeoutOverhead(5*time.Second),
-		kgo.ProduceRequestTimeout(5*time.Second), kgo.FetchMaxWait(500*time.Millisecond), kgo.MetadataMaxAge(10*time.Second))
+		kgo.ProduceRequestTimeout(5*time.Second), kgo.FetchMaxWait(500*time.Millisecond), kgo.MetadataMaxAge(10*time.Second),
+		kgo.AlwaysRetryEOF()) // docs/limits.md
 	client, err := kgo.NewClient(append(opts, more...)...)
 	must(err)
 	return client
