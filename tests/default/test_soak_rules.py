@@ -42,13 +42,28 @@ def test_counts(totals, expected):
 def test_compaction(kept, expected):
     """Record 21 deletes record 1, and 22 replaces 2."""
     written = events(f"1 a acknowledged 0 {number} {number} 0" for number in (1, 2, 21, 22))
-    assert found(anomalies.compaction_violations(written, log(*(("a", number) for number in kept)))) == expected
+    assert found(anomalies.compaction_violations(written, {0: [(number, ("a", number)) for number in kept]})) == expected
+    assert "inconsistent offset" in found(anomalies.compaction_violations(written, log(("a", kept[0]))))
 
 
-@pytest.mark.parametrize("read_ms, copies, expected", [(4000, 1, []), (3900, 1, ["early delivery"]), (4000, 2, ["duplicate"]), (4000, 0, ["unseen write"])])
+@pytest.mark.parametrize("read_ms, copies, expected", [
+    (4000, 1, []), (9000, 1, ["late delivery"]), (3900, 1, ["early delivery"]), (4000, 2, ["duplicate"]), (4000, 0, ["unseen write"])])
 def test_schedule(read_ms, copies, expected):
     assert found(anomalies.delivery_violations(events(["1010 a acknowledged 0 0 7 1000"]), events([f"{read_ms} r read 0 0 a 0"]),
                                                log(*[("a", 0)] * copies))) == expected
+
+
+@pytest.mark.parametrize("partition, record, expected", [(0, ("a", 0), []), (1, ("a", 0), ["invented record"]), (0, ("a", 1), ["invented record"])])
+def test_origin(partition, record, expected):
+    assert found(anomalies.origin_violations(events(["1 a acknowledged 0 0 0 0"]), {partition: [(0, record)]})) == expected
+
+
+def test_stray_files(tmp_path):
+    strays = {f"{7:020}.index", "moldau.tmp"}
+    (tmp_path / "t-0").mkdir()
+    for name in (f"{9:020}.log", f"{9:020}.index", "moldau.end", *strays):
+        (tmp_path / "t-0" / name).touch()
+    assert {path.name for path in growth.stray_files(tmp_path, {"t-0"})} == strays
 
 
 def test_redelivery():

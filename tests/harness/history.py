@@ -25,6 +25,8 @@ class Anomaly(enum.StrEnum):
     LOST_COMMIT = "lost commit"
     WRONG_STATE = "wrong state"
     EARLY_DELIVERY = "early delivery"
+    LATE_DELIVERY = "late delivery"
+    INVENTED_RECORD = "invented record"
     CLIENT_FAILURE = "client failure"
 
 
@@ -160,6 +162,7 @@ def group_violations(events, log):
         if e.kind == "committed":
             partition, offset = e.details
             committed[partition] = max(committed.get(partition, 0), offset)
+            min_resume_offset[e.client, partition] = offset
         elif e.kind == "assigned":
             min_resume_offset[e.client, e.details[0]] = committed.get(e.details[0], 0)
         elif e.kind == "processed":

@@ -43,7 +43,13 @@ def parse_arguments():
     if options.minutes is not None and not options.minutes > 0:
         parser.error("--minutes must be positive")
     if options.program and not (options.program.is_file() and os.access(options.program, os.X_OK)):
-        parser.error(f"{options.program} is not a program")
+        parser.error(f"{options.program.absolute()} is not a program")
+    if options.program and not subprocess.run([options.program.absolute(), "--version"], capture_output=True).stdout.startswith(b"moldau "):
+        parser.error(f"{options.program} is not moldau")
+    try:
+        options.results.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        parser.error(f"--results must be a directory: {error}")
     return options
 
 
@@ -87,7 +93,6 @@ def main():
         subprocess.run([ROOT / "dev", "build", "package"], check=True)
     program, layout = (options.program or ROOT / "build" / "package" / "moldau").resolve(), Layout.of(options.seed)
     title = f"{subprocess.check_output([program, '--version'], text=True).strip()}, seed {options.seed}: {layout}"
-    options.results.mkdir(parents=True, exist_ok=True)
     directory = pathlib.Path(tempfile.mkdtemp(prefix=f"seed-{options.seed}-", dir=options.results.resolve()))
     print(f"{title}\nfiles: {os.path.relpath(directory)}", flush=True)
     job = install_job(directory)  # while there is a network

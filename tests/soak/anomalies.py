@@ -1,11 +1,23 @@
 """Judges the clients' history against a last replay of each topic, with the rules of harness/history.py and a few for
 the soak's applications. `events` and `logs` are by topic.
 """
+import statistics
+
 from tests.harness import history
 from tests.harness.history import Anomaly, Violation, of_kind
 from tests.soak import workload
 
 MAX_STALENESS_MS = 30_000  # how long a deposed leader may serve a client that can still reach it (docs/clusters.md)
+MAX_MEDIAN_LATENESS_MS = 3000  # faults delay only some of the scheduled records
+
+
+def origin_violations(events, log):
+    """Each record must have been sent, and to this partition. At the end, a producer has no record in doubt."""
+    sent = {(e.details[0], (e.client, e.details[1])) for e in events if e.kind in ("acknowledged", "added")}
+    for partition, records in log.items():
+        for offset, record in records:
+            if (partition, record) not in sent:
+                yield Violation(Anomaly.INVENTED_RECORD, f"partition {partition}: no client knows of {record} at {offset}")
 
 
 def count_violations(orders, totals):
@@ -26,17 +38,21 @@ def compaction_violations(events, log):
     for key, number in written.items():
         if kept.get(key, number if number % workload.DELETE_EVERY == 0 else -1) < number:
             yield Violation(Anomaly.LOST_WRITE, f"partition {key[0]}: key {key[1]} ends with record {kept.get(key)} instead of {number}")
-    yield from history.writer_violations([], log)
+    remaining = {number for records in log.values() for _, (_, number) in records}
+    yield from history.writer_violations([e for e in of_kind(events, "acknowledged") if e.details[1] in remaining], log)
 
 
 def delivery_violations(scheduled, events, log):
-    """Each scheduled record must arrive once, in order, and not before it is due."""
+    """Each scheduled record must arrive once, in order, and when it is due."""
     acknowledged = of_kind(scheduled, "acknowledged")
     yield from history.writer_violations([e._replace(details=(*e.details[:2], -1)) for e in acknowledged], log)
     sent_ms = {(e.client, e.details[1]): e.details[3] for e in acknowledged}
-    for e in of_kind(events, "read"):
-        if (waited_ms := e.time - sent_ms.get(e.details[2:], 0)) < workload.DELAY_MS - 1:  # both clocks round down
-            yield Violation(Anomaly.EARLY_DELIVERY, f"{e.details[2:]} arrived after {waited_ms} ms")
+    waits_ms = {e.details[2:]: e.time - sent_ms.get(e.details[2:], 0) for e in of_kind(events, "read")}
+    for record, waited_ms in waits_ms.items():
+        if waited_ms < workload.DELAY_MS - 1:  # both clocks round down
+            yield Violation(Anomaly.EARLY_DELIVERY, f"{record} arrived after {waited_ms} ms")
+    if waits_ms and (median_ms := statistics.median_low(waits_ms.values())) > workload.DELAY_MS + MAX_MEDIAN_LATENESS_MS:
+        yield Violation(Anomaly.LATE_DELIVERY, f"half of the records took {median_ms} ms or more")
 
 
 def redelivery_violations(events):
@@ -58,6 +74,8 @@ def topic_violations(topic, clients, events, logs):
         yield from count_violations(logs["orders"], log)
     else:
         yield from history.writer_violations(own, log)
+    if topic != "totals":
+        yield from origin_violations(events["reminders.scheduled"] if topic == "reminders" else own, log)
     yield from history.transaction_violations(own, log)
     yield from history.reader_violations(own, log)
     yield from redelivery_violations(own)

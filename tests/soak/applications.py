@@ -128,7 +128,15 @@ class Applications:
         self.update()
         return {application for (application, _), event in self.progress.items() if time.monotonic() - event.time / 1000 < QUIET_SECONDS}
 
+    def trespass(self):
+        """Tries what an application has no right to do. Yields each attempt that is not denied."""
+        file = self.site.write_client_file("trespasser", self.site.security("orders-reader").for_java())
+        for command in ("moldau consume payments --from-beginning -n 1", "echo trespasser:0: | moldau produce orders", "moldau acl list"):
+            done = self.site.attempt(command, MOLDAU_COMMAND_CONFIG=str(file))
+            if done.returncode == 0 or "authoriz" not in done.stderr.lower():
+                yield f"`{command}` as orders-reader exited with {done.returncode}: {done.stderr}"
+
     def read(self, topic):
         """Replays a topic from its first record, which for a tiered one is in the store."""
-        settings = {"bootstrap.servers": self.site.bootstrap, **self.site.security("admin").for_librdkafka()}
+        settings = {"bootstrap.servers": self.site.bootstrap, "check.crcs": True, **self.site.security("admin").for_librdkafka()}
         return read_partitions(settings, topic, range(self.partitions[topic]))

@@ -242,6 +242,12 @@ class Site:
                     replicas[broker].add(f"{topic['topic']}-{partition['partition']}")
         return replicas
 
+    def missing_from_backup(self, topics):
+        """Returns topic -> the number of offsets that a restore would lose, where there are any."""
+        done = self.attempt(f"moldau --json tiers verify -c {self.brokers[0].properties_file}", **self.brokers[0].environment)
+        found = json.loads(done.stdout or "{}").get("topics", {})
+        return {topic: count for topic in topics if (count := found.get(topic, {}).get("pending_offsets", "unknown"))}
+
     def verify_store(self):
         """Checks the store as docs/backup-and-restore.md says. Returns how much there was to check."""
         self.run(f"moldau tiers verify --deep -c {self.brokers[0].properties_file}", seconds=10 * TIMEOUT, **self.brokers[0].environment)

@@ -3,12 +3,13 @@ meantime, and ends with the operator's steps from the runbooks. The soak then ex
 """
 import concurrent.futures
 import contextlib
+import functools
 import itertools
 import os
 import ssl
 import time
 
-from tests.harness.checks import TIMEOUT, eventually, settle
+from tests.harness.checks import TIMEOUT, check, eventually, settle
 from tests.soak import workload
 from tests.soak.known import NO_SERVICE
 
@@ -21,6 +22,14 @@ FAULT_SECONDS = 10  # more than the session timeout of a broker, and the interva
 def event(function):
     EVENTS[function.__name__] = function
     return function
+
+
+def without_outage(function):
+    @functools.wraps(function)
+    def checked(soak):
+        with soak.without_outage():
+            function(soak)
+    return checked
 
 
 def cut(soak, machine, others, directions=("in", "out")):
@@ -43,6 +52,7 @@ def restart(soak, machine):
 
 
 @event
+@without_outage
 def kill(soak):
     machine = soak.choose_node()
     machine.kill()
@@ -104,6 +114,7 @@ def cut_link(soak):
 
 
 @event
+@without_outage
 def store_down(soak):
     soak.site.store.stop()
     soak.expect_failover()
@@ -188,7 +199,8 @@ def hung_dedicated_disk(soak):
 def fail_disk(soak, machine, disk):
     disk.inject_failure()
     soak.expect_failover()
-    machine.end_service()  # it has exited if the disk had the metadata log
+    check(disk is machine.disks[0] or machine.running(), f"{machine} has exited, although its metadata log is on another disk")
+    machine.end_service()
 
 
 @event
@@ -269,12 +281,14 @@ def blackout(soak):
 
 
 @event
+@without_outage
 def rolling_restart(soak):
     for machine in soak.site.machines:
         restart(soak, machine)
 
 
 @event
+@without_outage
 def new_certificates(soak):
     for machine in soak.site.machines:
         machine.renew_certificate()
@@ -284,6 +298,7 @@ def new_certificates(soak):
 
 
 @event
+@without_outage
 def added_partitions(soak):
     for topic in workload.GROWING_TOPICS:
         if soak.applications.partitions[topic] < MAX_PARTITIONS:
@@ -292,6 +307,7 @@ def added_partitions(soak):
 
 
 @event
+@without_outage
 def added_and_drained_broker(soak):
     """As in docs/balancing.md."""
     site, machine = soak.site, soak.site.spare

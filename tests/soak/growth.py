@@ -7,9 +7,9 @@ from tests.harness.history import Violation
 MEMORY, DESCRIPTORS, STRAY_FILES = "memory growth", "descriptor growth", "stray files"
 
 # What a log directory holds when nothing is being written, moved or deleted.
-DIRECTORY_FILES = re.compile(r"\.lock|\.moldau_[a-z]+|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint")
-LOG_FILES = re.compile(r"\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)|moldau\.[a-z]+|leader-epoch-checkpoint"
-                       r"|partition\.metadata|quorum-state")
+DIRECTORY_FILES = re.compile(r"\.lock|\.moldau_(clock|kept|run|seal|voter)|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint")
+LOG_FILES = re.compile(r"\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)|leader-epoch-checkpoint"
+                       r"|partition\.metadata|quorum-state|moldau\.(blank|cluster|end|manifest)")
 
 # (anomaly, field of Usage, how much it may rise in a calm period)
 RESOURCES = ((MEMORY, "megabytes", 5), (DESCRIPTORS, "descriptors", 20))
@@ -42,6 +42,7 @@ def stray_files(directory, replicas):
     """Yields the paths in a log directory that belong neither to it nor to one of these replicas."""
     for name in os.listdir(directory):
         if name in replicas or name == "__cluster_metadata-0":
-            yield from (path for path in (directory / name).glob("*") if not LOG_FILES.fullmatch(path.name))
+            yield from (path for path in (directory / name).glob("*") if not LOG_FILES.fullmatch(path.name)
+                        or (path.suffix.endswith("index") and not path.with_suffix(".log").exists()))
         elif not DIRECTORY_FILES.fullmatch(name):
             yield directory / name

@@ -5,12 +5,13 @@ import itertools
 import signal
 import socket
 import ssl
+import time
 
 from confluent_kafka import ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from tests.harness.history import of_kind
-from tests.soak import workload
+from tests.soak import events, workload
 
 PLANTED = {}
 
@@ -61,6 +62,35 @@ def plant_wrong_state(soak):
 @planted
 def plant_early_delivery(soak):
     soak.site.run("moldau topic alter reminders.scheduled --set moldau.schedule.delay.ms=0")
+
+
+@planted
+def plant_late_delivery(soak):
+    soak.site.run("moldau topic alter reminders.scheduled --set moldau.schedule.delay.ms=12000")
+
+
+@planted
+def plant_invented_record(soak):
+    soak.site.run("echo nobody:0: | moldau produce payments -p 0")
+
+
+@planted
+def plant_open_access(soak):
+    soak.site.run("moldau acl add '*' read --topic payments")
+
+
+@planted
+def plant_incomplete_backup(soak):
+    soak.site.run("moldau topic alter orders --set remote.log.copy.disable=true --set local.retention.ms=-2")
+
+
+@planted
+@events.without_outage
+def plant_outage(soak):
+    for machine in soak.site.machines:
+        machine.kill()
+    time.sleep(25)
+    soak.site.start(soak.site.machines)
 
 
 @planted

@@ -12,9 +12,11 @@ from tests.soak.known import FAILED_PROCEDURE, KNOWN_FAILURES, NO_RECOVERY, NO_S
 from tests.soak.monitor import Monitor
 
 CRASH, LASTING_ALARM, IDLE_CHECK = "crash", "lasting alarm", "idle check"
+UNAUTHORIZED_ACCESS, INCOMPLETE_BACKUP = "unauthorized access", "incomplete backup"
 
 # The manual's longest failover takes 30 s. The rest is for the clients' timeouts and backoffs.
 WRITE_SECONDS = 60
+HICCUP_SECONDS = 20  # a request timeout, a metadata refresh and a backoff
 SILENCE_SECONDS = 60
 ALARM_SECONDS = 180  # /health shows a failed read from the store for two minutes
 CALM_SECONDS = 60
@@ -90,6 +92,17 @@ class Soak:
         """Lets a fault take effect, and then expects service in spite of it."""
         time.sleep(events.FAULT_SECONDS)
         self.expect_service()
+
+    @contextlib.contextmanager
+    def without_outage(self):
+        """For what the manual says that producers hardly notice."""
+        since = time.monotonic()
+        yield
+        self.expect_writes()
+        producers = {client.application for client in self.applications.running if client.kind == "producer"}
+        self.report_all((NO_SERVICE, f"{stall.application} waited {stall.end - stall.start:.0f} s on partition {stall.partition}")
+                        for stall in self.applications.stalls
+                        if stall.application in producers and stall.end - max(stall.start, since) > HICCUP_SECONDS)
 
     def expect_replicas(self):
         if not self.expect(NO_RECOVERY, self.site.status_problem):
@@ -205,6 +218,9 @@ class Soak:
             last = self.perform(calm)
             self.report_all(growth.usage_violations(self.monitor.usage, (first.start, first.end), (last.start, last.end)))
             self.check_files()
+            self.report_all((UNAUTHORIZED_ACCESS, text) for text in self.applications.trespass())
+            self.report_all((IDLE_CHECK, f"{machine} has no samples of its memory") for machine in self.site.machines
+                            if not any(sample.time > last.start for sample in self.monitor.usage[machine.host]))
         except Stuck:
             assert not all(finding.row for finding in self.findings), "the soak must be able to go on after a known failure"
             ends_with_blackout = False
@@ -241,6 +257,7 @@ class Soak:
         self.logs = {topic: applications.read(topic) for topic in workload.TOPICS}
         applications.kill()
         self.report_all(anomalies.violations(applications.clients, applications.events, self.logs))
+        self.expect(INCOMPLETE_BACKUP, lambda: self.site.missing_from_backup(workload.BACKED_UP_TOPICS))
         self.occasions = anomalies.occasions(self.site.layout, applications.events, self.logs) | self.site.verify_store()
         self.report_all((IDLE_CHECK, f"there were no {name}") for name, count in self.occasions.items() if count <= 0)
 

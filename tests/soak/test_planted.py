@@ -11,6 +11,10 @@ from tests.harness.node import ROOT, moldau_binary
 RUNS = {
     "records_and_growth": {
         "plant_crash": ["crash: host4"],
+        "plant_outage": ["no service: orders-producer"],
+        "plant_invented_record": ["invented record: payments"],
+        "plant_open_access": ["unauthorized access"],
+        "plant_incomplete_backup": ["incomplete backup"],
         "plant_lost_write": ["lost write: clicks"],
         "plant_duplicate": ["duplicate: archive"],
         "plant_inconsistent_offset": ["inconsistent offset: jobs"],
@@ -23,7 +27,7 @@ RUNS = {
         "plant_stray_file": ["stray files"],
     },
     "stall": {"plant_silent_stall": ["no service", "silent stall: archive-reader", "unseen write: archive"]},
-    "health": {"plant_lasting_alarm": ["lasting alarm"], "plant_no_recovery": ["no recovery"]},
+    "health": {"plant_late_delivery": ["late delivery: reminders"], "plant_lasting_alarm": ["lasting alarm"], "plant_no_recovery": ["no recovery"]},
 }
 
 
