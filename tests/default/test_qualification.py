@@ -12,6 +12,7 @@ from tests.qualification import ledger, runner
     (["echo a: 3 passed, 1 failed; false", "echo b: 2 passed, 0 failed"], (5, 1, 0, "red")),
     (["echo a: 3 passed, 1 failed"], (3, 1, 0, "red")),
     (["echo a: 3 passed, 0 failed; false | cat"], (3, 1, 0, "red")),
+    (["echo a: 0 passed, 0 failed, 2 skipped"], (0, 1, 2, "red")),
     (["false", "echo stale: 3 passed, 0 failed"], (0, 1, 0, "red")),
 ])
 def test_result(tmp_path, commands, expected):
@@ -29,6 +30,13 @@ def test_row_has_the_seed(tmp_path):
     ledger.append(runner.run("stage", ["echo a: $SEED passed, 0 failed"], 7, tmp_path / "log"), path)
     row = ledger.read(path)[-1]
     assert (row.stage, row.seed, row.passed) == ("stage", "7", "7")
+
+
+def test_another_seed_does_not_erase_a_failure():
+    red = ledger.Row("2026-01-01", "stage", "abc", "5", "1.0", 0, 1, 0, 0, "red")
+    other, repeated = red._replace(seed="6", result="green"), red._replace(result="green")
+    assert ledger.deciding_rows([red, other]) == {"stage": red}
+    assert ledger.deciding_rows([red, other, repeated]) == {"stage": repeated}
 
 
 def test_unknown_stage():

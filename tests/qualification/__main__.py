@@ -18,11 +18,15 @@ def describe(row):
     return f"{row.result} on {row.commit} ({row.date}), {row.minutes} min: {counts}"
 
 
+def next_seed(row):
+    return int(row.seed) if row and row.result != "green" and row.seed != "-" else random.randrange(10**6, 10**9)
+
+
 def main():
     parser = argparse.ArgumentParser(prog="./dev qualify", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
                                      epilog="stages:\n" + "\n".join(f"  {name:18}{stage.summary}" for name, stage in STAGES.items()))
     parser.add_argument("stages", nargs="*", metavar="STAGE", help="a stage; NAME also stands for NAME-1, NAME-2, ...")
-    parser.add_argument("--seed", type=int, help="repeat a row of the ledger (default: a new seed for each stage)")
+    parser.add_argument("--seed", type=int, help="repeat a row of the ledger (default: the seed that failed last time, or else a new one)")
     parser.add_argument("--status", action="store_true", help="only show each stage's last result; exits with 0 if all are green on this commit")
     options = parser.parse_args()
     names = []
@@ -30,7 +34,7 @@ def main():
         names += [name for name in STAGES if name == wanted or fnmatch.fnmatch(name, f"{wanted}-[0-9]*")] \
             or parser.error(f"no such stage: {wanted}; --help lists them")
 
-    commit, latest = runner.current_commit(), {row.stage: row for row in ledger.read()}
+    commit, latest = runner.current_commit(), ledger.deciding_rows(ledger.read())
     pending = [name for name in names or STAGES
                if name not in latest or (latest[name].commit, latest[name].result) != (commit, "green") or commit.endswith("-modified")]
     if options.status:
@@ -42,7 +46,7 @@ def main():
     LOGS.mkdir(parents=True, exist_ok=True)
     failed = []
     for name in names or pending:
-        seed, log = random.randrange(10**6, 10**9) if options.seed is None else options.seed, LOGS / f"{name}.log"
+        seed, log = next_seed(latest.get(name)) if options.seed is None else options.seed, LOGS / f"{name}.log"
         print(f"{name}: running; see {log.relative_to(runner.ROOT)}", flush=True)
         row = runner.run(name, STAGES[name].commands, seed, log)
         ledger.append(row)
@@ -50,6 +54,8 @@ def main():
             failed.append(f"./dev qualify {name} --seed {seed}")
             print(*(f"    {line[:300]}" for line in log.read_text(errors="replace").splitlines()[-20:]), sep="\n")
         print(f"{name}: {describe(row)}", flush=True)
+        if row.commit.endswith("-modified"):
+            print(f"{name}: this does not qualify any commit, because the working tree was changed", flush=True)
     print("\n  ".join(["To repeat what failed:", *failed]) if failed else f"Green. Commit {ledger.PATH.relative_to(runner.ROOT)}.")
     return bool(failed)
 

@@ -12,7 +12,20 @@ Row = collections.namedtuple("Row", ["date", "stage", "commit", "seed", "minutes
 
 def read(path=PATH):
     with open(path) as file:
-        return [Row(**row) for row in csv.DictReader(file, delimiter="\t")]
+        lines = list(csv.reader(file, delimiter="\t"))
+    for number, fields in enumerate(lines, 1):
+        if len(fields) != len(Row._fields):
+            raise SystemExit(f"{path}:{number}: expected {len(Row._fields)} fields with tabs between them; correct or delete this row")
+    return [Row(*fields) for fields in lines[1:]]
+
+
+def deciding_rows(rows):
+    """Returns stage -> its last row, unless another seed has failed on the same commit and has not passed since."""
+    deciding = {row.stage: row for row in rows}
+    for row in {(row.stage, row.commit, row.seed): row for row in rows}.values():
+        if row.result != "green" and row.commit == deciding[row.stage].commit:
+            deciding[row.stage] = row
+    return deciding
 
 
 def append(row, path=PATH):
@@ -21,9 +34,10 @@ def append(row, path=PATH):
 
 
 def counts_in(output):
-    """Adds up the closing lines of our runners, "NAME: 3 passed, 0 failed"."""
+    """Adds up the closing lines of our runners, "NAME: 3 passed, 0 failed". A runner that ran nothing has failed."""
     counts = dict.fromkeys(COUNTS, 0)
     for line in re.findall(r"^\w+: \d+ passed, \d+ failed.*", output, re.M):
+        counts["failed"] += " 0 passed, 0 failed" in line
         for number, name in re.findall(rf"(\d+) ({'|'.join(COUNTS)})", line):
             counts[name] += int(number)
     return counts

@@ -24,9 +24,9 @@ def current_commit():
 
 
 def execute(command, seed, log, seconds):
-    """Returns the exit code, or None after the time limit. Leaves no process behind."""
+    """Returns the exit code, or None after the time limit. Then ends the command's process group."""
     print(f"$ {command.replace('$SEED', str(seed))}", file=log, flush=True)
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("MOLDAU_")} | {"SEED": str(seed)}
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(("MOLDAU_", "PYTEST_", "GTEST_"))} | {"SEED": str(seed)}
     process = subprocess.Popen(["bash", "-euo", "pipefail", "-c", command], cwd=ROOT, env=environment, stdin=subprocess.DEVNULL,
                                stdout=log, stderr=log, process_group=0)
     try:
