@@ -48,8 +48,11 @@ def load():
         for name, entry in tomllib.loads(path.read_text()).items():
             if name in mutants:
                 raise StaleMutant(f"{name} is listed twice")
-            bug, tests, more = entry.pop("bug"), entry.pop("tests"), entry.pop("also", [])
-            mutants[name] = Mutant(name, bug, tests, [Edit(name, **edit) for edit in (entry, *more)])
+            try:
+                bug, tests, more = entry.pop("bug"), entry.pop("tests"), entry.pop("also", [])
+                mutants[name] = Mutant(name, bug, tests, [Edit(name, **edit) for edit in (entry, *more)])
+            except (KeyError, TypeError) as error:
+                raise StaleMutant(f"{name} has a missing or unknown key: {error}") from error
     return list(mutants.values())
 
 
