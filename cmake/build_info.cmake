@@ -5,6 +5,7 @@ set(commit "$Format:%H$")  # git archive fills this in (.gitattributes)
 if(EXISTS ${root}/.git)
   execute_process(COMMAND git -C ${root} rev-parse HEAD OUTPUT_VARIABLE commit ERROR_QUIET)
   execute_process(COMMAND git -C ${root} --no-optional-locks status --porcelain -- src schema cmake tools CMakeLists.txt CMakePresets.json
+                          packaging/static_libraries
                   OUTPUT_VARIABLE changes ERROR_QUIET)
 endif()
 string(SUBSTRING "${commit}" 0 8 commit)

@@ -1,7 +1,7 @@
 // Measures how long batch validation occupies a shard, by codec and size. The size limits of validate_small_batch are
 // based on these results.
 //
-// ninja -C build/release protocol_bench && build/release/src/protocol_bench
+// ./dev compile package protocol_bench && build/package/src/protocol_bench
 #include <benchmark/benchmark.h>
 
 #include "protocol/batch_builder.h"

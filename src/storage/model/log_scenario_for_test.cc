@@ -42,7 +42,7 @@ void LogScenario::trace(std::string message) {
 
 std::string LogScenario::describe() const {
   std::string text = fmt::format(
-      "seed {}, step {}; to reproduce: MOLDAU_LOG_MODEL={} build/release/src/storage_test --gtest_filter='LogModel*'\n",
+      "seed {}, step {}; to reproduce: MOLDAU_LOG_MODEL={} build/dev/src/storage_test --gtest_filter='LogModel*'\n",
       seed_, steps_, seed_);
   for (const std::string& trace : trace_) text += trace + "\n";
   return text;
