@@ -32,6 +32,8 @@ def test_served(world, name):
         archive.extractall(directory, filter="data")
     properties = {k: str(v).replace(":21010", f":{world.port}").replace(":21011", f":{world.port + 1}")
                   for k, v in captured["brokerProperties"].items() if k != "log.dirs"}
+    # The captured members never return, and must not expire on a slow machine.
+    properties |= {f"group.{kind}.{bound}session.timeout.ms": "3600000" for kind in ("consumer", "share") for bound in ("", "max.")}
     if world.target == "moldau":
         properties.pop("authorizer.class.name", None)  # this test runs Moldau without an authorizer
     # A JVM starts too slowly under libfaketime, so Apache Kafka passes this test only as long as retention keeps the directories' records.
