@@ -172,6 +172,7 @@ public final class Traffic {
                 Thread.sleep(intervalMs);
             }
             if (shouldCommit) {
+                producer.flush();  // findings/kafka-commit-overtakes-a-send.sh
                 retryOnTimeout(producer::commitTransaction);
                 for (RecordId id : all.keySet()) {
                     emit("acknowledged", id.partition, id.number, all.get(id).get().offset(), id.sentMs);
