@@ -25,7 +25,7 @@ def offset_at(node, timestamp):
     deadline = time.monotonic() + TIMEOUT / 2
     (answer,) = call(node.port, "ListOffsets", 10, request)["topics"][0]["partitions"]
     if node.target == "kafka" and answer.get("errorCode") == "REQUEST_TIMED_OUT" and time.monotonic() < deadline:
-        return offset_at(node, timestamp)  # Kafka sends this placeholder if the lookup ends between two of its checks
+        return offset_at(node, timestamp)  # findings/kafka-remote-lookup-times-out-at-once.sh
     return answer.get("errorCode") or answer.get("offset", -1)
 
 

@@ -41,6 +41,8 @@ STAGES = {
     "build-dev": Stage("the tests' helper programs", [build("dev", "all")]),
     "build-package": Stage("the packages, and the optimized simulator and benchmarks", ["./dev package", build("package", "simulate sweep fuzz_node benchmarks")]),
     "build-sanitizers": Stage("the programs of the stage `sanitizers`", [build("fuzz", "unit_tests fuzz_node check_vectors moldau_node")]),
+    "build-debug-1": Stage("the lower layers, for the stage `debug`", [build("debug", "moldau_coordinators")]),
+    "build-debug-2": Stage("the server, for the stage `debug`", [build("debug", "moldau_server")]),
 
     "default": Stage("the default suite, and the interop tests with one shard", packaged("default", "tests/clients/interop --shards 1")),
     "faults": Stage("the faults suite, with more kills", packaged("faults --scale 3")),
