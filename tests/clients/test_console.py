@@ -302,6 +302,7 @@ def test_dns_rebinding(world):
     world.browser.problems.clear()  # the browser logs the rejected requests
 
 
+@pytest.mark.qualify("auditing every page takes a minute")
 def test_accessible(world):
     """Every view passes an accessibility check in light and dark mode."""
     expect_accessible(world, "", "topics", "topics/orders", "topics/orders/charts", "topics/orders/partitions", "topics/orders/groups", "topics/orders/settings",

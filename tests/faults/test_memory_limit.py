@@ -47,6 +47,7 @@ def check_peak(node):
     check(peak < LIMIT, f"peak memory was {peak // MiB} MiB")
 
 
+@pytest.mark.qualify("it keeps both cores busy for a minute")
 def test_combined_memory_pressure(world):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     world.shards = None

@@ -86,6 +86,7 @@ def test_many_classic_groups(node):
     send_concurrently(node, "DescribeGroups", 5, groups=groups)
 
 
+@pytest.mark.qualify("committing that many offsets takes up to a minute")
 def test_retries_fetch_all_offsets(node):
     remaining = groups = [{"groupId": group, "topics": None} for group in commit_until_alarm(node, map(str, itertools.count()), "m" * 4000)]
     equal({group["lag"] for group in json.loads(node.http("/api/groups"))}, {0, None}, "known and unknown lags in the console")
@@ -116,6 +117,7 @@ def test_list_transactions_with_long_ids(node):
 
 
 @pytest.mark.parametrize("what", ["groups", "topic"])
+@pytest.mark.qualify("committing that many offsets takes up to a minute")
 def test_deleting_all_offsets_at_once(node, what):
     groups = [f"{number:01000}" for number in range(3000)]
     for group in groups:

@@ -9,7 +9,7 @@ from tests.harness.checks import TIMEOUT, equal
 from tests.harness.node import ROOT
 
 BUILT = ROOT / "build" / "fuzz"
-INPUTS = 2000  # a count rather than a duration, so that a slow machine tries the same inputs
+INPUTS = 1000  # a count rather than a duration, so that a slow machine tries the same inputs
 FIXED_ADDRESSES = ["setarch", "--addr-no-randomize"]  # libFuzzer's mutations depend on addresses
 # Runs the fuzzer as a child of a shell. libFuzzer compares -rss_limit_mb with ru_maxrss, which execve preserves
 # (getrusage(2)). A direct child would inherit the peak RSS of all tests that ran in this process; a shell's child

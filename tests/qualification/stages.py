@@ -64,7 +64,7 @@ STAGES = {
     "sanitizers": Stage("unit tests and the console under AddressSanitizer and UndefinedBehaviorSanitizer", ["./dev test sanitizers"]),
     "threads": Stage("nodes with real clients under ThreadSanitizer", ["./dev test threads --seed $SEED"]),
     "fuzz": Stage("every fuzzer with new inputs",
-                  ["./dev test fuzzers --scale 15 --seed $SEED", build("package", "fuzz_node"), "build/package/sim/fuzz_node --seed $SEED"]),
+                  ["./dev test fuzzers --scale 30 --seed $SEED", build("package", "fuzz_node"), "build/package/sim/fuzz_node --seed $SEED"]),
     "mutants": Stage("each mutant is caught by its test", ["./dev test mutants"]),
     "fixed-seeds": Stage("all fixed seeds and samples of the faults suite", ["./dev test faults -R ."]),
     "seeds": Stage("new seeds: 500 nodes, 500 clusters, 100 with the balancer, 200 and 200 tiered, 3,000 log models", [

@@ -2,6 +2,8 @@
 import threading
 import time
 
+import pytest
+
 from tests.clients.exactly_once.kills import kill_under_load
 from tests.harness.checks import equal, eventually
 from tests.harness.connect import FILES, Worker
@@ -41,6 +43,7 @@ class File:
         self.finish()
 
 
+@pytest.mark.qualify("restarting workers takes a minute")
 def test_connect(world):
     """A source connector writes each line of a file exactly once despite worker and node crashes."""
     with world.start_node(group_min_session_timeout_ms=1000) as node, \

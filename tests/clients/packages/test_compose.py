@@ -27,8 +27,7 @@ from tests.harness.checks import TIMEOUT, check, equal
 from tests.harness.node import ROOT
 
 FILES = pathlib.Path(__file__).with_name("compose")
-IN_CI = {"apache-jaas-sections", "apache-oauth", "apache-tls-requested", "bitnami-sasl", "bitnami-tls-pem",
-         "confluent-three-zookeeper"}
+IN_CI = {"apache-tls-requested", "bitnami-sasl", "confluent-three-zookeeper"}
 OTHERS = pytest.mark.qualify("all files together take minutes")
 SHELL_FUNCTIONS = """rejects() { local output; ! output=$("${@:2}" 2>&1) && grep -qiE "$1" <<<"$output" || ! echo "$*: $output"; }
 login() {

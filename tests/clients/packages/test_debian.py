@@ -17,6 +17,7 @@ CONFIGURATION = "etc/moldau/server.properties"
 PROGRAM = "usr/bin/moldau"
 
 
+@pytest.mark.qualify("compressing the program takes up to a minute")
 def test_content(world):
     """The package contains the binary, the systemd unit, the configuration, the documentation, alert rules and shell
     completions.
@@ -38,6 +39,7 @@ def test_content(world):
     check("libc6" in run("dpkg-deb", "--field", package, "Depends"), "it does not depend on the C library")
 
 
+@pytest.mark.qualify("compressing the program takes up to a minute")
 def test_completes(world):
     """bash completes commands and options."""
     unpacked = world.directory / "deb"

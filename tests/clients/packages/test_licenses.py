@@ -7,6 +7,8 @@ import pytest
 
 from tests.clients.packages.commands import run
 
+pytestmark = pytest.mark.qualify("compressing the program takes up to a minute")
+
 LICENSE = pathlib.Path("/usr/share/common-licenses/Apache-2.0")
 COPYRIGHT = "usr/share/doc/moldau/copyright"
 
