@@ -8,7 +8,7 @@ from tests.harness.cluster import replicas_on
 from tests.harness.messages import call
 from tests.harness.node import moldau_binary
 from tests.harness.records import write
-from tests.harness.requests import fetch_error, list_offsets_error
+from tests.harness.requests import fetch, fetch_error, list_offsets_error
 from tests.harness.traffic import LIBRDKAFKA, Traffic
 
 OFFSET_OUT_OF_RANGE, NOT_LEADER_OR_FOLLOWER, UNKNOWN_LEADER_EPOCH = 1, 6, 75
@@ -57,19 +57,25 @@ def test_follower_checks_the_leader_epoch(world):
                "the follower returns UNKNOWN_LEADER_EPOCH")
 
 
-@pytest.mark.moldau_only("Apache Kafka returns OFFSET_OUT_OF_RANGE")
-def test_stale_follower_does_not_reset_a_consumer(world):
+@pytest.mark.moldau_only("Apache Kafka returns an empty response or OFFSET_OUT_OF_RANGE")
+def test_stale_follower_sends_a_consumer_to_the_leader(world):
     cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=2)
     cluster.start()
     cluster.create_topic("orders", [[1, 2]], {"min.insync.replicas": "1"})
     leader, follower = cluster.brokers
-    eventually(lambda: fetch_error(follower.port, "orders", 1) == OFFSET_OUT_OF_RANGE, "an in-sync follower rejects the offset")
+
+    def errors():
+        return [fetch_error(follower.port, "orders", offset) for offset in range(3)]
+
+    write(leader, "orders", ["first"])
+    eventually(lambda: b"first" in fetch(follower.port, "orders", 0), "the follower serves the record")
+    equal(errors(), [0, 0, OFFSET_OUT_OF_RANGE], "the errors of an in-sync follower")
     follower.stop()
-    write(leader, "orders", ["a"])
+    write(leader, "orders", ["second"])
     leader.stop()
     follower.start()
     eventually(lambda: fetch_error(follower.port, "orders", 0) == 0, "the follower serves what it has")
-    equal(fetch_error(follower.port, "orders", 1), NOT_LEADER_OR_FOLLOWER, "the error for an offset that only the leader has")
+    equal(errors(), [0, NOT_LEADER_OR_FOLLOWER, NOT_LEADER_OR_FOLLOWER], "the errors of a stale follower")
 
 
 @pytest.mark.moldau_only("Apache Kafka names broker 0")

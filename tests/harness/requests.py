@@ -106,11 +106,14 @@ def list_offsets_error(port, topic, partition, leader_epoch, host="127.0.0.1"):
     return struct.unpack_from(">h", response, 4 + 4 + len(string(topic)) + 4 + 4)[0]
 
 
-def fetch_error(port, topic, offset):
-    """Fetches from partition 0 as a consumer that may read from a follower. Returns the error code."""
+def fetch(port, topic, offset):
+    """Fetches from partition 0 as a consumer that may read from a follower. Returns the response."""
     topics = array([string(topic) + array([struct.pack(">iiqqi", 0, -1, offset, -1, 1)])])
-    response = send_request(port, FETCH, 11, struct.pack(">iiiibii", -1, 0, 0, 1, 0, 0, -1) + topics + array([]) + string(""))
-    return struct.unpack_from(">h", response, 10 + 4 + len(string(topic)) + 4 + 4)[0]
+    return send_request(port, FETCH, 11, struct.pack(">iiiibii", -1, 0, 0, 1, 0, 0, -1) + topics + array([]) + string(""))
+
+
+def fetch_error(port, topic, offset):
+    return struct.unpack_from(">h", fetch(port, topic, offset), 10 + 4 + len(string(topic)) + 4 + 4)[0]
 
 
 def transaction_coordinator(port, transactional_id):

@@ -31,7 +31,7 @@ struct FetchCall {
   FetchBudget* budget = nullptr;  // the budget of the partition's owning shard
   const FetchOptions* options = nullptr;
   const metadata::MetadataImage* image = nullptr;
-  int32_t node_id = -1;
+  const replicas::ReplicaShard* owner = nullptr;
 
   // The leader always accepts follower fetches, because they confirm its leadership. While a partition has no leader,
   // any replica accepts them, so that replicas can recover missing records from each other
@@ -46,13 +46,20 @@ struct FetchCall {
   void reject(ErrorCode error) const { broker::reject(*result, error); }
 
  private:
-  // A follower that is catching up cannot tell whether an offset exists. Kafka returns OFFSET_OUT_OF_RANGE anyway, and
-  // relies on the consumer to ask the leader before it resets its position, which librdkafka does not always do.
-  [[nodiscard]] ErrorCode error_for_consumer(const Partition& partition, ErrorCode error) const {
-    const bool is_catching_up =
-        !partition.is_leader() && !image->find_topic(key.topic_id)->find(key.partition)->is_eligible(node_id);
-    return error == ErrorCode::offset_out_of_range && is_catching_up ? ErrorCode::not_leader_or_follower
-                                                                     : partition.error_for_consumer(error);
+  // A follower outside the ISR cannot tell whether more records exist. Kafka returns an empty response, which keeps the
+  // consumer waiting, or OFFSET_OUT_OF_RANGE, which can make librdkafka reset its position.
+  [[nodiscard]] ErrorCode error_for_consumer(const Partition& partition, const replicas::ReadResult& read) const {
+    if (read.is_remote) return read.error;
+    const bool lacks_offset = read.is_idle || read.error == ErrorCode::offset_out_of_range;
+    if (lacks_offset && !partition.is_leader() && !is_in_isr()) return ErrorCode::not_leader_or_follower;
+    return partition.error_for_consumer(read.error);
+  }
+
+  // Uses the owning shard's image: `image` may predate the change that last fired the partition's watches.
+  [[nodiscard]] bool is_in_isr() const {
+    const metadata::Topic* topic = owner->image->find_topic(key.topic_id);
+    const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(key.partition);
+    return state != nullptr && std::ranges::count(state->isr, owner->replicas.config.node_id.value()) > 0;
   }
 
   static task<void> read_one(const FetchCall& call, Partition& partition);
@@ -150,10 +157,11 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
     }
   }
   replicas::ReadResult read = co_await partition.read(Offset(item.fetch_offset), std::move(options));
-  if (read.error != ErrorCode::none) {
+  const bool is_from_broker = call.options->follower || call.options->is_debugging_consumer;
+  const ErrorCode error = is_from_broker ? read.error : call.error_for_consumer(partition, read);
+  if (error != ErrorCode::none) {
     call.result->data.aborted_transactions.reset();
-    const bool is_from_broker = call.options->follower || call.options->is_debugging_consumer;
-    call.reject(is_from_broker || read.is_remote ? read.error : call.error_for_consumer(partition, read.error));
+    call.reject(error);
     call.result->data.high_watermark = read.high_watermark;
     call.result->data.log_start_offset = read.log_start_offset;
     co_return;
@@ -244,15 +252,15 @@ task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas
       reject(results[i], ErrorCode::unknown_topic_or_partition);
     } else {
       results[i].topic_id = resolved->topic->id;
-      const runtime::Shard& owner = replicas.shard_of(resolved->topic->id, item.partition).shard;
+      const replicas::ReplicaShard& owner = replicas.shard_of(resolved->topic->id, item.partition);
       calls.push_back({.access = resolved->access,
                        .key = {resolved->topic->id, item.partition},
                        .item = &item,
                        .result = &results[i],
-                       .budget = &budgets[static_cast<size_t>(owner.index())],
+                       .budget = &budgets[static_cast<size_t>(owner.shard.index())],
                        .options = &options,
                        .image = &image,
-                       .node_id = replicas.config.node_id.value()});
+                       .owner = &owner});
     }
   }
   co_await call_partitions(replicas, std::move(calls), options.metered_client);
