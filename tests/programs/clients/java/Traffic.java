@@ -281,10 +281,14 @@ public final class Traffic {
                 ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
                 if (records.isEmpty()) continue;
                 emitRecords("processed", records);
-                consumer.commitSync(Duration.ofSeconds(10)).forEach((partition, error) -> {
-                    if (error.isPresent()) emit("retries", error.get());
-                    else records.records(partition.topicPartition()).forEach(r -> emit("accepted", r.partition(), r.offset()));
-                });
+                try {
+                    consumer.commitSync(Duration.ofSeconds(10)).forEach((partition, error) -> {
+                        if (error.isPresent()) emit("retries", error.get());
+                        else records.records(partition.topicPartition()).forEach(r -> emit("accepted", r.partition(), r.offset()));
+                    });
+                } catch (TimeoutException error) {  // a timeout may be thrown, or returned for each partition
+                    emit("retries", error);
+                }
             }
         }
     }
