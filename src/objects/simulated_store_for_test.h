@@ -122,9 +122,8 @@ class SimulatedBucket {
 
     // One way through the network. Sleeps in slices, to notice stop().
     runtime::task<store_result<>> travel(const std::string& key, int64_t rounding_ms) {
-      const BucketFaults& faults = bucket_.faults;
-      const int64_t max_ms = std::max(faults.min_latency_ms, faults.max_latency_ms);
-      int64_t left_ms = (bucket_.random_.between(faults.min_latency_ms, max_ms) + rounding_ms) / 2;
+      const int64_t max_ms = std::max(bucket_.faults.min_latency_ms, bucket_.faults.max_latency_ms);
+      int64_t left_ms = (bucket_.random_.between(bucket_.faults.min_latency_ms, max_ms) + rounding_ms) / 2;
       for (; left_ms > 0 && !is_stopped_; left_ms -= 100) co_await runtime::sleep_ms(std::min<int64_t>(left_ms, 100));
       if (is_stopped_) co_return fail(failure(ErrorKind::canceled, key, "the store is stopped"));
       co_return store_result<>{};
@@ -137,11 +136,10 @@ class SimulatedBucket {
         if (const std::optional<Error> error = hook(kind, key))
           co_return fail(failure(error->kind, key, error->message));
       }
-      const BucketFaults& faults = bucket_.faults;
-      if (faults.is_down || bucket_.random_.chance(faults.fail_before))
+      if (bucket_.faults.is_down || bucket_.random_.chance(bucket_.faults.fail_before))
         co_return fail(failure(ErrorKind::unavailable, key, "connection refused"));
-      if (faults.is_denied) co_return fail(failure(ErrorKind::misconfigured, key, "access denied"));
-      if (faults.is_full && kind == RequestKind::put)
+      if (bucket_.faults.is_denied) co_return fail(failure(ErrorKind::misconfigured, key, "access denied"));
+      if (bucket_.faults.is_full && kind == RequestKind::put)
         co_return fail(failure(ErrorKind::full, key, "the store is full"));
       co_return store_result<>{};
     }
