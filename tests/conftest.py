@@ -3,6 +3,7 @@ import gc
 import os
 import pathlib
 import random
+import shutil
 import subprocess
 import tempfile
 import urllib.request
@@ -60,8 +61,9 @@ def pytest_collection_modifyitems(config, items):
         items[:] = items[part - 1::parts]
     results = pathlib.Path(config.option.xmlpath).parent if config.option.xmlpath else ROOT / "build" / "test-results"
     for item in items:
+        lacks_program = any(not shutil.which(mark.args[0]) for mark in item.iter_markers("on_path"))
         for marker, applies in (("qualify", not config.option.qualify), ("earlier", not config.option.earlier),
-                                ("moldau_only", config.option.target == "kafka")):
+                                ("moldau_only", config.option.target == "kafka"), ("on_path", lacks_program)):
             if applies and (mark := item.get_closest_marker(marker)):
                 item.add_marker(pytest.mark.skip(reason=f"{marker}: {mark.args[0]}"))
                 item.user_properties.append(("expected_skip", marker))

@@ -69,13 +69,6 @@ def node_client(name, version):
     return once(f"{name}-{version}", install) / "client.js"
 
 
-def on_path(name, version):
-    """Returns the path of a program that the suite cannot install itself."""
-    if not shutil.which(name):
-        pytest.skip(f"needs {name} {version} on the PATH")
-    return shutil.which(name)
-
-
 def unpacked(name, *packages):
     """Unpacks Debian packages that conflict with installed packages, and returns the directory."""
     def steps(directory):

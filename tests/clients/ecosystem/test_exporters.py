@@ -3,7 +3,8 @@ import json
 import re
 import urllib.request
 
-from tests.clients.ecosystem import install
+import pytest
+
 from tests.clients.ecosystem.catalog import program
 from tests.clients.ecosystem.daemons import daemon
 from tests.harness.checks import TIMEOUT, check, equal, eventually
@@ -42,8 +43,9 @@ NOT_EXPORTED = {"kafka_exporter_build_info", "kafka_broker_info", "kafka_consume
 
 
 @program("kafka_exporter", "1.9.0", "tool", "reports consumer lag, matching the node's own `/metrics`")
+@pytest.mark.on_path("kafka_exporter")
 def test_kafka_exporter(world):
-    exporter, port = install.on_path("kafka_exporter", "1.9.0"), world.port + 10
+    exporter, port = "kafka_exporter", world.port + 10
     with world.start_node() as node:
         lag = lagging_group(node)
         directory = world.directory / "exporter"
@@ -62,8 +64,9 @@ def test_kafka_exporter(world):
 
 
 @program("KMinion", "2.3.5", "tool", "reports consumer lag and runs end-to-end probes")
+@pytest.mark.on_path("kminion")
 def test_kminion(world):
-    exporter, port = install.on_path("kminion", "2.3.5"), world.port + 10
+    exporter, port = "kminion", world.port + 10
     with world.start_node() as node:
         lag = lagging_group(node)
         directory = world.directory / "kminion"
@@ -104,8 +107,9 @@ address="127.0.0.1:{port}"
 
 
 @program("Burrow", "1.9.5", "tool", "reports consumer lag from `__consumer_offsets`")
+@pytest.mark.on_path("burrow")
 def test_burrow(world):
-    burrow, port = install.on_path("burrow", "1.9.5"), world.port + 10
+    burrow, port = "burrow", world.port + 10
     directory = world.directory / "burrow"
     directory.mkdir()
 

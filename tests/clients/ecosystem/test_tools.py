@@ -5,6 +5,8 @@ import subprocess
 
 from confluent_kafka.admin import AdminClient, ConfigResource
 
+import pytest
+
 from tests.clients.ecosystem import install
 from tests.clients.ecosystem.catalog import not_tried, program
 from tests.clients.ecosystem.committed_offsets import offsets
@@ -85,8 +87,9 @@ def test_topicctl(world):
 
 
 @program("kafkactl", "5.20.0", "tool", "writes and reads records, shows consumer lag, and resets offsets")
+@pytest.mark.on_path("kafkactl")
 def test_kafkactl(world):
-    program = install.on_path("kafkactl", "5.20.0")
+    program = "kafkactl"
     with world.start_node() as node:
         def kafkactl(*args, stdin=""):
             return run_tool("env", f"BROKERS={node.bootstrap}", f"HOME={world.directory}", program, *args, stdin=stdin)
