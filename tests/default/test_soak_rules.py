@@ -74,8 +74,9 @@ def test_redelivery():
 
 @pytest.mark.parametrize("megabytes_at, expected", [
     (lambda second: 30 + 100 * (second % 10 == 0), []),
+    (lambda second: 30 if second < 630 else 50, []),
     (lambda second: 30 + max(0, second - 600) / 2, ["memory growth"]),
-    (lambda second: 30 if second < 300 else 100, ["memory growth"])], ids=["peaks", "steady leak", "leak in a fault"])
+    (lambda second: 30 if second < 300 else 100, ["memory growth"])], ids=["peaks", "returning leaders", "steady leak", "leak in a fault"])
 def test_growth(megabytes_at, expected):
     usage = {"host1": [Usage(second, 1, megabytes_at(second), 100) for second in range(660)]}
     assert found(growth.usage_violations(usage, (0, 60), (600, 660))) == expected

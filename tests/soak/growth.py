@@ -6,33 +6,32 @@ from tests.harness.history import Violation
 
 MEMORY, DESCRIPTORS, STRAY_FILES = "memory growth", "descriptor growth", "stray files"
 
-# What a log directory holds when nothing is being written, moved or deleted.
-DIRECTORY_FILES = re.compile(r"\.lock|\.moldau_(clock|kept|run|seal|voter)|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint")
-LOG_FILES = re.compile(r"\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)|leader-epoch-checkpoint"
-                       r"|partition\.metadata|quorum-state|moldau\.(blank|cluster|end|manifest)")
+# What a log directory holds when nothing is being written, moved or deleted. A crash can leave the temporary copy
+# of a file with a fixed name, which the next write reuses.
+DIRECTORY_FILES = re.compile(r"(\.lock|\.moldau_(clock|kept|run|seal|voter)|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint)(\.tmp)?")
+LOG_FILES = re.compile(r"\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)|(leader-epoch-checkpoint"
+                       r"|partition\.metadata|quorum-state|moldau\.(blank|cluster|end|manifest))(\.tmp)?")
 
-# (anomaly, field of Usage, how much it may rise in a calm period)
+# (anomaly, field of Usage, how much it may rise in a third of a calm period)
 RESOURCES = ((MEMORY, "megabytes", 5), (DESCRIPTORS, "descriptors", 20))
 
 
 def usage_violations(usage, first_calm, last_calm):
     """`usage` is by host, and the calm periods are (start, end). Peaks come and go, so this compares minimums.
 
-    A steady leak shows within the last period. One that each fault adds to shows against the first, where the bound is
-    wider, because the faults have moved replicas, leaders and connections.
+    A steady leak shows from each third of the last period to the next; a single step is a broker getting its leaders
+    back. A leak that each fault adds to shows against the first period, where the bound is wider, because the faults
+    have moved replicas, leaders and connections.
     """
-    def floor(samples, field, start, end):
-        return min((getattr(sample, field) for sample in samples if start <= sample.time <= end), default=0)
+    def floors(samples, field, start, end):
+        return [min((getattr(sample, field) for sample in samples if 3 * (sample.time - start) // (end - start) == third), default=0)
+                for third in range(3)]
 
-    def last_third(start, end):
-        return end - (end - start) / 3, end
-
-    start, end = last_calm
     for anomaly, field, allowance in RESOURCES:
-        initial = max(floor(samples, field, *last_third(*first_calm)) for samples in usage.values())
+        initial = max(floors(samples, field, *first_calm)[-1] for samples in usage.values())
         for host, samples in usage.items():
-            before, after = floor(samples, field, start + (end - start) / 3, end - (end - start) / 3), floor(samples, field, *last_third(start, end))
-            if after > before + allowance:
+            before, between, after = floors(samples, field, *last_calm)
+            if min(between - before, after - between) > allowance:
                 yield Violation(anomaly, f"{host} went from {before:.0f} to {after:.0f} {field} under a steady load")
             elif after > 3 * initial:
                 yield Violation(anomaly, f"{host} has {after:.0f} {field}; before the faults, no node had more than {initial:.0f}")
