@@ -145,6 +145,7 @@ metadata::ResolvedConfig apply_config_providers(const metadata::ConfigMap& confi
         resolved.warnings.push_back(
             {key, key + ": a variable is taken literally, because its provider is not listed in config.providers"});
       } else if (const ProvidedValue provided = provider->second(variable)) {
+        // NOLINTNEXTLINE(*-stringview-data-usage): the call is given both ends
         replaced.append(copied_until, variable.text.data()).append(*provided);
         copied_until = variable.text.data() + variable.text.size();
       } else {

@@ -246,6 +246,7 @@ result<std::string, std::string> read_avro(const AvroType& type, ByteView bytes,
   std::pmr::monotonic_buffer_resource arena(storage, sizeof storage);
   const avro_reader_t input = [&] {
     const AvroMemory memory(arena, SIZE_MAX);
+    // NOLINTNEXTLINE(*-stringview-data-usage): the call is given both ends
     return avro_reader_memory(as_text(bytes).data(), std::ssize(bytes));
   }();
   return AvroReader(bytes.size(), max_bytes).read(type, input);

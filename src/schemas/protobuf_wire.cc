@@ -19,7 +19,7 @@ uint64_t take_varint(std::string_view& bytes) {
 
 std::string_view take_bytes(std::string_view& bytes, uint64_t count) {
   if (count > bytes.size()) throw protozero::end_of_buffer_exception();
-  const std::string_view taken(bytes.data(), count);
+  const std::string_view taken = bytes.substr(0, count);
   bytes.remove_prefix(count);
   return taken;
 }

@@ -74,6 +74,7 @@ std::optional<ObjectName> parse_object_key(std::string_view key) {
   int32_t index = -1;
   int64_t base_offset = -1;
   std::from_chars(key.data() + topic_end + 1, key.data() + partition_end, index);
+  // NOLINTNEXTLINE(*-stringview-data-usage): the call is given both ends
   std::from_chars(file.data(), file.data() + base_offset_digits, base_offset);
   ObjectName name{topic->name,
                   {topic->id, index},
