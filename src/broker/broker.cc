@@ -23,7 +23,6 @@ Broker::Broker(replicas::Replicas& local_replicas, replicas::ReplicaMover& repli
       share_readers(readers),
       schedules(local_schedules),
       config(local_replicas.config),
-      quota_buckets{.owner = local_replicas.first_shard().shard, .table = {}},
       shards(local_replicas.environment.shards(),
              [this, &local_replicas](const runtime::Shard& shard) {
                return std::make_unique<ApiShard>(local_replicas.shards.of(shard), quota_buckets);

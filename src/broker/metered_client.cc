@@ -4,8 +4,6 @@
 
 namespace moldau::broker {
 
-using runtime::task;
-
 static constexpr const char* throttle_count_metric = "moldau_quota_pauses_total";
 static constexpr const char* throttle_ms_metric = "moldau_quota_pause_ms_total";
 
@@ -21,52 +19,35 @@ MeteredClients::MeteredClients(SharedQuotaBuckets& buckets, const metadata::Conf
               .sample_duration_s = static_cast<int32_t>(metadata::node_integer(config, "quota.window.size.seconds"))},
       metrics_(metrics) {}
 
-task<MeteredClientPtr> MeteredClients::find(const quotas::ClientQuotas& quotas, const std::string& user,
-                                            const std::string& client_id) {
+MeteredClientPtr MeteredClients::find(const quotas::ClientQuotas& quotas, const std::string& user,
+                                      const std::string& client_id) {
   if (!quotas.shares_root_with(quotas_)) {
     clients_.clear();
     quotas_ = quotas;
   }
   std::string key = user + '\0' + client_id;
-  if (const auto found = clients_.find(key); found != clients_.end()) return runtime::ready(found->second);
-  return create(quotas, std::move(key), user, client_id);
+  if (const auto found = clients_.find(key); found != clients_.end()) return found->second;
+  if (clients_.size() >= max_clients) clients_.clear();
+  return clients_[std::move(key)] = create(user, client_id);
 }
 
-task<MeteredClientPtr> MeteredClients::create(quotas::ClientQuotas quotas, std::string key, std::string user,
-                                              std::string client_id) {
-  auto client = std::make_shared<MeteredClient>();
-  client->user = std::move(user);
-  client->client_id = std::move(client_id);
-  struct QuotaSpec {
-    MeteredClient::Quota& quota;
-    const char* key;
-    double unit;
-    std::optional<quotas::Limit> limit;
+MeteredClientPtr MeteredClients::create(std::string user, std::string client_id) {
+  const auto quota_of = [&](const char* key, double unit) -> MeteredClient::Quota {
+    const std::optional<quotas::Limit> limit = quotas::find_limit(quotas_, key, user, client_id);
+    if (!limit) return {};
+    auto bucket = buckets_.with([&](quotas::BucketTable& table) {
+      return table.get_or_create(key, limit->scope, window_.burst_s(), runtime::Shard::current().now_us());
+    });
+    return {.options = {.rate_per_s = limit->rate * unit, .burst_s = window_.burst_s()}, .bucket = std::move(bucket)};
   };
   constexpr double us_per_percent = 10'000;
-  QuotaSpec specs[] = {{client->produce, quotas::producer_byte_rate, 1, {}},
-                       {client->fetch, quotas::consumer_byte_rate, 1, {}},
-                       {client->request_time, quotas::request_percentage, us_per_percent, {}}};
-  bool is_limited = false;
-  for (QuotaSpec& spec : specs) {
-    spec.limit = quotas::find_limit(quotas, spec.key, client->user, client->client_id);
-    is_limited = is_limited || spec.limit;
-  }
-  const int64_t burst_s = window_.burst_s();
-  if (is_limited)
-    co_await runtime::call_on(buckets_.owner, [&] {
-      for (QuotaSpec& spec : specs)
-        if (spec.limit)
-          spec.quota = {
-              .options = {.rate_per_s = spec.limit->rate * spec.unit, .burst_s = burst_s},
-              .bucket = buckets_.table.get_or_create(spec.key, spec.limit->scope, burst_s, buckets_.owner.now_us())};
-      return runtime::ready();
-    });
-  if (quotas.shares_root_with(quotas_)) {  // the quotas may have changed during the cross-shard call
-    if (clients_.size() >= max_clients) clients_.clear();
-    clients_.insert_or_assign(std::move(key), client);
-  }
-  co_return client;
+  auto client = std::make_shared<MeteredClient>();
+  client->produce = quota_of(quotas::producer_byte_rate, 1);
+  client->fetch = quota_of(quotas::consumer_byte_rate, 1);
+  client->request_time = quota_of(quotas::request_percentage, us_per_percent);
+  client->user = std::move(user);
+  client->client_id = std::move(client_id);
+  return client;
 }
 
 void MeteredClients::record_throttle(const MeteredClient& client, const char* quota, int64_t throttle_ms) {

@@ -12,6 +12,7 @@
 
 #include "base/metrics.h"
 #include "metadata/config/config_map.h"
+#include "runtime/guarded.h"
 #include "runtime/shard.h"
 #include "security/quotas/bucket_table.h"
 
@@ -43,18 +44,15 @@ class MeteredClient {
 };
 using MeteredClientPtr = std::shared_ptr<const MeteredClient>;
 
-// The token buckets shared by all shards, and the shard that creates them.
-struct SharedQuotaBuckets {
-  runtime::Shard& owner;
-  quotas::BucketTable table;
-};
+using SharedQuotaBuckets = runtime::Guarded<quotas::BucketTable>;
 
 class MeteredClients {
  public:
   MeteredClients(SharedQuotaBuckets& buckets, const metadata::ConfigMap& config, MetricRegistry& metrics);
 
-  [[nodiscard]] runtime::task<MeteredClientPtr> find(const quotas::ClientQuotas& quotas, const std::string& user,
-                                                     const std::string& client_id);
+  // Must not suspend, or a connection's next Produce request could overtake this one.
+  [[nodiscard]] MeteredClientPtr find(const quotas::ClientQuotas& quotas, const std::string& user,
+                                      const std::string& client_id);
   // Records in the metrics that a client was throttled.
   void record_throttle(const MeteredClient& client, const char* quota, int64_t throttle_ms);
   // As in Kafka, the throttle time for request_percentage is capped at one quota window.
@@ -63,8 +61,7 @@ class MeteredClients {
  private:
   static constexpr size_t max_clients = 10'000;  // bounds memory use if clients keep changing their client id
 
-  [[nodiscard]] runtime::task<MeteredClientPtr> create(quotas::ClientQuotas quotas, std::string key, std::string user,
-                                                       std::string client_id);
+  [[nodiscard]] MeteredClientPtr create(std::string user, std::string client_id);
 
   SharedQuotaBuckets& buckets_;
   quotas::QuotaWindow window_;

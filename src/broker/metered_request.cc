@@ -32,9 +32,8 @@ int32_t throttle_client(RequestContext& context, const char* quota, int64_t thro
 
 task<Reply> serve_with_quotas(RequestContext& context, task<Reply> work) {
   MeteredClients& clients = context.shard.metered_clients;
-  const MeteredClientPtr client =
-      co_await clients.find(context.image()->client_quotas, context.connection.principal.name,
-                            context.client_id.substr(0, quotas::max_client_id_bytes));
+  const MeteredClientPtr client = clients.find(context.image()->client_quotas, context.connection.principal.name,
+                                               context.client_id.substr(0, quotas::max_client_id_bytes));
   context.metered_client = client;
   const bool has_request_quota = client->request_time.bucket != nullptr;
   auto reply = has_request_quota ? co_await charge_request_time(client, std::move(work)) : co_await std::move(work);

@@ -1,4 +1,4 @@
-// BucketTable: the process's token buckets, keyed by quota type and scope. Owned by one shard; the buckets themselves
+// BucketTable: the process's token buckets, keyed by quota type and scope. Not thread-safe; the buckets themselves
 // may be used on any shard.
 //
 // Evicts buckets that are unreferenced and full, so that clients that keep changing their ids cannot exhaust memory.
