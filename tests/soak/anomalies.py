@@ -12,11 +12,12 @@ MAX_MEDIAN_LATENESS_MS = 3000  # faults delay only some of the scheduled records
 
 
 def origin_violations(events, log):
-    """Each record must have been sent, and to this partition. At the end, a producer has no record in doubt."""
+    """Each record must have been sent, and to this partition. At the end, only a failed producer has records in doubt."""
+    failed = {e.client for e in events if e.kind == "failed"}
     sent = {(e.details[0], (e.client, e.details[1])) for e in events if e.kind in ("acknowledged", "added")}
     for partition, records in log.items():
         for offset, record in records:
-            if (partition, record) not in sent:
+            if (partition, record) not in sent and record[0] not in failed:
                 yield Violation(Anomaly.INVENTED_RECORD, f"partition {partition}: no client knows of {record} at {offset}")
 
 
