@@ -40,7 +40,7 @@ endfunction()
 
 # moldau_link_hot_first(PROGRAM MODULES...): links the hot objects of the node's modules and of MODULES first. The
 # linker keeps the first definition of each inline function and template, so hot code could otherwise call an
-# unoptimized copy from a cold source.
+# unoptimized copy from a cold source. This takes the modules declared so far, so PROGRAM must use them all.
 function(moldau_link_hot_first program)
   if(NOT CMAKE_BUILD_TYPE MATCHES "Rel" OR NOT TARGET ${program})
     return()
