@@ -6,6 +6,7 @@ README.md describes the options, the commands on standard input, and the output 
 import itertools
 import json
 import random
+import re
 import sys
 import threading
 import time
@@ -27,6 +28,20 @@ def retry(step):
         except KafkaException as error:
             if not error.args[0].retriable():
                 raise
+
+
+class WrongBrokerDetector:
+    """A logger that notices when librdkafka takes another broker for a partition's leader (docs/limits.md)."""
+
+    def __init__(self):
+        self.since_ms, self.is_stuck = {}, False
+
+    def log(self, _level, text, *arguments):
+        line = text % arguments
+        if match := re.search(r"\[(\d+)\]: leader (\d+) unchanged, not migrating away from preferred replica \2$", line):
+            self.is_stuck |= now_ms() - self.since_ms.setdefault(match[1], now_ms()) > 3000
+        elif match := re.search(r"\[(\d+)\]: joining broker", line):  # so it was only on its way
+            self.since_ms.pop(match[1], None)
 
 
 class Client:
@@ -126,12 +141,20 @@ class Client:
 
     def read(self):
         """Consumes every partition from the beginning. An out-of-range offset is an error."""
-        consumer = Consumer({"group.id": "none", "enable.auto.commit": False, "auto.offset.reset": "error",
-                             "fetch.wait.max.ms": 200, **self.settings})
-        consumer.assign([TopicPartition(self.topic, p, 0) for p in range(self.partitions)])
+        positions = dict.fromkeys(range(self.partitions), 0)
         while self.reading.is_set():
-            self.emit_records("read", consumer.consume(500, timeout=0.2))
-        consumer.close()
+            detector = WrongBrokerDetector()
+            debugging = {"debug": "topic", "logger": detector} if "client.rack" in self.settings else {}
+            consumer = Consumer({"group.id": "none", "enable.auto.commit": False, "auto.offset.reset": "error",
+                                 "fetch.wait.max.ms": 200, **self.settings, **debugging})
+            consumer.assign([TopicPartition(self.topic, *position) for position in positions.items()])
+            while self.reading.is_set() and not detector.is_stuck:
+                messages = consumer.consume(500, timeout=0.2)
+                self.emit_records("read", messages)
+                positions |= {m.partition(): m.offset() + 1 for m in messages if not m.error()}
+            if detector.is_stuck:
+                self.emit("retries", "with a new consumer, because librdkafka fetches from the wrong broker")
+            consumer.close()
 
     def read_as_member(self):
         is_classic = self.settings.get("group.protocol") != "consumer"  # with KIP-848, the timeouts are broker configs
