@@ -229,6 +229,8 @@ void Partition::replace_log(std::shared_ptr<storage::Log> log, storage::GroupCom
   observe_log();
   fire_watches();
   log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
+  // The copy has its epochs from the batches, so it lacks the current one if that has no records yet.
+  if (leader_state_) log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
   group_commit_ = group_commit;
   completed_end_offset_ = log_->log_end_offset();
   maybe_advance_high_watermark();

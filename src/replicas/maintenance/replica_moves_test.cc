@@ -35,6 +35,30 @@ TEST(ReplicaMoves, a_move_keeps_every_record_while_producers_append) {
   }
 }
 
+// A follower that was the leader in between names an epoch without records. Only a later epoch tells where that ends.
+TEST(ReplicaMoves, a_leader_keeps_its_epoch_although_it_has_no_records) {
+  for (const int records : {0, 3}) {
+    SCOPED_TRACE(records);
+    Machine machine;
+    machine.run([&](TestBroker& broker) -> task<void> {
+      co_await create(broker, "t", 1);
+      for (int i = 0; i < records; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, "x"), ErrorCode::none);
+    });
+    machine.run([&](TestBroker& broker) -> task<void> {
+      const std::string target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
+      EXPECT_EQ(co_await move_replica(broker, "t", 0, target), ErrorCode::none);
+      co_await wait_for_moves(broker);
+      EXPECT_EQ(directory_of(broker, "t", 0), target);
+      Partition& leader = *find(broker, "t", 0);
+      EXPECT_GT(leader.leader_epoch(), 0);
+      for (int32_t epoch = 0; epoch <= leader.leader_epoch(); ++epoch) {
+        const auto end = leader.log().end_offset_for_epoch(LeaderEpoch(epoch));
+        EXPECT_TRUE(end && end->end_offset == Offset(records)) << "epoch " << epoch;
+      }
+    });
+  }
+}
+
 TEST(ReplicaMoves, move_does_not_reorder_producer_batches) {
   for (uint64_t seed = 0; seed < 30; ++seed) {
     Machine machine(seed, 1);
