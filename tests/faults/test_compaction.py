@@ -6,7 +6,7 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
-from tests.harness.log_files import dump_log_errors
+from tests.harness.log_files import dump_log_errors, segment_contents
 from tests.harness.node import Node
 from tests.harness.reading import with_retries
 from tests.harness.records import commit
@@ -72,7 +72,7 @@ def test_group_offsets(world):
         directory = node.data / "__consumer_offsets-0"
         active = max(int(file.stem) for file in directory.glob("*.log"))
         eventually(lambda: cleaned_up_to(node, "__consumer_offsets") >= active, f"__consumer_offsets is clean up to offset {active}")
-        size = sum(file.stat().st_size for file in directory.glob("*.log"))
+        size = sum(map(len, segment_contents(directory)))
         check(size < 1_200_000, f"{size} bytes of the original 4 MB remain")
         node.kill()
         equal(dump_log_errors(world.tools, node.data), [], "errors reported by kafka-dump-log")

@@ -1,5 +1,6 @@
 """Checks the files of a log directory with kafka-dump-log, and compares the replicas of a partition."""
 import collections
+import contextlib
 import itertools
 import pathlib
 import re
@@ -34,10 +35,17 @@ def dump_log_errors(tools, data, files_per_call=40):
     return errors
 
 
+def segment_contents(partition):
+    """Yields each segment's bytes in offset order, except those that a running node has removed since they were listed."""
+    for segment in sorted(pathlib.Path(partition).glob("*.log")):
+        with contextlib.suppress(FileNotFoundError):
+            yield segment.read_bytes()
+
+
 def batches(partition):
     """Yields the batches in a partition directory in offset order. Stops reading a segment at a partial batch."""
-    for segment in sorted(pathlib.Path(partition).glob("*.log")):
-        data, position = segment.read_bytes(), 0
+    for data in segment_contents(partition):
+        position = 0
         while position + BATCH_HEADER_SIZE <= len(data):
             first, size, leader_epoch = struct.unpack_from(">qii", data, position)
             (last_delta,) = struct.unpack_from(">i", data, position + 23)

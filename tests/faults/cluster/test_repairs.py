@@ -47,9 +47,9 @@ def test_corrupt_replicas(world):
     for directory, locations in ((leader, ((0, 100_000), (-1, 30_000))), (follower, ((0, 300_000), (1, 5000), (-1, 70_000)))):
         for segment, position in locations:
             corrupt(directory, segment, position)
+    eventually(lambda: [b.metric("moldau_repaired_ranges_total") for b in cluster.brokers_under_test] == [2, 3, 0], "the repairs are counted")
     settle(lambda: difference([leader, follower, other], len(VALUES)))
     equal([batch.data for batch in batches(leader)], written, "the leader's batches")
     settle(lambda: [b for b in cluster.brokers_under_test if b.metric("moldau_quarantined_partitions")])
-    eventually(lambda: [b.metric("moldau_repaired_ranges_total") for b in cluster.brokers_under_test] == [2, 3, 0], "the repairs are counted")
     check("kept-0: repaired offsets" in cluster.broker(1).output(1000), "the leader did not log the repair")
     equal(read(cluster.broker(1), "kept"), [value.split()[0] for value in VALUES], "consumed records")
