@@ -3,6 +3,7 @@ import subprocess
 
 import pytest
 
+from tests.harness.checks import TIMEOUT
 from tests.harness.node import ROOT
 from tests.qualification import ledger, runner
 
@@ -22,6 +23,12 @@ def test_result(tmp_path, commands, expected):
 
 def test_time_limit(tmp_path):
     assert runner.run("stage", ["sleep 600", "true"], 7, tmp_path / "log", seconds=0.5).result == "timeout"
+
+
+def test_no_process_outlives_its_stage(tmp_path):
+    lock = tmp_path / "lock"
+    assert runner.run("stage", [f"exec 9>{lock}; flock 9; setsid -f sleep 600"], 7, tmp_path / "log").result == "green"
+    subprocess.run(["flock", "--wait", str(TIMEOUT), lock, "true"], check=True)
 
 
 def test_row_has_the_seed(tmp_path):

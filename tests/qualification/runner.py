@@ -7,6 +7,7 @@ import signal
 import subprocess
 import time
 
+from tests.harness import processes
 from tests.qualification import ledger
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -46,7 +47,7 @@ def run(name, commands, seed, log_path, seconds=LIMIT_SECONDS):
     commands depend on it. After failed tests, they still run.
     """
     commit, started, result, total = current_commit(), time.monotonic(), "green", dict.fromkeys(ledger.COUNTS, 0)
-    with open(log_path, "w") as log, open(log_path, errors="replace") as output:
+    with open(log_path, "w") as log, open(log_path, errors="replace") as output, processes.kill_on_exit("QUALIFICATION_STAGE"):
         for command in commands:
             code = execute(command, seed, log, started + seconds - time.monotonic())
             counts = ledger.counts_in(output.read())
