@@ -1,7 +1,7 @@
 """Mutants survive a reformatting of their source, and any other change to it is reported."""
 import pytest
 
-from tests.mutants.catalog import Edit, StaleMutant, patch, tokenize
+from tests.mutants.catalog import Edit, Mutant, StaleMutant, check_tests_exist, patch, tokenize
 
 SOURCE = """
 if (is_valid &&  // a comment
@@ -29,3 +29,10 @@ def test_two_mutants_share_a_statement():
 def test_stale_mutant(edits, error):
     with pytest.raises(StaleMutant, match=error):
         patched(*edits)
+
+
+def test_a_test_must_be_in_the_named_program():
+    test = "MetadataState.detects_corrupt_batch_epoch"
+    check_tests_exist([Mutant("a", "a bug", [f"quorum.{test}"], [])])
+    with pytest.raises(StaleMutant, match="there is no test raft"):
+        check_tests_exist([Mutant("a", "a bug", [f"raft.{test}"], [])])

@@ -106,15 +106,24 @@ def patched_sources(mutants):
     return {path: preamble(each) + patch((ROOT / path).read_text(), each) for path, each in edits.items()}
 
 
+def unit_tests_by_program():
+    """A test belongs to the program of the innermost module that contains its file."""
+    modules = {ROOT / "src" / name for name in re.findall(r"^moldau_module\(([\w/]+)", (ROOT / "src" / "CMakeLists.txt").read_text(), re.M)}
+    tests = collections.defaultdict(set)
+    for path in (ROOT / "src").rglob("*_test.cc"):
+        program = next(directory.name for directory in path.parents if directory in modules)
+        tests[program] |= {".".join(names) for names in re.findall(r"^TEST(?:_F|_P)?\(\s*(\w+),\s*(\w+)\)", path.read_text(), re.M)}
+    return tests
+
+
 def check_tests_exist(mutants):
-    sources = "".join(path.read_text() for path in (ROOT / "src").rglob("*_test.cc"))
-    unit_tests = {".".join(names) for names in re.findall(r"^TEST(?:_F|_P)?\(\s*(\w+),\s*(\w+)\)", sources, re.M)}
+    unit_tests = unit_tests_by_program()
     for mutant in mutants:
         if not mutant.tests:
             raise StaleMutant(f"{mutant.name} has no test")
         for test in mutant.tests:
             program, _, name = test.partition(".")
-            if program not in OTHER_TARGETS and not unit_tests & set(name.split("/")):
+            if program not in OTHER_TARGETS and not unit_tests[program] & set(name.split("/")):
                 raise StaleMutant(f"{mutant.name}: there is no test {test}")
 
 
