@@ -42,8 +42,9 @@ def log_lines(port):
         except OSError:
             check(time.monotonic() < deadline, f"nothing listens on port {port}")
             time.sleep(0.1)
+    now = time.strftime("%FT%TZ", time.gmtime())  # with the year, or rsyslog can date the records in the future
     with connection:
-        connection.sendall("".join(f"<13>Dec 24 12:00:00 shop basket: {line}\n" for line in LINES).encode())
+        connection.sendall("".join(f"<13>{now} shop basket: {line}\n" for line in LINES).encode())
 
 
 @program("rsyslog", "8.2302", "collector", "produces log lines received over TCP", light=True)
