@@ -340,6 +340,26 @@ TEST(LogCorruption, timestamp_lookup_skips_a_corrupt_batch) {
   EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
 }
 
+// The CRC does not cover a batch's base offset.
+TEST(LogCorruption, truncation_does_not_index_a_corrupt_offset) {
+  const LoggingSuppressor suppress_logging;
+  std::mt19937_64 random(1);
+  for (size_t byte = 0; byte < sizeof(int64_t); ++byte) {
+    LogWorld world;
+    world.open();
+    ASSERT_TRUE(append(world, random_sized_batch(random, 1'750'000'000'000)));
+    const Offset second = world.log->log_end_offset();
+    ASSERT_TRUE(append(world, random_sized_batch(random, 1'750'000'000'001)));
+    world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log))[byte] ^= std::byte{0x40};
+
+    ASSERT_TRUE(now(world.log->truncate_to(second))) << "byte " << byte;
+    ASSERT_TRUE(now(world.log->close()));
+    const Bytes& index = world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::time_index));
+    for (size_t at = 0; at < index.size(); at += TimeIndex::entry_size)
+      EXPECT_LT(load_be<int32_t>(&index[at + 8]), second.value()) << "byte " << byte;
+  }
+}
+
 TEST(LogCorruption, corruption_is_rediscovered_after_restart_and_removed_by_retention) {
   const LoggingSuppressor suppress_logging;
   ClosedLogFixture fixture(6);

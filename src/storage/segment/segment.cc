@@ -267,8 +267,10 @@ task<log_result<uint32_t>> Segment::truncate_to(Offset offset, int64_t now_ms) {
       continue;
     }
     if (step != ScanStep::batch) break;
-    if (scanner.header().max_timestamp_ms > largest.timestamp_ms)
-      largest = {scanner.header().max_timestamp_ms, scanner.header().last_offset()};
+    const RecordBatchHeader& batch = scanner.header();
+    // These headers are unverified, and the time index cannot hold a corrupt offset.
+    if (!can_index_offset(batch.last_offset()) || batch.last_offset() >= offset) continue;
+    if (batch.max_timestamp_ms > largest.timestamp_ms) largest = {batch.max_timestamp_ms, batch.last_offset()};
   }
   max_timestamp_ = largest;
   co_return previous_size_bytes - size_bytes_;
