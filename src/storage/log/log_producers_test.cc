@@ -197,6 +197,23 @@ TEST(LogProducers, transaction_with_compacted_marker_does_not_block_last_stable_
   EXPECT_EQ(world.log->last_stable_offset(), Offset(5)) << "a completed transaction blocks the last stable offset";
 }
 
+// A corrupt offset in an earlier header, or in its own, makes a lookup miss the transaction's batch.
+TEST(LogProducers, corrupt_offset_does_not_close_an_open_transaction) {
+  for (const bool is_own_header : {false, true}) {
+    LogWorld world;
+    world.open();
+    const Bytes earlier = batch_of(2);
+    ASSERT_TRUE(append(world, earlier));
+    ASSERT_TRUE(append(world, test_producer_batch(3, 0, true)));
+    ASSERT_TRUE(append(world, batch_of(1)));
+    ASSERT_TRUE(now(world.log->close()));
+    Bytes& file = world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log));
+    file[(is_own_header ? earlier.size() : 0) + 6] ^= std::byte{1};  // adds 256 to the base offset
+    world.reopen(true, Offset(6), Offset(0), Offset(6));
+    EXPECT_EQ(world.log->last_stable_offset(), Offset(2)) << "its abort would expose the records";
+  }
+}
+
 // After a truncation in the middle of a batch, the last record is below both the log end offset and the log start
 // offset. Startup must not mistake this for a loss of flushed data.
 TEST(LogProducers, mid_batch_truncation_is_not_corruption) {

@@ -174,6 +174,49 @@ task<log_result<>> ProducerStateManager::copy_from(const LockGuard& lock, const 
   co_return log_result<>{};
 }
 
+// Verifies the segment's batches starting at offset `from`; all must end below `limit`. Fails with corrupt_message.
+// Replay reads only batch headers, and replaying a corrupt header does harm even after the batch is repaired: a
+// transaction whose start was missed is never indexed as aborted.
+static task<log_result<>> verify_from(SegmentPtr segment, Offset from, Offset limit) {
+  const auto corruption_error = [&](const std::string& reason) {
+    return fail(
+        Error(protocol::ErrorCode::corrupt_message, fmt::format("{}: {}", segment->path(FileKind::log), reason)));
+  };
+  for (const CorruptRange& range : segment->integrity().corrupt_ranges())
+    if (range.end_offset > from) co_return corruption_error(range.reason);
+  MOLDAU_CO_TRY(const std::optional<BatchLocation> begin, co_await segment->find(from));
+  if (!begin) co_return log_result<>{};
+  MOLDAU_CO_TRY(const FilePtr file, co_await segment->log_file());
+  const uint32_t size = segment->size_bytes();
+  const bool is_dense = segment->layout().is_dense;
+  const LeaderEpochs no_epochs;  // empty, because producer state does not depend on leader epochs
+  BatchVerifier verifier({.start_position = begin->position,
+                          .stop_position = size,
+                          .file_size = size,
+                          .min_offset = is_dense ? from : segment->base_offset(),
+                          .offset_limit = limit,
+                          .epochs = is_dense ? &no_epochs : nullptr});
+  Bytes block;
+  do {
+    block.resize(std::min(verify_block_bytes, size - verifier.consumed_end()));
+    const auto read = co_await file->read_at(verifier.consumed_end(), block);
+    if (!read && read.error().error_number == EIO) co_return corruption_error(read.error().message());
+    if (!read) co_return fail(Error(read.error()));
+    block.resize(*read);
+  } while (!block.empty() && verifier.consume(block));
+  verifier.finish();
+  if (verifier.is_corrupt()) co_return corruption_error(verifier.corruption());
+  co_return log_result<>{};
+}
+
+// Whether no batch ends at `last_offset`. A lookup trusts the headers that it passes, so a miss must be verified.
+static task<log_result<bool>> lacks_batch(SegmentPtr segment, Offset last_offset, Offset limit) {
+  MOLDAU_CO_TRY(const std::optional<BatchLocation> found, co_await segment->find(last_offset));
+  if (found && found->last_offset == last_offset) co_return false;
+  MOLDAU_CO_CHECK(co_await verify_from(segment, segment->base_offset(), limit));
+  co_return true;
+}
+
 // Closes a transaction that is open in the snapshot but whose last batch is no longer in the log. Compaction never
 // touches an open transaction, so this transaction completed after the snapshot, and its marker may have been compacted
 // away too. Replay would then never complete the transaction, and read_committed consumers would block forever.
@@ -182,15 +225,16 @@ task<log_result<>> ProducerStateManager::close_transaction_if_compacted(Producer
   const SegmentPtr segment = floor_segment(segments_, entry.last_data_offset());
   // The batch is in remote storage, and an abort marker that follows must still reach the transaction index.
   if (segment == nullptr && options_.config.is_tiered) co_return log_result<>{};
-  std::optional<BatchLocation> last;
   if (segment != nullptr) {
-    auto found = co_await segment->find(entry.last_data_offset());
+    const SegmentPtr next = higher_segment(segments_, segment->base_offset());
+    const Offset limit = next == nullptr ? Offset(INT64_MAX) : next->base_offset();
+    auto is_absent = co_await lacks_batch(segment, entry.last_data_offset(), limit);
     // A batch that cannot be found because of corruption may still exist, so leave the transaction open.
-    if (!found && found.error().code == protocol::ErrorCode::corrupt_message) co_return log_result<>{};
-    if (!found) co_return fail(std::move(found.error()));
-    last = *found;
+    if (!is_absent && is_absent.error().code != protocol::ErrorCode::corrupt_message)
+      co_return fail(std::move(is_absent.error()));
+    if (!is_absent.value_or(false)) co_return log_result<>{};
   }
-  if (!last || last->last_offset != entry.last_data_offset()) entry.transaction_first_offset = no_offset;
+  entry.transaction_first_offset = no_offset;
   co_return log_result<>{};
 }
 
@@ -292,41 +336,6 @@ task<log_result<>> ProducerStateManager::reload(const LockGuard& lock, Offset fi
     co_return log_result<>{};
   }
   advance_log_start(lock, first);
-  co_return log_result<>{};
-}
-
-// Verifies the segment's batches starting at offset `from`; all must end below `limit`. Fails with corrupt_message.
-// Replay reads only batch headers, and replaying a corrupt header does harm even after the batch is repaired: a
-// transaction whose start was missed is never indexed as aborted.
-static task<log_result<>> verify_from(SegmentPtr segment, Offset from, Offset limit) {
-  const auto corruption_error = [&](const std::string& reason) {
-    return fail(
-        Error(protocol::ErrorCode::corrupt_message, fmt::format("{}: {}", segment->path(FileKind::log), reason)));
-  };
-  for (const CorruptRange& range : segment->integrity().corrupt_ranges())
-    if (range.end_offset > from) co_return corruption_error(range.reason);
-  MOLDAU_CO_TRY(const std::optional<BatchLocation> begin, co_await segment->find(from));
-  if (!begin) co_return log_result<>{};
-  MOLDAU_CO_TRY(const FilePtr file, co_await segment->log_file());
-  const uint32_t size = segment->size_bytes();
-  const bool is_dense = segment->layout().is_dense;
-  const LeaderEpochs no_epochs;  // empty, because producer state does not depend on leader epochs
-  BatchVerifier verifier({.start_position = begin->position,
-                          .stop_position = size,
-                          .file_size = size,
-                          .min_offset = is_dense ? from : segment->base_offset(),
-                          .offset_limit = limit,
-                          .epochs = is_dense ? &no_epochs : nullptr});
-  Bytes block;
-  do {
-    block.resize(std::min(verify_block_bytes, size - verifier.consumed_end()));
-    const auto read = co_await file->read_at(verifier.consumed_end(), block);
-    if (!read && read.error().error_number == EIO) co_return corruption_error(read.error().message());
-    if (!read) co_return fail(Error(read.error()));
-    block.resize(*read);
-  } while (!block.empty() && verifier.consume(block));
-  verifier.finish();
-  if (verifier.is_corrupt()) co_return corruption_error(verifier.corruption());
   co_return log_result<>{};
 }
 
