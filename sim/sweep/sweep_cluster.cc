@@ -210,11 +210,18 @@ void SweepCluster::inject_into_store(const Corruption& corruption) {
 }
 
 // Nothing expires, and a cached block would hide a deleted object from the reads. Only the objects of the segment that
-// `corruption` hits may go.
+// `corruption` hits may go, and those of a segment that was uploaded again because its metadata record was corrupt.
 void SweepCluster::check_objects_kept(const Files& before, const Corruption* corruption) const {
   const auto stem_of = [](const std::string& key) { return key.substr(0, key.rfind('.')); };
+  const auto was_uploaded_again = [&](const std::string& key) {
+    const auto records = before.find(stem_of(key) + ".log");
+    return records != before.end() && std::ranges::any_of(nodes_.bucket.objects, [&](const auto& object) {
+             return !before.contains(object.first) && object.second.bytes == records->second;
+           });
+  };
   for (const auto& [key, bytes] : before)
-    if (!nodes_.bucket.objects.contains(key) && (corruption == nullptr || stem_of(key) != stem_of(corruption->path)))
+    if (!nodes_.bucket.objects.contains(key) && !was_uploaded_again(key) &&
+        (corruption == nullptr || stem_of(key) != stem_of(corruption->path)))
       throw InvariantViolation{"a needed object was deleted: " + key};
 }
 
