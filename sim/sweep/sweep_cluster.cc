@@ -188,7 +188,7 @@ std::string SweepCluster::corrupt_and_verify(const Corruption* corruption) {
   }
   nodes_.retry_until_ok("a reported problem to clear or persist",
                         [&] { return nodes_.is_out_of_service(victim_) ? "" : nodes_.reported_problem(); });
-  check_objects_kept(uploaded, nullptr);
+  check_objects_kept(uploaded, corruption);
   return nodes_.reported_problem();
 }
 
@@ -214,6 +214,7 @@ void SweepCluster::inject_into_store(const Corruption& corruption) {
 void SweepCluster::check_objects_kept(const Files& before, const Corruption* corruption) const {
   const auto stem_of = [](const std::string& key) { return key.substr(0, key.rfind('.')); };
   const auto was_uploaded_again = [&](const std::string& key) {
+    if (corruption == nullptr || !corruption->path.contains("__remote_log_metadata")) return false;
     const auto records = before.find(stem_of(key) + ".log");
     return records != before.end() && std::ranges::any_of(nodes_.bucket.objects, [&](const auto& object) {
              return !before.contains(object.first) && object.second.bytes == records->second;
