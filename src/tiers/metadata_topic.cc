@@ -25,6 +25,7 @@ constexpr int64_t metadata_timeout_ms = 15'000;
 constexpr int32_t metadata_append_timeout_ms = 5'000;
 constexpr int32_t metadata_fetch_wait_ms = 500;
 constexpr int64_t local_read_interval_ms = 5'000;
+constexpr int64_t corruption_probe_interval_ms = 5'000;
 constexpr int32_t metadata_read_bytes = 128 << 10;
 
 storage::Error metadata_error(int32_t index, ErrorCode code) {
@@ -136,6 +137,13 @@ task<void> MetadataTopic::stop() {
   co_await writers_.stop();
 }
 
+MetadataTopic::Read MetadataTopic::next_read(int32_t index) const {
+  const PartitionState& state = partitions_[static_cast<size_t>(index)];
+  if (!state.skipped.empty() && context_.now_us() >= state.next_probe_us)
+    return {.index = index, .offset = state.skipped.front(), .is_probe = true};
+  return {.index = index, .offset = state.catalog.next_offset(), .last_epoch = state.catalog.last_epoch()};
+}
+
 // Reads the partitions that `broker` leads, for as long as there are any.
 task<void> MetadataTopic::read_from(int32_t broker) {
   const std::string subject = fmt::format("reading {} from node {}", remote_log_metadata_topic, broker);
@@ -144,8 +152,7 @@ task<void> MetadataTopic::read_from(int32_t broker) {
     const Uuid topic_id = topic_id_;
     std::vector<Read> reads;
     for (int32_t index = 0; index < partition_count(); ++index)
-      if (const Catalog& catalog = partitions_[static_cast<size_t>(index)].catalog; leader_of(index) == broker)
-        reads.push_back({.index = index, .offset = catalog.next_offset(), .last_epoch = catalog.last_epoch()});
+      if (leader_of(index) == broker) reads.push_back(next_read(index));
     if (reads.empty()) break;
     const int64_t started_us = context_.now_us();
     const auto watch = std::make_shared<replicas::FetchWatch>(runtime::Shard::current());
@@ -250,7 +257,25 @@ task<void> MetadataTopic::find_log_start(int32_t broker, Read& read) {
   if (read.log_start < Offset(0)) read.error = ErrorCode::not_leader_or_follower;
 }
 
+void MetadataTopic::apply_probe(const Read& read) {
+  PartitionState& state = partitions_[static_cast<size_t>(read.index)];
+  if (state.skipped.empty() || state.skipped.front() != read.offset) return;  // another leader's response came first
+  if (read.error == ErrorCode::none && !read.records.empty()) {
+    log_info("offset {} of {}-{} is no longer corrupt; replaying the partition", read.offset, remote_log_metadata_topic,
+             read.index);
+    state = {};
+    return;
+  }
+  state.skipped.pop_front();
+  if (read.error != ErrorCode::offset_out_of_range) state.skipped.push_back(read.offset);
+  state.next_probe_us = context_.now_us() + corruption_probe_interval_ms * 1000;
+}
+
 bool MetadataTopic::apply(const Read& read, int64_t started_us) {
+  if (read.is_probe) {
+    apply_probe(read);
+    return true;
+  }
   PartitionState& state = partitions_[static_cast<size_t>(read.index)];
   if (state.catalog.next_offset() != read.offset) return false;  // another leader's response came first
   if (read.error == ErrorCode::offset_out_of_range || (read.error == ErrorCode::none && read.has_diverged)) {
@@ -263,8 +288,10 @@ bool MetadataTopic::apply(const Read& read, int64_t started_us) {
     return read.log_start != read.offset;
   }
   if (read.error == ErrorCode::corrupt_message) {
-    // The segments that these records describe are recorded again from their manifests.
+    // Unless the records are repaired, the leaders of their segments write them again from the manifests.
     log_error("skipping the corrupt record at offset {} of {}-{}", read.offset, remote_log_metadata_topic, read.index);
+    if (std::exchange(state.last_skipped_end, read.offset + 1) != read.offset) state.skipped.push_back(read.offset);
+    state.next_probe_us = context_.now_us() + corruption_probe_interval_ms * 1000;
     state.catalog.skip_to(read.offset + 1);
     return true;
   }

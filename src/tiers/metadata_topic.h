@@ -4,6 +4,7 @@
 // Owned by TieredStorage and used on shard 0. Pointers to a catalog or remote log are valid until the caller suspends.
 #pragma once
 
+#include <deque>
 #include <set>
 #include <vector>
 
@@ -53,11 +54,16 @@ class MetadataTopic {
   struct PartitionState {
     Catalog catalog;
     int64_t caught_up_us = -1;  // when the last read that reached the high watermark began; -1 if none has
+    // Where each run of skipped corrupt records begins. They are probed in turn, because a repair can bring them back.
+    std::deque<Offset> skipped;
+    Offset last_skipped_end = no_offset;
+    int64_t next_probe_us = 0;
   };
   struct Read {
     int32_t index = 0;
     Offset offset;
-    LeaderEpoch last_epoch;
+    LeaderEpoch last_epoch = no_leader_epoch;
+    bool is_probe = false;
     // The result:
     protocol::ErrorCode error = protocol::ErrorCode::not_leader_or_follower;
     Bytes records;
@@ -68,6 +74,7 @@ class MetadataTopic {
 
   [[nodiscard]] int32_t leader_of(int32_t index) const;
   [[nodiscard]] int32_t index_of(const PartitionId& partition) const;
+  [[nodiscard]] Read next_read(int32_t index) const;
   runtime::task<void> read_from(int32_t broker);
   static runtime::task<log_result<>> read_log(replicas::Partition& partition, Read& read,
                                               std::shared_ptr<replicas::FetchWatch> watch);
@@ -76,6 +83,7 @@ class MetadataTopic {
   runtime::task<void> find_log_start(int32_t broker, Read& read);
   // Returns whether to read again at once.
   bool apply(const Read& read, int64_t started_us);
+  void apply_probe(const Read& read);
   runtime::task<log_result<Offset>> append(int32_t index, Bytes batch);
   template <class Condition>
   runtime::task<log_result<>> wait_for_replay(int32_t index, Condition condition);

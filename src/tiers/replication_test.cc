@@ -254,6 +254,24 @@ TEST(MetadataTopic, consumers_are_told_to_wait_while_it_is_unavailable) {
   EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
 
+// Only a leader writes lost records again from the manifests, so a follower depends on this.
+TEST(MetadataTopic, corrupt_records_are_read_after_their_repair) {
+  TieredCluster cluster(2, 1);
+  cluster.write(100);
+  ASSERT_TRUE(cluster.offload());
+  cluster.bucket.on_request = [](objects::RequestKind kind, const std::string& key) -> std::optional<objects::Error> {
+    if (kind == objects::RequestKind::list && key.starts_with("orders")) return objects::Error{.message = "no listing"};
+    return std::nullopt;
+  };
+  cluster.shut_down(2);
+  cluster.shut_down(1);
+  cluster.machine(1).disk.flip_bit("/data/__remote_log_metadata-0/00000000000000000000.log", 100, 0);
+  cluster.start(1);
+  ASSERT_THAT(cluster.consume().records, ::testing::IsEmpty());
+  cluster.start(2);
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+}
+
 TEST(MetadataTopic, stays_bounded_behind_a_segment_that_is_never_deleted) {
   TieredCluster cluster(1, 1, {}, "", {.max_dead_metadata_records = 40});
   cluster.write(30);
