@@ -38,6 +38,23 @@ TEST(DirectoryStore, AMissingRootIsNeitherCreatedNorEmpty) {
   EXPECT_EQ(entries_in(machine, "/"), 0);
 }
 
+// Objects in a new root would be on the disk below the mount point, and hidden when the share is mounted again.
+TEST(DirectoryStore, ARootThatVanishesDuringAPutIsNotCreated) {
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    TestMachine machine(seed);
+    machine.node.disk_faults.deferred = 1;
+    machine.world.boot(machine.node, [](Environment& environment) -> task<void> {
+      const StorePtr store = co_await mounted_store(environment);
+      while (co_await store->put("topic/0/object", to_bytes("x"))) {
+      }
+    });
+    machine.world.run_for(machine.world.random().between(10'000, 30'000));
+    ASSERT_EQ(machine.node.disk.rename("/mnt/store", "/unmounted"), 0);
+    machine.world.run_for(100'000);
+    ASSERT_EQ(entries_in(machine, "/mnt"), 0) << "seed " << seed;
+  }
+}
+
 TEST(DirectoryStore, RemovesEmptyDirectoriesWithoutFailingAPut) {
   for (uint64_t seed = 0; seed < 30; ++seed) {
     TestMachine machine(seed);

@@ -55,8 +55,7 @@ task<io_result<>> ObjectFiles::check_root() {
 }
 
 task<io_result<>> ObjectFiles::write(std::string name, Body body) {
-  MOLDAU_CO_CHECK(co_await check_root());
-  MOLDAU_CO_CHECK(co_await files_.create_directories(path_of(temporaries)));
+  MOLDAU_CO_CHECK(co_await files_.create_directory(path_of(temporaries)));
   co_await remove_abandoned_temporaries();
   const std::string temporary = fmt::format("{}/{:016x}", path_of(temporaries), environment_.random());
   io_result<> outcome = co_await write_temporary(temporary, body);
@@ -91,8 +90,10 @@ task<io_result<>> ObjectFiles::write_temporary(std::string path, const Body& bod
 task<io_result<>> ObjectFiles::publish(std::string temporary, std::string name) {
   // A concurrent remove() may take an empty directory away until the file is in it.
   for (int attempt = 1;; ++attempt) {
-    MOLDAU_CO_CHECK(co_await check_root());
-    io_result<> moved = co_await files_.create_directories(path_of(parent_of(name)));
+    // One level at a time, so that the root of a share that was just unmounted is not created on the local disk.
+    io_result<> moved;
+    for (size_t end = name.find('/'); moved && end != std::string::npos; end = name.find('/', end + 1))
+      moved = co_await files_.create_directory(path_of(name.substr(0, end)));
     if (moved) moved = co_await files_.rename(temporary, path_of(name));
     if (moved) break;
     if (moved.error().error_number != ENOENT || attempt == max_publish_attempts) co_return moved;

@@ -55,15 +55,16 @@ task<io_result<>> write_file_atomically(FileSystem& files, std::string path, Byt
 
 task<io_result<>> make_directories(FileSystem& files, std::string path) {
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
-  std::vector<std::string> parents;  // the parent of each missing directory, innermost first
-  for (std::string missing = path; missing != "/" && missing != "."; missing = parent_of(missing)) {
-    const auto status = co_await files.status(missing);
+  std::vector<std::string> missing;  // innermost first
+  for (std::string next = path; next != "/" && next != "."; next = parent_of(next)) {
+    const auto status = co_await files.status(next);
     if (status) break;
     if (status.error().error_number != ENOENT) co_return fail(IoError(status.error()));
-    parents.push_back(parent_of(missing));
+    missing.push_back(next);
   }
-  MOLDAU_CO_CHECK(co_await files.create_directories(path));
-  for (const std::string& parent : parents) MOLDAU_CO_CHECK(co_await files.sync_directory(parent));
+  for (size_t i = missing.size(); i > 1; --i) MOLDAU_CO_CHECK(co_await files.create_directory(missing[i - 1]));
+  MOLDAU_CO_CHECK(co_await files.create_directory(path));  // even if it exists: it may be a file
+  for (const std::string& created : missing) MOLDAU_CO_CHECK(co_await files.sync_directory(parent_of(created)));
   co_return io_result<>{};
 }
 

@@ -112,7 +112,8 @@ class FileSystem {
   // Renames are atomic, and durable once the directory has been synced.
   virtual task<io_result<>> rename(std::string from, std::string to) = 0;
   virtual task<io_result<>> remove(std::string path) = 0;  // a file or an empty directory; ENOENT if missing
-  virtual task<io_result<>> create_directories(std::string path) = 0;  // like mkdir -p
+  // Succeeds if the directory exists, and fails with ENOENT if its parent does not.
+  virtual task<io_result<>> create_directory(std::string path) = 0;
   virtual task<io_result<>> sync_directory(std::string path) = 0;
   virtual task<io_result<std::vector<DirectoryEntry>>> list(std::string path) = 0;  // sorted by name, without . and ..
   virtual task<io_result<FileStatus>> status(std::string path) = 0;                 // ENOENT if missing

@@ -132,7 +132,8 @@ class MemoryFileSystem : public runtime::FileSystem {
     if (files.erase(path) == 0 && directories.erase(path) == 0) return error<void>(ENOENT, "remove", path);
     return done();
   }
-  runtime::task<runtime::io_result<>> create_directories(std::string path) override {
+  // Also creates the ancestors, so that tests need not.
+  runtime::task<runtime::io_result<>> create_directory(std::string path) override {
     for (size_t slash = path.find('/', 1); slash != std::string::npos; slash = path.find('/', slash + 1))
       directories.insert(path.substr(0, slash));
     directories.insert(path);

@@ -30,9 +30,7 @@ task<io_result<T>> failed(int error_number, const char* operation, std::string s
   return ready(io_result<T>(fail(IoError{error_number, operation, std::move(subject)})));
 }
 
-int make_directories(const std::string& path) {
-  for (size_t end = path.find('/', 1); end != std::string::npos; end = path.find('/', end + 1))
-    if (mkdir(path.substr(0, end).c_str(), 0755) != 0 && errno != EEXIST) return errno;
+int make_directory(const std::string& path) {
   if (mkdir(path.c_str(), 0755) == 0) return 0;
   if (errno != EEXIST) return errno;
   struct stat found{};
@@ -182,8 +180,8 @@ task<io_result<>> DiskFileSystem::remove(std::string path) {
   co_return io_result<>{};
 }
 
-task<io_result<>> DiskFileSystem::create_directories(std::string path) {
-  if (const int error = make_directories(path)) return failed(error, "create", std::move(path));
+task<io_result<>> DiskFileSystem::create_directory(std::string path) {
+  if (const int error = make_directory(path)) return failed(error, "create", std::move(path));
   return ready(io_result<>{});
 }
 

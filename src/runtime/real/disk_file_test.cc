@@ -216,8 +216,9 @@ TEST(DiskFileSystem, lists_renames_removes_and_stats) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
-    EXPECT_TRUE(co_await files.create_directories(directory / "t-0/inner"));
-    EXPECT_TRUE(co_await files.create_directories(directory / "t-0/inner"));
+    EXPECT_EQ((co_await files.create_directory(directory / "t-0/inner")).error().error_number, ENOENT);
+    EXPECT_TRUE(co_await make_directories(files, directory / "t-0/inner"));
+    EXPECT_TRUE(co_await files.create_directory(directory / "t-0/inner"));
     EXPECT_TRUE(co_await write_file_atomically(files, directory / "t-0/b", to_bytes("12345")));
     EXPECT_TRUE(co_await files.rename(directory / "t-0/b", directory / "t-0/a"));
     EXPECT_TRUE(co_await files.sync_directory(directory / "t-0"));
@@ -231,7 +232,7 @@ TEST(DiskFileSystem, lists_renames_removes_and_stats) {
     EXPECT_EQ(status.size_bytes, 5u);
     EXPECT_EQ(status.modified_ms, 1'700'000'000'123);
     EXPECT_GT((co_await files.space(directory.path()))->free_bytes, 0u);
-    EXPECT_EQ((co_await files.create_directories(directory / "t-0/a")).error().error_number, ENOTDIR);
+    EXPECT_EQ((co_await files.create_directory(directory / "t-0/a")).error().error_number, ENOTDIR);
     EXPECT_TRUE(co_await remove_tree(files, directory / "t-0"));
     EXPECT_EQ((co_await files.status(directory / "t-0")).error().error_number, ENOENT);
   });
@@ -241,8 +242,8 @@ TEST(DiskFileSystem, equivalent_paths_have_same_identity) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
-    EXPECT_TRUE(co_await files.create_directories(directory / "there"));
-    EXPECT_TRUE(co_await files.create_directories(directory / "other"));
+    EXPECT_TRUE(co_await files.create_directory(directory / "there"));
+    EXPECT_TRUE(co_await files.create_directory(directory / "other"));
     EXPECT_EQ(symlink((directory / "there").c_str(), (directory / "link").c_str()), 0);
     const std::string expected = *co_await files.identity(directory / "there");
     EXPECT_EQ(*co_await files.identity(directory / "there/"), expected);

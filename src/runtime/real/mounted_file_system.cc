@@ -118,8 +118,8 @@ task<io_result<>> MountedFileSystem::remove(std::string path) { return disk_.rem
 
 task<io_result<>> MountedFileSystem::sync_directory(std::string path) { return disk_.sync_directory(std::move(path)); }
 
-task<io_result<>> MountedFileSystem::create_directories(std::string path) {
-  return start_on(threads_, [this, path] { return disk_.create_directories(path); });
+task<io_result<>> MountedFileSystem::create_directory(std::string path) {
+  return start_on(threads_, [this, path] { return disk_.create_directory(path); });
 }
 
 task<io_result<std::vector<DirectoryEntry>>> MountedFileSystem::list(std::string path) {

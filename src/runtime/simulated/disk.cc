@@ -175,6 +175,13 @@ int Disk::remove(const std::string& path) {
   return 0;
 }
 
+int Disk::create_directory(const std::string& path) {
+  InodePtr parent;
+  std::string name;
+  const int error = path_components(path).empty() ? 0 : parent_of(path, parent, name);
+  return error != 0 ? error : create_directories(path);
+}
+
 int Disk::create_directories(const std::string& path) {
   InodePtr current = root_;
   for (const std::string& name : path_components(path)) {

@@ -67,7 +67,8 @@ class Disk {
   int open(const std::string& path, OpenMode mode, int64_t now_ms, InodePtr& opened);
   int rename(const std::string& from, const std::string& to);
   int remove(const std::string& path);
-  int create_directories(const std::string& path);
+  int create_directory(const std::string& path);
+  int create_directories(const std::string& path);  // like mkdir -p
   int sync_directory(const std::string& path);
   int list(const std::string& path, std::vector<DirectoryEntry>& entries) const;
   int status(const std::string& path, FileStatus& status) const;

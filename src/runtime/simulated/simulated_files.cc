@@ -80,8 +80,8 @@ task<io_result<>> SimulatedFiles::remove(std::string path) {
   return maybe_delay(environment_, errno_to_result(error, "remove", path));
 }
 
-task<io_result<>> SimulatedFiles::create_directories(std::string path) {
-  const int error = environment_.node().disk.create_directories(path);
+task<io_result<>> SimulatedFiles::create_directory(std::string path) {
+  const int error = environment_.node().disk.create_directory(path);
   environment_.world().trace("mkdir", path, static_cast<uint64_t>(error));
   return maybe_delay(environment_, errno_to_result(error, "create", path));
 }

@@ -14,7 +14,7 @@ class SimulatedFiles final : public FileSystem {
   task<io_result<FilePtr>> open(std::string path, OpenMode mode) override;
   task<io_result<>> rename(std::string from, std::string to) override;
   task<io_result<>> remove(std::string path) override;
-  task<io_result<>> create_directories(std::string path) override;
+  task<io_result<>> create_directory(std::string path) override;
   task<io_result<>> sync_directory(std::string path) override;
   task<io_result<std::vector<DirectoryEntry>>> list(std::string path) override;
   task<io_result<FileStatus>> status(std::string path) override;

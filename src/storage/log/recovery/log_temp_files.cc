@@ -14,7 +14,7 @@ task<log_result<>> LogLoader::remove_temp_files() {
   runtime::FileSystem& files = log_.files();
   auto entries = co_await files.list(log_.directory());
   if (!entries && entries.error().error_number == ENOENT) {
-    MOLDAU_CO_CHECK(co_await files.create_directories(log_.directory()));
+    MOLDAU_CO_CHECK(co_await files.create_directory(log_.directory()));
     MOLDAU_CO_CHECK(co_await files.sync_directory(log_.options.health->path()));
     co_return log_result<>{};
   }
