@@ -63,11 +63,12 @@ class ClusterNode(Node):
 
     def command(self):
         # A Moldau voter in a static quorum with Apache Kafka nodes needs the cluster id before it can contact them, so
-        # format its directory explicitly.
+        # format its directory explicitly, with feature levels that they support.
         command = super().command()
         is_static_voter = "controller" in self.role and "controller.quorum.voters" in self.properties
         if self.target == "moldau" and is_static_voter and self.cluster.peers and not any(self.data.iterdir()):
             subprocess.run([str(self.program), "storage", "format", "--cluster-id", self.cluster.cluster_id,
+                            "--release-version", self.version.rpartition(".")[0],
                             "--config", str(self.properties_file)], check=True, stdout=subprocess.DEVNULL)
         return [*self.cluster.network.inside(self.number), *command] if self.cluster.network else command
 

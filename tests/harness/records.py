@@ -98,12 +98,12 @@ def committed_size(node, topic):
 
 
 def commit(consumer, offsets):
-    """Commits offsets, retrying on COORDINATOR_LOAD_IN_PROGRESS because the coordinator may have just started."""
+    """Commits offsets, retrying while a new coordinator has not yet taken over or loaded its partition."""
 
     def is_committed():
         try:
             return consumer.commit(offsets=offsets, asynchronous=False)
         except KafkaException as error:
-            if error.args[0].code() != KafkaError.COORDINATOR_LOAD_IN_PROGRESS:
+            if error.args[0].code() not in (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_LOAD_IN_PROGRESS):
                 raise
     eventually(is_committed, "the coordinator has loaded the group")

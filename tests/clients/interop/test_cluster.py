@@ -68,7 +68,8 @@ def test_restart(world):
 
     before = observe()
     world.node.stop()
-    equal(dump_log_errors(world.tools, world.node.data), [], "errors that kafka-dump-log found in the files")
+    if world.target == "moldau":  # Apache Kafka 4.4 fails this: findings/kafka-4.4-untrimmed-metadata-indexes.sh
+        equal(dump_log_errors(world.tools, world.node.data), [], "errors that kafka-dump-log found in the files")
     world.node.start()
     equal(observe(), before, "data that clients see after the restart")
     client.produce(world.bootstrap, "kept", [Record(b"after", b"v", partition=0)])
