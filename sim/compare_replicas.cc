@@ -136,21 +136,34 @@ task<std::string> compare(Cluster& cluster, TopicPartition partition, Uuid topic
   co_return "";
 }
 
+// Each partition has its own connections. One after the other, the reads from a distant store would take minutes.
+task<void> compare_separately(runtime::Environment& environment, const Workload& workload, TopicPartition partition,
+                              Uuid topic_id, std::vector<int32_t> brokers, std::string& problem) {
+  Cluster cluster(environment, cluster_options(workload));
+  const std::string found = co_await compare(cluster, partition, topic_id, std::move(brokers));
+  co_await cluster.close();
+  if (!found.empty()) problem = fmt::format("{}-{}: {}", partition.topic, partition.partition, found);
+}
+
 task<std::string> compare_all(Cluster& cluster, const Workload& workload) {
   const auto metadata = co_await cluster.metadata(std::nullopt);
   if (!metadata) co_return metadata.error().message;
+  std::string problem;
+  runtime::Scope comparisons;
   for (const auto& topic : metadata->topics)
     for (const auto& partition : topic.partitions) {
       const TopicPartition name{topic.name.value_or(""), partition.partition_index};
       const size_t replicas =
           name.topic == side_topic_name ? partition.replica_nodes.size() : workload.replication_factor();
       if (partition.replica_nodes.size() != replicas || partition.isr_nodes.size() != replicas)
-        co_return fmt::format("{}-{} has replicas {} and ISR {}", name.topic, name.partition, partition.replica_nodes,
+        problem = fmt::format("{}-{} has replicas {} and ISR {}", name.topic, name.partition, partition.replica_nodes,
                               partition.isr_nodes);
-      std::string problem = co_await compare(cluster, name, topic.topic_id, partition.replica_nodes);
-      if (!problem.empty()) co_return fmt::format("{}-{}: {}", name.topic, name.partition, problem);
+      else
+        comparisons.spawn(compare_separately(cluster.environment(), workload, name, topic.topic_id,
+                                             partition.replica_nodes, problem));
     }
-  co_return "";
+  co_await comparisons.join();
+  co_return problem;
 }
 
 }  // namespace
