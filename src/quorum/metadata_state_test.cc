@@ -29,6 +29,7 @@ MetadataStateOptions make_options(runtime::Environment& environment) {
 }
 
 task<std::unique_ptr<MetadataState>> open(runtime::Environment& environment) {
+  EXPECT_TRUE(co_await environment.files().create_directory("/data"));
   auto opened = co_await MetadataState::open(make_options(environment));
   MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().c_str());
   EXPECT_TRUE(co_await (*opened)->open_for_writing());
