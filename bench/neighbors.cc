@@ -96,6 +96,7 @@ task<void> monitor_event_loop(Counts& counts) {
 }
 
 task<void> measure(runtime::Environment& environment, std::string directory, protocol::Codec codec) {
+  (void)co_await runtime::make_directories(environment.files(), directory);  // opening a log reports a failure
   storage::OpenFiles open_files(environment.files(), 64);
   const auto health = std::make_shared<storage::DirectoryHealth>(directory);
   std::unique_ptr<Log> logs[2];
