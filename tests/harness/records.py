@@ -97,13 +97,13 @@ def committed_size(node, topic):
     return size
 
 
-def commit(consumer, offsets):
+def commit(consumer, offsets, retried=(KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_LOAD_IN_PROGRESS)):
     """Commits offsets, retrying while a new coordinator has not yet taken over or loaded its partition."""
 
     def is_committed():
         try:
             return consumer.commit(offsets=offsets, asynchronous=False)
         except KafkaException as error:
-            if error.args[0].code() not in (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_LOAD_IN_PROGRESS):
+            if error.args[0].code() not in retried:
                 raise
     eventually(is_committed, "the coordinator has loaded the group")

@@ -1,6 +1,6 @@
 """A node with each log directory on its own volume, and helpers that write to it and read from it."""
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.harness.checks import TIMEOUT
@@ -68,7 +68,7 @@ class NodeOnVolumes:
         """Commits an offset for partition 0. Returns the committed offset, or the name of the error."""
         consumer = Consumer({"bootstrap.servers": self.node.bootstrap, "group.id": group, "log_level": 0})
         try:
-            commit(consumer, [TopicPartition(topic, 0, offset)])
+            commit(consumer, [TopicPartition(topic, 0, offset)], retried=[KafkaError.COORDINATOR_LOAD_IN_PROGRESS])
             return consumer.committed([TopicPartition(topic, 0)], timeout=TIMEOUT)[0].offset
         except KafkaException as error:
             return error.args[0].name()
