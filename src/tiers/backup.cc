@@ -38,7 +38,8 @@ std::map<PartitionId, Backup::LedLog> Backup::led_logs(const replicas::ReplicaSh
 task<void> Backup::tick() {
   const int64_t wall_ms = context_.environment().wall_clock_ms();
   std::map<PartitionId, LedLog> logs;
-  for (auto& of_shard : co_await context_.replicas.shards.on_all(&led_logs)) logs.merge(of_shard);
+  auto by_shard = co_await context_.replicas.shards.on_all(&led_logs);
+  for (auto& of_shard : by_shard) logs.merge(of_shard);
   if (context_.is_stopping) co_return;
   std::erase_if(entries_, [&](const auto& entry) {
     if (entry.second.is_running || logs.contains(entry.first)) return false;

@@ -44,7 +44,8 @@ void RoundScheduler::add_formerly_tiered(std::map<PartitionId, Fingerprint>& par
 task<void> RoundScheduler::tick() {
   Context& context = services_.context;
   std::map<PartitionId, Fingerprint> partitions;
-  for (auto& of_shard : co_await context.replicas.shards.on_all(&tiered_partitions)) partitions.merge(of_shard);
+  auto by_shard = co_await context.replicas.shards.on_all(&tiered_partitions);
+  for (auto& of_shard : by_shard) partitions.merge(of_shard);
   if (context.is_stopping) co_return;
   add_formerly_tiered(partitions);
   std::erase_if(entries_,
