@@ -78,7 +78,8 @@ STAGES = {
                    [build("debug", "moldau"), "tests/programs/compare_simulations 20", "tests/programs/compare_simulations 20 --cluster"]),
     "quick-start": Stage("./dev run on a new machine", ["./dev portability debian"]),
     "clang": Stage("plain CMake, and an installation", ["./dev portability clang"]),
-    "gcc": Stage("GCC with current libraries, and all unit tests", ["./dev portability gcc"]),
+    "gcc": Stage("GCC with current libraries, and an installation", ["./dev portability gcc"]),
+    "gcc-tests": Stage("all unit tests with GCC", ["./dev portability gcc-tests"]),
     "arm64": Stage("a cross build, and unit tests under emulation", ["./dev portability arm64"]),
 
     "soak-1": Stage("every event: old features, no durable acknowledgments; either kind of controllers", soak("1 + (SEED & 2)")),
