@@ -37,24 +37,29 @@ task<bool> move_to_log_start(Cluster& cluster, Workload& workload, Reader& reade
   co_return false;
 }
 
-// Identifies the broker process that served a request. Returns nullopt if any broker has restarted since the request
-// was sent, because the process is then ambiguous.
-std::optional<int64_t> broker_incarnation_of(const Workload& workload, int32_t broker_id, int boots_before) {
+// Identifies the replica that served a request, by its broker and the time it was opened. Returns nullopt if it was
+// opened after the request was sent, because its predecessor may have served the request.
+std::optional<int64_t> replica_incarnation_of(const Workload& workload, const client::FetchedPartition& fetched,
+                                              int64_t invoked_us) {
   if (!workload.is_cluster()) return 0;  // a single node's watermarks never regress, even across restarts
-  if (broker_id < 0 || workload.total_boot_count() != boots_before) return std::nullopt;
-  return int64_t{workload.brokers.at(static_cast<size_t>(broker_id - 1))->machine.boots()} * 1000 + broker_id;
+  if (fetched.broker_id < 0) return std::nullopt;
+  const Server& broker = *workload.brokers.at(static_cast<size_t>(fetched.broker_id - 1));
+  const int64_t opened_us = workload.replica_opened_us.at({&broker.machine, partition_name(fetched.partition)});
+  if (opened_us >= invoked_us) return std::nullopt;
+  return opened_us * 1000 + fetched.broker_id;
 }
 
 void record_watermarks(Workload& workload, Cluster& cluster, const client::FetchedPartition& fetched,
-                       int64_t invoked_us, int boots_before) {
-  const std::optional<int64_t> server = broker_incarnation_of(workload, fetched.broker_id, boots_before);
-  if (fetched.high_watermark < 0 || !server) return;
+                       int64_t invoked_us) {
+  if (fetched.high_watermark < 0) return;
+  const std::optional<int64_t> replica = replica_incarnation_of(workload, fetched, invoked_us);
+  if (!replica) return;
   workload.history.watermarks.push_back({.partition = partition_name(fetched.partition.partition),
                                          .invoked_us = invoked_us,
                                          .completed_us = Shard::current().now_us(),
                                          .high_watermark = fetched.high_watermark,
                                          .last_stable_offset = fetched.last_stable_offset,
-                                         .broker_incarnation = *server,
+                                         .replica_incarnation = *replica,
                                          .log_start_offset = workload.tiering ? fetched.log_start_offset : -1});
   record_log_start(workload, cluster, fetched.partition.partition, fetched.log_start_offset);
 }
@@ -63,7 +68,6 @@ void record_watermarks(Workload& workload, Cluster& cluster, const client::Fetch
 
 task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader) {
   Operation operation{.process = reader.process, .invoked_us = Shard::current().now_us(), .group = reader.group};
-  const int boots_before = workload.total_boot_count();
   const auto fetched = co_await fetcher.poll(500);
   if (!fetched) co_return false;
   operation.completed_us = Shard::current().now_us();
@@ -82,7 +86,7 @@ task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader) {
       if (out_of_range == partition && workload.tiering)
         record_log_start(workload, fetcher.cluster(), partition, entry.next_offset + 1);
     } else {
-      record_watermarks(workload, fetcher.cluster(), entry, operation.invoked_us, boots_before);
+      record_watermarks(workload, fetcher.cluster(), entry, operation.invoked_us);
     }
     if (entry.next_offset >= 0) reader.positions[partition] = entry.next_offset;
   }

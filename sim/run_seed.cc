@@ -135,6 +135,10 @@ class Scenario {
     ++workload_.moves;
     ++result_.checks[balancer_move];
   }
+  void observe(const events::ReplicaOpened& replica) {
+    const Partition partition = fmt::format("{}-{}", replica.topic, replica.partition);
+    workload_.replica_opened_us[{world_.current_node(), partition}] = world_.now_us();
+  }
   void observe(const events::FollowerTruncatesFully& truncation) {
     const Partition partition = fmt::format("{}-{}", truncation.topic, truncation.partition);
     full_truncation_offsets_[{world_.current_node(), partition}] = truncation.start_offset;

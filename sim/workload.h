@@ -78,6 +78,7 @@ struct Workload {
   int64_t next_delayed_offset = 0;                   // the delayed-record consumer's position
   int64_t side_topic_settled_us = 0;                 // after this time, no request can still change the side topic
   std::map<const runtime::simulated::Node*, std::string> tiering_problems;  // each broker's latest TieringHealth
+  std::map<std::pair<const runtime::simulated::Node*, Partition>, int64_t> replica_opened_us;  // the latest time
   // Violations detected by clients, such as a rejected sequence number. Each one fails the seed.
   std::vector<std::string> violations;
 

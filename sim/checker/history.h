@@ -58,9 +58,9 @@ struct Watermarks {
   int64_t completed_us = 0;
   int64_t high_watermark = 0;
   int64_t last_stable_offset = 0;
-  // The responding broker process. A new leader's high watermark may lag the previous leader's, so watermarks are
-  // monotonic only within one process.
-  int64_t broker_incarnation = 0;
+  // The responding replica; a restart or a reassignment creates a new one. A new leader's high watermark may lag the
+  // previous leader's, so watermarks are monotonic only within one replica.
+  int64_t replica_incarnation = 0;
   // Set if a crash may revert it. It is then no lower bound for later last stable offsets, although it limits this one.
   int64_t log_start_offset = -1;
 };

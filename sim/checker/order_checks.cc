@@ -123,9 +123,9 @@ void check_order(const History& history, const ObservedLogs& observed, Findings&
 }
 
 void check_watermarks(const History& history, Findings& findings) {
-  std::map<std::pair<Partition, int64_t>, std::vector<const Watermarks*>> observations;  // by partition and server
+  std::map<std::pair<Partition, int64_t>, std::vector<const Watermarks*>> observations;  // by partition and replica
   for (const Watermarks& watermarks : history.watermarks)
-    observations[{watermarks.partition, watermarks.broker_incarnation}].push_back(&watermarks);
+    observations[{watermarks.partition, watermarks.replica_incarnation}].push_back(&watermarks);
   for (auto& [location, by_end] : observations) {
     const Partition& partition = location.first;
     sort_by(by_end, &Watermarks::completed_us);

@@ -14,6 +14,11 @@ namespace moldau::events {
 // A log has dropped segments, because of retention, truncation or compaction.
 struct LocalSegmentsDeleted {};
 struct RemoteSegmentsDeleted {};
+// A node has opened a partition's replica: at startup, or because the partition was assigned to it.
+struct ReplicaOpened {
+  std::string_view topic;
+  int32_t partition;
+};
 // A follower discards its log and producer state, and continues at the leader's log start offset.
 struct FollowerTruncatesFully {
   std::string_view topic;
@@ -33,8 +38,8 @@ struct TieringHealth {
   std::string_view lasting_problem;
 };
 
-using Event = std::variant<LocalSegmentsDeleted, RemoteSegmentsDeleted, FollowerTruncatesFully, LeaderAppends,
-                           BalancerStartsMove, TieringHealth>;
+using Event = std::variant<LocalSegmentsDeleted, RemoteSegmentsDeleted, ReplicaOpened, FollowerTruncatesFully,
+                           LeaderAppends, BalancerStartsMove, TieringHealth>;
 
 // Set it only while no other thread runs.
 inline std::function<void(const Event&)> observer;

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/assert.h"
+#include "base/events.h"
 #include "protocol/batch_validation.h"
 #include "replicas/remote_tier.h"
 
@@ -21,6 +22,7 @@ Partition::Partition(Identity identity, std::shared_ptr<storage::Log> log, Parti
       context_(context),
       completed_end_offset_(log_->log_end_offset()) {
   observe_log();
+  events::emit(events::ReplicaOpened{topic(), index()});
 }
 
 Partition::~Partition() {
