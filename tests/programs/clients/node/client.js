@@ -50,7 +50,10 @@ async function consume() {
   const lines = [];
   await new Promise((resolve, reject) => {
     setTimeout(resolve, 120000).unref();
-    consumer.on(consumer.events.CRASH, (e) => reject(e.payload.error));
+    // A new cluster's coordinator may still be loading. KafkaJS reports that as a crash, and then joins again by itself.
+    consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) => {
+      if (!restart || error.type !== 'GROUP_LOAD_IN_PROGRESS') reject(error);
+    });
     consumer.run({
       autoCommit: false,
       eachMessage: async ({ partition, message }) => {
