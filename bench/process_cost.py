@@ -2,9 +2,13 @@
 import contextlib
 import os
 import pathlib
+import sys
 import time
 
 TICKS = os.sysconf("SC_CLK_TCK")
+MAX_JIT_SHARE = 0.05  # a JVM is warm once JIT compilation uses less than this share of its CPU time
+WARMUP_SECONDS = 10  # duration of each warm-up run
+JIT_TIMEOUT_SECONDS = 3
 
 
 def cpu_seconds(pid):
@@ -49,3 +53,24 @@ class Window:
         jit_seconds = sum(now - self.compilers.get(thread, 0) for thread, now in compiler_seconds(self.pids).items())
         return {"cpu_seconds": used - jit_seconds, "cores": (used - jit_seconds) / seconds,
                 "compiling_share": jit_seconds and jit_seconds / used, "busy_share": 1 - idle / seconds}
+
+
+def warm_up(step, max_seconds):
+    """Calls step(seconds) to put load on Apache Kafka until JIT compilation subsides or time runs out."""
+    deadline = time.monotonic() + max_seconds
+    while (remaining := deadline - time.monotonic()) >= 1:
+        stats = step(min(WARMUP_SECONDS, int(remaining)))
+        print(f"warming Apache Kafka: {stats['compiling_share']:.0%} of its CPU time is JIT compilation", file=sys.stderr)
+        if stats["compiling_share"] < MAX_JIT_SHARE:
+            return
+
+
+def wait_for_compilers(pids):
+    """Waits for JIT compilation to finish. It continues after the load stops, and would take CPU away from the next
+    server being measured.
+    """
+    deadline = time.monotonic() + JIT_TIMEOUT_SECONDS
+    while (before := sum(compiler_seconds(pids).values())) and time.monotonic() < deadline:
+        time.sleep(0.2)
+        if sum(compiler_seconds(pids).values()) - before < 0.02:
+            return

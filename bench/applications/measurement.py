@@ -7,19 +7,14 @@ import pathlib
 import signal
 import statistics
 import subprocess
-import sys
-import time
 
-from process_cost import Window, compiler_seconds
+from process_cost import MAX_JIT_SHARE, Window, wait_for_compilers
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 APPLICATION = ROOT / "build" / "programs" / "bench-application"
 CLIENTS = ("franz-go", "librdkafka")
 MAX_BUSY_SHARE = 0.9  # across all cores; above this, the machine is saturated
 MIN_RATE_SHARE = 0.97  # fraction of the target rate
-MAX_JIT_SHARE = 0.05  # a JVM is warm once JIT compilation uses less than this share of its CPU time
-WARMUP_SECONDS = 10  # duration of each warm-up run
-JIT_TIMEOUT_SECONDS = 3
 
 
 def build_application():
@@ -93,27 +88,6 @@ def measure(cluster, load, client, seconds, profile=None):
     return {**stats, "fetches_per_produce": fetches / produces}
 
 
-def warm_up(step, max_seconds):
-    """Calls step(seconds) to put load on Apache Kafka until JIT compilation subsides or time runs out."""
-    deadline = time.monotonic() + max_seconds
-    while (remaining := deadline - time.monotonic()) >= 1:
-        stats = step(min(WARMUP_SECONDS, int(remaining)))
-        print(f"warming Apache Kafka: {stats['cpu_us']:,.1f} µs per record, {stats['compiling_share']:.0%} compiling", file=sys.stderr)
-        if stats["compiling_share"] < MAX_JIT_SHARE:
-            return
-
-
-def wait_for_compilers(pids):
-    """Waits for JIT compilation to finish. It continues after the load stops, and would take CPU away from the next
-    server being measured.
-    """
-    deadline = time.monotonic() + JIT_TIMEOUT_SECONDS
-    while (before := sum(compiler_seconds(pids).values())) and time.monotonic() < deadline:
-        time.sleep(0.2)
-        if sum(compiler_seconds(pids).values()) - before < 0.02:
-            return
-
-
 def run_interleaved(clusters, rounds, measure_one):
     """Calls measure_one(name) for each of {name: cluster} in each round. Returns {name: {metric: median}}."""
     def measure_when_quiet(name):
@@ -129,6 +103,6 @@ def caveats(stats, load):
     found = []
     if load and (stats["busy_share"] > MAX_BUSY_SHARE or stats["rate"] < MIN_RATE_SHARE * load.rate):
         found.append(f"saturated: the machine was {stats['busy_share']:.0%} busy at {stats['rate']:,.0f} of {load.rate:,.0f} records/s")
-    if stats["compiling_share"] > MAX_JIT_SHARE:
+    if stats.get("compiling_share", 0) > MAX_JIT_SHARE:
         found.append(f"not fully warm: compiling took {stats['compiling_share']:.0%} of its CPU time, which is not counted")
     return found

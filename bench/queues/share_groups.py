@@ -12,7 +12,7 @@ import subprocess
 
 from tests.harness import apache_kafka
 from tests.harness.node import Node
-from process_cost import cpu_seconds
+from process_cost import Window
 from queues import programs
 
 KAFKA = "4.4.0"
@@ -41,13 +41,13 @@ class Target:
             command += [f"--{name}", value]
         with subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as load:
             first_line = load.stdout.readline()
-            before = cpu_seconds(self.node.process.pid)
+            window = Window([self.node.process.pid])
             out, errors = load.communicate(timeout=120)
             if first_line != "reading\n" or load.returncode:
                 raise SystemExit(f"bench: {self.kind}: {first_line}{errors}")
         result = json.loads(out)
         return {"rate": result["records"] / result["seconds"],
-                "per_cpu_second": result["records"] / (cpu_seconds(self.node.process.pid) - before)}
+                "per_cpu_second": result["records"] / window.cost()["cpu_seconds"]}
 
 
 def compare(title, rounds):
