@@ -138,7 +138,7 @@ def test_many_large_records_become_due_together(world):
         write(world, [record("0" * (8 << 20))], codec="zstd", idempotent=False)
     remove_delay(world.node)
     await_metrics(world.node, delivered_records_total=50)
-    check(world.node.peak_mib() < 200, f"peak memory was {world.node.peak_mib()} MiB")
+    check(world.node.peak_mib() < 150, f"peak memory was {world.node.peak_mib()} MiB")
 
 
 def test_restart_needs_no_memory_for_delivered_records(world):

@@ -58,8 +58,8 @@ ssize_t pread_fully(int descriptor, uint64_t position, MutableByteView buffer) {
   return static_cast<ssize_t>(bytes_done);
 }
 
-DiskFile::DiskFile(std::string path, Descriptor descriptor, IoPool& pool, MountTraits& mount)
-    : path_(std::move(path)), descriptor_(std::move(descriptor)), pool_(pool), mount_(mount) {}
+DiskFile::DiskFile(std::string path, Descriptor descriptor, DiskThreads& threads, MountTraits& mount)
+    : path_(std::move(path)), descriptor_(std::move(descriptor)), threads_(threads), mount_(mount) {}
 
 DiskFile::~DiskFile() = default;
 
@@ -110,7 +110,7 @@ bool DiskFile::is_cached(uint64_t position, uint64_t size_bytes) const {
 }
 
 task<> DiskFile::prefetch(uint64_t position, uint64_t size_bytes) {
-  co_await on_io_thread(pool_, Lane::quick, [&] {
+  co_await on_io_thread(threads_.quick, [&] {
     // sendfile to /dev/null waits for the pages without copying them.
     const Descriptor dev_null(open("/dev/null", O_WRONLY | O_CLOEXEC));
     off_t offset = static_cast<off_t>(position);
@@ -137,7 +137,7 @@ task<io_result<size_t>> DiskFile::read_once_at(uint64_t position, MutableByteVie
 // Reads without leaving the data in the page cache. Uses a separate descriptor with readahead disabled; otherwise the
 // next read_once_at() would find the read-ahead pages cached, treat them as hot data, and not evict them.
 task<io_result<size_t>> DiskFile::read_uncached(uint64_t position, MutableByteView buffer) {
-  const ssize_t n = co_await on_io_thread(pool_, Lane::quick, [&]() -> ssize_t {
+  const ssize_t n = co_await on_io_thread(threads_.quick, [&]() -> ssize_t {
     const Descriptor reopened(
         open(("/proc/self/fd/" + std::to_string(descriptor_.get())).c_str(), O_RDONLY | O_CLOEXEC));
     if (reopened.get() < 0) return pread_fully(descriptor_.get(), position, buffer);
@@ -181,7 +181,7 @@ io_result<size_t> DiskFile::read_blocking(uint64_t position, MutableByteView buf
 }
 
 task<io_result<size_t>> DiskFile::read_on_io_thread(uint64_t position, MutableByteView buffer, size_t bytes_done) {
-  const ssize_t n = co_await on_io_thread(pool_, Lane::quick, [&] {
+  const ssize_t n = co_await on_io_thread(threads_.quick, [&] {
     return pread_fully(descriptor_.get(), position + bytes_done, buffer.subspan(bytes_done));
   });
   if (n < 0) co_return error(static_cast<int>(-n), "read");
@@ -223,7 +223,7 @@ task<io_result<>> DiskFile::write_at(uint64_t position, std::span<const ByteView
 
 task<io_result<>> DiskFile::write_on_io_thread(uint64_t position, std::span<const ByteView> parts, size_t bytes_done) {
   const int error_number =
-      co_await on_io_thread(pool_, Lane::quick, [&] { return write_some(position, parts, bytes_done, false); });
+      co_await on_io_thread(threads_.quick, [&] { return write_some(position, parts, bytes_done, false); });
   if (error_number != 0) co_return error(error_number, "write");
   co_return io_result<>{};
 }
@@ -237,14 +237,14 @@ io_result<> DiskFile::write_blocking(uint64_t position, ByteView bytes) {
 
 task<io_result<>> DiskFile::sync() {
   const int error_number =
-      co_await on_io_thread(pool_, Lane::flush, [&] { return fdatasync(descriptor_.get()) == 0 ? 0 : errno; });
+      co_await on_io_thread(threads_.flush, [&] { return fdatasync(descriptor_.get()) == 0 ? 0 : errno; });
   if (error_number != 0) co_return error(error_number, "fsync");
   co_return io_result<>{};
 }
 
 task<io_result<>> DiskFile::sync_file_system() {
   const int error_number =
-      co_await on_io_thread(pool_, Lane::flush, [&] { return syncfs(descriptor_.get()) == 0 ? 0 : errno; });
+      co_await on_io_thread(threads_.flush, [&] { return syncfs(descriptor_.get()) == 0 ? 0 : errno; });
   if (error_number != 0) co_return error(error_number, "syncfs");
   co_return io_result<>{};
 }

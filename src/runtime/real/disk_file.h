@@ -21,7 +21,7 @@ struct MountTraits {
 
 class DiskFile final : public File {
  public:
-  DiskFile(std::string path, Descriptor descriptor, IoPool& pool, MountTraits& mount);
+  DiskFile(std::string path, Descriptor descriptor, DiskThreads& threads, MountTraits& mount);
   ~DiskFile() override;
 
   [[nodiscard]] const std::string& path() const override { return path_; }
@@ -58,7 +58,7 @@ class DiskFile final : public File {
 
   std::string path_;
   Descriptor descriptor_;
-  IoPool& pool_;
+  DiskThreads& threads_;
   MountTraits& mount_;
 };
 

@@ -118,7 +118,7 @@ task<io_result<FilePtr>> DiskFileSystem::open(std::string path, OpenMode mode) {
 
 task<io_result<FilePtr>> DiskFileSystem::open_off_shard(std::string path, OpenMode mode) {
   int error = 0;
-  const int descriptor = co_await on_io_thread(pool_, Lane::quick, [&] {
+  const int descriptor = co_await on_io_thread(threads_.quick, [&] {
     const int fd = ::open(path.c_str(), open_flags(mode), is_private_(path) ? 0600 : 0644);
     error = errno;
     return fd;
@@ -139,7 +139,7 @@ io_result<FilePtr> DiskFileSystem::finish_open(int fd, int open_error, std::stri
   // world-readable. Files owned by another user are left unchanged.
   if ((status.st_mode & 0077) != 0 && is_private_(path)) (void)fchmod(descriptor.get(), 0600);
   MountTraits& mount = mount_of(descriptor.get(), status.st_dev);
-  return std::make_shared<DiskFile>(std::move(path), std::move(descriptor), pool_, mount);
+  return std::make_shared<DiskFile>(std::move(path), std::move(descriptor), threads_, mount);
 }
 
 static io_result<Bytes> read_external_blocking(const std::string& path, uint64_t limit_bytes) {
@@ -164,18 +164,18 @@ static io_result<Bytes> read_external_blocking(const std::string& path, uint64_t
 }
 
 task<io_result<Bytes>> DiskFileSystem::read_external(std::string path, uint64_t limit_bytes) {
-  co_return co_await on_io_thread(pool_, Lane::quick, [&] { return read_external_blocking(path, limit_bytes); });
+  co_return co_await on_io_thread(threads_.quick, [&] { return read_external_blocking(path, limit_bytes); });
 }
 
 task<io_result<>> DiskFileSystem::rename(std::string from, std::string to) {
   const int error =
-      co_await on_io_thread(pool_, Lane::quick, [&] { return ::rename(from.c_str(), to.c_str()) == 0 ? 0 : errno; });
+      co_await on_io_thread(threads_.quick, [&] { return ::rename(from.c_str(), to.c_str()) == 0 ? 0 : errno; });
   if (error != 0) co_return fail(IoError{error, "rename", from + " to " + to});
   co_return io_result<>{};
 }
 
 task<io_result<>> DiskFileSystem::remove(std::string path) {
-  const int error = co_await on_io_thread(pool_, Lane::quick, [&] { return ::remove(path.c_str()) == 0 ? 0 : errno; });
+  const int error = co_await on_io_thread(threads_.quick, [&] { return ::remove(path.c_str()) == 0 ? 0 : errno; });
   if (error != 0) co_return fail(IoError{error, "remove", path});
   co_return io_result<>{};
 }
@@ -187,7 +187,7 @@ task<io_result<>> DiskFileSystem::create_directory(std::string path) {
 
 task<io_result<>> DiskFileSystem::sync_directory(std::string path) {
   const char* operation = nullptr;
-  const int error = co_await on_io_thread(pool_, Lane::flush, [&] { return sync_directory_blocking(path, operation); });
+  const int error = co_await on_io_thread(threads_.flush, [&] { return sync_directory_blocking(path, operation); });
   if (error != 0) co_return fail(IoError{error, operation, path});
   co_return io_result<>{};
 }

@@ -20,7 +20,8 @@ namespace moldau::runtime::real {
 
 class DiskFileSystem final : public FileSystem {
  public:
-  DiskFileSystem(IoPool& pool, bool (*is_private)(std::string_view path)) : pool_(pool), is_private_(is_private) {}
+  DiskFileSystem(DiskThreads& threads, bool (*is_private)(std::string_view path))
+      : threads_(threads), is_private_(is_private) {}
 
   task<io_result<FilePtr>> open(std::string path, OpenMode mode) override;
   task<io_result<>> rename(std::string from, std::string to) override;
@@ -44,7 +45,7 @@ class DiskFileSystem final : public FileSystem {
   // Returns whether `error` is EMFILE or ENFILE. Logs advice for the operator on the first such error.
   bool check_too_many_open_files(int error);
 
-  IoPool& pool_;
+  DiskThreads& threads_;
   bool (*is_private_)(std::string_view path);
   std::atomic<bool> logged_too_many_open_files_{false};
   std::mutex mounts_mutex_;

@@ -84,8 +84,9 @@ class LinuxEnvironment final : public RealEnvironment {
  public:
   explicit LinuxEnvironment(RealOptions options)
       : options_(std::move(options)),
-        pool_(options_.io_threads, compute_threads(options_)),
-        files_(pool_, options_.is_private),
+        disk_threads_(options_.io_threads),
+        compute_pool_(compute_threads(options_)),
+        files_(disk_threads_, options_.is_private),
         network_(event_shards_),
         memory_alarm_(MemoryPlan::of(options_.memory_limit_bytes, 1).alarm_bytes) {
     MOLDAU_ASSERT(options_.shards >= 1);
@@ -135,10 +136,8 @@ class LinuxEnvironment final : public RealEnvironment {
   [[nodiscard]] size_t descriptor_limit() const override { return open_file_limit(); }
   [[nodiscard]] size_t memory_limit_bytes() const override { return options_.memory_limit_bytes; }
   [[nodiscard]] AlarmLevel memory_alarm() override { return memory_alarm_.level(); }
-  task<void> run_off_shard(Job work) override { co_await on_io_thread(pool_, Lane::compute, std::move(work)); }
-  task<void> run_low_priority(Job work) override {
-    co_await on_io_thread(low_priority_pool_, Lane::quick, std::move(work));
-  }
+  task<void> run_off_shard(Job work) override { co_await on_io_thread(compute_pool_, std::move(work)); }
+  task<void> run_low_priority(Job work) override { co_await on_io_thread(low_priority_pool_, std::move(work)); }
   [[nodiscard]] Transfers* transfers() override { return &transfers_; }
   task<result<WebResponse, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
 
@@ -168,7 +167,8 @@ class LinuxEnvironment final : public RealEnvironment {
     if (options_.pin_threads) pin_to(allowed, 0);
     shard_threads.run(0);
     for (std::thread& thread : threads) thread.join();
-    pool_.stop();
+    disk_threads_.stop();
+    compute_pool_.stop();
     low_priority_pool_.stop();
     web_.stop();
     transfers_.stop();
@@ -183,8 +183,9 @@ class LinuxEnvironment final : public RealEnvironment {
   }
 
   RealOptions options_;
-  IoPool pool_;
-  IoPool low_priority_pool_{4, 0, Priority::low};
+  DiskThreads disk_threads_;
+  IoPool compute_pool_;
+  IoPool low_priority_pool_{4, Priority::low};
   std::vector<std::unique_ptr<EventShard>> event_shards_;
   std::vector<Shard*> shards_;
   std::unique_ptr<EventShard> quorum_shard_;

@@ -78,6 +78,20 @@ TEST(RealEnvironment, jobs_submitted_in_one_iteration_run_concurrently) {
   });
 }
 
+// Each thread has its own malloc arena, which would retain the large buffers of a job.
+TEST(RealEnvironment, sequential_compute_jobs_use_one_thread) {
+  run_in_environment(4, [&](Environment& environment) -> task<void> {
+    std::atomic<int> arrived{0};
+    Scope jobs;
+    for (int i = 0; i < 4; ++i) jobs.spawn(rendezvous(environment, arrived, 4));
+    co_await jobs.join();
+    std::set<std::thread::id> threads;
+    for (int i = 0; i < 1000; ++i)
+      co_await environment.run_off_shard([&] { threads.insert(std::this_thread::get_id()); });
+    EXPECT_EQ(threads.size(), 1U);
+  });
+}
+
 TEST(RealEnvironment, memory_limit_bounds_concurrent_compute_jobs) {
   std::atomic<int> running{0};
   run_in_environment(2, [&](Environment& environment) -> task<void> {

@@ -13,79 +13,61 @@ void lower_thread_priority() {
   (void)setpriority(PRIO_PROCESS, thread, getpriority(PRIO_PROCESS, thread) + 10);
 }
 
-IoPool::IoPool(int io_threads, int compute_threads, Priority priority)
-    : max_threads_(std::max(io_threads, 1) + compute_threads),
-      priority_(priority),
-      lanes_{{{.max_running = std::max(io_threads, 1)},
-              {.max_running = std::max(io_threads - 1, 1)},
-              {.max_running = compute_threads}}} {}
+IoPool::IoPool(int max_threads, Priority priority)
+    : max_threads_(static_cast<size_t>(std::max(max_threads, 1))), priority_(priority) {}
 
 IoPool::~IoPool() { stop(); }
 
-void IoPool::Queue::push(Work& work) {
-  work.next = nullptr;
-  (last != nullptr ? last->next : first) = &work;
-  last = &work;
-  ++queued;
-}
-
-IoPool::Work* IoPool::Queue::pop() {
-  Work* work = first;
-  first = work->next;
-  if (first == nullptr) last = nullptr;
-  --queued;
-  return work;
-}
-
-int IoPool::target_thread_count() const {
-  int count = 0;
-  for (const Queue& lane : lanes_) count += std::min(lane.running + lane.queued, lane.max_running);
-  return std::min(count, max_threads_);
-}
-
-void IoPool::submit(Work& work, Lane lane) {
-  {
-    const std::lock_guard lock(mutex_);
-    MOLDAU_ASSERT_MSG(!stopping_, "work submitted to the I/O threads after the main task ended");
-    lanes_[static_cast<size_t>(lane)].push(work);
-    if (std::ssize(threads_) < target_thread_count()) threads_.emplace_back([this] { worker_loop(); });
-    if (idle_threads_ == 0) return;
+void IoPool::submit(Work& work) {
+  std::unique_lock lock(mutex_);
+  MOLDAU_ASSERT_MSG(!stopping_, "work submitted to the I/O threads after the main task ended");
+  if (!idle_workers_.empty()) {
+    Worker& worker = *idle_workers_.back();
+    idle_workers_.pop_back();
+    worker.work = &work;
+    lock.unlock();  // so that the woken thread does not block on the mutex
+    worker.wakeup.notify_one();
+  } else if (workers_.size() < max_threads_) {
+    Worker& worker = workers_.emplace_back();
+    worker.work = &work;
+    worker.thread = std::thread([this, &worker] { worker_loop(worker); });
+  } else {
+    work.next = nullptr;
+    (first_queued_ == nullptr ? first_queued_ : last_queued_->next) = &work;
+    last_queued_ = &work;
   }
-  work_available_.notify_one();  // after unlocking, so that the woken thread does not block on the mutex
 }
 
 void IoPool::stop() {
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
-    work_available_.notify_all();
   }
-  for (std::thread& thread : threads_) thread.join();
-  threads_.clear();
+  for (Worker& worker : workers_) {
+    worker.wakeup.notify_one();
+    if (worker.thread.joinable()) worker.thread.join();
+  }
 }
 
-void IoPool::worker_loop() {
+void IoPool::worker_loop(Worker& worker) {
   if (priority_ == Priority::low) lower_thread_priority();
   std::unique_lock lock(mutex_);
   while (true) {
-    const auto lane = std::ranges::find_if(
-        lanes_, [](const Queue& queue) { return queue.queued > 0 && queue.running < queue.max_running; });
-    if (lane != lanes_.end()) {
-      Work* work = lane->pop();
-      ++lane->running;
-      lock.unlock();
-      work->run(*work);
-      lock.lock();
-      --lane->running;
-      // This thread may switch to a higher-priority lane, so wake another thread to fill the freed slot.
-      if (lane->queued > 0 && idle_threads_ > 0) work_available_.notify_one();
-    } else if (stopping_) {
-      return;  // the busy threads will drain their lanes
-    } else {
-      ++idle_threads_;
-      work_available_.wait(lock);
-      --idle_threads_;
-    }
+    worker.wakeup.wait(lock, [&] { return worker.work != nullptr || stopping_; });
+    if (worker.work == nullptr) return;
+    Work& work = *worker.work;
+    lock.unlock();
+    work.run(work);
+    lock.lock();
+    worker.work = first_queued_;
+    if (first_queued_ != nullptr)
+      first_queued_ = first_queued_->next;
+    else
+      idle_workers_.push_back(&worker);
+    lock.unlock();
+    // Only now, or the caller could submit its next job while this thread still counts as busy.
+    work.complete(work);
+    lock.lock();
   }
 }
 

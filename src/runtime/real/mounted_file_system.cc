@@ -11,7 +11,7 @@ namespace {
 
 class MountedFile final : public File {
  public:
-  MountedFile(std::string path, Descriptor descriptor, IoPool& threads)
+  MountedFile(std::string path, Descriptor descriptor, DiskThreads& threads)
       : path_(std::move(path)), descriptor_(std::move(descriptor)), threads_(threads) {}
 
   // On NFS, close() talks to the server.
@@ -22,14 +22,15 @@ class MountedFile final : public File {
     };
     auto closing = std::make_unique<Closing>();
     closing->descriptor = std::move(descriptor_);
-    closing->run = [](IoPool::Work& work) { const std::unique_ptr<Closing> owned(static_cast<Closing*>(&work)); };
-    threads_.submit(*closing.release(), Lane::quick);
+    closing->run = [](IoPool::Work& work) { static_cast<Closing&>(work).descriptor = {}; };
+    closing->complete = [](IoPool::Work& work) { const std::unique_ptr<Closing> owned(static_cast<Closing*>(&work)); };
+    threads_.quick.submit(*closing.release());
   }
 
   [[nodiscard]] const std::string& path() const override { return path_; }
 
   task<io_result<size_t>> read_at(uint64_t position, MutableByteView buffer) override {
-    co_return co_await on_io_thread(threads_, Lane::quick, [&] { return read_blocking(position, buffer); });
+    co_return co_await on_io_thread(threads_.quick, [&] { return read_blocking(position, buffer); });
   }
 
   io_result<size_t> read_blocking(uint64_t position, MutableByteView buffer) override {
@@ -46,7 +47,7 @@ class MountedFile final : public File {
 
   task<io_result<>> write_at(uint64_t position, std::span<const ByteView> parts) override {
     for (const ByteView part : parts) {
-      MOLDAU_CO_CHECK(co_await on_io_thread(threads_, Lane::quick, [&] { return write_blocking(position, part); }));
+      MOLDAU_CO_CHECK(co_await on_io_thread(threads_.quick, [&] { return write_blocking(position, part); }));
       position += part.size();
     }
     co_return io_result<>{};
@@ -62,16 +63,16 @@ class MountedFile final : public File {
     return {};
   }
 
-  task<io_result<>> sync() override { return call("fsync", Lane::flush, fdatasync); }
-  task<io_result<>> sync_file_system() override { return call("syncfs", Lane::flush, syncfs); }
+  task<io_result<>> sync() override { return call("fsync", threads_.flush, fdatasync); }
+  task<io_result<>> sync_file_system() override { return call("syncfs", threads_.flush, syncfs); }
   task<io_result<>> truncate(uint64_t size_bytes) override {
-    return call("truncate", Lane::quick,
+    return call("truncate", threads_.quick,
                 [size_bytes](int fd) { return ftruncate(fd, static_cast<off_t>(size_bytes)); });
   }
 
   task<io_result<uint64_t>> size() override {
     struct stat found{};
-    MOLDAU_CO_CHECK(co_await call("stat", Lane::quick, [&found](int fd) { return fstat(fd, &found); }));
+    MOLDAU_CO_CHECK(co_await call("stat", threads_.quick, [&found](int fd) { return fstat(fd, &found); }));
     co_return static_cast<uint64_t>(found.st_size);
   }
 
@@ -79,29 +80,28 @@ class MountedFile final : public File {
   // Many kernels do not preempt a system call, so a long one would delay a shard on the same core.
   static constexpr size_t max_call_bytes = 256 << 10;
 
-  task<io_result<>> call(const char* operation, Lane lane, std::move_only_function<int(int)> system_call) {
-    const int error =
-        co_await on_io_thread(threads_, lane, [&] { return system_call(descriptor_.get()) == 0 ? 0 : errno; });
+  task<io_result<>> call(const char* operation, IoPool& pool, std::move_only_function<int(int)> system_call) {
+    const int error = co_await on_io_thread(pool, [&] { return system_call(descriptor_.get()) == 0 ? 0 : errno; });
     if (error != 0) co_return fail(IoError{error, operation, path_});
     co_return io_result<>{};
   }
 
   const std::string path_;
   Descriptor descriptor_;
-  IoPool& threads_;
+  DiskThreads& threads_;
 };
 
 // For the operations that DiskFileSystem performs inline: `start` returns a task that has already finished.
 template <class Start>
-std::invoke_result_t<Start&> start_on(IoPool& threads, Start start) {
-  auto finished = co_await on_io_thread(threads, Lane::quick, [&start] { return start(); });
+std::invoke_result_t<Start&> start_on(DiskThreads& threads, Start start) {
+  auto finished = co_await on_io_thread(threads.quick, [&start] { return start(); });
   co_return co_await std::move(finished);
 }
 
 }  // namespace
 
 task<io_result<FilePtr>> MountedFileSystem::open(std::string path, OpenMode mode) {
-  co_return co_await on_io_thread(threads_, Lane::quick, [&]() -> io_result<FilePtr> {
+  co_return co_await on_io_thread(threads_.quick, [&]() -> io_result<FilePtr> {
     Descriptor descriptor(::open(path.c_str(), open_flags(mode), 0644));
     struct stat found{};
     if (!descriptor.valid() || fstat(descriptor.get(), &found) != 0) return fail(IoError{errno, "open", path});

@@ -23,7 +23,7 @@ class MountedFileSystem final : public FileSystem {
   void stop() { threads_.stop(); }
 
  private:
-  IoPool threads_{16, 0, Priority::low};
+  DiskThreads threads_{16, Priority::low};
   DiskFileSystem disk_{threads_, [](std::string_view) { return false; }};
 };
 

@@ -6,7 +6,7 @@ namespace moldau::runtime::real {
 
 task<result<TransferResponse, TransferError>> TransferThreads::send(TransferRequest request) {
   IoPool& threads = request.body.size_bytes > 1 << 20 ? upload_threads_ : other_threads_;
-  co_return co_await on_io_thread(threads, Lane::quick, [&] { return perform(request); });
+  co_return co_await on_io_thread(threads, [&] { return perform(request); });
 }
 
 result<TransferResponse, TransferError> TransferThreads::perform(const TransferRequest& request) {

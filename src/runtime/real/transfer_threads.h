@@ -24,8 +24,8 @@ class TransferThreads final : public Transfers {
   result<TransferResponse, TransferError> perform(const TransferRequest& request);
 
   Guarded<Sessions> idle_sessions_;  // a stack, so that the warmest connection is used next
-  IoPool upload_threads_{8, 0, Priority::low};
-  IoPool other_threads_{32, 0, Priority::low};
+  IoPool upload_threads_{8, Priority::low};
+  IoPool other_threads_{32, Priority::low};
   MountedFileSystem mounted_files_;
 };
 

@@ -83,7 +83,7 @@ result<WebResponse, std::string> fetch_blocking(const WebRequest& request) {
 }
 
 task<result<WebResponse, std::string>> WebClient::fetch(WebRequest request) {
-  co_return co_await on_io_thread(threads_, Lane::quick, [&request] { return fetch_blocking(request); });
+  co_return co_await on_io_thread(threads_, [&request] { return fetch_blocking(request); });
 }
 
 }  // namespace moldau::runtime::real
