@@ -37,6 +37,14 @@ class TokenReader {
 
   void expect(std::string_view expected) { failed_ = token() != expected || failed_; }
 
+  // Like number(), for a field that older files lack at the end of a line.
+  int64_t number_or(int64_t missing) {
+    const size_t next = rest_.find_first_not_of(' ');
+    return next == std::string_view::npos || rest_[next] == '\n' ? missing : number();
+  }
+  // Skips the fields that a newer release has added to the current line.
+  void finish_line() { rest_.remove_prefix(std::min(rest_.find('\n'), rest_.size())); }
+
  private:
   static constexpr std::string_view whitespace = " \n";
 

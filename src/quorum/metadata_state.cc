@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/checksummed_text.h"
 #include "base/log.h"
+#include "base/sidecar.h"
 #include "metadata/image_changes.h"
 #include "quorum/raft/format.h"
 #include "quorum/raft/quorum.h"
@@ -59,7 +59,7 @@ task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(Me
 // epochs.
 task<Status> MetadataState::check_cluster_id() {
   const auto file = co_await runtime::read_file(options_.log.environment->files(), cluster_id_path(), 4096);
-  const std::optional<std::string_view> stored_id = file ? without_checksum(as_text(*file)) : std::nullopt;
+  const std::optional<std::string_view> stored_id = file ? decode_sidecar("cluster", as_text(*file)) : std::nullopt;
   has_cluster_id_ = stored_id == options_.cluster_id + "\n";
   if (!stored_id || has_cluster_id_ || !options_.has_peers) co_return Status{};
   co_return fail(
@@ -128,8 +128,9 @@ task<Status> MetadataState::open_for_writing() {
   if (is_blank_ && !co_await log_->has_marker(raft::blank_log_file_name))
     MOLDAU_CO_CHECK(co_await log_->create_marker(raft::blank_log_file_name));
   if (options_.has_peers && !has_cluster_id_) {
-    const auto written = co_await runtime::write_file_atomically(options_.log.environment->files(), cluster_id_path(),
-                                                                 to_bytes(with_checksum(options_.cluster_id + "\n")));
+    const auto written =
+        co_await runtime::write_file_atomically(options_.log.environment->files(), cluster_id_path(),
+                                                to_bytes(encode_sidecar("cluster", options_.cluster_id + "\n")));
     if (!written) log_warning("{}", written.error().message());
   }
   // Do not advance the flushed offset to the log end offset: after a crash, the log may contain records that were never

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "base/checksummed_text.h"
 #include "base/log.h"
+#include "base/sidecar.h"
 #include "metadata/config/topic_defaults.h"
 #include "protocol/legacy_batch.h"
 #include "replicas/directories/directory_set.h"
@@ -231,14 +231,14 @@ task<bool> UncleanShutdown::read_markers(Uuid last_incarnation) {
     const auto marker = co_await runtime::read_file(replicas_.environment.files(),
                                                     fmt::format("{}/{}", directory->path(), durable_marker_file), 4096);
     if (directory->is_offline() || !marker ||
-        !without_checksum(as_text(*marker)).value_or("").contains(last_incarnation.to_string()))
+        !decode_sidecar("kept", as_text(*marker)).value_or("").contains(last_incarnation.to_string()))
       co_return false;
   }
   co_return true;
 }
 
 task<void> UncleanShutdown::write_markers(std::string incarnations) {
-  const std::string text = with_checksum(std::move(incarnations));
+  const std::string text = encode_sidecar("kept", std::move(incarnations));
   for (const auto& directory : replicas_.directories->directories()) {
     if (directory->is_offline()) continue;
     const auto written = co_await runtime::write_file_atomically(

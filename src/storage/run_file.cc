@@ -6,8 +6,8 @@
 #include <charconv>
 #include <cstdlib>
 
-#include "base/checksummed_text.h"
 #include "base/log.h"
+#include "base/sidecar.h"
 
 namespace moldau::storage {
 
@@ -18,8 +18,6 @@ using runtime::task;
 
 namespace {
 
-constexpr std::string_view run_file = ".moldau_run";
-constexpr size_t flush_line_bytes = 256;
 constexpr std::string_view no_failed_flush = "flush=ok";
 constexpr int64_t max_ctime_skew_ms = 5'000;  // allowed difference between written.ms and the ctime
 
@@ -71,7 +69,7 @@ task<io_result<LastRun>> read_run_file(runtime::Environment& environment, std::s
   const int64_t written_ms = parse_number_or(value_of(text, "written.ms="), -1);
   const bool is_original = std::abs(status.changed_ms - written_ms) <= max_ctime_skew_ms;
   const bool is_intact =
-      flush_state.starts_with("ok ") && without_checksum(text.substr(std::min(text.size(), flush_line_bytes)));
+      flush_state.starts_with("ok ") && decode_sidecar("run", text.substr(std::min(text.size(), flush_line_bytes)));
   last_run.is_same_boot = is_intact && !current_boot_id.empty() && boot_id == current_boot_id && is_original;
   last_run.broker_epoch = parse_number_or(value_of(text, "broker.epoch="), -1);
   co_return last_run;
@@ -83,9 +81,9 @@ task<io_result<>> write_run_file(runtime::Environment& environment, std::string 
   // Overwriting in place is safe: whatever survives a power loss belongs to an earlier boot anyway.
   MOLDAU_CO_TRY(const FilePtr file, co_await environment.files().open(run_file_path_of(log_dir), OpenMode::truncate));
   MOLDAU_CO_CHECK(co_await write_in_place(
-      file,
-      flush_line(no_failed_flush) + with_checksum(fmt::format("boot.id={}\nwritten.ms={}\nbroker.epoch={}\n", boot_id,
-                                                              environment.wall_clock_ms(), broker_epoch))));
+      file, flush_line(no_failed_flush) +
+                encode_sidecar("run", fmt::format("boot.id={}\nwritten.ms={}\nbroker.epoch={}\n", boot_id,
+                                                  environment.wall_clock_ms(), broker_epoch))));
   MOLDAU_CO_CHECK(co_await file->sync());
   co_return co_await environment.files().sync_directory(log_dir);
 }

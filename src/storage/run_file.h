@@ -18,6 +18,9 @@
 
 namespace moldau::storage {
 
+inline constexpr std::string_view run_file = ".moldau_run";
+inline constexpr size_t flush_line_bytes = 256;  // the first line, which precedes the envelope (base/sidecar.h)
+
 struct LastRun {
   bool is_same_boot = false;  // the run file was written in this directory since the last reboot
   int64_t broker_epoch = -1;

@@ -7,8 +7,8 @@
 #include <array>
 
 #include "base/bytes.h"
-#include "base/checksummed_text.h"
 #include "base/crc32c.h"
+#include "base/sidecar.h"
 #include "base/token_reader.h"
 
 namespace moldau::storage {
@@ -47,24 +47,22 @@ static SegmentSummary read_segment_summary(TokenReader& tokens) {
 
 std::string encode_manifest(const std::vector<SegmentSummary>& segments) {
   fmt::memory_buffer text;
-  fmt::format_to(fmt::appender(text), "version 0\n");
   for (const SegmentSummary& summary : segments) write_segment_summary(text, summary);
-  return with_checksum(fmt::to_string(text));
+  return encode_sidecar("manifest", {text.data(), text.size()});
 }
 
 std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file) {
-  TokenReader tokens(without_checksum(file).value_or(""));
-  tokens.expect("version");
-  tokens.expect("0");
+  const std::optional<std::string_view> payload = decode_sidecar("manifest", file);
+  TokenReader tokens(payload.value_or(""));
   std::vector<SegmentSummary> segments;
-  while (tokens.has_more()) segments.push_back(read_segment_summary(tokens));
-  if (tokens.failed()) return std::nullopt;
+  for (; tokens.has_more(); tokens.finish_line()) segments.push_back(read_segment_summary(tokens));
+  if (!payload || tokens.failed()) return std::nullopt;
   return segments;
 }
 
 std::string encode_seal(const DirectorySeal& seal) {
   fmt::memory_buffer text;
-  fmt::format_to(fmt::appender(text), "version 0\nbroker.epoch {}\nfinal {:d}\n", seal.broker_epoch, seal.is_final);
+  fmt::format_to(fmt::appender(text), "broker.epoch {}\nfinal {:d}\n", seal.broker_epoch, seal.is_final);
   for (const auto& [topic, partition, topic_id, cleaner_offset, log, is_tiered] : seal.entries) {
     fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {} {} {} {} {} {} {} {} "), topic, partition,
                    topic_id.to_string(), cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
@@ -73,19 +71,17 @@ std::string encode_seal(const DirectorySeal& seal) {
                    log.corruption.truncation_offset.value(), int{log.corruption.is_incomplete});
     write_segment_summary(text, log.active_segment);
   }
-  return with_checksum(fmt::to_string(text));
+  return encode_sidecar("seal", {text.data(), text.size()});
 }
 
 std::optional<DirectorySeal> decode_seal(std::string_view file) {
-  TokenReader tokens(without_checksum(file).value_or(""));
+  TokenReader tokens(decode_sidecar("seal", file).value_or(""));
   DirectorySeal seal;
-  tokens.expect("version");
-  tokens.expect("0");
   tokens.expect("broker.epoch");
   seal.broker_epoch = tokens.number();
   tokens.expect("final");
   seal.is_final = tokens.number() != 0;
-  while (tokens.has_more())
+  for (tokens.finish_line(); tokens.has_more(); tokens.finish_line())
     seal.entries.push_back({.topic = std::string(tokens.token()),
                             .partition = tokens.number<int32_t>(),
                             .topic_id = Uuid::parse(tokens.token()).value_or(Uuid{}),
@@ -103,10 +99,10 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
   return seal;
 }
 
-std::string encode_end_offset(Offset end) { return with_checksum(fmt::format("{:020}\n", end.value())); }
+std::string encode_end_offset(Offset end) { return encode_sidecar("end", fmt::format("{:020}\n", end.value())); }
 
 std::optional<Offset> decode_end_offset(std::string_view file) {
-  TokenReader tokens(without_checksum(file).value_or(""));
+  TokenReader tokens(decode_sidecar("end", file).value_or(""));
   const Offset end(tokens.number());
   return tokens.failed() ? std::nullopt : std::optional(end);
 }

@@ -2,29 +2,28 @@
 
 #include <fmt/format.h>
 
-#include "base/checksummed_text.h"
+#include "base/sidecar.h"
 #include "base/token_reader.h"
 
 namespace moldau::raft {
 
 std::string write_voter_seal(const VoterSeal& seal) {
   constexpr size_t sector_bytes = 512;
-  const size_t text_bytes = sector_bytes - with_checksum("").size() - 1;
-  std::string text = fmt::format("version 0\ncreated.ns {}\nflushed {}\ncommitted {}\n", seal.created_ns,
-                                 seal.flushed_end.value(), seal.committed_end.value());
+  const size_t text_bytes = sector_bytes - encode_sidecar("voter", "").size() - 1;
+  std::string text = fmt::format("created.ns {}\nflushed {}\ncommitted {}\n", seal.created_ns, seal.flushed_end.value(),
+                                 seal.committed_end.value());
   const std::string state = seal.state ? write_quorum_state(*seal.state) : "";
   if (text.size() + state.size() <= text_bytes) text += state;  // fits unless there are dozens of voters
   text.resize(text_bytes, ' ');
-  return with_checksum(text + "\n");
+  return encode_sidecar("voter", text + "\n");
 }
 
 std::optional<VoterSeal> read_voter_seal(std::string_view file) {
-  TokenReader tokens(without_checksum(file).value_or(""));
+  TokenReader tokens(decode_sidecar("voter", file).value_or(""));
   const auto number_after = [&tokens](std::string_view name) {
     tokens.expect(name);
     return tokens.number();
   };
-  if (number_after("version") != 0) return std::nullopt;
   VoterSeal seal{number_after("created.ns"), Offset(number_after("flushed")), Offset(number_after("committed")), {}};
   if (tokens.has_more())
     if (auto state = read_quorum_state(tokens.token())) seal.state = std::move(*state);

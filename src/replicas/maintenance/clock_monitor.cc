@@ -5,8 +5,8 @@
 #include <charconv>
 #include <optional>
 
-#include "base/checksummed_text.h"
 #include "base/log.h"
+#include "base/sidecar.h"
 
 namespace moldau::replicas {
 
@@ -43,7 +43,7 @@ task<void> ClockMonitor::start() {
   // The wall clock may have changed while the file was being read, so start from a fresh reading.
   clock_.trust(environment_.wall_clock_ms(), environment_.uptime_ms());
   if (text)
-    restore(without_checksum(as_text(*text)).value_or(""));
+    restore(decode_sidecar("clock", as_text(*text)).value_or(""));
   else if (text.error().error_number != ENOENT)
     log_warning("{}", text.error().message());
   written_at_ms_ = environment_.uptime_ms() - write_interval_ms;  // so that the first check writes the file
@@ -105,8 +105,8 @@ task<void> ClockMonitor::persist() {
   written_at_ms_ = environment_.uptime_ms();
   const auto written = co_await runtime::write_file_atomically(
       environment_.files(), path_,
-      to_bytes(with_checksum(fmt::format("wall.ms={}\nuptime.ms={}\nboot.id={}\n", clock_.steady_ms(), written_at_ms_,
-                                         environment_.boot_id()))));
+      to_bytes(encode_sidecar("clock", fmt::format("wall.ms={}\nuptime.ms={}\nboot.id={}\n", clock_.steady_ms(),
+                                                   written_at_ms_, environment_.boot_id()))));
   if (!written) log_warning("{}", written.error().message());
 }
 

@@ -2,6 +2,7 @@
 // with a corrected config can still open it.
 #include <map>
 
+#include "base/crc32c.h"
 #include "quorum/raft/format.h"
 #include "quorum/raft/snapshot_file.h"
 #include "server/node_for_test.h"
@@ -104,6 +105,17 @@ std::vector<RejectionCase> rejection_cases() {
                    log[100] ^= std::byte{1};
                    return replace(files, std::string(log_file), log);
                  }});
+  for (const auto& [name, path] : {std::pair("newer_seal", "/data/.moldau_seal"),
+                                   {"newer_voter_seal", "/data/.moldau_voter"},
+                                   {"newer_manifest", "/data/orders-0/moldau.manifest"}})
+    all.push_back({.name = name,
+                   .expected_error = fmt::format("{} was written by a newer release", path),
+                   .overrides = with_new,
+                   .prepare = [path](FileSystem& files, Tree) {
+                     const std::string text = "moldau any 99 99\n";
+                     return replace(files, path,
+                                    to_bytes(fmt::format("{}crc32c={:08x}\n", text, crc32c(as_bytes(text)))));
+                   }});
   all.push_back({.name = "unreadable_quorum_state",
                  .expected_error = "quorum-state",
                  .overrides = with_new,

@@ -6,6 +6,7 @@
 #include <cerrno>
 
 #include "base/log.h"
+#include "storage/sidecar_versions.h"
 
 namespace moldau::storage {
 
@@ -54,6 +55,7 @@ task<log_result<>> LogDirectory::load() {
                     path(), path(), lock_file)));
   if (!locked) co_return fail(Error(locked.error()));
   lock_ = std::move(*locked);
+  MOLDAU_CO_CHECK(co_await check_sidecar_versions(files, path()));
 
   MOLDAU_CO_TRY(const std::vector<runtime::DirectoryEntry> entries, co_await files.list(path()));
   was_empty_ = true;

@@ -1,0 +1,30 @@
+// The envelope of Moldau's sidecar files, the text files that it keeps beside Apache Kafka's:
+//
+//   moldau KIND VERSION OLDEST_READER
+//   the payload, one entry per line
+//   crc32c=XXXXXXXX
+//
+// A release reads a file if OLDEST_READER is at most its own sidecar_version. A version that only adds fields at the
+// end of a line leaves OLDEST_READER unchanged, so readers ignore such fields. Version 0 has no header line.
+//
+// These functions are pure and thread-safe. See docs/internals/corruption.md.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace moldau {
+
+inline constexpr int sidecar_version = 1;
+
+// Returns the contents of a file. `payload` is empty or ends with a newline.
+[[nodiscard]] std::string encode_sidecar(std::string_view kind, std::string_view payload);
+
+// Returns the payload, or null if the file is corrupt, of another kind, or too new.
+[[nodiscard]] std::optional<std::string_view> decode_sidecar(std::string_view kind, std::string_view file);
+
+// Whether the file is intact, but only a newer release can read it.
+[[nodiscard]] bool is_sidecar_too_new(std::string_view file);
+
+}  // namespace moldau

@@ -1,0 +1,40 @@
+#include "storage/sidecar_versions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/sidecar.h"
+#include "storage/run_file.h"
+#include "storage/seal.h"
+
+namespace moldau::storage {
+
+using runtime::task;
+
+static task<log_result<>> check_version(runtime::FileSystem& files, std::string path) {
+  const auto file = co_await runtime::read_file(files, path);
+  if (!file) co_return log_result<>{};
+  const size_t prefix_bytes = path.ends_with(run_file) ? std::min(flush_line_bytes, file->size()) : 0;
+  if (!is_sidecar_too_new(as_text(*file).substr(prefix_bytes))) co_return log_result<>{};
+  co_return fail(Error(protocol::ErrorCode::unsupported_version,
+                       fmt::format("{} was written by a newer release of Moldau, in a format that this release cannot "
+                                   "read. Nothing was changed. Start this node with the newer release",
+                                   path)));
+}
+
+task<log_result<>> check_sidecar_versions(runtime::FileSystem& files, std::string log_dir) {
+  MOLDAU_CO_TRY(const std::vector<runtime::DirectoryEntry> entries, co_await files.list(log_dir));
+  for (const runtime::DirectoryEntry& entry : entries) {
+    const std::string path = fmt::format("{}/{}", log_dir, entry.name);
+    if (entry.name.starts_with(".moldau_") && !entry.name.ends_with(".tmp")) {
+      MOLDAU_CO_CHECK(co_await check_version(files, path));
+    } else if (entry.is_directory && !entry.name.ends_with("-stray")) {
+      for (const std::string_view name : {manifest_file, end_offset_file})
+        MOLDAU_CO_CHECK(co_await check_version(files, fmt::format("{}/{}", path, name)));
+    }
+  }
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

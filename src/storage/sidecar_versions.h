@@ -1,0 +1,16 @@
+// Keeps a node from starting on sidecar files (base/sidecar.h) that only a newer release can read. It would take them
+// for corrupt, and discard what they record.
+#pragma once
+
+#include <string>
+
+#include "runtime/file.h"
+#include "storage/error.h"
+
+namespace moldau::storage {
+
+// Reads the sidecar files of a log directory and of its subdirectories, and writes nothing. Fails with advice for the
+// operator if one is too new. Ignores files that cannot be read, which their owners report.
+[[nodiscard]] runtime::task<log_result<>> check_sidecar_versions(runtime::FileSystem& files, std::string log_dir);
+
+}  // namespace moldau::storage
