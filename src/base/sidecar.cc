@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
+
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/token_reader.h"
@@ -39,10 +41,9 @@ std::optional<Envelope> open_envelope(std::string_view file) {
 
 }  // namespace
 
-// Writes version 0, so that a node can still be rolled back to a release that knows no other.
 std::string encode_sidecar(std::string_view kind, std::string_view payload) {
-  const bool has_version = kind == "manifest" || kind == "seal" || kind == "voter";
-  std::string text = fmt::format("{}{}", has_version ? "version 0\n" : "", payload);
+  constexpr int oldest_reader = 1;
+  std::string text = fmt::format("moldau {} {} {}\n{}", kind, sidecar_version, oldest_reader, payload);
   return text += checksum_line(text);
 }
 
@@ -56,6 +57,28 @@ std::optional<std::string_view> decode_sidecar(std::string_view kind, std::strin
 bool is_sidecar_too_new(std::string_view file) {
   const std::optional<Envelope> envelope = open_envelope(file);
   return envelope && envelope->oldest_reader > sidecar_version;
+}
+
+static auto state_lines(std::string_view file) {
+  return decode_sidecar("state", file).value_or("") | std::views::split('\n') |
+         std::views::transform([](auto line) { return std::string_view(line); });
+}
+
+static bool has_key(std::string_view line, StateKey key) {
+  return line.starts_with(key.name) && line.substr(key.name.size()).starts_with(' ');
+}
+
+std::optional<std::string> find_state(std::string_view file, StateKey key) {
+  for (const std::string_view line : state_lines(file))
+    if (has_key(line, key)) return std::string(line.substr(key.name.size() + 1));
+  return std::nullopt;
+}
+
+std::string with_state(std::string_view file, StateKey key, const std::optional<std::string>& value) {
+  std::string payload = value ? fmt::format("{} {}\n", key.name, *value) : "";
+  for (const std::string_view line : state_lines(file))
+    if (!line.empty() && !has_key(line, key)) payload += fmt::format("{}\n", line);
+  return encode_sidecar("state", payload);
 }
 
 }  // namespace moldau

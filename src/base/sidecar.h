@@ -27,4 +27,17 @@ inline constexpr int sidecar_version = 1;
 // Whether the file is intact, but only a newer release can read it.
 [[nodiscard]] bool is_sidecar_too_new(std::string_view file);
 
+// --- the state file (storage/state_file.h) ---
+
+inline constexpr std::string_view state_file = ".moldau_state";
+
+struct StateKey {
+  std::string_view name;
+  std::string_view old_file;  // the file that held the value in version 0
+};
+
+// `file` is the contents of a state file; a corrupt one counts as empty. A null value means that the key is not set.
+[[nodiscard]] std::optional<std::string> find_state(std::string_view file, StateKey key);
+[[nodiscard]] std::string with_state(std::string_view file, StateKey key, const std::optional<std::string>& value);
+
 }  // namespace moldau

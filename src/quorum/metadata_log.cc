@@ -11,6 +11,7 @@
 #include "storage/checkpoints.h"
 #include "storage/file_names.h"
 #include "storage/salvage/corruption_check.h"
+#include "storage/state_file.h"
 
 namespace moldau::quorum {
 
@@ -174,19 +175,15 @@ task<Status> MetadataLog::write_quorum_state_file(std::string text) {
   co_return fail(written.error().message());
 }
 
-task<bool> MetadataLog::has_marker(std::string_view file_name) const {
-  co_return (co_await files_.status(fmt::format("{}/{}", directory(), file_name))).has_value();
+task<result<bool, std::string>> MetadataLog::has_marker(StateKey key) const {
+  const auto value = co_await storage::read_state(files_, directory(), key);
+  if (!value) co_return fail(value.error().message());
+  co_return value->has_value();
 }
 
-task<Status> MetadataLog::remove_marker(std::string_view file_name) {
-  const auto removed = co_await files_.remove(fmt::format("{}/{}", directory(), file_name));
-  if (!removed && removed.error().error_number != ENOENT) co_return fail(removed.error().message());
-  co_return Status{};
-}
-
-task<Status> MetadataLog::create_marker(std::string_view file_name) {
-  const auto written =
-      co_await runtime::write_file_atomically(files_, fmt::format("{}/{}", directory(), file_name), {});
+task<Status> MetadataLog::set_marker(StateKey key, bool is_set) {
+  const std::optional<std::string> value = is_set ? std::optional<std::string>("") : std::nullopt;
+  const auto written = co_await storage::write_state(files_, directory(), key, value);
   if (!written) co_return fail(written.error().message());
   co_return Status{};
 }

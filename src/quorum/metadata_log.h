@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/sidecar.h"
 #include "quorum/raft/fetch_position.h"
 #include "quorum/raft/metadata_batch.h"
 #include "quorum/raft/observer.h"
@@ -68,11 +69,9 @@ class MetadataLog {
   // Atomically replaces and fsyncs the quorum-state file.
   [[nodiscard]] runtime::task<result<void, std::string>> write_quorum_state_file(std::string text);
 
-  // Markers are empty files that flag a property of the log: raft::sole_voter_file_name, and raft::blank_log_file_name
-  // for a log that may be missing acknowledged records, as after a disk replacement (see raft::Elections).
-  [[nodiscard]] runtime::task<bool> has_marker(std::string_view file_name) const;
-  [[nodiscard]] runtime::task<result<void, std::string>> remove_marker(std::string_view file_name);
-  [[nodiscard]] runtime::task<result<void, std::string>> create_marker(std::string_view file_name);
+  // Markers flag a property of the log in its state file: raft::sole_voter_key and raft::blank_log_key.
+  [[nodiscard]] runtime::task<result<bool, std::string>> has_marker(StateKey key) const;
+  [[nodiscard]] runtime::task<result<void, std::string>> set_marker(StateKey key, bool is_set);
 
   // Appends batches and flushes them.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch);

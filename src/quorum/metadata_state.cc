@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "base/sidecar.h"
 #include "metadata/image_changes.h"
 #include "quorum/raft/format.h"
 #include "quorum/raft/quorum.h"
 #include "quorum/snapshots.h"
+#include "storage/state_file.h"
 
 namespace moldau::quorum {
 
@@ -54,18 +54,19 @@ task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(Me
   co_return opened;
 }
 
-// Checks the cluster ID stored in moldau.cluster. Without that file, a log from another cluster could go undetected:
+// Checks the cluster ID stored in the log's state file. Without it, a log from another cluster could go undetected:
 // Kafka's log files do not record the cluster ID, and logs from different clusters can have matching offsets and
 // epochs.
 task<Status> MetadataState::check_cluster_id() {
-  const auto file = co_await runtime::read_file(options_.log.environment->files(), cluster_id_path(), 4096);
-  const std::optional<std::string_view> stored_id = file ? decode_sidecar("cluster", as_text(*file)) : std::nullopt;
-  has_cluster_id_ = stored_id == options_.cluster_id + "\n";
-  if (!stored_id || has_cluster_id_ || !options_.has_peers) co_return Status{};
+  const auto state =
+      co_await storage::read_state(options_.log.environment->files(), options_.log.directory, raft::cluster_id_key);
+  const std::string stored_id = state.value_or(std::nullopt).value_or("");
+  has_cluster_id_ = stored_id == options_.cluster_id;
+  if (stored_id.empty() || has_cluster_id_ || !options_.has_peers) co_return Status{};
   co_return fail(
       fmt::format("the metadata log in {} has a different cluster ID than meta.properties. Restore the correct log; "
-                  "or, if the cluster ID was changed intentionally, remove {}",
-                  options_.log.directory, cluster_id_path()));
+                  "or, if the cluster ID was changed intentionally, remove {} from that directory",
+                  options_.log.directory, state_file));
 }
 
 task<Status> MetadataState::read_quorum_state() {
@@ -106,7 +107,7 @@ task<Status> MetadataState::check_against_seal(bool was_log_replaced) {
         "{} was copied or restored from a backup. Until this node has caught up with a leader, its vote counts only in "
         "unanimous elections",
         options_.log.health->path());
-  const bool has_blank_marker = co_await log_->has_marker(raft::blank_log_file_name);
+  MOLDAU_CO_TRY(const bool has_blank_marker, co_await log_->has_marker(raft::blank_log_key));
   is_blank_ =
       has_blank_marker || (options_.has_peers && (was_log_replaced || has_lost_state || seal_file_->was_copied()));
   co_return Status{};
@@ -125,12 +126,10 @@ Status MetadataState::add_recovered_batch(const raft::MetadataBatch& batch) {
 
 task<Status> MetadataState::open_for_writing() {
   MOLDAU_CO_CHECK(co_await log_->open_for_writing(history_.end()));
-  if (is_blank_ && !co_await log_->has_marker(raft::blank_log_file_name))
-    MOLDAU_CO_CHECK(co_await log_->create_marker(raft::blank_log_file_name));
+  if (is_blank_) MOLDAU_CO_CHECK(co_await log_->set_marker(raft::blank_log_key, true));
   if (options_.has_peers && !has_cluster_id_) {
-    const auto written =
-        co_await runtime::write_file_atomically(options_.log.environment->files(), cluster_id_path(),
-                                                to_bytes(encode_sidecar("cluster", options_.cluster_id + "\n")));
+    const auto written = co_await storage::write_state(options_.log.environment->files(), options_.log.directory,
+                                                       raft::cluster_id_key, options_.cluster_id);
     if (!written) log_warning("{}", written.error().message());
   }
   // Do not advance the flushed offset to the log end offset: after a crash, the log may contain records that were never

@@ -103,7 +103,6 @@ class MetadataState {
     bool is_complete = false;  // replayed, and leaves no metadata transaction open
   };
 
-  [[nodiscard]] std::string cluster_id_path() const { return options_.log.directory + "/moldau.cluster"; }
   [[nodiscard]] runtime::task<Status> check_cluster_id();
   [[nodiscard]] runtime::task<Status> read_quorum_state();
   [[nodiscard]] runtime::task<Status> check_against_seal(bool was_log_replaced);
@@ -130,7 +129,7 @@ class MetadataState {
   std::optional<raft::QuorumState> state_in_file_;
   std::optional<VoterSealFile> seal_file_;  // the voter's integrity checkpoint; null on a broker-only node
   bool is_blank_ = false;
-  bool has_cluster_id_ = false;  // moldau.cluster holds this cluster's ID
+  bool has_cluster_id_ = false;  // the state file holds this cluster's ID
   std::deque<PendingBatch> pending_;
   size_t replayed_count_ = 0;  // number of pending batches already replayed into the loader
   Offset committed_end_{0};    // records below this offset are committed, and in the image unless a transaction is open

@@ -136,7 +136,7 @@ task<bool> Voter::persist_election_state() {
     persisted_state_ = current;
   }
   if (has_blank_marker_ && !elections().is_blank()) {
-    if (const Status removed = co_await state_.log().remove_marker(raft::blank_log_file_name); !removed)
+    if (const Status removed = co_await state_.log().set_marker(raft::blank_log_key, false); !removed)
       log_warning("{}", removed.error());
     has_blank_marker_ = false;
   }

@@ -4,13 +4,13 @@
 #include <set>
 
 #include "base/log.h"
-#include "base/sidecar.h"
 #include "metadata/config/topic_defaults.h"
 #include "protocol/legacy_batch.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/peer_replica.h"
 #include "replicas/replication/follower_replica.h"
 #include "storage/segment/segment_verification.h"
+#include "storage/state_file.h"
 
 namespace moldau::replicas {
 
@@ -21,7 +21,7 @@ using storage::log_result;
 
 namespace {
 
-constexpr std::string_view durable_marker_file = ".moldau_kept";
+constexpr StateKey durable_incarnations_key{"durable.incarnations", ".moldau_kept"};
 constexpr int64_t eligible_replica_timeout_us = 10'000'000;
 constexpr int64_t any_replica_timeout_us = 30'000'000;
 constexpr int64_t retry_interval_ms = 200;
@@ -219,8 +219,8 @@ task<bool> UncleanShutdown::has_all_acknowledged_records(const metadata::Metadat
   const bool has_markers = self != nullptr && co_await read_markers(self->incarnation_id);
   const bool has_all_records = has_markers && are_logs_durable_and_present(replicas_, image);
   // Keep the previous incarnation id: if this process exits before it registers, the metadata still has that id.
-  const std::string last = has_all_records ? self->incarnation_id.to_string() + "\n" : "";
-  co_await write_markers(last + incarnation.to_string() + "\n");
+  const std::string last = has_all_records ? self->incarnation_id.to_string() + " " : "";
+  co_await write_markers(last + incarnation.to_string());
   co_return has_all_records || was_process_crash;
 }
 
@@ -228,21 +228,19 @@ task<void> UncleanShutdown::compare_logs() { co_await replicas_.shards.on_all(co
 
 task<bool> UncleanShutdown::read_markers(Uuid last_incarnation) {
   for (const auto& directory : replicas_.directories->directories()) {
-    const auto marker = co_await runtime::read_file(replicas_.environment.files(),
-                                                    fmt::format("{}/{}", directory->path(), durable_marker_file), 4096);
-    if (directory->is_offline() || !marker ||
-        !decode_sidecar("kept", as_text(*marker)).value_or("").contains(last_incarnation.to_string()))
+    const auto marker =
+        co_await storage::read_state(replicas_.environment.files(), directory->path(), durable_incarnations_key);
+    if (directory->is_offline() || !marker || !marker->value_or("").contains(last_incarnation.to_string()))
       co_return false;
   }
   co_return true;
 }
 
 task<void> UncleanShutdown::write_markers(std::string incarnations) {
-  const std::string text = encode_sidecar("kept", std::move(incarnations));
   for (const auto& directory : replicas_.directories->directories()) {
     if (directory->is_offline()) continue;
-    const auto written = co_await runtime::write_file_atomically(
-        replicas_.environment.files(), fmt::format("{}/{}", directory->path(), durable_marker_file), to_bytes(text));
+    const auto written = co_await storage::write_state(replicas_.environment.files(), directory->path(),
+                                                       durable_incarnations_key, incarnations);
     if (!written)
       log_warning("after a power loss, the controller will not trust the records in {}: {}", directory->path(),
                   written.error().message());

@@ -9,8 +9,8 @@
 // the other replicas, and fetches any missing records. Comparing with one other eligible replica is enough: assuming
 // corruption on at most one node, one of the two logs is complete.
 //
-// With moldau.durable.acks each log directory has a marker file, `.moldau_kept`, which Apache Kafka ignores. The file
-// lists the broker incarnations whose acknowledged records are all in the logs. See docs/internals/durability.md.
+// With moldau.durable.acks, the state file of each log directory (storage/state_file.h) lists the broker incarnations
+// whose acknowledged records are all in the logs. See docs/internals/durability.md.
 //
 // Owned by the node and used only on shard 0.
 #pragma once

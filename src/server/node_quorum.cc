@@ -440,14 +440,15 @@ task<Status> NodeQuorum::start_on_shard() {
   co_return Status{};
 }
 
-// Makes this node the sole voter if `moldau storage take-over` left its marker file.
+// Makes this node the sole voter if `moldau storage take-over` left its marker.
 task<Status> NodeQuorum::take_over_if_requested() {
-  if (!co_await state_->log().has_marker(raft::sole_voter_file_name)) co_return Status{};
+  MOLDAU_CO_TRY(const bool is_requested, co_await state_->log().has_marker(raft::sole_voter_key));
+  if (!is_requested) co_return Status{};
   if (quorum_->kraft_version() == 0)
     co_return fail(
-        fmt::format("this node was asked to take over the metadata quorum, but the voter set is fixed by "
-                    "controller.quorum.voters. Remove {}/{}, and start the lost controllers with empty disks",
-                    log_options().directory, raft::sole_voter_file_name));
+        std::string("this node was asked to take over the metadata quorum, but the voter set is fixed by "
+                    "controller.quorum.voters. Run moldau storage take-over --cancel, and start the lost controllers "
+                    "with empty disks"));
   if (!quorum_->is_only_voter()) {
     const std::vector<std::string>& listeners = config_.node.quorum.controller_listener_names;
     const std::vector<raft::Server> others =
@@ -472,7 +473,7 @@ task<Status> NodeQuorum::take_over_if_requested() {
         "offset {} are lost",
         end);
   }
-  co_return co_await state_->log().remove_marker(raft::sole_voter_file_name);
+  co_return co_await state_->log().set_marker(raft::sole_voter_key, false);
 }
 
 task<Status> NodeQuorum::catch_up() {

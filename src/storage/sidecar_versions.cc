@@ -32,6 +32,8 @@ task<log_result<>> check_sidecar_versions(runtime::FileSystem& files, std::strin
     } else if (entry.is_directory && !entry.name.ends_with("-stray")) {
       for (const std::string_view name : {manifest_file, end_offset_file})
         MOLDAU_CO_CHECK(co_await check_version(files, fmt::format("{}/{}", path, name)));
+      if (entry.name.starts_with("__cluster_metadata"))
+        MOLDAU_CO_CHECK(co_await check_version(files, fmt::format("{}/{}", path, state_file)));
     }
   }
   co_return log_result<>{};

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -32,6 +33,19 @@ bool uses_dynamic_quorum(const std::filesystem::path& log_directory) {
   return state && state->data_version >= 1;
 }
 
+// Returns false and sets errno on error.
+bool mark_sole_voter(const std::filesystem::path& log_directory, bool is_set) {
+  const std::filesystem::path path = log_directory / state_file;
+  std::ifstream current(path);
+  const std::string contents(std::istreambuf_iterator<char>(current), {});
+  const std::string temporary = path.string() + ".tmp";
+  std::ofstream next(temporary);
+  next << with_state(contents, raft::sole_voter_key, is_set ? std::optional<std::string>("") : std::nullopt);
+  next.close();
+  (void)std::remove((log_directory / raft::sole_voter_key.old_file).c_str());
+  return next && std::rename(temporary.c_str(), path.c_str()) == 0;
+}
+
 ExitCode take_over(const Context& context, const TakeOverOptions& options) {
   const auto config = load_config(options.source);
   if (!config) return ExitCode::usage;
@@ -46,10 +60,13 @@ ExitCode take_over(const Context& context, const TakeOverOptions& options) {
                   "Specify the configuration file of a controller whose disk is intact");
   const auto lock = runtime::real::lock_file((directory / ".lock").string());
   if (!lock) return reject(fmt::format("a node is using {}", directory.string()), "Stop the node first");
-  const std::filesystem::path marker_file = log_directory / raft::sole_voter_file_name;
+  const auto reject_write = [&] {
+    return reject(fmt::format("cannot write {}: {}", (log_directory / state_file).string(), std::strerror(errno)),
+                  "Run this as the user that runs the node");
+  };
   const int32_t node_id = config->node.node_id.value();
   if (options.should_cancel) {
-    std::filesystem::remove(marker_file);
+    if (!mark_sole_voter(log_directory, false)) return reject_write();
     print(fmt::format("Controller {} will start normally.\n", node_id));
     return ExitCode::ok;
   }
@@ -61,9 +78,7 @@ ExitCode take_over(const Context& context, const TakeOverOptions& options) {
                            "changes that only the other controllers had will be lost. Take over?",
                            node_id)))
     return ExitCode::failed;
-  if (!std::ofstream(marker_file))
-    return reject(fmt::format("cannot write {}: {}", marker_file.string(), std::strerror(errno)),
-                  "Run this as the user that runs the node");
+  if (!mark_sole_voter(log_directory, true)) return reject_write();
   print(
       fmt::format("Controller {} will take over at its next startup. Do this on one node only. Then restart the "
                   "remaining brokers,\n"

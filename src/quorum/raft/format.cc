@@ -120,8 +120,8 @@ std::vector<FileToWrite> make_format_files(const FormatRequest& request) {
                      write_snapshot(initial_snapshot, {}, request.now_ms)});
 
   if (has_metadata_directory && request.has_static_peers)
-    files.push_back(
-        {request.metadata_directory, fmt::format("{}/{}", metadata_partition_directory, blank_log_file_name), {}});
+    files.push_back({request.metadata_directory, fmt::format("{}/{}", metadata_partition_directory, state_file),
+                     to_bytes(with_state("", blank_log_key, ""))});
 
   Snapshot bootstrap;
   bootstrap.records = request.bootstrap_records;

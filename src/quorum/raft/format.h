@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/sidecar.h"
 #include "base/uuid.h"
 #include "quorum/raft/snapshot_file.h"
 #include "quorum/raft/voters.h"
@@ -27,11 +28,13 @@ inline constexpr std::string_view metadata_partition_directory = "__cluster_meta
 
 // Whether the file holds cluster metadata, which includes user credentials and passwords from dynamic configs.
 [[nodiscard]] bool may_hold_secrets(std::string_view path);
-// Marker file in __cluster_metadata-0: the log is blank, meaning that it may be missing records that this voter has
-// acknowledged (see Elections).
-inline constexpr std::string_view blank_log_file_name = "moldau.blank";
-// Marker file in __cluster_metadata-0: this node must become the sole voter (see Quorum::take_over).
-inline constexpr std::string_view sole_voter_file_name = "moldau.sole-voter";
+// The keys of the state file in __cluster_metadata-0.
+// The log is blank, meaning that it may be missing records that this voter has acknowledged (see Elections).
+inline constexpr StateKey blank_log_key{"blank", "moldau.blank"};
+// This node must become the sole voter (see Quorum::take_over).
+inline constexpr StateKey sole_voter_key{"sole.voter", "moldau.sole-voter"};
+// The ID of the cluster that wrote the log.
+inline constexpr StateKey cluster_id_key{"cluster.id", "moldau.cluster"};
 
 struct MetaProperties {
   int32_t version = 1;

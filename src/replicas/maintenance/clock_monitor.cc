@@ -1,12 +1,11 @@
 #include "replicas/maintenance/clock_monitor.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
 #include <optional>
 
 #include "base/log.h"
-#include "base/sidecar.h"
+#include "storage/state_file.h"
 
 namespace moldau::replicas {
 
@@ -14,7 +13,7 @@ using runtime::task;
 
 namespace {
 
-constexpr std::string_view clock_file = ".moldau_clock";
+constexpr StateKey clock_key{"clock", ".moldau_clock"};
 constexpr int64_t write_interval_ms = 3'600'000;
 constexpr int max_backward_jump_checks = 24;  // a clock that was set back is accepted after this many hourly checks
 constexpr int64_t max_trusted_downtime_ms = 86'400'000;  // longest downtime accepted across a reboot
@@ -23,7 +22,7 @@ std::string_view value_of(std::string_view text, std::string_view key) {
   const size_t at = text.find(key);
   if (at == std::string_view::npos) return {};
   text.remove_prefix(at + key.size());
-  return text.substr(0, text.find('\n'));
+  return text.substr(0, text.find(' '));
 }
 
 std::optional<int64_t> parse_clock_value(std::string_view text) {
@@ -36,27 +35,28 @@ std::optional<int64_t> parse_clock_value(std::string_view text) {
 }  // namespace
 
 ClockMonitor::ClockMonitor(runtime::Environment& environment, runtime::TrustedClock& clock, std::string directory)
-    : environment_(environment), clock_(clock), path_(fmt::format("{}/{}", directory, clock_file)) {}
+    : environment_(environment), clock_(clock), directory_(std::move(directory)) {}
 
 task<void> ClockMonitor::start() {
-  const auto text = co_await runtime::read_file(environment_.files(), path_, 4096);
+  const auto text = co_await storage::read_state(environment_.files(), directory_, clock_key);
   // The wall clock may have changed while the file was being read, so start from a fresh reading.
   clock_.trust(environment_.wall_clock_ms(), environment_.uptime_ms());
-  if (text)
-    restore(decode_sidecar("clock", as_text(*text)).value_or(""));
-  else if (text.error().error_number != ENOENT)
+  if (!text)
     log_warning("{}", text.error().message());
+  else if (*text)
+    restore(**text);
   written_at_ms_ = environment_.uptime_ms() - write_interval_ms;  // so that the first check writes the file
-  // Create a missing file now, or the next process would trust a clock that jumped before the first check.
+  // Save a missing time now, or the next process would trust a clock that jumped before the first check.
   const bool accepted = accept_if_synchronized();
-  if (accepted || (!text && text.error().error_number == ENOENT)) co_await persist();
+  if (accepted || (text && !*text)) co_await persist();
   log_state_change();
 }
 
 void ClockMonitor::restore(std::string_view contents) {
   const auto wall_ms = parse_clock_value(value_of(contents, "wall.ms="));
   const auto uptime_ms = parse_clock_value(value_of(contents, "uptime.ms="));
-  if (!wall_ms || !uptime_ms) return log_warning("{} cannot be read; trusting the current wall clock", path_);
+  if (!wall_ms || !uptime_ms)
+    return log_warning("the time saved in {} cannot be read; trusting the current wall clock", directory_);
   const std::string_view boot_id = value_of(contents, "boot.id=");
   if (!boot_id.empty() && boot_id == environment_.boot_id()) return clock_.trust(*wall_ms, *uptime_ms);
   // The machine has rebooted, so at least its current uptime has elapsed since the file was written.
@@ -103,10 +103,9 @@ task<void> ClockMonitor::check() {
 
 task<void> ClockMonitor::persist() {
   written_at_ms_ = environment_.uptime_ms();
-  const auto written = co_await runtime::write_file_atomically(
-      environment_.files(), path_,
-      to_bytes(encode_sidecar("clock", fmt::format("wall.ms={}\nuptime.ms={}\nboot.id={}\n", clock_.steady_ms(),
-                                                   written_at_ms_, environment_.boot_id()))));
+  const auto written = co_await storage::write_state(
+      environment_.files(), directory_, clock_key,
+      fmt::format("wall.ms={} uptime.ms={} boot.id={}", clock_.steady_ms(), written_at_ms_, environment_.boot_id()));
   if (!written) log_warning("{}", written.error().message());
 }
 

@@ -14,9 +14,9 @@ TOPIC, DAY_MS = "old-ones", 86_400_000
 
 def rewind_saved_clock(node, days):
     """Changes the node's saved time as if the wall clock had since jumped ahead by `days`."""
-    clock_file = node.data / ".moldau_clock"
+    clock_file = node.data / ".moldau_state"
     text = clock_file.read_text()
-    wall_ms = int(re.search(r"^wall\.ms=(\d+)$", text, re.M).group(1))
+    wall_ms = int(re.search(r"wall\.ms=(\d+)", text).group(1))
     text = text.replace(f"wall.ms={wall_ms}", f"wall.ms={wall_ms - days * DAY_MS}").partition("crc32c=")[0]
     clock_file.write_text(f"{text}crc32c={crc32c(text.encode()):08x}\n")
 
