@@ -31,7 +31,7 @@ const SealEntry* DirectorySeal::find(std::string_view topic, int32_t partition) 
 }
 
 static void write_segment_summary(fmt::memory_buffer& text, const SegmentSummary& summary) {
-  fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {}\n"), summary.base_offset.value(),
+  fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {}"), summary.base_offset.value(),
                  summary.size_bytes, summary.layout.end_offset.value(), int{summary.layout.is_dense},
                  summary.layout.header_crc, summary.max_timestamp_ms, summary.transaction_index.count,
                  summary.transaction_index.crc);
@@ -47,7 +47,10 @@ static SegmentSummary read_segment_summary(TokenReader& tokens) {
 
 std::string encode_manifest(const std::vector<SegmentSummary>& segments) {
   fmt::memory_buffer text;
-  for (const SegmentSummary& summary : segments) write_segment_summary(text, summary);
+  for (const SegmentSummary& summary : segments) {
+    write_segment_summary(text, summary);
+    text.push_back('\n');
+  }
   return encode_sidecar("manifest", {text.data(), text.size()});
 }
 
@@ -70,6 +73,8 @@ std::string encode_seal(const DirectorySeal& seal) {
                    log.last_caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
                    log.corruption.truncation_offset.value(), int{log.corruption.is_incomplete});
     write_segment_summary(text, log.active_segment);
+    fmt::format_to(fmt::appender(text), FMT_COMPILE(" {} {}\n"), int{log.corruption.is_suspected},
+                   log.corruption.lost_tail_end.value());
   }
   return encode_sidecar("seal", {text.data(), text.size()});
 }
@@ -81,7 +86,7 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
   seal.broker_epoch = tokens.number();
   tokens.expect("final");
   seal.is_final = tokens.number() != 0;
-  for (tokens.finish_line(); tokens.has_more(); tokens.finish_line())
+  for (tokens.finish_line(); tokens.has_more(); tokens.finish_line()) {
     seal.entries.push_back({.topic = std::string(tokens.token()),
                             .partition = tokens.number<int32_t>(),
                             .topic_id = Uuid::parse(tokens.token()).value_or(Uuid{}),
@@ -95,6 +100,10 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
                                     .snapshot = {Offset(tokens.number()), tokens.number<uint32_t>()},
                                     .corruption = {Offset(tokens.number()), tokens.number() != 0},
                                     .active_segment = read_segment_summary(tokens)}});
+    LogCorruption& corruption = seal.entries.back().log.corruption;
+    corruption.is_suspected = tokens.number_or(0) != 0;
+    corruption.lost_tail_end = Offset(tokens.number_or(no_offset.value()));
+  }
   if (tokens.failed()) return std::nullopt;
   return seal;
 }

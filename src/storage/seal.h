@@ -61,9 +61,17 @@ struct SegmentSummary {
 struct LogCorruption {
   Offset truncation_offset = no_offset;  // offset at which to truncate the log and resume replication
   bool is_incomplete = false;            // the log tail has lost records that may have been committed
+  // The only reason for truncation is an offset gap that nothing explains, and that the leader may have too.
+  bool is_suspected = false;
+  // Set if a power loss may have taken records from the end of the log, which is not corruption: the high watermark
+  // that the log is known to have reached.
+  Offset lost_tail_end = no_offset;
 
   [[nodiscard]] bool needs_truncation() const { return truncation_offset != no_offset; }
   [[nodiscard]] bool is_corrupt() const { return needs_truncation() || is_incomplete; }
+  [[nodiscard]] bool has_lost_tail() const { return lost_tail_end != no_offset; }
+  [[nodiscard]] bool must_catch_up() const { return is_incomplete || has_lost_tail(); }
+  [[nodiscard]] bool needs_repair() const { return needs_truncation() || must_catch_up(); }
   friend bool operator==(const LogCorruption&, const LogCorruption&) = default;
 };
 

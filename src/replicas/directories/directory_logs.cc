@@ -191,7 +191,7 @@ void DirectorySet::mark_incomplete_if_lost(Log& created) const {
   for (const auto& directory : directories_) {
     const storage::SealEntry* seal_entry = directory->files->seal().find(created.topic(), created.partition());
     if (seal_entry == nullptr || seal_entry->topic_id != created.topic_id()) continue;
-    if (seal_entry->log.high_watermark > Offset(0) || seal_entry->log.corruption.is_corrupt())
+    if (seal_entry->log.high_watermark > Offset(0) || seal_entry->log.corruption.needs_repair())
       created.record_corruption({.is_incomplete = true}, fmt::format("the log is missing; its high watermark was {}",
                                                                      seal_entry->log.high_watermark));
   }

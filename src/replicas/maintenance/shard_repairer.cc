@@ -1,6 +1,7 @@
 #include "replicas/maintenance/shard_repairer.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/log.h"
 #include "protocol/legacy_batch.h"
@@ -119,25 +120,69 @@ bool ShardRepairer::may_truncate(PartitionKey key) const {
 }
 
 // Fetches and discards the range to be truncated, to verify that the source can serve it.
-task<log_result<>> ShardRepairer::verify_source(PartitionKey key, PeerReplica source, const storage::Log& log) {
-  const Offset from = log.config().is_compacted ? Offset(0) : log.corruption().truncation_offset;
-  const std::vector<storage::SegmentPtr> segments = log.segments_between(from, Offset(INT64_MAX));
-  for (size_t i = 0; i < segments.size(); ++i) {
-    const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end_offset() + 1;
-    for (Offset next = std::max(segments[i]->base_offset(), log.log_start_offset()); next < end;) {
-      if (stopping_ || cleaner_.for_shard(shard_).should_abort(key))
-        co_return fail(storage::Error(ErrorCode::operation_not_attempted, "the repair was interrupted"));
-      const auto records = co_await fetch(key, source, next);
-      if (!records && records.error().code == ErrorCode::offset_out_of_range) break;
-      if (!records) co_return fail(records.error());
-      const Offset before = next;
-      protocol::BatchCursor cursor(records->batches);
-      for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
-        next = protocol::read_header_any_magic((*batch)->bytes).next_offset();
-      if (next <= before || next >= records->end) co_return log_result<>{};
-    }
+task<log_result<ShardRepairer::SourceCheck>> ShardRepairer::verify_source(PartitionKey key, PeerReplica source,
+                                                                          storage::Log& log) {
+  SourceCheck check{.has_same_gaps = log.corruption().is_suspected};
+  std::vector<std::pair<Offset, Offset>> gaps;
+  if (check.has_same_gaps) {
+    MOLDAU_CO_TRY(gaps, co_await log.find_suspected_gaps());
   }
-  co_return log_result<>{};
+  // The source may have deleted any prefix, so each segment and each gap is tried from its start.
+  const Offset from = log.config().is_compacted ? Offset(0) : log.corruption().truncation_offset;
+  std::set<Offset> starts;
+  for (const storage::SegmentPtr& segment : log.segments_between(from, Offset(INT64_MAX)))
+    starts.insert(std::max(segment->base_offset(), log.log_start_offset()));
+  for (const auto& [begin, end] : gaps) starts.insert({begin, end - 1});
+  const Offset end = log.log_end_offset();
+  for (Offset next = starts.empty() ? end + 1 : *starts.begin(); next <= end;) {
+    if (stopping_ || cleaner_.for_shard(shard_).should_abort(key))
+      co_return fail(storage::Error(ErrorCode::operation_not_attempted, "the repair was interrupted"));
+    const auto records = co_await fetch(key, source, next);
+    if (!records && records.error().code == ErrorCode::offset_out_of_range) {
+      const auto later = starts.upper_bound(next);
+      if (later == starts.end()) break;
+      next = *later;
+      continue;
+    }
+    if (!records) co_return fail(records.error());
+    const Offset before = next;
+    protocol::BatchCursor cursor(records->batches);
+    for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
+      const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*batch)->bytes);
+      next = header.next_offset();
+      const auto overlaps = [&](const auto& gap) { return header.base_offset < gap.second && next > gap.first; };
+      if (std::ranges::any_of(gaps, overlaps)) check.has_same_gaps = false;
+      check.verified_end = std::min(next, end);
+    }
+    if (next > before && next < records->end) continue;
+    // What follows the last stable offset cannot be read yet, so a gap there cannot be compared.
+    if (!gaps.empty() && gaps.back().second > std::max(next, records->end)) check.has_same_gaps = false;
+    break;
+  }
+  co_return check;
+}
+
+// A replica that awaits its own truncation refuses to be read; of those, the first in the assignment
+// goes first. One that has been truncated, and has not caught up, lacks the offset.
+task<std::string> ShardRepairer::find_earlier_repair(PartitionKey key, Offset verified_end) {
+  const metadata::Partition* found = registration(key);
+  if (found == nullptr || verified_end == no_offset) co_return std::string();
+  const metadata::Partition state = *found;
+  bool comes_first = true;
+  for (const int32_t broker : state.replicas) {
+    if (broker == shard_.replicas.config.node_id.value()) comes_first = false;
+    if (!state.is_lost(broker) || std::ranges::count(source_brokers(key), broker) == 0) continue;
+    ErrorCode error = ErrorCode::none;
+    runtime::Scope scope;
+    if (const auto peer = co_await PeerReplica::connect(shard_, scope, broker)) {
+      if (const auto records = co_await fetch(key, *peer, verified_end - 1); !records) error = records.error().code;
+      peer->close();
+    }
+    co_await scope.join();
+    if (error == ErrorCode::offset_out_of_range || (error == ErrorCode::not_leader_or_follower && comes_first))
+      co_return fmt::format("the replica on node {} must catch up first, so that two are never erased at once", broker);
+  }
+  co_return std::string();
 }
 
 // Truncation removes intact records along with the corrupt ones, so first verify that the leader can serve the whole
@@ -147,15 +192,22 @@ task<std::string> ShardRepairer::truncate_corruption(PartitionKey key, std::shar
   const LeaderEpoch epoch(partition->leader_epoch());
   const int32_t leader = partition->leader_id();
   std::string problem;
+  log_result<SourceCheck> check;
   runtime::Scope scope;
   if (const auto source = co_await PeerReplica::connect(shard_, scope, leader)) {
-    if (const auto read = co_await verify_source(key, *source, *log); !read) problem = read.error().message;
+    if (check = co_await verify_source(key, *source, *log); !check) problem = check.error().message;
     source->close();
   } else {
     problem = source.error().message;
   }
   co_await scope.join();
   if (!problem.empty()) co_return fmt::format("node {}: {}", leader, problem);
+  if (check->has_same_gaps) {
+    co_await log->dismiss_suspicion();
+    log_info("{}-{}: node {} has no records in this log's offset gaps either", log->topic(), log->partition(), leader);
+    co_return std::string();
+  }
+  if (problem = co_await find_earlier_repair(key, check->verified_end); !problem.empty()) co_return problem;
   if (!may_truncate(key) || partition->is_leader() || !log->corruption().needs_truncation()) co_return std::string();
   if (const auto truncated = co_await log->truncate_corruption(epoch); !truncated) co_return truncated.error().message;
   log_warning("{}-{}: truncated the corrupt log to offset {}; fetching from node {}", log->topic(), log->partition(),

@@ -5,7 +5,8 @@
 // repair, the log is reserved with ShardCleaner::reserve(), so that compaction cannot run concurrently.
 //
 // If corruption cannot be repaired in place, the log is truncated, but only after the replica has been withdrawn (taken
-// offline; see withdrawals.h) and the leader has shown that it can serve the records. The replica fetcher then
+// offline; see withdrawals.h) and the leader has shown that it can serve the records, and while no other
+// replica of the partition is being replicated again. The replica fetcher then
 // replicates the truncated records again.
 //
 // Owned by the Repairer and used only on the shard that it serves.
@@ -42,7 +43,14 @@ class ShardRepairer {
   // other replica in turn.
   runtime::task<std::string> repair_from_any_replica(PartitionKey key, std::shared_ptr<Partition> partition);
   runtime::task<std::string> truncate_corruption(PartitionKey key, std::shared_ptr<Partition> partition);
-  runtime::task<storage::log_result<>> verify_source(PartitionKey key, PeerReplica source, const storage::Log& log);
+  struct SourceCheck {
+    Offset verified_end = no_offset;  // the end of the records that the source has served, within the local log
+    bool has_same_gaps = false;       // the log is only suspected, and the source has no record in its gaps either
+  };
+  runtime::task<storage::log_result<SourceCheck>> verify_source(PartitionKey key, PeerReplica source,
+                                                                storage::Log& log);
+  // Returns the reason to let another withdrawn replica go first, or an empty string.
+  runtime::task<std::string> find_earlier_repair(PartitionKey key, Offset verified_end);
   [[nodiscard]] const metadata::Partition* registration(PartitionKey key) const;
   [[nodiscard]] bool may_truncate(PartitionKey key) const;
   [[nodiscard]] std::vector<int32_t> source_brokers(PartitionKey key) const;

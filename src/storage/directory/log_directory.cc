@@ -107,7 +107,7 @@ task<log_result<>> LogDirectory::renew_seal(int64_t previous_epoch) {
     seal_state_ = SealState::none;
     // Keep the corruption flags of the stale seal: the intervening run may have crashed early in startup, without
     // repairing anything.
-    std::erase_if(seal_.entries, [](const SealEntry& entry) { return !entry.log.corruption.is_corrupt(); });
+    std::erase_if(seal_.entries, [](const SealEntry& entry) { return !entry.log.corruption.needs_repair(); });
     for (SealEntry& entry : seal_.entries)
       entry.log = {.log_start = entry.log.log_start, .corruption = entry.log.corruption};
     seal_.broker_epoch = -1;
@@ -234,6 +234,7 @@ void LogDirectory::fill_log_options(LogOptions& options) const {
   options.recovery_point = offset_or_zero(recovery_points_, options.topic, options.partition);
   options.log_start_offset = offset_or_zero(log_starts_, options.topic, options.partition);
   options.high_watermark = offset_or_zero(high_watermarks_, options.topic, options.partition);
+  options.cleaner_offset = offset_or_zero(cleaner_offsets_, options.topic, options.partition);
   if (seal_state_ == SealState::corrupt) options.seal.emplace();
   const SealEntry* entry = seal_.find(options.topic, options.partition);
   // The seal entry of a log that has never been opened successfully has a zero topic id.

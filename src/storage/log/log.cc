@@ -53,8 +53,9 @@ task<log_result<>> Log::load(LoadReport& report) {
   MOLDAU_CO_TRY(const Offset end, co_await loader.load());
   set_log_end(end);
   // The records of a corrupt log may differ from those that were committed, so ignore the checkpointed high watermark.
-  update_high_watermark(corruption().is_corrupt() ? Offset(0) : state_.options.high_watermark);
-  if (state_.options.seal && !corruption().is_corrupt()) last_caught_up_ = state_.options.seal->last_caught_up;
+  const bool is_corrupt = corruption().is_incomplete || (corruption().needs_truncation() && !corruption().is_suspected);
+  update_high_watermark(is_corrupt ? Offset(0) : state_.options.high_watermark);
+  if (state_.options.seal && !is_corrupt) last_caught_up_ = state_.options.seal->last_caught_up;
   update_first_unstable_offset();
   assert_offset_invariants();
   co_return log_result<>{};

@@ -190,10 +190,24 @@ class Log {
   // Truncates to the base offset of the first corrupt segment, or fully if the log is compacted. The log is then marked
   // incomplete.
   runtime::task<log_result<>> truncate_corruption(LeaderEpoch leader_epoch);
+  // The ranges [first, second) without a segment's batches, from where the log needs truncation.
+  runtime::task<log_result<std::vector<std::pair<Offset, Offset>>>> find_suspected_gaps();
+  // Call if the leader has no records in those ranges either. Has no effect if corruption has been found since.
+  runtime::task<> dismiss_suspicion();
+  // Records that a power loss may have taken records that the log knows nothing of.
+  void expect_lost_tail() { state_.corruption.lost_tail_end = std::max(corruption().lost_tail_end, Offset(0)); }
+  // Call when no replica has more of the records that a power loss has taken. Logs how many are lost.
+  void accept_lost_tail();
   // Call when the replica has caught up with a leader or won an unclean leader election.
-  void mark_complete() { state_.corruption.is_incomplete = false; }
+  void mark_complete() {
+    accept_lost_tail();
+    state_.corruption.is_incomplete = false;
+  }
   // Clears the corruption state, accepting the data loss. Call when there is no other replica to repair from.
-  void accept_data_loss() { state_.corruption = {}; }
+  void accept_data_loss() {
+    accept_lost_tail();
+    state_.corruption = {};
+  }
   // Records that this replica has all committed records or is empty.
   void mark_caught_up() { last_caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
   // Whether the last mark_caught_up() was within delete.retention.ms, so that other replicas still have every tombstone

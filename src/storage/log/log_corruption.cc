@@ -255,4 +255,33 @@ std::vector<QuarantinedRange> Log::quarantined_ranges() const {
   return ranges;
 }
 
+// --- findings of recovery that other replicas settle ---
+
+task<log_result<std::vector<std::pair<Offset, Offset>>>> Log::find_suspected_gaps() {
+  std::vector<std::pair<Offset, Offset>> gaps;
+  Offset end = corruption().truncation_offset;
+  for (const SegmentPtr& segment : segments_between(end, Offset(INT64_MAX))) {
+    if (end < segment->base_offset()) gaps.emplace_back(end, segment->base_offset());
+    MOLDAU_CO_TRY(end, co_await segment->read_next_offset());
+  }
+  co_return gaps;
+}
+
+task<> Log::dismiss_suspicion() {
+  const CheckedLockGuard lock(*this, co_await mutex_.lock());
+  if (is_closed_ || !corruption().is_suspected) co_return;
+  state_.corruption.truncation_offset = no_offset;
+  state_.corruption.is_suspected = false;
+  co_await state_.write_manifest(lock);
+}
+
+void Log::accept_lost_tail() {
+  const Offset committed_end = std::exchange(state_.corruption.lost_tail_end, no_offset);
+  if (committed_end <= log_end_.offset) return;
+  log_error(
+      "{}-{}: a power loss has taken offsets {} to {} ({} committed records), and any later ones, from every replica "
+      "that could be asked. New records will reuse these offsets. To prevent this, set moldau.durable.acks=true",
+      topic(), partition(), log_end_.offset, committed_end - 1, committed_end - log_end_.offset);
+}
+
 }  // namespace moldau::storage

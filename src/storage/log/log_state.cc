@@ -98,12 +98,20 @@ uint32_t LogState::epochs_crc(Offset end) const {
 }
 
 void LogState::record_corruption(LogCorruption found, std::string reason) {
-  if (found.needs_truncation())
-    corruption.truncation_offset = corruption.needs_truncation()
-                                       ? std::min(corruption.truncation_offset, found.truncation_offset)
-                                       : found.truncation_offset;
+  if (found.needs_truncation()) {
+    const bool is_first = !corruption.needs_truncation();
+    corruption.is_suspected = found.is_suspected && (is_first || corruption.is_suspected);
+    corruption.truncation_offset =
+        is_first ? found.truncation_offset : std::min(corruption.truncation_offset, found.truncation_offset);
+  }
   corruption.is_incomplete = corruption.is_incomplete || found.is_incomplete;
-  if (reason != corruption_reason) log_error("{}: {}", directory(), reason);
+  corruption.lost_tail_end = std::max(corruption.lost_tail_end, found.lost_tail_end);
+  if (reason != corruption_reason) {
+    if (found.is_suspected || (found.has_lost_tail() && !found.is_corrupt()))
+      log_warning("{}: {}", directory(), reason);
+    else
+      log_error("{}: {}", directory(), reason);
+  }
   corruption_reason = std::move(reason);
 }
 

@@ -126,6 +126,7 @@ task<log_result<>> Log::truncate_corruption(LeaderEpoch leader_epoch) {
   MOLDAU_CO_CHECK(check_leader_epoch(leader_epoch));
   MOLDAU_ASSERT(corruption().needs_truncation());
   state_.corruption.is_incomplete = true;
+  state_.corruption.is_suspected = false;
   // A compacted log is truncated fully. One replica may have dropped a tombstone while the other still has the deleted
   // value, so mixing their records could resurrect the key.
   const SegmentPtr first = floor_segment(state_.segments, corruption().truncation_offset);

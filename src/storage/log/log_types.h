@@ -40,6 +40,7 @@ struct LogOptions {
   Offset recovery_point{0};
   Offset log_start_offset{0};
   Offset high_watermark{0};
+  Offset cleaner_offset{0};
   bool had_clean_shutdown = false;
   // The shutdown was unclean but the machine did not reboot, so all writes are still in the page cache (run_file.h).
   // Only the log tail can be torn, and recovery skips the rest.

@@ -8,6 +8,7 @@
 
 namespace moldau::storage {
 
+using namespace recovery;  // NOLINT(google-build-using-namespace)
 using protocol::ErrorCode;
 using runtime::FilePtr;
 using runtime::task;
@@ -16,6 +17,34 @@ void LogLoader::report_corruption(std::string message, LogCorruption corruption)
   is_manifest_stale_ = true;
   log_.record_corruption(corruption, message);
   report_.corruption.push_back(std::move(message));
+}
+
+Evidence LogLoader::evidence_of(Finding finding, Offset offset) const {
+  const LogOptions& options = log_.options;
+  return {.finding = finding,
+          .shutdown = options.had_clean_shutdown       ? Shutdown::clean
+                      : options.crashed_without_reboot ? Shutdown::process_crash
+                                                       : Shutdown::power_loss,
+          .manifest = manifest_state_,
+          .is_sealed = options.seal.has_value(),
+          .is_compacted = log_.config().is_compacted,
+          .is_flushed = offset < flushed_end()};
+}
+
+Verdict LogLoader::judge(const Evidence& evidence, Offset offset, const std::string& finding) {
+  const auto [name, _, verdict, applies] = decide(evidence);
+  std::string message = fmt::format("{}: {}", name, finding);
+  if (verdict == Verdict::truncate)
+    log_warning("{}: {}; truncating", log_.directory(), message);
+  else if (verdict == Verdict::lost_tail)
+    log_.record_corruption({.lost_tail_end = offset}, std::move(message));
+  else if (verdict != Verdict::keep)
+    report_corruption(
+        std::move(message),
+        {.truncation_offset = verdict == Verdict::corrupt || verdict == Verdict::suspect ? offset : no_offset,
+         .is_incomplete = verdict == Verdict::incomplete,
+         .is_suspected = verdict == Verdict::suspect});
+  return verdict;
 }
 
 bool LogLoader::has_file(Offset base_offset, FileKind kind) const {
@@ -28,10 +57,14 @@ task<log_result<Offset>> LogLoader::load() {
   LogOptions& options = log_.options;
   options.crashed_without_reboot =
       options.crashed_without_reboot && !options.had_clean_shutdown && !options.had_failed_flush;
-  MOLDAU_CO_CHECK(co_await read_manifest());
+  // The options change if corruption requires a more thorough recovery than the shutdown did.
+  const Shutdown shutdown = evidence_of(Finding::short_log, no_offset).shutdown;
   MOLDAU_CO_CHECK(co_await read_end_offset_file());
   MOLDAU_CO_CHECK(co_await open_segments());
-  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_segments());
+  if (options.keeps_manifest) {
+    MOLDAU_CO_CHECK(co_await read_manifest());
+    MOLDAU_CO_CHECK(co_await check_segments());
+  }
   if (!options.had_clean_shutdown && !log_.segments.empty()) {
     if (options.crashed_without_reboot)
       MOLDAU_CO_CHECK(co_await recover_after_process_crash());
@@ -44,7 +77,7 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_end(end)) log_.epochs_changed = true;
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
-  if (options.seal) check_log_end_offset(end);
+  if (options.seal) check_log_end_offset(end, shutdown);
   // Records were lost. The seal will track that loss from now on, so `moldau.end` is no longer needed.
   if (end < persisted_end_offset_) MOLDAU_CO_CHECK(co_await log_.remove_end_offset_file(lock_));
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(lock_));
@@ -66,14 +99,8 @@ task<log_result<Offset>> LogLoader::find_log_end_offset() {
       MOLDAU_CO_TRY(end, co_await log_.active().read_next_offset());
     }
     if (end < log_start) {
-      // DeleteRecords can move the log start offset past the flushed data, which is harmless. Losing flushed records
-      // above the log start offset is corruption.
-      std::string message = fmt::format(
-          "log end offset {} is below log start offset {}; truncating fully and starting there", end, log_start);
-      if (log_.options.recovery_point > log_start)
-        report_corruption(message + ": segments are missing", {.is_incomplete = true});
-      else
-        log_warning("{}: {}", log_.directory(), message);
+      judge(evidence_of(Finding::ends_before_start, log_start), no_offset,
+            fmt::format("log end offset {} is below log start offset {}, where the log restarts", end, log_start));
       MOLDAU_CO_CHECK(co_await drop_segments(all_segments(log_.segments)));
       log_.epochs.clear();
       log_.epochs_changed = true;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "storage/log/log_state.h"
+#include "storage/log/recovery/recovery_table.h"
 
 namespace moldau::storage {
 
@@ -42,13 +43,11 @@ class LogLoader {
   // Recovers the segment starting at the batch boundary `from`. Batches that the producer state already reflects are
   // not replayed.
   runtime::task<log_result<RecoveryOutcome>> recover(SegmentPtr segment, Segment::ResumePoint from);
-  // log_gaps.cc: offset gaps between segments. `end` is the offset after the last record of `segment`.
+  // log_gaps.cc: offset gaps before and between segments.
   runtime::task<log_result<>> check_gaps();
-  [[nodiscard]] bool has_torn_tail(Segment& segment, Offset end) const;
-  runtime::task<log_result<bool>> is_gap_corruption(SegmentPtr segment, Offset next_base);
-  // Whether the crash may have interrupted the log's first roll. A missing manifest is then expected, because the first
-  // manifest is written only after the second segment is created.
-  [[nodiscard]] bool may_have_crashed_in_first_roll() const;
+  void check_head();
+  [[nodiscard]] Offset first_listed_in(Offset from, Offset to) const;
+  [[nodiscard]] recovery::Listing listing_of(const Segment& segment, Offset next_base) const;
   // log_tail_recovery.cc: recovery after a process crash without a reboot. Reads only the tail of the last segment.
   runtime::task<log_result<>> recover_after_process_crash();
   runtime::task<log_result<RecoveryOutcome>> recover_tail(SegmentPtr last);
@@ -61,17 +60,20 @@ class LogLoader {
                                                       std::optional<TransactionIndexDigest> expected,
                                                       bool may_have_more);
   void apply_layout(Segment& segment, const SegmentSummary* summary, bool may_have_grown);
-  void report_missing_segments();
-  void check_without_manifest();
   runtime::task<log_result<>> check_active_segment_against_seal();
   void require_recovery_from(Offset offset, const std::string& reason);
   runtime::task<log_result<>> check_epochs(Offset end);
   // Returns the offset from which the batches and the leader epoch history may diverge, or null if they agree.
   runtime::task<log_result<std::optional<Offset>>> find_epoch_mismatch(Offset end);
   runtime::task<log_result<>> rebuild_epochs_below(Offset offset);
-  void check_log_end_offset(Offset end);
+  void check_log_end_offset(Offset end, recovery::Shutdown shutdown);
   runtime::task<log_result<>> refresh_manifest();
-  [[nodiscard]] const SegmentSummary* manifest_entry(Offset base_offset) const;
+  // The evidence that all findings share, for a finding at `offset`.
+  [[nodiscard]] recovery::Evidence evidence_of(recovery::Finding finding, Offset offset) const;
+  // Consults the table, and reports and records its verdict. `offset` is where a corrupt log must be truncated, or
+  // where a lost tail ended. The caller changes the files.
+  recovery::Verdict judge(const recovery::Evidence& evidence, Offset offset, const std::string& finding);
+  [[nodiscard]] Offset flushed_end() const { return std::max(log_.options.recovery_point, min_written_end_offset_); }
   // Whether every write from before the restart survived, on disk or in the page cache.
   [[nodiscard]] bool all_writes_survived() const {
     return log_.options.had_clean_shutdown || log_.options.crashed_without_reboot;
@@ -79,10 +81,11 @@ class LogLoader {
 
   // log_rewrite.cc: rewrites data that may not have reached the disk because of a failed flush.
   runtime::task<log_result<>> rewrite_unflushed(Offset end);
-  runtime::task<log_result<>> rewrite(SegmentPtr segment);
   runtime::task<log_result<>> replay_recovered_batch(SegmentPtr segment, const protocol::RecordBatchHeader& batch,
                                                      ByteView bytes);
   void record_epoch(const protocol::RecordBatchHeader& batch);
+  // Copies the bytes [begin, end) of a segment to a new file, and flushes it.
+  runtime::task<log_result<>> copy_bytes(SegmentPtr segment, uint32_t begin, uint32_t end, std::string path);
   runtime::task<log_result<>> copy_to_damaged_file(SegmentPtr segment, uint32_t from_position);
   runtime::task<log_result<>> drop_segments_after(Offset base_offset, bool keep_copies);
   runtime::task<log_result<>> drop_segments(const std::vector<SegmentPtr>& segments);
@@ -95,7 +98,6 @@ class LogLoader {
   runtime::task<log_result<>> split(SegmentPtr segment);
   runtime::task<log_result<>> split_overflowed_segments();
   runtime::task<log_result<std::vector<SplitRange>>> find_split_ranges(SegmentPtr segment);
-  runtime::task<log_result<>> write_split_segment(SegmentPtr from, SplitRange range);
   [[nodiscard]] std::string path(const SegmentFileName& name) const {
     return file_path(log_.directory(), name.base_offset, name.kind, name.stage);
   }
@@ -105,18 +107,17 @@ class LogLoader {
   LogState& log_;
   LoadReport& report_;
   const LockGuard& lock_;
-  std::vector<std::string> other_files_;                           // names of non-segment files
-  std::vector<SegmentFileName> files_;                             // live files, sorted by base offset
-  std::optional<std::vector<SegmentSummary>> manifest_;            // null if there is no trusted manifest
-  std::optional<std::vector<SegmentSummary>> untrusted_manifest_;  // a manifest found without a valid seal
-  Offset persisted_end_offset_{0};                                 // log end offset read from `moldau.end`
-  Offset min_written_end_offset_{0};                               // minimum log end offset before the restart
+  std::vector<std::string> other_files_;  // names of non-segment files
+  std::vector<SegmentFileName> files_;    // live files, sorted by base offset
+  std::vector<SegmentSummary> manifest_;
+  recovery::Manifest manifest_state_ = recovery::Manifest::disabled;
+  Offset persisted_end_offset_{0};    // log end offset read from `moldau.end`
+  Offset min_written_end_offset_{0};  // minimum log end offset before the restart
   // Where recovery must start because data derived from the records, such as an index, is corrupt.
   std::optional<Offset> forced_recovery_offset_;
   Offset cached_end_offset_ = no_offset;  // cached log end offset after a clean shutdown
   bool has_epoch_checkpoint_ = false;     // the leader epoch checkpoint was readable
   bool is_manifest_stale_ = false;
-  bool is_manifest_corrupt_ = false;
 };
 
 }  // namespace moldau::storage

@@ -1,6 +1,7 @@
 // Log recovery. Data after the recovery point may have reached the disk only partially, so it is read in full, verified
 // and reindexed. A torn tail is truncated. Data below the recovery point was flushed and is never discarded.
 #include <algorithm>
+#include <cerrno>
 
 #include "base/log.h"
 #include "protocol/legacy_batch.h"
@@ -10,6 +11,7 @@
 
 namespace moldau::storage {
 
+using namespace recovery;  // NOLINT(google-build-using-namespace)
 using runtime::FilePtr;
 using runtime::task;
 
@@ -43,7 +45,6 @@ task<log_result<SegmentPtr>> LogLoader::recover_until_overflow() {
 }
 
 task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segment, Segment::ResumePoint from) {
-  const Offset flushed_below = std::max(log_.options.recovery_point, min_written_end_offset_);
   const Offset producer_state_end = log_.producers.end_offset();
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   const uint32_t size_bytes = segment->size_bytes();
@@ -82,12 +83,10 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
     }
     if (!protocol::is_crc_valid_any_magic(scanner.bytes())) {
       reason = fmt::format("CRC mismatch in the batch at offset {}", batch.base_offset);
-      // After a process crash, only the last batch in the file can be torn.
-      const bool may_be_torn = !log_.options.crashed_without_reboot || scanner.next_position() == size_bytes;
-      if (batch.last_offset() >= flushed_below && may_be_torn) break;
-      report_corruption(fmt::format("{} in {}; keeping the corrupt batch because it is not a torn write", reason,
-                                    segment->path(FileKind::log)),
-                        {.truncation_offset = next});
+      Evidence evidence = evidence_of(Finding::wrong_crc, batch.last_offset());
+      evidence.is_last = scanner.next_position() == size_bytes;
+      if (decide(evidence).verdict == Verdict::truncate) break;
+      judge(evidence, next, fmt::format("{} in {}", reason, segment->path(FileKind::log)));
     } else if (batch.has_producer_id() && batch.base_offset >= producer_state_end) {
       MOLDAU_CO_CHECK(co_await replay_recovered_batch(segment, batch, scanner.bytes()));
     }
@@ -103,21 +102,17 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   segment->layout().end_offset = std::max(segment->layout().end_offset, next);
   if (valid_bytes == size_bytes) co_return RecoveryOutcome::intact;
   MOLDAU_CO_CHECK(co_await log_.remove_manifest(lock_));
-
-  if (next < flushed_below) {
-    report_corruption(
-        fmt::format("{} of {} bytes of {} starting at offset {} cannot be read ({}), although the log was flushed up "
-                    "to offset {}; moving the unreadable bytes to a .damaged file",
-                    size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, reason, flushed_below),
-        {.is_incomplete = true});
-    MOLDAU_CO_CHECK(co_await copy_to_damaged_file(segment, valid_bytes));
-    MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), true));
-  } else {
-    log_warning("{}: truncating {} unflushed bytes at offset {}: {}", segment->path(FileKind::log),
-                size_bytes - valid_bytes, next, reason);
-    // Drop later segments first. Otherwise a power loss could leave them after a truncated segment that looks intact.
-    MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), false));
-  }
+  const Verdict verdict = judge(
+      evidence_of(Finding::unreadable_bytes, next), no_offset,
+      fmt::format("{} of {} bytes of {} starting at offset {} cannot be read ({}); the log was flushed up to "
+                  "offset {}",
+                  size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, reason, flushed_end()));
+  const bool keeps_copies = verdict == Verdict::incomplete;
+  MOLDAU_ASSERT_MSG(keeps_copies || next >= flushed_end(), "flushed bytes must be copied before a truncation");
+  if (keeps_copies) MOLDAU_CO_CHECK(co_await copy_to_damaged_file(segment, valid_bytes));
+  // Drop later segments first. Otherwise a power loss could leave them after a truncated segment that looks intact.
+  MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), keeps_copies));
+  MOLDAU_ASSERT(segment.get() == &log_.active());
   report_.bytes_truncated += size_bytes - valid_bytes;
   MOLDAU_CO_CHECK(co_await segment->truncate_file(valid_bytes));
   // Without a sync, the torn tail could reappear after the next power loss, and recovery would then drop all segments
@@ -150,18 +145,27 @@ void LogLoader::record_epoch(const protocol::RecordBatchHeader& batch) {
   log_.epochs_changed = true;
 }
 
-// Copies the unreadable remainder of a segment to a `.damaged` file, which both Moldau and Kafka ignore.
-task<log_result<>> LogLoader::copy_to_damaged_file(SegmentPtr segment, uint32_t from_position) {
-  MOLDAU_CO_TRY(FilePtr from, co_await segment->log_file());
-  const std::string path = fmt::format("{}.{}.damaged", segment->path(FileKind::log), from_position);
+task<log_result<>> LogLoader::copy_bytes(SegmentPtr segment, uint32_t begin, uint32_t end, std::string path) {
+  MOLDAU_CO_TRY(const FilePtr from, co_await segment->log_file());
   MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(path, runtime::OpenMode::truncate));
   Bytes block(256 * 1024);
-  for (uint64_t position = from_position; position < segment->size_bytes(); position += block.size()) {
+  for (uint64_t position = begin; position < end; position += block.size()) {
+    block.resize(std::min<uint64_t>(block.size(), end - position));
     MOLDAU_CO_TRY(const size_t bytes_read, co_await from->read_at(position, block));
-    const ByteView parts[] = {ByteView(block).first(bytes_read)};
-    MOLDAU_CO_CHECK(co_await to->write_at(position - from_position, parts));
+    if (bytes_read < block.size()) co_return fail(Error(runtime::IoError{EIO, "read", from->path()}));
+    const ByteView parts[] = {block};
+    MOLDAU_CO_CHECK(co_await to->write_at(position - begin, parts));
+    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
   }
   MOLDAU_CO_CHECK(co_await to->sync());
+  co_return log_result<>{};
+}
+
+// Copies the unreadable remainder of a segment to a `.damaged` file, which both Moldau and Kafka ignore.
+task<log_result<>> LogLoader::copy_to_damaged_file(SegmentPtr segment, uint32_t from_position) {
+  const std::string path = fmt::format("{}.{}.damaged", segment->path(FileKind::log), from_position);
+  report_corruption(fmt::format("moving {} bytes to {}", segment->size_bytes() - from_position, path));
+  MOLDAU_CO_CHECK(co_await copy_bytes(segment, from_position, segment->size_bytes(), path));
   MOLDAU_CO_CHECK(co_await log_.files().sync_directory(log_.directory()));
   co_return log_result<>{};
 }
@@ -171,8 +175,6 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
   for (auto it = log_.segments.upper_bound(base_offset); it != log_.segments.end(); ++it) dropped.push_back(it->second);
   for (const SegmentPtr& segment : dropped) {
     if (keep_copies && segment->size_bytes() > 0) {
-      report_corruption(fmt::format("{} follows unreadable records; moving its contents to a .damaged file",
-                                    segment->path(FileKind::log)));
       MOLDAU_CO_CHECK(co_await copy_to_damaged_file(segment, 0));
     } else if (segment->size_bytes() > 0) {
       log_warning("{}: deleting {} bytes that follow a torn segment", segment->path(FileKind::log),
@@ -187,6 +189,7 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
 // The deletion must be durable. Otherwise a power loss could restore segments that follow or overlap new records.
 task<log_result<>> LogLoader::drop_segments(const std::vector<SegmentPtr>& segments) {
   if (segments.empty()) co_return log_result<>{};
+  MOLDAU_ASSERT_MSG(segments.back().get() == &log_.active(), "recovery must not leave a gap");
   MOLDAU_CO_CHECK(co_await log_.remove_manifest(lock_));
   MOLDAU_CO_CHECK(co_await log_.remove_segments(lock_, segments));
   MOLDAU_CO_CHECK(co_await log_.delete_snapshots_of(lock_, segments));

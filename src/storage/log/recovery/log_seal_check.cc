@@ -13,27 +13,32 @@
 
 namespace moldau::storage {
 
+using namespace recovery;  // NOLINT(google-build-using-namespace)
 using runtime::FilePtr;
 using runtime::task;
 
 // --- segments ---
 
 task<log_result<>> LogLoader::read_manifest() {
-  if (!log_.options.keeps_manifest || std::ranges::find(other_files_, manifest_file) == other_files_.end())
+  const LogOptions& options = log_.options;
+  if (std::ranges::find(other_files_, manifest_file) == other_files_.end()) {
+    const bool is_first_roll =
+        options.seal && !options.had_clean_shutdown && log_.segments.size() == 2 && log_.active().size_bytes() == 0;
+    manifest_state_ = is_first_roll ? Manifest::unwritten : Manifest::missing;
     co_return log_result<>{};
+  }
   const std::string name = fmt::format("{}/{}", log_.directory(), manifest_file);
   MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), name));
   auto decoded = decode_manifest(as_text(text));
-  if (!log_.options.seal) {
-    is_manifest_corrupt_ = !decoded;
-    untrusted_manifest_ = std::move(decoded).value_or(std::vector<SegmentSummary>());
-    co_return log_result<>{};
-  }
-  manifest_ = std::move(decoded);
-  if (manifest_) co_return log_result<>{};
-  if (log_.options.had_clean_shutdown) log_warning("{} is corrupt; rebuilding it from the segments on disk", name);
-  manifest_.emplace();
-  is_manifest_stale_ = is_manifest_corrupt_ = true;
+  if (decoded) manifest_ = std::move(*decoded);
+  if (manifest_.empty())
+    manifest_state_ = decoded ? Manifest::salvaged : Manifest::corrupt;
+  else if (options.seal)
+    manifest_state_ = Manifest::current;
+  else
+    manifest_state_ =
+        higher_segment(log_.segments, manifest_.back().base_offset) ? Manifest::outdated : Manifest::unsealed;
+  if (!decoded && options.had_clean_shutdown) log_warning("{} is corrupt; rebuilding it from the segments", name);
   co_return log_result<>{};
 }
 
@@ -48,50 +53,40 @@ task<log_result<>> LogLoader::read_end_offset_file() {
   co_return log_result<>{};
 }
 
-const SegmentSummary* LogLoader::manifest_entry(Offset base_offset) const {
-  if (!manifest_) return nullptr;
-  const auto found = std::ranges::lower_bound(*manifest_, base_offset, {}, &SegmentSummary::base_offset);
-  return found != manifest_->end() && found->base_offset == base_offset ? &*found : nullptr;
-}
-
 task<log_result<>> LogLoader::check_segments() {
   LogOptions& options = log_.options;
   if (options.seal && all_writes_survived()) {
     min_written_end_offset_ =
         options.had_clean_shutdown ? options.seal->active_segment.layout.end_offset : persisted_end_offset_;
-    if (manifest_ && !manifest_->empty())
-      min_written_end_offset_ = std::max(min_written_end_offset_, manifest_->back().layout.end_offset);
+    if (manifest_state_ == Manifest::current)
+      min_written_end_offset_ = std::max(min_written_end_offset_, manifest_.back().layout.end_offset);
   }
   if (log_.segments.empty()) co_return log_result<>{};
   const bool was_clean = options.had_clean_shutdown;
-  // Only `log salvage` writes a manifest without segments. The seal does not describe its copy, even if a restored
-  // transaction marker gives the active segment its old size.
-  const bool is_salvaged = manifest_ && manifest_->empty() && !is_manifest_corrupt_;
-  if (is_salvaged) is_manifest_stale_ = true;
   for (const SegmentPtr& segment : all_segments(log_.segments)) {
     const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
-    const bool matches_seal = was_clean && !is_salvaged && options.seal &&
+    // The seal does not describe a salvaged copy, even if a restored marker gives the active segment its old size.
+    const bool matches_seal = was_clean && manifest_state_ != Manifest::salvaged && options.seal &&
                               options.seal->active_segment.base_offset == segment->base_offset() &&
                               options.seal->active_segment.size_bytes == segment->size_bytes();
-    const SegmentSummary* summary =
-        matches_seal ? &options.seal->active_segment : manifest_entry(segment->base_offset());
+    const auto entry = std::ranges::lower_bound(manifest_, segment->base_offset(), {}, &SegmentSummary::base_offset);
+    const bool is_listed = options.seal && entry != manifest_.end() && entry->base_offset == segment->base_offset();
+    const SegmentSummary* summary = matches_seal ? &options.seal->active_segment : is_listed ? &*entry : nullptr;
     // After a power loss, recovery reads all unflushed segments and also rebuilds the indexes of the last flushed
     // segment.
     const Offset limit = next == nullptr ? Offset(INT64_MAX) : next->base_offset();
     const bool may_be_torn = !all_writes_survived() && limit > options.recovery_point;
     const bool may_have_grown =
-        may_be_torn || (!matches_seal && (summary == nullptr || summary == &manifest_->back() || next == nullptr));
+        may_be_torn || (!matches_seal && (summary == nullptr || summary == &manifest_.back() || next == nullptr));
     apply_layout(*segment, summary, may_have_grown);
     if (!may_have_grown && summary->size_bytes != segment->size_bytes())
-      report_corruption(fmt::format("{} has {} bytes instead of {}", segment->path(FileKind::log),
-                                    segment->size_bytes(), summary->size_bytes),
-                        {.truncation_offset = segment->base_offset()});
+      judge(evidence_of(Finding::wrong_size, segment->base_offset()), segment->base_offset(),
+            fmt::format("{} has {} bytes instead of {}", segment->path(FileKind::log), segment->size_bytes(),
+                        summary->size_bytes));
     if (!all_writes_survived() && limit >= options.recovery_point) continue;
     const auto sealed_index = summary != nullptr ? std::optional(summary->transaction_index) : std::nullopt;
     MOLDAU_CO_CHECK(co_await check_transaction_index(segment, sealed_index, may_have_grown));
   }
-  report_missing_segments();
-  if (!manifest_ || is_manifest_corrupt_) check_without_manifest();
   if (was_clean && options.seal) MOLDAU_CO_CHECK(co_await check_active_segment_against_seal());
   if (!forced_recovery_offset_) co_return log_result<>{};
   // Force recovery by lowering the recovery point; recovery starts with the segment that contains the offset just below
@@ -115,12 +110,13 @@ void LogLoader::apply_layout(Segment& segment, const SegmentSummary* summary, bo
   if (!options.seal || options.had_clean_shutdown || (!options.crashed_without_reboot && log_.config().is_compacted))
     return;
   const SegmentSummary& sealed_summary = options.seal->active_segment;
+  const bool has_no_file = manifest_state_ == Manifest::missing || manifest_state_ == Manifest::unwritten;
   if (summary != nullptr)
     segment.layout().is_dense = summary->layout.is_dense;
-  else if (!manifest_ && segment.base_offset() == sealed_summary.base_offset)
+  else if (has_no_file && segment.base_offset() == sealed_summary.base_offset)
     segment.layout().is_dense = sealed_summary.layout.is_dense;
-  else if (segment.base_offset() > sealed_summary.base_offset && (!manifest_ || !manifest_->empty()))
-    segment.layout().is_dense = !log_.config().is_compacted || (!manifest_ && log_.segments.size() == 1);
+  else if (segment.base_offset() > sealed_summary.base_offset && (has_no_file || !manifest_.empty()))
+    segment.layout().is_dense = !log_.config().is_compacted || (has_no_file && log_.segments.size() == 1);
 }
 
 task<log_result<>> LogLoader::check_transaction_index(SegmentPtr segment,
@@ -134,40 +130,6 @@ task<log_result<>> LogLoader::check_transaction_index(SegmentPtr segment,
   if (TransactionIndex::digest_of(std::span(found).first(compared)) != *expected)
     require_recovery_from(segment->base_offset(), name + " is corrupt");
   co_return log_result<>{};
-}
-
-// Missing trailing segments make the log end too early, which check_log_end_offset() detects.
-void LogLoader::report_missing_segments() {
-  if (!manifest_) return;
-  for (const SegmentSummary& summary : *manifest_) {
-    const SegmentPtr next = higher_segment(log_.segments, summary.base_offset);
-    if (log_.segments.contains(summary.base_offset) || next == nullptr || summary.size_bytes == 0 ||
-        next->base_offset() <= log_.options.log_start_offset)
-      continue;
-    // Consumers must not silently skip the missing offsets, even if this is the only replica.
-    const SegmentPtr previous = floor_segment(log_.segments, summary.base_offset);
-    if (previous != nullptr && previous->base_offset() < summary.base_offset)
-      previous->layout().end_offset = next->base_offset();
-    report_corruption(fmt::format("{} is missing", file_path(log_.directory(), summary.base_offset, FileKind::log)),
-                      {.truncation_offset = summary.base_offset});
-  }
-}
-
-// Detects missing leading segments when there is no usable manifest. Offset gaps between segments are detected by
-// check_gaps().
-void LogLoader::check_without_manifest() {
-  // Retention truncates the leader epoch history before deleting segments, so an epoch entry below the first segment
-  // indicates lost segments, unless they were moved to remote storage.
-  const Offset first = log_.segments.begin()->first;
-  if (const auto earliest = log_.epochs.earliest();
-      earliest && !log_.config().is_tiered && std::max(earliest->start_offset, log_.options.log_start_offset) < first)
-    report_corruption(fmt::format("the segments with offsets {} to {} are missing", earliest->start_offset, first - 1),
-                      {.truncation_offset = earliest->start_offset});
-  if (log_.config().is_compacted && log_.options.seal && all_writes_survived() && log_.segments.size() > 1 &&
-      !may_have_crashed_in_first_roll())
-    report_corruption(
-        fmt::format("{} is corrupt or missing; cannot verify that this compacted log is complete", manifest_file),
-        {.truncation_offset = first});
 }
 
 // After a clean shutdown, checks the active segment and the log end offset against the seal. The log end offset is
@@ -207,13 +169,12 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
     if (covered_from > log_.local_start) MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
     MOLDAU_CO_TRY(const std::optional<Offset> mismatch, co_await find_epoch_mismatch(end));
     if (mismatch) {
-      // If the leader epoch history matches the seal, the batches are wrong. If the history may have changed after the
-      // seal was written, either the history or the batches could be wrong.
-      const bool are_batches_suspect =
-          epochs_match_seal || (seal && has_epoch_checkpoint_ && !log_.options.had_clean_shutdown);
-      report_corruption(fmt::format("{} does not match the record batches starting at offset {}; rebuilding it",
-                                    leader_epoch_file, *mismatch),
-                        {.truncation_offset = are_batches_suspect ? *mismatch : no_offset});
+      Evidence evidence = evidence_of(Finding::epoch_mismatch, *mismatch);
+      if (seal && (epochs_match_seal || has_epoch_checkpoint_))
+        evidence.listing = epochs_match_seal ? Listing::same : Listing::changed;
+      judge(evidence, *mismatch,
+            fmt::format("{} does not match the record batches starting at offset {}; rebuilding it", leader_epoch_file,
+                        *mismatch));
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(end));
     }
   }
@@ -272,23 +233,20 @@ task<log_result<>> LogLoader::rebuild_epochs_below(Offset offset) {
 
 // --- log end offset ---
 
-void LogLoader::check_log_end_offset(Offset end) {
+void LogLoader::check_log_end_offset(Offset end, Shutdown shutdown) {
   const LogSeal& seal = *log_.options.seal;
   if (seal.corruption.is_corrupt())
     report_corruption("corruption detected before the restart has not been repaired yet", seal.corruption);
+  log_.corruption.lost_tail_end = seal.corruption.lost_tail_end;
   const LeaderEpoch epoch = log_.epochs.epoch_of(std::min(end, seal.high_watermark) - 1).value_or(no_leader_epoch);
-  if (seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch) {
-    log_.options.high_watermark = Offset(0);  // an unclean leader election has replaced the committed records
-  } else if (end < seal.high_watermark || (epoch != no_leader_epoch && epoch < seal.committed_epoch)) {
-    report_corruption(
-        fmt::format("committed records are missing: the log end offset is {}, and the high watermark was {}", end,
-                    seal.high_watermark),
-        {.is_incomplete = true});
-  }
-  if (end < min_written_end_offset_ && !log_.corruption.is_incomplete)
-    report_corruption(
-        fmt::format("the log end offset is {}, but records were written up to offset {}", end, min_written_end_offset_),
-        {.is_incomplete = true});
+  // A newer epoch means that an unclean leader election has replaced the committed records.
+  const bool is_replaced = seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch;
+  if (is_replaced) log_.options.high_watermark = Offset(0);
+  const Offset known_end = std::max(is_replaced ? Offset(0) : seal.high_watermark, min_written_end_offset_);
+  if (end >= known_end && (epoch == no_leader_epoch || epoch >= seal.committed_epoch)) return;
+  Evidence evidence = evidence_of(Finding::short_log, end < known_end ? end : no_offset);
+  evidence.shutdown = shutdown;
+  judge(evidence, known_end, fmt::format("the log ends at offset {}, but had records up to offset {}", end, known_end));
 }
 
 // A log with one segment and no aborted transactions needs no manifest until it rolls or an append leaves an offset
@@ -297,17 +255,16 @@ task<log_result<>> LogLoader::refresh_manifest() {
   log_.manifest_aborted_digest = log_.active().summary().transaction_index;
   // Do not rewrite the manifest yet. Until the seal records the corruption, the old manifest (or its absence) is the
   // only evidence from which the next startup can detect the corruption again.
+  const bool has_file = manifest_state_ != Manifest::missing && manifest_state_ != Manifest::unwritten;
   if (log_.corruption.needs_truncation()) {
-    // The next seal would make this untrusted manifest look trusted. Empty the file so that it cannot make any offset
-    // gap appear legitimate.
-    if (untrusted_manifest_)
+    // The next seal would make an unsealed manifest look current. Empty the file, so that it explains no offset gap.
+    if (has_file && !log_.options.seal)
       MOLDAU_CO_CHECK(
           co_await log_.open_file(fmt::format("{}/{}", log_.directory(), manifest_file), runtime::OpenMode::truncate));
     co_return log_result<>{};
   }
-  const bool is_needed =
-      manifest_ || untrusted_manifest_ || log_.segments.size() > 1 || log_.manifest_aborted_digest.count > 0;
-  if (is_needed && (!manifest_ || is_manifest_stale_ || !log_.options.had_clean_shutdown))
+  const bool is_needed = has_file || log_.segments.size() > 1 || log_.manifest_aborted_digest.count > 0;
+  if (is_needed && (manifest_state_ != Manifest::current || is_manifest_stale_ || !log_.options.had_clean_shutdown))
     co_await log_.write_manifest(lock_);
   co_return log_result<>{};
 }

@@ -18,20 +18,6 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-namespace {
-
-constexpr size_t copy_block_bytes = 256 * 1024;
-
-// Returns the first offset of the scanner's current batch. A legacy compressed batch stores it only in its inner
-// messages.
-log_result<Offset> first_offset(const BatchScanner& scanner) {
-  const auto offset = protocol::first_offset_any_magic(scanner.bytes());
-  if (!offset) return fail(Error(protocol::ErrorCode::corrupt_message, offset.error().message));
-  return *offset;
-}
-
-}  // namespace
-
 task<log_result<std::vector<LogLoader::SplitRange>>> LogLoader::find_split_ranges(SegmentPtr segment) {
   std::vector<SplitRange> ranges;
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
@@ -48,34 +34,16 @@ task<log_result<std::vector<LogLoader::SplitRange>>> LogLoader::find_split_range
     if (ranges.empty() && segment->can_index_offset(last)) {
       ranges.push_back({segment->base_offset(), 0, 0});
     } else if (ranges.empty() || last - ranges.back().base_offset > INT32_MAX) {
-      MOLDAU_CO_TRY(const Offset first, first_offset(scanner));
-      ranges.push_back({first, static_cast<uint32_t>(scanner.position()), 0});
+      // A legacy compressed batch stores its first offset only in its inner messages.
+      const auto first = protocol::first_offset_any_magic(scanner.bytes());
+      if (!first) co_return fail(Error(protocol::ErrorCode::corrupt_message, first.error().message));
+      ranges.push_back({*first, static_cast<uint32_t>(scanner.position()), 0});
     }
     ranges.back().end = static_cast<uint32_t>(scanner.next_position());
   }
   // Unreadable trailing bytes stay in the last new segment, where recovery handles them.
   if (!ranges.empty()) ranges.back().end = segment->size_bytes();
   co_return ranges;
-}
-
-task<log_result<>> LogLoader::write_split_segment(SegmentPtr from, SplitRange range) {
-  MOLDAU_CO_TRY(FilePtr source, co_await from->log_file());
-  const SegmentFileName name{range.base_offset, FileKind::log, FileStage::cleaned};
-  MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(path(name), runtime::OpenMode::truncate));
-  Bytes block(copy_block_bytes);
-  for (uint64_t position = range.begin; position < range.end;) {
-    const MutableByteView chunk = MutableByteView(block).first(std::min<uint64_t>(block.size(), range.end - position));
-    MOLDAU_CO_TRY(const size_t bytes_read, co_await source->read_at(position, chunk));
-    if (bytes_read < chunk.size()) co_return fail(Error(runtime::IoError{EIO, "read", source->path()}));
-    const ByteView parts[] = {chunk};
-    MOLDAU_CO_CHECK(co_await to->write_at(position - range.begin, parts));
-    position += bytes_read;
-    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
-  }
-  MOLDAU_CO_CHECK(co_await to->sync());
-  MOLDAU_CO_TRY(const runtime::FileStatus status, co_await log_.files().status(from->path(FileKind::log)));
-  MOLDAU_CO_CHECK(co_await log_.files().set_modified_ms(path(name), status.modified_ms));
-  co_return log_result<>{};
 }
 
 task<log_result<>> LogLoader::split(SegmentPtr segment) {
@@ -98,7 +66,13 @@ task<log_result<>> LogLoader::split(SegmentPtr segment) {
   const auto file = [this](const SplitRange& range, FileStage stage) {
     return path({range.base_offset, FileKind::log, stage});
   };
-  for (const SplitRange& range : ranges) MOLDAU_CO_CHECK(co_await write_split_segment(segment, range));
+  MOLDAU_ASSERT_MSG(ranges.front().begin == 0 && ranges.back().end == segment->size_bytes(),
+                    "a split keeps every byte");
+  MOLDAU_CO_TRY(const runtime::FileStatus status, co_await files.status(segment->path(FileKind::log)));
+  for (const SplitRange& range : ranges) {
+    MOLDAU_CO_CHECK(co_await copy_bytes(segment, range.begin, range.end, file(range, FileStage::cleaned)));
+    MOLDAU_CO_CHECK(co_await files.set_modified_ms(file(range, FileStage::cleaned), status.modified_ms));
+  }
   std::ranges::reverse(ranges);
   for (const SplitRange& range : ranges)
     MOLDAU_CO_CHECK(co_await files.rename(file(range, FileStage::cleaned), file(range, FileStage::swap)));
