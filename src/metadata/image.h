@@ -60,6 +60,10 @@ struct Partition {
   [[nodiscard]] Uuid directory_of(int32_t broker) const;
   // Whether the broker is in the ISR or the ELR, whose members hold every committed record.
   [[nodiscard]] bool is_eligible(int32_t broker) const;
+  // Whether the controller may elect the broker by itself: it is eligible, or the last known leader.
+  [[nodiscard]] bool may_be_elected(int32_t broker) const {
+    return is_eligible(broker) || (last_known_elr.size() == 1 && last_known_elr.front() == broker);
+  }
   // Whether the broker has reported its replica as lost, so that it is not elected (KIP-858).
   [[nodiscard]] bool is_lost(int32_t broker) const { return directory_of(broker) == lost_directory; }
   friend bool operator==(const Partition&, const Partition&) = default;

@@ -93,6 +93,7 @@ void Partition::become_leader(const replication::PartitionState& state) {
   const bool may_have_lost_log = awaits_remote_history_ || state.is_recovering || !log_->corruption_reason().empty();
   awaits_remote_history_ = may_have_lost_log && log_->config().is_tiered && context_.remote_tier->has_store() &&
                            log_->log_start_offset() == log_->log_end_offset();
+  log_->accept_lost_tail();
   if (state.is_recovering) log_->mark_complete();  // an unclean leader election has accepted the data loss
   leader_state_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
   leader_since_ms_ = Shard::current().now_ms();

@@ -1,5 +1,7 @@
 #include "replicas/unclean_shutdown.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <set>
 
@@ -9,6 +11,7 @@
 #include "replicas/directories/directory_set.h"
 #include "replicas/peer_replica.h"
 #include "replicas/replication/follower_replica.h"
+#include "runtime/periodic_work.h"
 #include "storage/segment/segment_verification.h"
 #include "storage/state_file.h"
 
@@ -25,6 +28,7 @@ constexpr StateKey durable_incarnations_key{"durable.incarnations", ".moldau_kep
 constexpr int64_t eligible_replica_timeout_us = 10'000'000;
 constexpr int64_t any_replica_timeout_us = 30'000'000;
 constexpr int64_t retry_interval_ms = 200;
+constexpr int64_t background_interval_ms = 1000;
 
 bool has_log_directory(const Replicas& replicas, const metadata::Topic& topic, int32_t partition) {
   const std::string name = storage::partition_directory_name(topic.name, partition);
@@ -56,18 +60,47 @@ class LogComparison {
   LogComparison(ReplicaShard& shard, std::shared_ptr<Partition> partition)
       : shard_(&shard), partition_(std::move(partition)), log_(partition_->shared_log()) {}
 
+  [[nodiscard]] bool is_candidate() const {
+    return registration() != nullptr && registration()->may_be_elected(self());
+  }
+  [[nodiscard]] bool is_leaderless() const {
+    return registration() != nullptr && registration()->leader == metadata::no_leader;
+  }
+  [[nodiscard]] bool has_lost_tail() const { return is_hosted() && partition_->log().corruption().has_lost_tail(); }
+  void expect_lost_tail() const { log_->expect_lost_tail(); }
+
   // The brokers whose logs remain to be compared: the leader, or all other replicas if there is no leader. Empty if
-  // this broker cannot be elected.
+  // this broker cannot be elected, unless it has a lost tail: an operator may still elect it.
   [[nodiscard]] std::vector<int32_t> brokers_to_query() const {
     const metadata::Partition* state = registration();
-    if (state == nullptr || is_complete_ || log_->is_offline()) return {};
-    if (!state->is_eligible(self()) && state->last_known_elr != std::vector{self()}) return {};
-    std::vector<int32_t> brokers = state->leader == metadata::no_leader ? state->replicas : std::vector{state->leader};
+    if (state == nullptr || log_->is_offline()) return {};
+    if (has_lost_tail() ? !is_leaderless() : is_complete_ || !is_candidate()) return {};
+    std::vector<int32_t> brokers = is_leaderless() ? state->replicas : std::vector{state->leader};
     std::erase_if(brokers, [this](int32_t broker) { return broker == self() || compared_brokers_.contains(broker); });
     return brokers;
   }
 
+  // Ends the search for a lost tail once every replica has been asked. After the timeout, it does without one that is
+  // not eligible, if that cannot be read or no records are known to be missing.
+  void settle_lost_tail(int64_t waited_us) {
+    if (std::exchange(compared_epoch_, partition_->leader_epoch()) != partition_->leader_epoch())
+      compared_brokers_ = refusing_brokers_ = {};
+    if (!has_lost_tail() || !is_leaderless() || log_->is_offline()) return;
+    storage::Log& log = partition_->log();
+    const auto may_have_more = [&](int32_t broker) {
+      return waited_us < any_replica_timeout_us || registration()->is_eligible(broker) ||
+             (log.log_end_offset() < log.corruption().lost_tail_end && !refusing_brokers_.contains(broker));
+    };
+    const std::vector<int32_t> unheard = brokers_to_query();
+    if (std::ranges::any_of(unheard, may_have_more)) return;
+    if (!unheard.empty())
+      log_warning("{}-{}: cannot compare the log with nodes {} after a power loss; continuing at offset {}",
+                  partition_->topic(), partition_->index(), unheard, log.log_end_offset());
+    log.accept_lost_tail();
+  }
+
   [[nodiscard]] bool should_keep_waiting(int64_t waited_us) const {
+    if (has_lost_tail()) return is_leaderless() && waited_us < any_replica_timeout_us;
     const auto is_eligible = [this](int32_t broker) {
       return registration()->is_eligible(broker) && !registration()->is_lost(broker);
     };
@@ -83,8 +116,10 @@ class LogComparison {
 
   // Returns false if the connection failed.
   task<bool> compare_with(int32_t broker, PeerReplica peer) {
+    const runtime::Mutex::Guard lock = co_await partition_->lock_appends();  // keeps a move from swapping the log
+    log_ = partition_->shared_log();
     const Offset before = log_->log_end_offset();
-    const log_result<> outcome = co_await fetch_missing_records(peer);
+    const log_result<> outcome = co_await fetch_missing_records(broker, peer);
     if (log_->log_end_offset() != before)
       log_info(
           "{}-{}: the log ended at offset {} after an unclean shutdown, and now ends at offset {}, matching node {}",
@@ -99,6 +134,16 @@ class LogComparison {
  private:
   [[nodiscard]] int32_t self() const { return shard_->replicas.config.node_id.value(); }
 
+  [[nodiscard]] bool is_hosted() const {
+    return shard_->find(partition_->topic_id(), partition_->index()) == partition_.get();
+  }
+
+  // Apache Kafka serves no partition without a leader, and a failed or corrupt log cannot be read.
+  [[nodiscard]] static bool is_refusal(ErrorCode error) {
+    return error == ErrorCode::not_leader_or_follower || error == ErrorCode::kafka_storage_error ||
+           error == ErrorCode::corrupt_message;
+  }
+
   [[nodiscard]] const metadata::Partition* registration() const {
     const metadata::Topic* topic = shard_->image->find_topic(partition_->topic_id());
     return topic == nullptr ? nullptr : topic->find(partition_->index());
@@ -111,14 +156,15 @@ class LogComparison {
 
   // Fetches missing records if the peer's log is more up to date: its last record has a higher epoch, or the epochs are
   // equal and its log is longer (Raft paper, section 5.4.1).
-  task<log_result<>> fetch_missing_records(PeerReplica peer) {
+  task<log_result<>> fetch_missing_records(int32_t broker, PeerReplica peer) {
     for (bool has_appended = false;;) {
       const Offset end = log_->log_end_offset();
       const auto response = co_await peer.fetch(*partition_, {end, true, last_epoch()});
       if (!response && response.error().code == ErrorCode::offset_out_of_range)
         co_return log_result<>{};  // the local log is more up to date
+      if (!response && is_refusal(response.error().code)) refusing_brokers_.insert(broker);
       if (!response) co_return fail(response.error());
-      if (partition_->leader_id() != metadata::no_leader)
+      if (partition_->leader_id() != metadata::no_leader || !is_hosted())
         co_return log_result<>{};  // there is a leader, so the replica fetcher takes over
       const auto& data = response->data();
       const LeaderEpoch epoch(partition_->leader_epoch());
@@ -130,6 +176,7 @@ class LogComparison {
                                                                      .epochs = log_->leader_epochs()});
         MOLDAU_CO_TRY(const LeaderEpoch peer_epoch, co_await fetch_latest_epoch(peer, to));
         if (peer_epoch <= last_epoch() || to < log_->high_watermark()) co_return log_result<>{};
+        const runtime::Mutex::Guard truncation_lock = co_await partition_->begin_truncation();
         MOLDAU_CO_CHECK(co_await log_->truncate_to(to, epoch));
         continue;
       }
@@ -137,8 +184,10 @@ class LogComparison {
       if (records.size() < protocol::batch_up_to_magic_bytes && !has_appended) co_return log_result<>{};
       if (records.size() < protocol::batch_up_to_magic_bytes) break;
       has_appended = true;
-      if (Offset(data.log_start_offset) > end)
+      if (Offset(data.log_start_offset) > end) {
+        const runtime::Mutex::Guard truncation_lock = co_await partition_->begin_truncation();
         MOLDAU_CO_CHECK(co_await log_->truncate_fully_and_start_at(Offset(load_be<int64_t>(records.data())), epoch));
+      }
       // Compaction on the other replica may have removed a tombstone for a key that is still in this log. Appending the
       // remaining records would resurrect that key.
       if (log_->config().is_compacted && has_offset_gaps(records, end)) {
@@ -172,7 +221,9 @@ class LogComparison {
   ReplicaShard* shard_;
   std::shared_ptr<Partition> partition_;
   std::shared_ptr<Log> log_;
+  int32_t compared_epoch_ = partition_->leader_epoch();  // the leader epoch in which the next two were collected
   std::set<int32_t> compared_brokers_;
+  std::set<int32_t> refusing_brokers_;
   bool is_complete_ = false;  // the log has been compared with an eligible replica
 };
 
@@ -191,40 +242,107 @@ task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<
   co_await scope.join();
 }
 
-task<void> compare_on_shard(ReplicaShard& shard) {
-  std::vector<LogComparison> pending;
-  for (const auto& [key, partition] : shard.partitions) pending.emplace_back(shard, partition);
-  const int64_t start_us = shard.shard.now_us();
-  while (!shard.replicas.is_stopping) {
-    std::set<int32_t> brokers;
-    for (const LogComparison& comparison : pending)
-      for (const int32_t broker : comparison.brokers_to_query()) brokers.insert(broker);
-    for (const int32_t broker : brokers) co_await compare_with_broker(shard, broker, pending);
-    std::erase_if(pending, [&](const LogComparison& comparison) {
-      return !comparison.should_keep_waiting(shard.shard.now_us() - start_us);
-    });
-    if (pending.empty()) break;
-    co_await runtime::sleep_ms(retry_interval_ms);
-  }
+task<void> compare_once(ReplicaShard& shard, std::vector<LogComparison>& pending, int64_t start_us) {
+  std::set<int32_t> brokers;
+  for (const LogComparison& comparison : pending)
+    for (const int32_t broker : comparison.brokers_to_query()) brokers.insert(broker);
+  for (const int32_t broker : brokers) co_await compare_with_broker(shard, broker, pending);
+  for (LogComparison& comparison : pending) comparison.settle_lost_tail(shard.shard.now_us() - start_us);
 }
 
 }  // namespace
 
+struct UncleanShutdown::ShardState {
+  ReplicaShard& shard;
+  int64_t start_us = 0;
+  std::vector<LogComparison> pending;         // compared before the broker is unfenced
+  std::vector<LogComparison> with_lost_tail;  // compared afterwards
+  runtime::PeriodicWork work;
+
+  // Returns whether a log was newly marked as having a lost tail.
+  bool collect(bool are_unverified, bool may_have_lost_records) {
+    start_us = shard.shard.now_us();
+    bool has_marked = false;
+    for (const auto& [key, partition] : shard.partitions) {
+      const LogComparison comparison(shard, partition);
+      if (may_have_lost_records && comparison.is_candidate() && comparison.is_leaderless()) {
+        comparison.expect_lost_tail();
+        has_marked = true;
+      }
+      if (comparison.is_candidate() && (are_unverified || comparison.has_lost_tail()))
+        pending.push_back(comparison);
+      else if (comparison.has_lost_tail())
+        with_lost_tail.push_back(comparison);
+    }
+    return has_marked;
+  }
+
+  task<void> compare_pending() {
+    while (!shard.replicas.is_stopping) {
+      co_await compare_once(shard, pending, start_us);
+      std::erase_if(pending, [this](const LogComparison& comparison) {
+        if (comparison.should_keep_waiting(shard.shard.now_us() - start_us)) return false;
+        if (comparison.has_lost_tail()) with_lost_tail.push_back(comparison);
+        return true;
+      });
+      if (pending.empty()) break;
+      co_await runtime::sleep_ms(retry_interval_ms);
+    }
+  }
+
+  task<void> compare_lost_tails() {
+    std::erase_if(with_lost_tail, [](const LogComparison& comparison) { return !comparison.has_lost_tail(); });
+    return compare_once(shard, with_lost_tail, start_us);
+  }
+};
+
 // --- public interface ---
+
+UncleanShutdown::UncleanShutdown(Replicas& replicas)
+    : replicas_(replicas), shards_(replicas.environment.shards(), [&](const runtime::Shard& shard) {
+        return std::make_unique<ShardState>(replicas.shards.of(shard));
+      }) {}
+
+UncleanShutdown::~UncleanShutdown() = default;
 
 task<bool> UncleanShutdown::has_all_acknowledged_records(const metadata::MetadataImage& image, Uuid incarnation) {
   const metadata::Broker* self = image.find_broker(replicas_.config.node_id.value());
   const bool was_process_crash = self != nullptr && replicas_.directories->was_process_crash(self->epoch);
-  if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return was_process_crash;
+  has_all_records_ = was_process_crash;
+  if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return has_all_records_;
   const bool has_markers = self != nullptr && co_await read_markers(self->incarnation_id);
   const bool has_all_records = has_markers && are_logs_durable_and_present(replicas_, image);
   // Keep the previous incarnation id: if this process exits before it registers, the metadata still has that id.
   const std::string last = has_all_records ? self->incarnation_id.to_string() + " " : "";
   co_await write_markers(last + incarnation.to_string());
-  co_return has_all_records || was_process_crash;
+  has_all_records_ = has_all_records || was_process_crash;
+  co_return has_all_records_;
 }
 
-task<void> UncleanShutdown::compare_logs() { co_await replicas_.shards.on_all(compare_on_shard); }
+task<void> UncleanShutdown::compare_logs(bool are_unverified) {
+  const bool may_have_lost_records =
+      are_unverified && !has_all_records_ && replicas_.directories->previous_broker_epoch() < 0;
+  const auto has_marked = co_await shards_.on_all(
+      [&](ShardState& state) { return int{state.collect(are_unverified, may_have_lost_records)}; });
+  // After a crash during the wait, only the seal would tell that there was a power loss before.
+  if (std::ranges::count(has_marked, 1) > 0) co_await replicas_.directories->seal(replicas_);
+  co_await shards_.on_all([](ShardState& state) { return state.compare_pending(); });
+}
+
+task<void> UncleanShutdown::start() {
+  return shards_.on_all([](ShardState& state) {
+    if (!state.with_lost_tail.empty())
+      state.work.every(background_interval_ms, [&state] { return state.compare_lost_tails(); });
+  });
+}
+
+task<void> UncleanShutdown::stop() {
+  return shards_.on_all([](ShardState& state) -> task<void> {
+    co_await state.work.stop();
+    state.pending.clear();
+    state.with_lost_tail.clear();
+  });
+}
 
 task<bool> UncleanShutdown::read_markers(Uuid last_incarnation) {
   for (const auto& directory : replicas_.directories->directories()) {

@@ -9,10 +9,14 @@
 // the other replicas, and fetches any missing records. Comparing with one other eligible replica is enough: assuming
 // corruption on at most one node, one of the two logs is complete.
 //
+// After a power loss, every replica may lack a different tail. The replica that the controller will elect then compares
+// its log with all others. It stays withdrawn (withdrawals.h) for as long as one that does not respond is likely to
+// have more.
+//
 // With moldau.durable.acks, the state file of each log directory (storage/state_file.h) lists the broker incarnations
 // whose acknowledged records are all in the logs. See docs/internals/durability.md.
 //
-// Owned by the node and used only on shard 0.
+// Owned by the node and called on shard 0.
 #pragma once
 
 #include <string>
@@ -26,22 +30,31 @@ namespace moldau::replicas {
 
 class UncleanShutdown {
  public:
-  explicit UncleanShutdown(Replicas& replicas) : replicas_(replicas) {}
+  explicit UncleanShutdown(Replicas& replicas);
+  ~UncleanShutdown();
 
   // Returns whether the local logs contain every record that this broker acknowledged before the restart. Await this
   // before the broker registers with `incarnation`. `image` is the metadata before registration.
   [[nodiscard]] runtime::task<bool> has_all_acknowledged_records(const metadata::MetadataImage& image,
                                                                  Uuid incarnation);
 
-  // Compares the logs with other replicas. Await this once the logs are open and inter-broker requests are being
-  // served, before unfencing. Waits up to 10 s for an eligible replica, or 30 s if no replica has responded at all.
-  [[nodiscard]] runtime::task<void> compare_logs();
+  // Compares the logs with other replicas: all if `are_unverified`, and otherwise those with a lost tail. Await this
+  // once the logs are open and inter-broker requests are being served, before unfencing. Waits up to 10 s for an
+  // eligible replica, or 30 s after a power loss or if no replica has responded at all.
+  [[nodiscard]] runtime::task<void> compare_logs(bool are_unverified);
+  // Goes on comparing the logs that still have a lost tail, until stop().
+  [[nodiscard]] runtime::task<void> start();
+  [[nodiscard]] runtime::task<void> stop();
 
  private:
+  struct ShardState;
+
   [[nodiscard]] runtime::task<bool> read_markers(Uuid last_incarnation);
   [[nodiscard]] runtime::task<void> write_markers(std::string incarnations);
 
   Replicas& replicas_;
+  bool has_all_records_ = false;
+  runtime::PerShard<ShardState> shards_;
 };
 
 }  // namespace moldau::replicas

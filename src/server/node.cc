@@ -157,7 +157,7 @@ task<Outcome> Node::start_broker() {
   const bool is_in_cluster = config_.node.is_in_cluster() || has_other_brokers(config_.node, *co_await quorum_.image());
   if (is_in_cluster) co_await wait_for_features(replicas_, quorum_, status_);
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
-  MOLDAU_CO_CHECK(co_await register_broker(broker_, quorum_, lifecycle_, status_, is_in_cluster));
+  MOLDAU_CO_CHECK(co_await register_broker(broker_, quorum_, lifecycle_, unclean_shutdown_, status_, is_in_cluster));
   status_.set("the node is opening its logs");
   co_await directories.update_free_space();
   co_await quorum_.publish_to_shards();
@@ -178,6 +178,7 @@ task<Outcome> Node::start_broker() {
   co_await scrubber_.start();
   co_await repairer_.start();
   co_await withdrawals_.start();
+  co_await unclean_shutdown_.start();
   co_await mover_.start();
   co_await directory_failures_.start();
   cordoned_directories_.start();
@@ -195,8 +196,8 @@ task<Outcome> Node::start_broker() {
 task<Outcome> Node::check_replicas() {
   status_.set("the node is comparing its logs with other replicas");
   bool is_reported = co_await withdrawals_.report();
-  if (is_reported && are_logs_unverified_) {
-    co_await unclean_shutdown_.compare_logs();
+  if (is_reported) {
+    co_await unclean_shutdown_.compare_logs(are_logs_unverified_);
     is_reported = co_await withdrawals_.report();
   }
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
@@ -343,6 +344,7 @@ task<void> Node::stop() {
   co_await tiers_.stop();
   co_await directory_failures_.stop();
   co_await mover_.stop();
+  co_await unclean_shutdown_.stop();
   co_await withdrawals_.stop();
   co_await assignments_.stop();
   co_await cordoned_directories_.stop();

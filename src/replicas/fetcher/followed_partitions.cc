@@ -257,7 +257,7 @@ task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Pa
   if (follower == nullptr || !follower->is_caught_up) co_return;
   follower->started_empty = false;
   partition->log().mark_caught_up();
-  if (!partition->log().corruption().is_incomplete) co_return;
+  if (!partition->log().corruption().must_catch_up()) co_return;
   // This log lost records, and is complete again once it has every committed record. A new leader's high watermark may
   // be stale, so use the leader's log end offset as the target.
   if (!follower->catch_up_target) {
@@ -269,7 +269,7 @@ task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Pa
   if (partition->log().log_end_offset() < *follower->catch_up_target) co_return;
   follower->catch_up_target.reset();
   partition->log().mark_complete();
-  log_info("{}-{}: caught up with node {} after log corruption", partition->topic(), partition->index(), leader_);
+  log_info("{}-{}: caught up with node {} after losing records", partition->topic(), partition->index(), leader_);
 }
 
 task<void> FollowedPartitions::execute_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,

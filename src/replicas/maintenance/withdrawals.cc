@@ -20,6 +20,7 @@ bool must_withdraw(const metadata::Partition& partition, int32_t broker, Replica
   // A replica that has lost committed records must not lead, even if no other replica can. Only an unclean leader
   // election may accept that loss.
   if (condition.is_incomplete && is_eligible_or_withdrawn) return true;
+  if (condition.has_lost_tail && (is_eligible_or_withdrawn || partition.may_be_elected(broker))) return true;
   // For other kinds of corruption, withdraw only if another replica can take over: a corrupt leader is better than no
   // leader.
   const bool has_successor = std::ranges::any_of(
@@ -84,17 +85,25 @@ class HealthCheck {
       stall_messages.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
                                            partition.index(), partition.leader_id(), stall->second.reason));
     const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();
+    const bool is_intact = !is_corrupt && !log.corruption().has_lost_tail();
     has_corruption = has_corruption || is_corrupt;
-    if ((partition.has_directory() && !is_corrupt) || log.is_offline()) return;
+    if ((partition.has_directory() && is_intact) || log.is_offline()) return;
     const metadata::Partition* registration = find(key);
     if (registration == nullptr || registration->leader_epoch != partition.leader_epoch())
       return;  // a metadata update is still being applied
     if (registration->replicas.size() == 1) log.accept_data_loss();
     if (log.corruption().is_corrupt() || log.has_corruption())
       corruption_messages.push_back(describe_corruption(partition, log, *registration));
+    else if (log.corruption().has_lost_tail() && registration->leader == metadata::no_leader)
+      stall_messages.push_back(fmt::format(
+          "replica {}-{} may have lost records in a power loss, and has no leader until it has been compared with the "
+          "other replicas: start the brokers that host them, or accept the data loss with moldau cluster elect "
+          "--unclean",
+          partition.topic(), partition.index()));
     const bool should_withdraw =
         must_withdraw(*registration, self_,
                       {.is_incomplete = log.corruption().is_incomplete,
+                       .has_lost_tail = log.corruption().has_lost_tail(),
                        .needs_truncation = log.corruption().needs_truncation(),
                        .has_quarantined_records = log.has_corruption() && !partition.is_beyond_repair()});
     MOLDAU_ASSERT_MSG(should_withdraw || !registration->is_lost(self_) || !log.corruption().is_incomplete,

@@ -33,6 +33,14 @@ TEST(Withdrawals, last_eligible_replica_is_withdrawn_only_if_incomplete) {
   EXPECT_FALSE(must_withdraw({.replicas = {1}, .isr = {1}, .leader = 1}, 1, {.is_incomplete = true}));
 }
 
+TEST(Withdrawals, replica_with_a_lost_tail_is_withdrawn_if_it_could_be_elected) {
+  metadata::Partition partition = three_replicas(-1, {});
+  partition.last_known_elr = {1};
+  EXPECT_TRUE(must_withdraw(partition, 1, {.has_lost_tail = true}));
+  EXPECT_FALSE(must_withdraw(partition, 2, {.has_lost_tail = true}));
+  EXPECT_TRUE(must_withdraw(three_replicas(-1, {2}), 2, {.has_lost_tail = true}));
+}
+
 TEST(Withdrawals, ineligible_replica_is_withdrawn_only_for_truncation) {
   EXPECT_FALSE(must_withdraw(three_replicas(2, {2, 3}), 1, {.is_incomplete = true, .has_quarantined_records = true}));
   EXPECT_TRUE(must_withdraw(three_replicas(2, {2, 3}), 1, {.needs_truncation = true}));

@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "metadata/cluster_features.h"
 #include "replicas/incarnation.h"
-#include "replicas/unclean_shutdown.h"
 #include "server/controller_options.h"
 
 namespace moldau::server {
@@ -59,11 +58,11 @@ task<void> wait_for_features(const replicas::Replicas& replicas, NodeQuorum& quo
 }
 
 task<result<void, std::string>> register_broker(broker::Broker& broker, NodeQuorum& quorum,
-                                                replicas::Lifecycle& lifecycle, StartupStatus& status,
+                                                replicas::Lifecycle& lifecycle,
+                                                replicas::UncleanShutdown& unclean_shutdown, StartupStatus& status,
                                                 bool is_in_cluster) {
   replicas::Replicas& replicas = broker.replicas;
   replicas::DirectorySet& directories = *replicas.directories;
-  replicas::UncleanShutdown unclean_shutdown(replicas);
   const metadata::MetadataImagePtr local_image = co_await quorum.image();
   const metadata::Broker* registered = local_image->find_broker(replicas.config.node_id.value());
   const int64_t last_epoch = registered == nullptr ? -1 : registered->epoch;

@@ -6,6 +6,7 @@
 
 #include "broker/broker.h"
 #include "replicas/lifecycle.h"
+#include "replicas/unclean_shutdown.h"
 #include "server/node_quorum.h"
 #include "server/startup/status.h"
 
@@ -31,6 +32,7 @@ namespace moldau::server {
 // controller treats the shutdown as unclean, and removes the broker from every ISR and ELR (KIP-966).
 [[nodiscard]] runtime::task<result<void, std::string>> register_broker(broker::Broker& broker, NodeQuorum& quorum,
                                                                        replicas::Lifecycle& lifecycle,
+                                                                       replicas::UncleanShutdown& unclean_shutdown,
                                                                        StartupStatus& status, bool is_in_cluster);
 
 // Warns if the static min.insync.replicas is ignored: with ELR, the value in the cluster metadata applies (KIP-966).
