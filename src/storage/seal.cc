@@ -108,12 +108,14 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
   return seal;
 }
 
-std::string encode_end_offset(Offset end) { return encode_sidecar("end", fmt::format("{:020}\n", end.value())); }
+std::string encode_offsets(RecordedOffsets offsets) {
+  return encode_sidecar("end", fmt::format("{:020} {:020}\n", offsets.end.value(), offsets.log_start.value()));
+}
 
-std::optional<Offset> decode_end_offset(std::string_view file) {
+std::optional<RecordedOffsets> decode_offsets(std::string_view file) {
   TokenReader tokens(decode_sidecar("end", file).value_or(""));
-  const Offset end(tokens.number());
-  return tokens.failed() ? std::nullopt : std::optional(end);
+  const RecordedOffsets offsets{Offset(tokens.number()), Offset(tokens.number_or(0))};
+  return tokens.failed() ? std::nullopt : std::optional(offsets);
 }
 
 }  // namespace moldau::storage

@@ -3,8 +3,10 @@
 // and the set of segment files. Apache Kafka ignores these files.
 //
 // `moldau.manifest`, in a partition directory, describes the segments. `.moldau_seal`, in a log directory, records each
-// log's offsets every few seconds. `moldau.end` records the exact log end offset of a partition with few in-sync
-// replicas. This header only encodes and decodes them. See docs/internals/corruption.md.
+// log's offsets every few seconds. `moldau.end` records what cannot wait for that: the log start offset after
+// DeleteRecords, and the log end offset of a partition with few in-sync replicas.
+//
+// This header only encodes and decodes them. See docs/internals/corruption.md.
 #pragma once
 
 #include <cstdint>
@@ -128,7 +130,11 @@ struct DirectorySeal {
 [[nodiscard]] std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file);
 [[nodiscard]] std::string encode_seal(const DirectorySeal& seal);
 [[nodiscard]] std::optional<DirectorySeal> decode_seal(std::string_view file);
-[[nodiscard]] std::string encode_end_offset(Offset end);  // fixed length, so it can be overwritten in place
-[[nodiscard]] std::optional<Offset> decode_end_offset(std::string_view file);
+struct RecordedOffsets {
+  Offset end{0};
+  Offset log_start{0};
+};
+[[nodiscard]] std::string encode_offsets(RecordedOffsets offsets);  // fixed length, so it can be overwritten in place
+[[nodiscard]] std::optional<RecordedOffsets> decode_offsets(std::string_view file);
 
 }  // namespace moldau::storage

@@ -124,7 +124,7 @@ void Log::set_persist_end_offset(bool enabled) {
 
 task<> Log::persist_end_offset_in_background() {
   const LockGuard lock = co_await mutex_.lock();
-  if (!is_closed_ && !is_offline()) co_await state_.write_end_offset_file(lock, active().layout().end_offset);
+  if (!is_closed_ && !is_offline()) co_await state_.record_end_offset(lock, active().layout().end_offset);
 }
 
 // --- offsets ---

@@ -132,7 +132,7 @@ class Log {
   runtime::task<log_result<bool>> truncate_to(Offset offset, std::optional<LeaderEpoch> leader_epoch = {});
   // Deletes all records and restarts the log at `offset`.
   runtime::task<log_result<>> truncate_fully_and_start_at(Offset offset, std::optional<LeaderEpoch> leader_epoch = {});
-  // Advances the log start offset (DeleteRecords, KIP-107). Returns false if it did not change. Fails with
+  // Durably advances the log start offset (DeleteRecords, KIP-107). Returns false if it did not change. Fails with
   // offset_out_of_range above the high watermark.
   runtime::task<log_result<bool>> delete_records_before(Offset offset);
   // Deletes segments that are below the log start offset or that breach retention.bytes or retention.ms. Returns the

@@ -253,7 +253,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
     co_return fail(error);
   }
   segment.record_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
-  if (persist_end_offset_) co_await state_.write_end_offset_file(lock, prepared.last_offset + 1);
+  if (persist_end_offset_) co_await state_.record_end_offset(lock, prepared.last_offset + 1);
   info.size_bytes = size_bytes;
   const TailCache::Handle previous = last_cached_batch_;
   set_log_end(prepared.last_offset + 1);

@@ -20,6 +20,11 @@ task<log_result<bool>> Log::delete_records_before(Offset offset) {
                          fmt::format("cannot advance the log start offset of {}-{} to {}: the high watermark is {}",
                                      topic(), partition(), offset, high_watermark_.offset)));
   if (offset <= log_start_offset()) co_return false;
+  // DeleteRecords is also a way to free a full disk, so it then leaves the offset to the next checkpoint.
+  if (auto recorded = co_await state_.record_log_start(lock, offset); !recorded) {
+    if (!recorded.error().is_disk_full()) co_return fail(handle_error(std::move(recorded.error())));
+    log_warning("{}: a crash could restore the deleted records: {}", directory(), recorded.error().message);
+  }
   if (auto moved = co_await advance_log_start(lock, offset); !moved)
     co_return fail(handle_error(std::move(moved.error())));
   co_return true;

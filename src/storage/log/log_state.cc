@@ -63,22 +63,41 @@ task<log_result<>> LogState::write_epochs_if_possible(const LockGuard& lock) {
   co_return log_result<>{};
 }
 
-task<> LogState::write_end_offset_file(const LockGuard&, Offset end) {
+task<log_result<runtime::FilePtr>> LogState::write_recorded_offsets(const LockGuard&) {
   if (!end_offset_file_handle) end_offset_file_handle.emplace(*options.open_files, FileUse::index);
   runtime::FilePtr file = end_offset_file_handle->get_if_open();
   if (file == nullptr) {
-    const auto opened = co_await end_offset_file_handle->open(fmt::format("{}/{}", directory(), end_offset_file),
-                                                              runtime::OpenMode::create);
-    if (!opened) co_return;
-    file = *opened;
+    MOLDAU_CO_TRY(file, co_await end_offset_file_handle->open(fmt::format("{}/{}", directory(), end_offset_file),
+                                                              runtime::OpenMode::create));
   }
-  const std::string text = encode_end_offset(end);
+  const std::string text = encode_offsets(recorded);
   const ByteView parts[] = {as_bytes(text)};
-  (void)co_await file->write_at(0, parts);
+  MOLDAU_CO_CHECK(co_await file->write_at(0, parts));
+  co_return file;
 }
 
-task<log_result<>> LogState::remove_end_offset_file(const LockGuard&) {
+task<> LogState::record_end_offset(const LockGuard& lock, Offset end) {
+  recorded.end = end;
+  (void)co_await write_recorded_offsets(lock);
+}
+
+task<log_result<>> LogState::record_log_start(const LockGuard& lock, Offset offset) {
   if (!options.keeps_manifest) co_return log_result<>{};
+  recorded.log_start = offset;
+  MOLDAU_CO_TRY(const runtime::FilePtr file, co_await write_recorded_offsets(lock));
+  MOLDAU_CO_CHECK(co_await file->sync());
+  MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogState::clear_recorded_offsets(const LockGuard& lock, Offset offset) {
+  if (!options.keeps_manifest) co_return log_result<>{};
+  recorded = {.log_start = recorded.log_start <= offset ? recorded.log_start : Offset(0)};
+  if (recorded.log_start > Offset(0)) {
+    const auto written = co_await write_recorded_offsets(lock);
+    if (written) co_return log_result<>{};
+    if (!written.error().is_disk_full()) co_return fail(written.error());
+  }
   end_offset_file_handle.reset();
   const auto removed = co_await files().remove(fmt::format("{}/{}", directory(), end_offset_file));
   if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));

@@ -70,11 +70,15 @@ struct LogState {
   [[nodiscard]] bool has_aborts_missing_from_manifest() const {
     return active().summary().transaction_index != manifest_aborted_digest;
   }
-  // `moldau.end` stores the log end offset. The file is trusted only after a process crash without a reboot, so it
-  // needs no flush. A failed write merely leaves an earlier offset in the file. The file must be removed before the log
-  // is truncated, or the truncation would look like data loss.
-  runtime::task<> write_end_offset_file(const LockGuard& lock, Offset end);
-  runtime::task<log_result<>> remove_end_offset_file(const LockGuard& lock);
+  // `moldau.end` stores `recorded`. Its log end offset is trusted only after a process crash without a reboot, so it
+  // needs no flush, and a failed write merely leaves an earlier offset. It must be cleared before the log is truncated,
+  // or the truncation would look like data loss.
+  runtime::task<> record_end_offset(const LockGuard& lock, Offset end);
+  // Clears the log end offset before a truncation to `offset`, and the log start offset if that is higher.
+  runtime::task<log_result<>> clear_recorded_offsets(const LockGuard& lock, Offset offset);
+  // Durably records the log start offset. The next startup uses it if the seal is older.
+  runtime::task<log_result<>> record_log_start(const LockGuard& lock, Offset offset);
+  runtime::task<log_result<runtime::FilePtr>> write_recorded_offsets(const LockGuard& lock);
   // Returns the CRC of the leader epoch entries that start below `end`.
   [[nodiscard]] uint32_t epochs_crc(Offset end) const;
 
@@ -94,6 +98,7 @@ struct LogState {
   std::string corruption_reason;
   TransactionIndexDigest
       manifest_aborted_digest;  // digest of the active segment's aborted transactions, as in the manifest
+  RecordedOffsets recorded;
   std::optional<CachedFile> end_offset_file_handle;
   // The offset range whose batch headers were applied to the producer state without CRC verification after a process
   // crash.

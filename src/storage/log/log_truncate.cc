@@ -54,7 +54,7 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
   }
   ++truncation_count_;
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(lock));
-  MOLDAU_CO_CHECK(co_await state_.remove_end_offset_file(lock));
+  MOLDAU_CO_CHECK(co_await state_.clear_recorded_offsets(lock, offset));
   const std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.upper_bound(offset));
   MOLDAU_CO_CHECK(co_await state_.remove_segments(lock, removed));
   if (!removed.empty()) MOLDAU_CO_CHECK(co_await sync_directory());
@@ -97,7 +97,7 @@ task<log_result<>> Log::finish_truncation(const LockGuard& lock) {
     state_.producers.set_end_offset(log_end_.offset);
   }
   co_await state_.write_manifest(lock);
-  if (persist_end_offset_) co_await state_.write_end_offset_file(lock, active().layout().end_offset);
+  if (persist_end_offset_) co_await state_.record_end_offset(lock, active().layout().end_offset);
   // Make the snapshot deletions durable. A stale snapshot would look valid once the log reaches its offset again.
   MOLDAU_CO_CHECK(co_await sync_directory());
   is_truncation_unfinished_ = false;
@@ -157,7 +157,7 @@ task<log_result<>> Log::truncate_fully(const LockGuard& lock, Offset offset) {
            offset);
   ++truncation_count_;
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(lock));
-  MOLDAU_CO_CHECK(co_await state_.remove_end_offset_file(lock));
+  MOLDAU_CO_CHECK(co_await state_.clear_recorded_offsets(lock, offset));
   std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.begin());
   // Readers access the segment map without the mutex, so keep one segment in the map until the new segment is ready.
   const SegmentPtr last = removed.back();

@@ -78,8 +78,8 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
   if (options.seal) check_log_end_offset(end, shutdown);
-  // Records were lost. The seal will track that loss from now on, so `moldau.end` is no longer needed.
-  if (end < persisted_end_offset_) MOLDAU_CO_CHECK(co_await log_.remove_end_offset_file(lock_));
+  // Records were lost. The seal will track that loss from now on, so `moldau.end` need not.
+  if (end < log_.recorded.end) MOLDAU_CO_CHECK(co_await log_.clear_recorded_offsets(lock_, end));
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(lock_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));

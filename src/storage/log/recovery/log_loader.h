@@ -111,7 +111,6 @@ class LogLoader {
   std::vector<SegmentFileName> files_;    // live files, sorted by base offset
   std::vector<SegmentSummary> manifest_;
   recovery::Manifest manifest_state_ = recovery::Manifest::disabled;
-  Offset persisted_end_offset_{0};    // log end offset read from `moldau.end`
   Offset min_written_end_offset_{0};  // minimum log end offset before the restart
   // Where recovery must start because data derived from the records, such as an index, is corrupt.
   std::optional<Offset> forced_recovery_offset_;

@@ -44,20 +44,22 @@ task<log_result<>> LogLoader::read_manifest() {
 
 task<log_result<>> LogLoader::read_end_offset_file() {
   if (std::ranges::find(other_files_, end_offset_file) == other_files_.end()) co_return log_result<>{};
-  if (log_.options.seal && log_.options.crashed_without_reboot) {
+  LogOptions& options = log_.options;
+  if (options.seal && !options.had_clean_shutdown) {
     MOLDAU_CO_TRY(const Bytes text,
                   co_await runtime::read_file(log_.files(), fmt::format("{}/{}", log_.directory(), end_offset_file)));
-    persisted_end_offset_ = decode_end_offset(as_text(text)).value_or(Offset(0));
+    log_.recorded = decode_offsets(as_text(text)).value_or(RecordedOffsets{});
+    options.log_start_offset = std::max(options.log_start_offset, log_.recorded.log_start);
   }
-  if (persisted_end_offset_ == Offset(0)) co_return co_await log_.remove_end_offset_file(lock_);
-  co_return log_result<>{};
+  if (options.crashed_without_reboot && log_.recorded.end > Offset(0)) co_return log_result<>{};
+  co_return co_await log_.clear_recorded_offsets(lock_, options.log_start_offset);
 }
 
 task<log_result<>> LogLoader::check_segments() {
   LogOptions& options = log_.options;
   if (options.seal && all_writes_survived()) {
     min_written_end_offset_ =
-        options.had_clean_shutdown ? options.seal->active_segment.layout.end_offset : persisted_end_offset_;
+        options.had_clean_shutdown ? options.seal->active_segment.layout.end_offset : log_.recorded.end;
     if (manifest_state_ == Manifest::current)
       min_written_end_offset_ = std::max(min_written_end_offset_, manifest_.back().layout.end_offset);
   }

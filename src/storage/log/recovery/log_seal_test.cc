@@ -175,9 +175,23 @@ TEST(LogSeal, log_start_offset_reverted_by_crash_is_not_corruption) {
     ASSERT_TRUE(now(fixture.log().delete_records_before(Offset(start))));
     fixture.kill();
     fixture.seal = before;
+    fixture.world.environment.disk.files.erase("/data/t-0/moldau.end");  // as on a full disk
     fixture.open(false);
     EXPECT_TRUE(fixture.world.report.corruption.empty()) << start;
     EXPECT_EQ(fixture.log().leader_epochs().epoch_of(Offset(5)), LeaderEpoch(1));
+  }
+}
+
+TEST(LogSeal, deleted_records_stay_deleted_unless_the_log_is_truncated_below_them) {
+  for (const auto& [truncation, start] : {std::pair(24, 10), {20, 10}, {4, 0}}) {
+    SealFixture fixture;
+    ASSERT_TRUE(now(fixture.log().delete_records_before(Offset(10))));
+    ASSERT_TRUE(now(fixture.log().truncate_to(Offset(truncation))));
+    for (int crashes = 0; crashes < 2; ++crashes) {
+      fixture.world.crash();
+      fixture.open(false);
+      EXPECT_EQ(fixture.log().log_start_offset(), Offset(start)) << truncation;
+    }
   }
 }
 
