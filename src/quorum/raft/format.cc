@@ -191,8 +191,8 @@ result<DirectoriesState, std::string> classify_directories(const std::vector<Dir
 }
 
 result<void, std::string> check_metadata_directory(const std::vector<DirectoryContents>& found,
-                                                   const DirectoriesState& state,
-                                                   const std::string& metadata_directory) {
+                                                   const DirectoriesState& state, const std::string& metadata_directory,
+                                                   bool can_fetch_log) {
   if (std::ranges::find(state.to_format, metadata_directory) == state.to_format.end()) {
     // If metadata.log.dir is unset, reordering log.dirs selects a different metadata directory.
     const auto configured = std::ranges::find(found, metadata_directory, &DirectoryContents::directory);
@@ -208,11 +208,11 @@ result<void, std::string> check_metadata_directory(const std::vector<DirectoryCo
       return fail(
           fmt::format("metadata.log.dir: {} is empty, but {} holds the cluster's metadata: set metadata.log.dir={}",
                       metadata_directory, other.directory, other.directory));
-    if (!std::ranges::all_of(other.entries, is_format_artifact))
+    if (!can_fetch_log && !std::ranges::all_of(other.entries, is_format_artifact))
       return fail(
           fmt::format("metadata.log.dir: {} is empty, but {} holds partitions that are unusable without the cluster "
-                      "metadata: set metadata.log.dir to the directory that holds {}. If it is lost and other "
-                      "controllers are running, start with all log directories empty",
+                      "metadata, and no other controller has it: mount the disk that holds {}, or set "
+                      "metadata.log.dir to its directory. Nothing was changed",
                       metadata_directory, other.directory, metadata_partition_directory));
   }
   return {};

@@ -98,10 +98,11 @@ struct DirectoriesState {
                                                                          int32_t node_id,
                                                                          const std::optional<std::string>& cluster_id);
 
-// Refuses to format the metadata directory if another directory already holds data. In that case the cluster metadata
-// is elsewhere or lost, and a new metadata log would have no record of the existing partitions.
+// Refuses to format the metadata directory if another directory holds the metadata log, or holds partitions of which a
+// new log would have no record. `can_fetch_log` means that other controllers of this cluster will supply the log.
 [[nodiscard]] result<void, std::string> check_metadata_directory(const std::vector<DirectoryContents>& found,
                                                                  const DirectoriesState& state,
-                                                                 const std::string& metadata_directory);
+                                                                 const std::string& metadata_directory,
+                                                                 bool can_fetch_log);
 
 }  // namespace moldau::raft

@@ -143,17 +143,18 @@ TEST(Directories, formatting_new_directory_leaves_metadata_directory_unchanged) 
 }
 
 TEST(Directories, does_not_format_an_empty_metadata_directory_if_others_hold_data) {
-  const auto problem = [](const DirectoryContents& other) {
+  const auto problem = [](const DirectoryContents& other, bool can_fetch_log = false) {
     const std::vector<DirectoryContents> found = {empty_directory("/meta"), other};
     const auto state = classify_directories(found, 1, std::nullopt);
     EXPECT_TRUE(state);
-    const auto checked = check_metadata_directory(found, *state, "/meta");
+    const auto checked = check_metadata_directory(found, *state, "/meta", can_fetch_log);
     return checked ? std::string() : checked.error();
   };
   DirectoryContents other = formatted("/data", 1, directory_id_1);
   EXPECT_NE(problem(other).find("/data holds partitions"), std::string::npos) << problem(other);
+  EXPECT_EQ(problem(other, true), "");
   other.has_metadata_log = true;
-  EXPECT_NE(problem(other).find("metadata.log.dir=/data"), std::string::npos) << problem(other);
+  EXPECT_NE(problem(other, true).find("metadata.log.dir=/data"), std::string::npos) << problem(other);
   other = formatted("/data", 1, directory_id_1);
   other.entries = {"meta.properties",
                    "bootstrap.checkpoint"};  // formatting was interrupted before the metadata directory

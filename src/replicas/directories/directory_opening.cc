@@ -214,6 +214,14 @@ raft::FormatRequest format_request(runtime::Environment& environment, const meta
   return request;
 }
 
+// Whether this controller joins a quorum that is known to belong to the same cluster as its formatted directories.
+bool joins_own_cluster(const metadata::NodeConfig& config, const StorageFormat& format,
+                       const raft::DirectoriesState& state) {
+  const bool is_standalone = !format.voters || format.voters->size() == 1;
+  return config.is_in_cluster() && !is_standalone &&
+         format.cluster_id.value_or(format.new_cluster_id) == state.cluster_id;
+}
+
 // Before Kafka 3.7, log directories had no directory id. As later Kafka versions do, generate the missing ids at
 // startup (KIP-858).
 void add_missing_directory_ids(runtime::Environment& environment, const metadata::NodeConfig& config,
@@ -246,7 +254,7 @@ task<Outcome> DirectorySet::preflight_check() {
   MOLDAU_CO_TRY(const raft::DirectoriesState state,
                 raft::classify_directories(found, config_.node_id.value(), format_.cluster_id));
   if (!config_.is_controller) co_return Outcome{};  // the metadata comes from the controllers
-  co_return raft::check_metadata_directory(found, state, metadata_path);
+  co_return raft::check_metadata_directory(found, state, metadata_path, joins_own_cluster(config_, format_, state));
 }
 
 task<Outcome> DirectorySet::identify_directories() {
@@ -263,7 +271,9 @@ task<Outcome> DirectorySet::identify_directories() {
   }
   MOLDAU_CO_TRY(raft::DirectoriesState state,
                 raft::classify_directories(found, config_.node_id.value(), format_.cluster_id));
-  if (config_.is_controller) MOLDAU_CO_CHECK(raft::check_metadata_directory(found, state, metadata_directory_->path()));
+  if (config_.is_controller)
+    MOLDAU_CO_CHECK(raft::check_metadata_directory(found, state, metadata_directory_->path(),
+                                                   joins_own_cluster(config_, format_, state)));
   if (state.kind != raft::DirectoriesState::Kind::formatted) {
     const raft::FormatRequest request = format_request(environment_, config_, format_, state);
     new_directories_ = request.directories;
