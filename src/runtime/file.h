@@ -98,6 +98,12 @@ struct DiskSpace {
   uint64_t free_bytes = 0;  // available to this user
 };
 
+// How long the operations in a directory have been waiting for its disk; 0 if none is.
+struct DiskStall {
+  int64_t operation_ms = 0;  // the oldest operation other than a flush
+  int64_t flush_ms = 0;      // since any flush completed; a single large flush can take long on a healthy disk
+};
+
 // An advisory inter-process file lock; released on destruction.
 class FileLock {
  public:
@@ -126,6 +132,11 @@ class FileSystem {
   // waits, not the shard. Fails with EFBIG above `limit_bytes`, and with ESPIPE for special files, because a pipe may
   // never reach EOF.
   virtual task<io_result<Bytes>> read_external(std::string path, uint64_t limit_bytes);
+  // From now on, if the disk of `directory` hangs, only tasks that use files below it wait. Call it before opening
+  // those files, and with the same spelling of the path.
+  virtual void isolate(const std::string& /*directory*/) {}
+  // For an isolated directory. Thread-safe, and never blocks.
+  [[nodiscard]] virtual DiskStall stall(const std::string& /*directory*/) { return {}; }
   // Returns a canonical identifier for `path`, which need not exist: paths, symlinks and mounts that resolve to the
   // same directory yield the same string. The default implementation only normalizes the path lexically.
   virtual task<io_result<std::string>> identity(std::string path);

@@ -204,8 +204,8 @@ int DiskFile::write_some(uint64_t position, std::span<const ByteView> parts, siz
   }
 }
 
-// On file systems without RWF_NOWAIT support (ext4), buffered writes still run inline: they only copy into the page
-// cache, and a thread handoff costs several times as much.
+// On file systems without RWF_NOWAIT support (ext4), buffered writes still run on the shard's thread: they only copy
+// into the page cache, and a thread handoff costs several times as much.
 task<io_result<>> DiskFile::write_at(uint64_t position, std::span<const ByteView> parts) {
   size_t bytes_done = 0;
   if (total_size(parts) > inline_limit_bytes) return write_on_io_thread(position, parts, 0);
@@ -216,9 +216,13 @@ task<io_result<>> DiskFile::write_at(uint64_t position, std::span<const ByteView
     if (!is_nowait_unsupported(nowait_error)) return ready(io_result<>(error(nowait_error, "write")));
     mount_.write_nowait = false;
   }
-  if (const int error_number = write_some(position, parts, bytes_done, false))
-    return ready(io_result<>(error(error_number, "write")));
-  return ready(io_result<>{});
+  return write_between_jobs(position, parts, bytes_done);
+}
+
+task<io_result<>> DiskFile::write_between_jobs(uint64_t position, std::span<const ByteView> parts, size_t bytes_done) {
+  const int error_number = co_await call_disk(threads_, [&] { return write_some(position, parts, bytes_done, false); });
+  if (error_number != 0) co_return error(error_number, "write");
+  co_return io_result<>{};
 }
 
 task<io_result<>> DiskFile::write_on_io_thread(uint64_t position, std::span<const ByteView> parts, size_t bytes_done) {
@@ -230,8 +234,10 @@ task<io_result<>> DiskFile::write_on_io_thread(uint64_t position, std::span<cons
 
 io_result<> DiskFile::write_blocking(uint64_t position, ByteView bytes) {
   size_t bytes_done = 0;
-  if (const int error_number = write_some(position, {&bytes, 1}, bytes_done, false))
-    return error(error_number, "write");
+  threads_.begin_blocked_call();
+  const int error_number = write_some(position, {&bytes, 1}, bytes_done, false);
+  threads_.end_blocked_call();
+  if (error_number != 0) return error(error_number, "write");
   return {};
 }
 
@@ -250,9 +256,10 @@ task<io_result<>> DiskFile::sync_file_system() {
 }
 
 task<io_result<>> DiskFile::truncate(uint64_t size_bytes) {
-  if (ftruncate(descriptor_.get(), static_cast<off_t>(size_bytes)) != 0)
-    return ready(io_result<>(error(errno, "truncate")));
-  return ready(io_result<>{});
+  const int error_number = co_await call_disk(
+      threads_, [&] { return ftruncate(descriptor_.get(), static_cast<off_t>(size_bytes)) == 0 ? 0 : errno; });
+  if (error_number != 0) co_return error(error_number, "truncate");
+  co_return io_result<>{};
 }
 
 task<io_result<uint64_t>> DiskFile::size() {

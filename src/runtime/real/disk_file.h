@@ -8,6 +8,7 @@
 
 #include "runtime/file.h"
 #include "runtime/real/descriptor.h"
+#include "runtime/real/event_shard.h"
 #include "runtime/real/io_pool.h"
 
 namespace moldau::runtime::real {
@@ -18,6 +19,33 @@ struct MountTraits {
   std::atomic<bool> read_nowait{true};  // preadv2(RWF_NOWAIT) works
   std::atomic<bool> write_nowait{true};
 };
+
+// `co_await call_disk(disk, f)` runs a system call that normally returns at once, and returns its errno or 0. If the
+// disk is isolated and the call blocks, only the caller waits.
+template <class F>
+auto call_disk(DiskThreads& threads, F f) {
+  struct Awaiter : DiskCall {
+    F f;
+    int error_number = 0;
+
+    Awaiter(DiskThreads& called, F&& function) : f(std::move(function)) { disk = &called; }
+    [[nodiscard]] bool await_ready() {
+      if (disk->is_isolated && Shard::current_or_null() != nullptr) return false;
+      error_number = f();
+      return true;
+    }
+    void await_suspend(std::coroutine_handle<> coroutine) {
+      await_from(coroutine);
+      run = [](IoPool::Work& work) {
+        auto& self = static_cast<Awaiter&>(work);
+        self.error_number = self.f();
+      };
+      static_cast<EventShard*>(caller_shard)->submit(*this);
+    }
+    int await_resume() const { return error_number; }
+  };
+  return Awaiter(threads, std::move(f));
+}
 
 class DiskFile final : public File {
  public:
@@ -51,6 +79,7 @@ class DiskFile final : public File {
   task<io_result<size_t>> read_uncached(uint64_t position, MutableByteView buffer);
   task<io_result<size_t>> read_on_io_thread(uint64_t position, MutableByteView buffer, size_t bytes_done);
   task<io_result<>> write_on_io_thread(uint64_t position, std::span<const ByteView> parts, size_t bytes_done);
+  task<io_result<>> write_between_jobs(uint64_t position, std::span<const ByteView> parts, size_t bytes_done);
   // Writes `parts`, skipping the first `bytes_done` bytes, and advances `bytes_done`. Returns 0 or an errno.
   [[nodiscard]] int write_some(uint64_t position, std::span<const ByteView> parts, size_t& bytes_done,
                                bool nowait) const;

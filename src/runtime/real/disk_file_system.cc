@@ -96,6 +96,31 @@ int DiskFileSystem::sync_directory_blocking(const std::string& path, const char*
   return fsync(directory.get()) == 0 ? 0 : errno;
 }
 
+void DiskFileSystem::isolate(const std::string& directory) {
+  const std::lock_guard lock(mounts_mutex_);
+  if (const auto [entry, is_new] = isolated_.try_emplace(directory, threads_per_disk_); is_new)
+    entry->second.is_isolated = true;
+}
+
+DiskThreads& DiskFileSystem::threads_for(std::string_view path) {
+  const std::lock_guard lock(mounts_mutex_);
+  for (auto& [directory, threads] : isolated_)
+    if (path.starts_with(directory) && (path.size() == directory.size() || path[directory.size()] == '/'))
+      return threads;
+  return threads_;
+}
+
+DiskStall DiskFileSystem::stall(const std::string& directory) {
+  DiskThreads& disk = threads_for(directory);
+  const int64_t blocked_us = disk.blocked_calls > 0 ? monotonic_us() - disk.blocked_since_us : 0;
+  return {.operation_ms = std::max(blocked_us, disk.quick.oldest_job_us()) / 1000,
+          .flush_ms = disk.flush.without_progress_us() / 1000};
+}
+
+void DiskFileSystem::stop_isolated_threads() {
+  for (auto& [directory, threads] : isolated_) threads.stop();
+}
+
 MountTraits& DiskFileSystem::mount_of(int descriptor, dev_t device) {
   const std::lock_guard lock(mounts_mutex_);
   std::unique_ptr<MountTraits>& mount = mounts_[device];
@@ -118,7 +143,7 @@ task<io_result<FilePtr>> DiskFileSystem::open(std::string path, OpenMode mode) {
 
 task<io_result<FilePtr>> DiskFileSystem::open_off_shard(std::string path, OpenMode mode) {
   int error = 0;
-  const int descriptor = co_await on_io_thread(threads_.quick, [&] {
+  const int descriptor = co_await on_io_thread(threads_for(path).quick, [&] {
     const int fd = ::open(path.c_str(), open_flags(mode), is_private_(path) ? 0600 : 0644);
     error = errno;
     return fd;
@@ -139,7 +164,8 @@ io_result<FilePtr> DiskFileSystem::finish_open(int fd, int open_error, std::stri
   // world-readable. Files owned by another user are left unchanged.
   if ((status.st_mode & 0077) != 0 && is_private_(path)) (void)fchmod(descriptor.get(), 0600);
   MountTraits& mount = mount_of(descriptor.get(), status.st_dev);
-  return std::make_shared<DiskFile>(std::move(path), std::move(descriptor), threads_, mount);
+  DiskThreads& threads = threads_for(path);
+  return std::make_shared<DiskFile>(std::move(path), std::move(descriptor), threads, mount);
 }
 
 static io_result<Bytes> read_external_blocking(const std::string& path, uint64_t limit_bytes) {
@@ -168,26 +194,29 @@ task<io_result<Bytes>> DiskFileSystem::read_external(std::string path, uint64_t 
 }
 
 task<io_result<>> DiskFileSystem::rename(std::string from, std::string to) {
-  const int error =
-      co_await on_io_thread(threads_.quick, [&] { return ::rename(from.c_str(), to.c_str()) == 0 ? 0 : errno; });
+  const int error = co_await on_io_thread(threads_for(from).quick,
+                                          [&] { return ::rename(from.c_str(), to.c_str()) == 0 ? 0 : errno; });
   if (error != 0) co_return fail(IoError{error, "rename", from + " to " + to});
   co_return io_result<>{};
 }
 
 task<io_result<>> DiskFileSystem::remove(std::string path) {
-  const int error = co_await on_io_thread(threads_.quick, [&] { return ::remove(path.c_str()) == 0 ? 0 : errno; });
+  const int error =
+      co_await on_io_thread(threads_for(path).quick, [&] { return ::remove(path.c_str()) == 0 ? 0 : errno; });
   if (error != 0) co_return fail(IoError{error, "remove", path});
   co_return io_result<>{};
 }
 
 task<io_result<>> DiskFileSystem::create_directory(std::string path) {
-  if (const int error = make_directory(path)) return failed(error, "create", std::move(path));
-  return ready(io_result<>{});
+  if (const int error = co_await call_disk(threads_for(path), [&] { return make_directory(path); }))
+    co_return fail(IoError{error, "create", std::move(path)});
+  co_return io_result<>{};
 }
 
 task<io_result<>> DiskFileSystem::sync_directory(std::string path) {
   const char* operation = nullptr;
-  const int error = co_await on_io_thread(threads_.flush, [&] { return sync_directory_blocking(path, operation); });
+  const int error =
+      co_await on_io_thread(threads_for(path).flush, [&] { return sync_directory_blocking(path, operation); });
   if (error != 0) co_return fail(IoError{error, operation, path});
   co_return io_result<>{};
 }
@@ -242,9 +271,10 @@ task<io_result<>> DiskFileSystem::set_modified_ms(std::string path, int64_t modi
   const int64_t milliseconds = ((modified_ms % 1000) + 1000) % 1000;
   const timespec modified{.tv_sec = (modified_ms - milliseconds) / 1000, .tv_nsec = milliseconds * 1'000'000};
   const timespec times[2] = {{.tv_sec = 0, .tv_nsec = UTIME_OMIT}, modified};
-  if (utimensat(AT_FDCWD, path.c_str(), times, 0) != 0)
-    return failed(errno, "set the modification time of", std::move(path));
-  return ready(io_result<>{});
+  const auto set_times = [&] { return utimensat(AT_FDCWD, path.c_str(), times, 0) == 0 ? 0 : errno; };
+  if (const int error = co_await call_disk(threads_for(path), set_times))
+    co_return fail(IoError{error, "set the modification time of", std::move(path)});
+  co_return io_result<>{};
 }
 
 task<io_result<std::unique_ptr<FileLock>>> DiskFileSystem::lock(std::string path) { return ready(lock_file(path)); }

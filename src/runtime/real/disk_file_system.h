@@ -20,8 +20,8 @@ namespace moldau::runtime::real {
 
 class DiskFileSystem final : public FileSystem {
  public:
-  DiskFileSystem(DiskThreads& threads, bool (*is_private)(std::string_view path))
-      : threads_(threads), is_private_(is_private) {}
+  DiskFileSystem(DiskThreads& threads, bool (*is_private)(std::string_view path), int threads_per_disk = 8)
+      : threads_(threads), is_private_(is_private), threads_per_disk_(threads_per_disk) {}
 
   task<io_result<FilePtr>> open(std::string path, OpenMode mode) override;
   task<io_result<>> rename(std::string from, std::string to) override;
@@ -35,11 +35,16 @@ class DiskFileSystem final : public FileSystem {
   task<io_result<DiskSpace>> space(std::string path) override;
   task<io_result<std::string>> identity(std::string path) override;
   task<io_result<Bytes>> read_external(std::string path, uint64_t limit_bytes) override;
+  void isolate(const std::string& directory) override;
+  [[nodiscard]] DiskStall stall(const std::string& directory) override;
+  // Completes the work of the isolated directories, and joins their threads.
+  void stop_isolated_threads();
 
  private:
   task<io_result<FilePtr>> open_off_shard(std::string path, OpenMode mode);
   // Converts the result of open(2): a descriptor, or a negative value and its errno.
   io_result<FilePtr> finish_open(int descriptor, int error, std::string path);
+  DiskThreads& threads_for(std::string_view path);
   MountTraits& mount_of(int descriptor, dev_t device);
   int sync_directory_blocking(const std::string& path, const char*& operation);
   // Returns whether `error` is EMFILE or ENFILE. Logs advice for the operator on the first such error.
@@ -47,9 +52,11 @@ class DiskFileSystem final : public FileSystem {
 
   DiskThreads& threads_;
   bool (*is_private_)(std::string_view path);
+  const int threads_per_disk_;
   std::atomic<bool> logged_too_many_open_files_{false};
   std::mutex mounts_mutex_;
-  std::map<dev_t, std::unique_ptr<MountTraits>> mounts_;  // guarded by mounts_mutex_; entries are never removed
+  std::map<dev_t, std::unique_ptr<MountTraits>> mounts_;         // guarded by mounts_mutex_; entries are never removed
+  std::map<std::string, DiskThreads, std::greater<>> isolated_;  // likewise; a directory comes before its parent
 };
 
 // The current RLIMIT_NOFILE soft limit.

@@ -12,11 +12,11 @@
 #include <ctime>
 #include <fstream>
 #include <optional>
-#include <thread>
 
 #include "runtime/real/disk_file_system.h"
 #include "runtime/real/event_shard.h"
 #include "runtime/real/io_pool.h"
+#include "runtime/real/loop_threads.h"
 #include "runtime/real/memory_alarm.h"
 #include "runtime/real/shard_threads.h"
 #include "runtime/real/signals.h"
@@ -86,7 +86,7 @@ class LinuxEnvironment final : public RealEnvironment {
       : options_(std::move(options)),
         disk_threads_(options_.io_threads),
         compute_pool_(compute_threads(options_)),
-        files_(disk_threads_, options_.is_private),
+        files_(disk_threads_, options_.is_private, options_.io_threads),
         network_(event_shards_),
         memory_alarm_(MemoryPlan::of(options_.memory_limit_bytes, 1).alarm_bytes) {
     MOLDAU_ASSERT(options_.shards >= 1);
@@ -151,28 +151,29 @@ class LinuxEnvironment final : public RealEnvironment {
     cpu_set_t allowed;
     CPU_ZERO(&allowed);
     sched_getaffinity(0, sizeof allowed, &allowed);
-    std::vector<std::thread> threads;
-    for (int i = 1; i < options_.shards; ++i) {
-      threads.emplace_back([this, i, &allowed, &shard_threads] {
-        if (options_.pin_threads) pin_to(allowed, i);
-        shard_threads.run(static_cast<size_t>(i));
+    LoopThreads threads;
+    for (size_t i = 0; i < event_shards_.size(); ++i)
+      threads.add(shard_threads.loop(i), [&, i] {
+        if (options_.pin_threads) pin_to(allowed, static_cast<int>(i));
+        return shard_threads.run(i);
       });
-    }
     // The quorum thread is not pinned: it has little work, and should not wait for a busy core while another core is
     // idle.
-    threads.emplace_back([this] {
-      for (EventLoop loop(*quorum_shard_); !loop.is_stopped();) loop.run_iteration();
+    EventLoop quorum_loop(*quorum_shard_);
+    threads.add(quorum_loop, [&] {
+      if (options_.pin_threads) pthread_setaffinity_np(pthread_self(), sizeof allowed, &allowed);
+      while (!quorum_loop.is_stopped())
+        if (!quorum_loop.run_iteration()) return false;
+      return true;
     });
-    const cpu_set_t original_affinity = allowed;
-    if (options_.pin_threads) pin_to(allowed, 0);
-    shard_threads.run(0);
-    for (std::thread& thread : threads) thread.join();
+    threads.run();
+    files_.stop_isolated_threads();
     disk_threads_.stop();
     compute_pool_.stop();
     low_priority_pool_.stop();
     web_.stop();
     transfers_.stop();
-    if (options_.pin_threads) pthread_setaffinity_np(pthread_self(), sizeof original_affinity, &original_affinity);
+    if (options_.pin_threads) pthread_setaffinity_np(pthread_self(), sizeof allowed, &allowed);
   }
 
  private:

@@ -17,7 +17,7 @@ struct RealOptions {
   int shards = 1;
   bool shares_threads = false;  // whether lightly loaded shards share a thread (shard_threads.h)
   bool pin_threads = false;     // bind shard i to the i-th CPU available to this process
-  int io_threads = 8;           // max threads for flushes, and as many for other file I/O; started on demand
+  int io_threads = 8;           // per disk: max threads for flushes, and as many for other I/O; started on demand
   size_t memory_limit_bytes = size_t{16} << 30;
   // Called on shard 0 for each SIGTERM, SIGINT and SIGHUP. If empty, the signals keep their default effect.
   std::function<void(int signal)> on_signal;

@@ -6,6 +6,7 @@
 #include <cerrno>
 
 #include "base/log.h"
+#include "runtime/real/loop_threads.h"
 
 namespace moldau::runtime::real {
 
@@ -66,7 +67,7 @@ void EventLoop::AttachedShard::on_events(uint32_t) {
 }
 
 bool EventLoop::is_stopped() const {
-  return primary_.stopping_ && primary_.ready_.empty() && !primary_.has_posted_.load();
+  return primary_.stopping_ && !primary_.has_work() && !primary_.has_posted_.load();
 }
 
 int64_t EventLoop::busy_us(int64_t now_us) const {
@@ -74,41 +75,75 @@ int64_t EventLoop::busy_us(int64_t now_us) const {
   return busy_us < 0 ? busy_us + now_us : busy_us;
 }
 
-void EventLoop::run_iteration(int64_t deadline_us) {
+bool EventLoop::run_iteration(int64_t deadline_us) {
   wait(deadline_us);
   const int64_t started_us = monotonic_us();
-  const int64_t busy_before_us = busy_us_.load(std::memory_order_relaxed);
+  const int64_t busy_before_us = busy_us(started_us);  // includes an iteration that a blocked thread left
   busy_us_.store(busy_before_us - started_us, std::memory_order_relaxed);
   for (EventShard* shard : shards_) {
     shard->now_us_ = started_us;
     shard->run_timers();
   }
-  for (int round = 0; round < max_rounds_per_iteration; ++round)
-    if (!run_round() || primary_.is_time_slice_expired(EventShard::send_time_slice_us)) break;
+  for (int i = 0; i < max_rounds_per_iteration; ++i) {
+    const Round round = run_round();
+    if (round == Round::taken_over) return false;
+    if (round == Round::idle || primary_.is_time_slice_expired(EventShard::send_time_slice_us)) break;
+  }
   now_us_ = monotonic_us();
   busy_us_.store(busy_before_us + now_us_ - started_us, std::memory_order_relaxed);
   if (now_us_ - started_us >= long_iteration_us) [[unlikely]]
     report_long_iteration(now_us_ - started_us);
+  return true;
 }
 
-// Runs each shard's ready jobs once, and returns false if there were none. Jobs posted during a round run in the next
+// Runs each shard's ready jobs once, followed by their disk calls. Jobs posted during a round run in the next
 // round, regardless of shard order. All appends of a Produce request therefore happen in the same round, and a fetch
 // that wakes up sees all of those appends.
-bool EventLoop::run_round() {
+EventLoop::Round EventLoop::run_round() {
   for (EventShard* shard : shards_) shard->drain_posted();
-  bool did_work = false;
+  Round round = Round::idle;
   for (EventShard* shard : shards_) {
-    if (shard->ready_.empty()) continue;
+    if (!shard->has_work()) continue;
     shard->run_ready_jobs();
-    did_work = true;
+    if (!run_disk_calls(*shard)) return Round::taken_over;
+    round = Round::busy;
   }
-  return did_work;
+  return round;
+}
+
+bool EventLoop::run_disk_calls(EventShard& shard) {
+  while (shard.first_call_ != nullptr) {
+    auto& call = static_cast<DiskCall&>(*std::exchange(shard.first_call_, shard.first_call_->next));
+    DiskThreads& disk = *call.disk;
+    if (disk.blocked_calls > 0) {
+      disk.quick.submit(call);
+      continue;
+    }
+    called_disk_.store(&disk, std::memory_order_relaxed);
+    uint64_t calls = ++disk_calls_;
+    if (threads_ != nullptr) threads_->arm();
+    call.run(call);
+    if (!disk_calls_.compare_exchange_strong(calls, calls + 1)) {
+      disk.end_blocked_call();
+      call.complete(call);
+      return false;
+    }
+    shard.resume(call.caller);
+  }
+  return true;
+}
+
+bool EventLoop::take_from_blocked_thread(uint64_t calls) {
+  if (calls % 2 == 0 || !disk_calls_.compare_exchange_strong(calls, calls + 1)) return false;
+  called_disk_.load(std::memory_order_relaxed)->begin_blocked_call();
+  log_warning("a write has blocked the thread of shard {}; another thread takes over", primary_.index());
+  return true;
 }
 
 void EventLoop::wait(int64_t deadline_us) {
   for (EventShard* shard : shards_) {
-    if (shard->ready_.empty()) shard->asleep_.store(true, std::memory_order_seq_cst);  // see EventShard::post
-    if (!shard->ready_.empty() || shard->has_posted_.load(std::memory_order_seq_cst)) {
+    if (!shard->has_work()) shard->asleep_.store(true, std::memory_order_seq_cst);  // see EventShard::post
+    if (shard->has_work() || shard->has_posted_.load(std::memory_order_seq_cst)) {
       deadline_us = 0;
       break;
     }

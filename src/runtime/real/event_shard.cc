@@ -2,15 +2,7 @@
 
 #include <sys/eventfd.h>
 
-#include <ctime>
-
 namespace moldau::runtime::real {
-
-int64_t monotonic_us() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return now.tv_sec * 1'000'000 + now.tv_nsec / 1000;
-}
 
 EventShard::EventShard(int index)
     : Shard(index),
@@ -75,6 +67,12 @@ void EventShard::run_timers() {
   set_current(this);
   const uint64_t limit = timers_.next_sequence();
   while (Job job = timers_.take_due(now_us_, limit)) job();
+  set_current(nullptr);
+}
+
+void EventShard::resume(std::coroutine_handle<> coroutine) {
+  set_current(this);
+  coroutine.resume();
   set_current(nullptr);
 }
 

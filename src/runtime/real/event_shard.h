@@ -17,6 +17,7 @@
 
 #include "base/bytes.h"
 #include "runtime/real/descriptor.h"
+#include "runtime/real/io_pool.h"
 #include "runtime/shard.h"
 #include "runtime/timer_heap.h"
 
@@ -30,6 +31,12 @@ class Pollable {
   virtual void on_events(uint32_t events) = 0;
 };
 
+// A system call on a disk that normally returns at once. The event loop runs it between jobs, where another thread can
+// take over if it blocks (loop_threads.h).
+struct DiskCall : AwaitedWork {
+  DiskThreads* disk = nullptr;
+};
+
 class EventShard final : public Shard {
  public:
   explicit EventShard(int index);
@@ -40,6 +47,13 @@ class EventShard final : public Shard {
   [[nodiscard]] int64_t read_clock_us() const override;
   TimerId call_at(int64_t deadline_us, Job job) override { return timers_.add(deadline_us, std::move(job)); }
   void cancel(TimerId timer) override { timers_.cancel(timer); }
+
+  // Runs `call` at the end of the current round, and resumes its caller.
+  void submit(DiskCall& call) {
+    call.next = nullptr;
+    (first_call_ == nullptr ? first_call_ : last_call_->next) = &call;
+    last_call_ = &call;
+  }
 
   // Makes the shard's loop exit once no work is ready. Thread-safe.
   void stop();
@@ -73,6 +87,8 @@ class EventShard final : public Shard {
   void drain_posted();
   void run_timers();
   void run_ready_jobs();
+  void resume(std::coroutine_handle<> coroutine);
+  [[nodiscard]] bool has_work() const { return !ready_.empty() || first_call_ != nullptr; }
 
   Descriptor epoll_;
   Descriptor wakeup_fd_;
@@ -81,6 +97,8 @@ class EventShard final : public Shard {
   TimerHeap timers_;
   std::vector<Ready> ready_;
   std::vector<Ready> running_;
+  IoPool::Work* first_call_ = nullptr;  // a queue of DiskCalls
+  IoPool::Work* last_call_ = nullptr;
   std::unique_ptr<std::byte[]> scratch_;
 
   // Shared with other threads, so kept on a separate cache line.
@@ -90,8 +108,5 @@ class EventShard final : public Shard {
   std::atomic<bool> asleep_{false};
   alignas(64) std::vector<Job> drained_;
 };
-
-// CLOCK_MONOTONIC in microseconds.
-[[nodiscard]] int64_t monotonic_us();
 
 }  // namespace moldau::runtime::real

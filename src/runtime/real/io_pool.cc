@@ -4,8 +4,15 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ctime>
 
 namespace moldau::runtime::real {
+
+int64_t monotonic_us() {
+  timespec now{};
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return now.tv_sec * 1'000'000 + now.tv_nsec / 1000;
+}
 
 // Linux applies the nice value to one thread. Ten steps leave it a tenth of a contended core, so it cannot starve.
 void lower_thread_priority() {
@@ -25,11 +32,13 @@ void IoPool::submit(Work& work) {
     Worker& worker = *idle_workers_.back();
     idle_workers_.pop_back();
     worker.work = &work;
+    worker.started_us = monotonic_us();
     lock.unlock();  // so that the woken thread does not block on the mutex
     worker.wakeup.notify_one();
   } else if (workers_.size() < max_threads_) {
     Worker& worker = workers_.emplace_back();
     worker.work = &work;
+    worker.started_us = monotonic_us();
     worker.thread = std::thread([this, &worker] { worker_loop(worker); });
   } else {
     work.next = nullptr;
@@ -49,6 +58,21 @@ void IoPool::stop() {
   }
 }
 
+int64_t IoPool::oldest_job_us() {
+  const std::lock_guard lock(mutex_);
+  const int64_t now_us = monotonic_us();
+  int64_t oldest_us = 0;
+  for (const Worker& worker : workers_)
+    if (worker.work != nullptr) oldest_us = std::max(oldest_us, now_us - worker.started_us);
+  return oldest_us;
+}
+
+int64_t IoPool::without_progress_us() {
+  const int64_t oldest_us = oldest_job_us();
+  const std::lock_guard lock(mutex_);
+  return std::min(oldest_us, monotonic_us() - last_completion_us_);
+}
+
 void IoPool::worker_loop(Worker& worker) {
   if (priority_ == Priority::low) lower_thread_priority();
   std::unique_lock lock(mutex_);
@@ -60,6 +84,7 @@ void IoPool::worker_loop(Worker& worker) {
     work.run(work);
     lock.lock();
     worker.work = first_queued_;
+    worker.started_us = last_completion_us_ = monotonic_us();
     if (first_queued_ != nullptr)
       first_queued_ = first_queued_->next;
     else

@@ -8,6 +8,7 @@
 // retains the buffers that the thread has freed.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <coroutine>
 #include <list>
@@ -41,10 +42,14 @@ class IoPool {
   void submit(Work& work);
   // Completes all submitted work, then joins the threads.
   void stop();
+  // How long the oldest running job has been running, and for how long jobs have run without any completing.
+  [[nodiscard]] int64_t oldest_job_us();
+  [[nodiscard]] int64_t without_progress_us();
 
  private:
   struct Worker {
     Work* work = nullptr;  // null while the worker is in idle_workers_
+    int64_t started_us = 0;
     std::condition_variable wakeup;
     std::thread thread;
   };
@@ -57,8 +62,12 @@ class IoPool {
   std::vector<Worker*> idle_workers_;  // a stack
   Work* first_queued_ = nullptr;       // work is queued only while all threads are busy
   Work* last_queued_ = nullptr;
+  int64_t last_completion_us_ = 0;
   bool stopping_ = false;
 };
+
+// CLOCK_MONOTONIC in microseconds.
+[[nodiscard]] int64_t monotonic_us();
 
 // The threads of a file system. Flushes have their own, so that fsync on a slow disk does not delay reads.
 struct DiskThreads {
@@ -69,37 +78,55 @@ struct DiskThreads {
     flush.stop();
   }
 
+  // Brackets a call that blocks a thread other than these.
+  void begin_blocked_call() {
+    if (blocked_calls <= 0) blocked_since_us = monotonic_us();
+    ++blocked_calls;
+  }
+  void end_blocked_call() { --blocked_calls; }
+
   IoPool quick;
   IoPool flush;
+  bool is_isolated = false;  // see FileSystem::isolate()
+  std::atomic<int> blocked_calls{0};
+  std::atomic<int64_t> blocked_since_us{0};
+};
+
+// A job that a coroutine waits for. Its completion resumes the coroutine on its shard.
+struct AwaitedWork : IoPool::Work {
+  void await_from(std::coroutine_handle<> coroutine) {
+    caller = coroutine;
+    caller_shard = &Shard::current();
+    complete = [](IoPool::Work& work) {
+      auto& self = static_cast<AwaitedWork&>(work);
+      // Do not touch `self` after posting: the coroutine may resume and destroy the frame that holds this awaiter.
+      self.caller_shard->post([handle = self.caller] { handle.resume(); });
+    };
+  }
+
+  Shard* caller_shard = nullptr;
+  std::coroutine_handle<> caller;
 };
 
 template <class F>
 auto on_io_thread(IoPool& pool, F f) {
   using T = std::invoke_result_t<F&>;
   using Stored = std::conditional_t<std::is_void_v<T>, char, std::optional<T>>;
-  struct Awaiter : IoPool::Work {
+  struct Awaiter : AwaitedWork {
     IoPool& pool;
     F f;
     Stored value{};
-    Shard* caller_shard = nullptr;
-    std::coroutine_handle<> caller;
 
     Awaiter(IoPool& p, F&& function) : pool(p), f(std::move(function)) {}
     [[nodiscard]] bool await_ready() const { return false; }
     void await_suspend(std::coroutine_handle<> coroutine) {
-      caller = coroutine;
-      caller_shard = &Shard::current();
+      await_from(coroutine);
       run = [](IoPool::Work& work) {
         auto& self = static_cast<Awaiter&>(work);
         if constexpr (std::is_void_v<T>)
           self.f();
         else
           self.value.emplace(self.f());
-      };
-      complete = [](IoPool::Work& work) {
-        auto& self = static_cast<Awaiter&>(work);
-        // Do not touch `self` after posting: the coroutine may resume and destroy the frame that holds this awaiter.
-        self.caller_shard->post([handle = self.caller] { handle.resume(); });
       };
       pool.submit(*this);
     }

@@ -49,15 +49,16 @@ ShardThreads::ShardThreads(const std::vector<std::unique_ptr<EventShard>>& shard
   if (may_share && shards.size() > 1) next_merge_us_ = monotonic_us() + merge_interval_us;
 }
 
-void ShardThreads::run(size_t index) {
+bool ShardThreads::run(size_t index) {
   EventLoop& loop = threads_[index].loop;
   LoadMeter recent;
+  recent.sample(loop, monotonic_us());
   uint64_t version = 0;
   while (true) {
     while (version != version_) version = apply_assignment(index);
-    if (loop.is_stopped()) return;
+    if (loop.is_stopped()) return true;
     const int64_t merge_us = index == 0 ? next_merge_us_.load() : INT64_MAX;
-    loop.run_iteration(merge_us);
+    if (!loop.run_iteration(merge_us)) return false;
     const int64_t now_us = loop.now_us();
     if (now_us - recent.since_us >= overload_interval_us && recent.sample(loop, now_us) > overload_threshold)
       evict_attached_shards(index);

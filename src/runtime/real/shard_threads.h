@@ -28,8 +28,10 @@ class ShardThreads {
   // Without `may_share`, each shard stays on its own thread.
   ShardThreads(const std::vector<std::unique_ptr<EventShard>>& shards, bool may_share);
 
-  // The main function of the thread for shard `index`. Returns after stop(), once the shard has no work left.
-  void run(size_t index);
+  // The main function of the thread for shard `index`. Returns true after stop(), once the shard has no work
+  // left, and false if another thread must take over (loop_threads.h).
+  [[nodiscard]] bool run(size_t index);
+  [[nodiscard]] EventLoop& loop(size_t index) { return threads_[index].loop; }
   // Thread-safe.
   void stop();
 
