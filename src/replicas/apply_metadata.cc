@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
 #include "replicas/topic_settings.h"
 
@@ -32,6 +33,7 @@ void apply_replication_config(ReplicaShard& shard, Partition& partition, const m
 
 // Returns whether moldau.durable.acks has changed.
 bool apply_durability_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
+  if (config.durable_acks || config.flush_messages != INT64_MAX) partition.log().health()->expect_awaited_flushes();
   if (config.flush_ms != INT64_MAX) shard.uses_flush_ms = true;
   if (partition.has_group_commit() == config.durable_acks) return false;
   partition.set_group_commit(config.durable_acks ? &shard.group_commit_for(partition.log()) : nullptr);
@@ -50,6 +52,13 @@ task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, cons
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_leader(shard, partition);
   if (change == Partition::RoleChange::became_follower)
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_follower(shard, partition);
+}
+
+// A change that has to wait for a hung disk holds up only the later changes of the same partition.
+task<void> change_partition_state(ReplicaShard& shard, std::shared_ptr<Partition> partition,
+                                  metadata::Partition registration) {
+  const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
+  co_await apply_partition_state(shard, *partition, registration);
 }
 
 task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, const metadata::Partition& registration,
@@ -100,8 +109,10 @@ task<std::shared_ptr<storage::Log>> drop_partition(ReplicaShard& shard, Partitio
   shard.unopened_logs.erase(key);
   const auto found = shard.partitions.find(key);
   if (found == shard.partitions.end()) co_return nullptr;
-  for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, *found->second);
-  const std::shared_ptr<Partition> partition = std::move(shard.partitions.extract(key).mapped());
+  const std::shared_ptr<Partition> partition = found->second;
+  const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
+  for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, *partition);
+  shard.partitions.erase(key);
   partition->retire();
   shard.leadership.throttled_replicas.set(key, false);
   shard.throttled_followers.set(key, false);
@@ -169,7 +180,8 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
         continue;
       }
       if (Partition* partition = shard.find(id, registration.index)) {
-        co_await apply_partition_state(shard, *partition, registration);
+        co_await wait_unless_hung(shard.held_up_work, partition->log().health(),
+                                  change_partition_state(shard, partition->shared_from_this(), registration));
         continue;
       }
       if (!config) config = std::make_shared<metadata::TopicConfig>(topic_config(shard, image, topic->name));
@@ -272,7 +284,7 @@ task<void> retry_unopened_logs(ReplicaShard& shard) {
     if (registration == nullptr) continue;
     co_await open_partition(shard, *topic, *registration, topic_config(shard, *image, topic->name), false);
     if (shard.find(key.topic_id, key.partition) != nullptr)
-      log_info("{}-{} is online: disk space is available for its log again", topic->name, key.partition);
+      log_info("{}-{} is online: a disk can hold its log again", topic->name, key.partition);
   }
 }
 
@@ -283,6 +295,7 @@ task<void> expose_metadata(Replicas& replicas, std::shared_ptr<const metadata::P
 }
 
 task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published) {
+  replicas.applying_since_us = runtime::Shard::current().now_us();
   // A deleted topic may be recreated immediately, with its partitions on different shards. The old and new logs have
   // the same directory names, so all shards must rename the old logs before any shard opens a new one.
   if (!published->changes.deleted_topics.empty())
@@ -290,6 +303,7 @@ task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::Pu
         [&published](ReplicaShard& shard) { return drop_deleted_topics(shard, published->changes); });
   co_await replicas.shards.on_all([&published](ReplicaShard& shard) { return apply_on_shard(shard, *published); });
   replicas.applied_metadata_offset = published->image->offset.value();
+  replicas.applying_since_us = INT64_MAX;
 }
 
 }  // namespace moldau::replicas

@@ -10,6 +10,7 @@ namespace moldau::replicas {
 using runtime::task;
 
 static task<void> flush_all(ReplicaShard& shard) {
+  co_await shard.held_up_work.join();
   for (auto& [directory, commits] : shard.group_commits) co_await commits.stop();
   for (const auto& [key, partition] : shard.partitions) {
     MOLDAU_ASSERT_MSG(!shard.open_mutex.is_locked(), "metadata must not change while logs are being closed");
@@ -47,6 +48,7 @@ static task<void> close_all(ReplicaShard& shard) {
 
 task<void> close_logs(Replicas& replicas, bool is_clean) {
   co_await replicas.shards.on_all(flush_all);
+  co_await replicas.directories->stop();
   co_await replicas.directories->checkpoint_recovery_points(replicas);
   co_await replicas.directories->checkpoint_high_watermarks(replicas);
   if (is_clean) co_await replicas.directories->seal(replicas, true);

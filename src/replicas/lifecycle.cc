@@ -27,23 +27,18 @@ static bool is_past_deadline(int64_t deadline_us) { return runtime::Shard::curre
 
 // --- heartbeats ---
 
-bool Lifecycle::should_fence_for_full_disk() const {
-  const auto is_full = [](const auto& directory) {
-    return !directory->is_offline() && !directory->files->health()->has_free_space();
-  };
-  if (std::ranges::none_of(replicas_.directories->directories(), is_full)) return false;
-  const int32_t self = replicas_.config.node_id.value();
+bool Lifecycle::is_stalled_by_hung_disk() const {
+  const DirectorySet& directories = *replicas_.directories;
+  const auto is_hung = [](const auto& directory) { return directory->state() == DirectoryState::hung; };
+  const bool is_change_overdue =
+      replicas_.applying_since_us <= deadline_in(-replicas_.config.quorum.broker_session_timeout_ms);
+  if (!is_hung(&directories.metadata_directory()) &&
+      !(is_change_overdue && std::ranges::any_of(directories.directories(), is_hung)))
+    return false;
   const metadata::MetadataImage& image = *replicas_.first_shard().image;
-  const auto is_other_active_broker = [&](const auto& entry) {
-    return entry.first != self && image.is_active(entry.first);
-  };
-  const auto needs_this_broker = [self](const metadata::Partition& partition) {
-    return partition.isr.size() == 1 && partition.isr.front() == self;
-  };
-  return std::ranges::any_of(image.brokers, is_other_active_broker) &&
-         std::ranges::none_of(image.topics_by_id, [&](const auto& entry) {
-           return std::ranges::any_of(entry.second->partitions, needs_this_broker);
-         });
+  return std::ranges::any_of(image.brokers, [&](const auto& entry) {
+    return entry.first != replicas_.config.node_id.value() && image.is_active(entry.first);
+  });
 }
 
 // The request contains the metadata offset that this broker has applied. It lists the cordoned directories only if they
@@ -60,8 +55,7 @@ BrokerHeartbeatRequest Lifecycle::heartbeat() const {
   std::vector<Uuid> cordoned;
   for (const auto& directory : replicas_.directories->directories())
     if (directory->is_cordoned && !directory->id.is_reserved_directory()) cordoned.push_back(directory->id);
-  // With a full disk, produce requests would fail where this broker is the leader and stall where it is a follower.
-  request.want_fence |= should_fence_for_full_disk();
+  request.want_fence |= is_stalled_by_hung_disk();
   const metadata::Broker* self = replicas_.own_registration();
   if (self != nullptr && image->metadata_version().has_cordoned_log_dirs() &&
       cordoned != self->cordoned_log_dirs.value_or(std::vector<Uuid>{}))
@@ -77,6 +71,7 @@ task<BrokerHeartbeatResponse> Lifecycle::send(BrokerHeartbeatRequest request) {
 }
 
 task<void> Lifecycle::send_periodic_heartbeat() {
+  co_await replicas_.shards.on_all([](const ReplicaShard&) {});  // a broker with a blocked shard is not alive
   const BrokerHeartbeatResponse response = co_await send(heartbeat());
   isolated_from_ = response.isolated_from;
   if (std::exchange(last_error_, response.error_code) == response.error_code) co_return;
@@ -155,9 +150,7 @@ task<LifecycleResult> Lifecycle::unfence() {
   wants_fence_ = false;
   const int64_t deadline_us = deadline_in(unfencing_timeout_ms);
   while (true) {
-    BrokerHeartbeatRequest request = heartbeat();
-    request.want_fence = false;  // a full directory does not keep the node from starting
-    const BrokerHeartbeatResponse response = co_await send(std::move(request));
+    const BrokerHeartbeatResponse response = co_await send(heartbeat());
     if (response.error_code == ErrorCode::none && !response.is_fenced) co_return LifecycleResult{};
     const bool is_retriable =
         response.error_code == ErrorCode::none || response.error_code == ErrorCode::request_timed_out;

@@ -35,8 +35,8 @@ class Lifecycle {
   // When the controller last accepted a heartbeat, on the monotonic clock.
   [[nodiscard]] int64_t last_response_us() const { return last_response_us_; }
 
-  // Builds the next heartbeat request. While a log directory is full, the request asks the controller to fence this
-  // broker, provided that other brokers can take over its partitions.
+  // Builds the next heartbeat request. It asks the controller to fence this broker while a hung disk keeps it from
+  // following the metadata, provided that there is another broker.
   [[nodiscard]] protocol::BrokerHeartbeatRequest heartbeat() const;
   // Sets the brokers that this broker cannot reach. Subsequent heartbeats report them to the controller.
   void set_unreachable_brokers(std::vector<int32_t> brokers) { unreachable_brokers_ = std::move(brokers); }
@@ -49,8 +49,7 @@ class Lifecycle {
   [[nodiscard]] runtime::task<protocol::BrokerHeartbeatResponse> send(protocol::BrokerHeartbeatRequest heartbeat);
   [[nodiscard]] LifecycleResult registration_result(protocol::ErrorCode error) const;
   runtime::task<void> send_periodic_heartbeat();
-  // Whether a log directory is full, and other brokers can take over every partition.
-  [[nodiscard]] bool should_fence_for_full_disk() const;
+  [[nodiscard]] bool is_stalled_by_hung_disk() const;
 
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;

@@ -159,6 +159,19 @@ void Partition::directory_failed() {
   fire_watches();
 }
 
+void Partition::on_append_error(const storage::Error& error) {
+  if (error.is_disk_full()) space_refused_ms_ = Shard::current().now_ms();
+}
+
+// A disk can refuse writes while it reports free space: it may have a quota, or be out of inodes.
+bool Partition::lacks_space() {
+  constexpr int64_t quiet_period_ms = 3000;
+  if (space_refused_ms_ && log_->health()->has_free_space() &&
+      Shard::current().now_ms() - *space_refused_ms_ >= quiet_period_ms)
+    space_refused_ms_.reset();
+  return space_refused_ms_.has_value();
+}
+
 ErrorCode Partition::check_leader_epoch(int32_t client_epoch) const {
   if (client_epoch < 0 || client_epoch == leader_epoch_) return ErrorCode::none;
   return client_epoch < leader_epoch_ ? ErrorCode::fenced_leader_epoch : ErrorCode::unknown_leader_epoch;
@@ -259,16 +272,20 @@ task<void> Partition::make_durable() {
 // --- appending ---
 
 task<storage::log_result<storage::AppendInfo>> Partition::append_to_log(storage::LeaderAppend append) {
+  if (log_->health()->is_hung()) co_return fail(log_->health()->hung_error());
   std::optional<runtime::Mutex::Guard> lock;
   if (append_mutex_.is_locked()) lock.emplace(co_await append_mutex_.lock());
   const std::shared_ptr<storage::Log> log = log_;
-  co_return co_await log->append_as_leader(append);
+  auto appended = co_await log->append_as_leader(append);
+  if (!appended) on_append_error(appended.error());
+  co_return appended;
 }
 
 task<storage::log_result<bool>> Partition::delete_records_before(Offset offset) {
   const auto self = shared_from_this();
   while (true) {
     const std::shared_ptr<storage::Log> log = log_;
+    if (log->health()->is_hung()) co_return fail(log->health()->hung_error());
     auto deleted = co_await log->delete_records_before(offset);
     if (deleted || log == log_) co_return deleted;
   }
@@ -400,6 +417,9 @@ task<bool> Partition::confirm_leadership() {
 task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   const auto self = shared_from_this();
   if (leader_state_ && awaits_remote_history()) co_return ReadResult{.error = unavailable_error()};
+  // A read that waits for a hung disk would hold up the client's other partitions. Followers may still copy what they
+  // can.
+  if (!options.follower && log_->health()->is_hung()) co_return ReadResult{.error = ErrorCode::kafka_storage_error};
   // A consumer that is ahead of this log may have read from a new leader that this broker does not know about yet.
   // OFFSET_OUT_OF_RANGE would make the consumer reset its position, so confirm leadership first.
   if (!options.follower && leader_state_ && offset > log_->log_end_offset() && !co_await confirm_leadership())

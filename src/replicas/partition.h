@@ -131,6 +131,8 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // log changes from earlier epochs to finish. Otherwise a record from the old epoch could be written after the new
   // epoch's start offset.
   [[nodiscard]] runtime::task<void> fence_earlier_epochs(const metadata::Partition& registration);
+  // Hold this lock while applying a state and telling the subscribers.
+  [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_state_changes() { return state_mutex_.lock(); }
   [[nodiscard]] bool is_leader() const { return leader_state_.has_value(); }
   [[nodiscard]] bool is_leader_in(LeaderEpoch epoch) const {
     return leader_state_ && epoch == leader_state_->leader_epoch();
@@ -164,6 +166,11 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   void retire();
   // Called when the log directory has failed. Fails all waiting requests.
   void directory_failed();
+
+  // Call when an append has failed.
+  void on_append_error(const storage::Error& error);
+  // Whether an append has been refused for lack of space, either recently or since the directory became full.
+  [[nodiscard]] bool lacks_space();
 
   // --- corruption (withdrawals.h) ---
 
@@ -328,6 +335,8 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   bool awaits_remote_history_ = false;
   bool is_retired_ = false;
   uint64_t truncation_count_ = 0;
+  std::optional<int64_t> space_refused_ms_;  // when an append was last refused for lack of space
+  runtime::Mutex state_mutex_;
   runtime::Mutex truncation_mutex_;
   runtime::Mutex append_mutex_;        // leader appends take this mutex only if it is already held
   runtime::Signal group_commit_done_;  // signaled when a group commit completes

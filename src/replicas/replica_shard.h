@@ -18,6 +18,7 @@
 #include "replicas/partition_context.h"
 #include "replicas/partition_key.h"
 #include "runtime/environment.h"
+#include "runtime/scope.h"
 #include "runtime/signal.h"
 #include "storage/directory/group_commit.h"
 #include "storage/log_config.h"
@@ -71,6 +72,7 @@ struct ReplicaShard {
   // Replication state that is kept on the shard because it must outlive any individual replica fetcher.
   ThrottledReplicas throttled_followers;  // follower.replication.throttled.replicas
   std::unordered_map<PartitionKey, FetchStall, PartitionKeyHash> fetch_stalls;  // in the current leader epoch
+  runtime::Scope held_up_work;                                                  // see wait_unless_hung()
   runtime::Mutex open_mutex;  // serializes metadata changes and retries of unopened logs
   // The next two members let periodic tasks avoid scanning every partition.
   bool uses_flush_ms = false;        // flush.ms has been set on some partition

@@ -38,9 +38,10 @@ class Replicas {
   ReplicationThrottle leader_throttle;        // leader.replication.throttled.rate
   ReplicationThrottle follower_throttle;      // follower.replication.throttled.rate
   runtime::PerShard<ReplicaShard> shards;
-  std::unique_ptr<DirectorySet> directories;         // log.dirs; set by the node before a log is opened
-  std::atomic<int64_t> broker_epoch{-1};             // -1 until the broker has registered
-  std::atomic<int64_t> applied_metadata_offset{-1};  // latest metadata offset applied by all shards
+  std::unique_ptr<DirectorySet> directories;          // log.dirs; set by the node before a log is opened
+  std::atomic<int64_t> broker_epoch{-1};              // -1 until the broker has registered
+  std::atomic<int64_t> applied_metadata_offset{-1};   // latest metadata offset applied by all shards
+  std::atomic<int64_t> applying_since_us{INT64_MAX};  // when the metadata change in progress began, if any
   // When the node's metadata was last known to be up to date, on the shards' clock. INT64_MAX for a node with its own
   // controller, which is always up to date.
   std::atomic<int64_t> metadata_caught_up_us{INT64_MAX};

@@ -1,7 +1,8 @@
 // Subscriber: the interface for components that work on this node's partitions and must be notified when they change.
 //
 // Callbacks run on the partition's owning shard. For a given partition they run one at a time, in Replicas::subscribe
-// order; several partitions may open concurrently. The next metadata change waits until all callbacks have returned.
+// order; several partitions may open concurrently. The next metadata change waits until all callbacks have returned,
+// except those for a partition on a hung disk.
 #pragma once
 
 #include <span>
@@ -27,7 +28,7 @@ class Subscriber {
   // became_leader() again.
   virtual runtime::task<void> became_leader(ReplicaShard&, Partition&) { return runtime::ready(); }
   // Another broker is now the leader, or there is no leader. Called for each leader epoch, and when moldau.durable.acks
-  // changes.
+  // or the log directory changes.
   virtual runtime::task<void> became_follower(ReplicaShard&, Partition&) { return runtime::ready(); }
   // This node no longer leads the partition, or the log directory has failed. Must not return before the subscriber has
   // stopped using the partition as its leader.

@@ -266,6 +266,8 @@ std::vector<std::string> Node::problems() const {
   if (const AlarmLevel level = replicas_.environment.memory_alarm(); level != AlarmLevel::none)
     all.push_back(fmt::format("memory alarm: {} are rejected; delete unused groups, or raise the memory limit",
                               describe_rejected_operations(level)));
+  if (is_ready_)
+    for (std::string& problem : replicas_.directories->problems()) all.push_back(std::move(problem));
   for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
   if (const metadata::MetadataImagePtr current = image())
     for (std::string& problem : tiers_.problems(*current)) all.push_back(std::move(problem));

@@ -1,4 +1,4 @@
-// DirectoryHealth: the online state and free space of one entry of log.dirs.
+// DirectoryHealth: whether the disk of one entry of log.dirs has failed, hangs or is full.
 //
 // Shared by all logs in the directory, across shards. A full disk or file descriptor exhaustion fails only the affected
 // call. Any other failed write or sync takes the directory offline until the next restart (KIP-112), because the
@@ -55,9 +55,23 @@ class DirectoryHealth {
   }
   [[nodiscard]] bool has_free_space() const { return free_bytes_.load(std::memory_order_relaxed) > 0; }
   [[nodiscard]] Error full_error() const {
-    return Error(protocol::ErrorCode::kafka_storage_error,
-                 "log directory " + path_ + " is full: the remaining disk space is reserved for internal use");
+    Error error(protocol::ErrorCode::kafka_storage_error,
+                "log directory " + path_ + " is full: the remaining disk space is reserved for internal use");
+    error.io_error_number = ENOSPC;
+    return error;
   }
+
+  // A directory is hung while an operation has been waiting for its disk for too long. It recovers by itself.
+  [[nodiscard]] bool is_hung() const { return is_hung_.load(std::memory_order_relaxed); }
+  void set_hung(bool is_hung) { is_hung_.store(is_hung, std::memory_order_relaxed); }
+  [[nodiscard]] Error hung_error() const {
+    Error error(protocol::ErrorCode::kafka_storage_error, "the disk of log directory " + path_ + " is not responding");
+    error.is_resource_exhausted = true;
+    return error;
+  }
+  // Whether clients wait for flushes in this directory, so that a slow one counts as a hang.
+  [[nodiscard]] bool has_awaited_flushes() const { return has_awaited_flushes_.load(std::memory_order_relaxed); }
+  void expect_awaited_flushes() { has_awaited_flushes_.store(true, std::memory_order_relaxed); }
 
   // Charges `bytes` to the rate limit for reverifying the checksums of previously verified data: 4 MB per second, with
   // a burst of up to four seconds' worth. Returns false if the budget is exhausted. `now_ms` is wall-clock time.
@@ -88,6 +102,8 @@ class DirectoryHealth {
   std::function<void()> on_offline_;
   runtime::FilePtr run_file_;
   std::atomic<bool> offline_ = false;
+  std::atomic<bool> is_hung_ = false;
+  std::atomic<bool> has_awaited_flushes_ = false;
   std::atomic<bool> is_failure_recorded_ = false;
   std::atomic<bool> needs_recovery_ = false;
   std::atomic<bool> has_failed_flush_ = false;

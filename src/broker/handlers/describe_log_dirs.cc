@@ -77,7 +77,7 @@ task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::descr
     auto& result = response.results.emplace_back();
     result.log_dir = directory->path();
     result.is_cordoned = context.version >= 5 && directory->is_cordoned;
-    if (directory->is_offline()) {
+    if (directory->state() >= replicas::DirectoryState::hung) {
       result.error_code = ErrorCode::kafka_storage_error;
       continue;
     }

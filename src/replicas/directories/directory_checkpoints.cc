@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
 
 namespace moldau::replicas {
@@ -16,7 +17,7 @@ namespace {
 
 using Offsets = std::vector<PartitionOffset>;
 
-constexpr auto name_of = [](const auto& entry) { return std::tie(entry.topic, entry.partition); };
+constexpr auto key_of = [](const auto& entry) { return std::tie(entry.topic, entry.partition); };
 
 struct CheckpointEntries {
   Offsets recovery_points;
@@ -24,27 +25,27 @@ struct CheckpointEntries {
   Offsets high_watermarks;
   std::vector<storage::SealEntry> seals;
 };
-using EntriesByDirectory = std::unordered_map<std::string, CheckpointEntries>;
 
-using SealsByDirectory = std::unordered_map<std::string, std::vector<storage::SealEntry>>;
+using SealEntries = std::vector<storage::SealEntry>;
 
-void add_seal_entry(const storage::Log& log, SealsByDirectory& into) {
-  into[log.log_dir()].push_back({.topic = log.topic(),
-                                 .partition = log.partition(),
-                                 .topic_id = *log.topic_id(),
-                                 .log = log.seal(),
-                                 .is_tiered = log.config().is_tiered});
-}
-
-// Collects the seal entry of every log on the shard, including future logs. As in Kafka, a future log's checkpoint
-// entries use the plain topic name and partition.
-SealsByDirectory collect_shard_seals(const ReplicaShard& shard) {
-  SealsByDirectory all;
+// Collects the seal entry of the shard's logs in `directory`, including future logs. As in Kafka, a future log's
+// checkpoint entries use the plain topic name and partition.
+SealEntries collect_shard_seals(const ReplicaShard& shard, const LogDir& directory) {
+  SealEntries all;
+  const auto add = [&](const storage::Log& log) {
+    all.push_back({.topic = log.topic(),
+                   .partition = log.partition(),
+                   .topic_id = *log.topic_id(),
+                   .log = log.seal(),
+                   .is_tiered = log.config().is_tiered});
+  };
   for (const auto& [key, partition] : shard.partitions) {
+    if (partition->log().health() != directory.files->health()) continue;
     if (partition->log().config().is_compacted && partition->may_serve_as_leader()) partition->log().mark_caught_up();
-    add_seal_entry(partition->log(), all);
+    add(partition->log());
   }
-  for (const auto& [key, future] : shard.future_logs) add_seal_entry(*future, all);
+  for (const auto& [key, future] : shard.future_logs)
+    if (future->health() == directory.files->health()) add(*future);
   return all;
 }
 
@@ -72,17 +73,17 @@ void keep_unopened_log_entries(const LogDir& directory, CheckpointEntries& entri
                                                            .log_start = offsets.log_start.value_or(Offset(0))}});
   }
   for (Offsets* list : {&entries.recovery_points, &entries.log_start_offsets, &entries.high_watermarks})
-    std::ranges::sort(*list, {}, name_of);
-  std::ranges::sort(entries.seals, {}, name_of);
+    std::ranges::sort(*list, {}, key_of);
+  std::ranges::sort(entries.seals, {}, key_of);
 }
 
 // Merges the entries of all shards for one log directory. Sorts once for all checkpoint files, and sorts only pointers,
 // because this runs every few seconds even for idle partitions.
-CheckpointEntries merge_seals(std::vector<SealsByDirectory>& per_shard, const std::string& path) {
+CheckpointEntries merge_seals(std::vector<SealEntries>& per_shard) {
   std::vector<storage::SealEntry*> sorted;
-  for (SealsByDirectory& shard_seals : per_shard)
-    for (storage::SealEntry& entry : shard_seals[path]) sorted.push_back(&entry);
-  std::ranges::sort(sorted, {}, [](const storage::SealEntry* entry) { return name_of(*entry); });
+  for (SealEntries& shard_seals : per_shard)
+    for (storage::SealEntry& entry : shard_seals) sorted.push_back(&entry);
+  std::ranges::sort(sorted, {}, [](const storage::SealEntry* entry) { return key_of(*entry); });
   CheckpointEntries entries;
   entries.recovery_points.reserve(sorted.size());
   entries.high_watermarks.reserve(sorted.size());
@@ -96,16 +97,6 @@ CheckpointEntries merge_seals(std::vector<SealsByDirectory>& per_shard, const st
     entries.seals.push_back(std::move(*entry));
   }
   return entries;
-}
-
-task<EntriesByDirectory> collect_checkpoint_entries(Replicas& replicas) {
-  std::vector<SealsByDirectory> per_shard = co_await replicas.shards.on_all(collect_shard_seals);
-  EntriesByDirectory all;
-  for (const auto& directory : replicas.directories->directories()) {
-    CheckpointEntries& entries = all[directory->path()] = merge_seals(per_shard, directory->path());
-    keep_unopened_log_entries(*directory, entries);
-  }
-  co_return all;
 }
 
 // Skips the write if the file already has these offsets, so that an idle node does not wake its disk.
@@ -126,21 +117,30 @@ task<storage::log_result<>> replace_seal(LogDir& directory, storage::DirectorySe
   co_return storage::log_result<>{};
 }
 
-task<void> write_seals(Replicas& replicas, EntriesByDirectory& all, bool is_final) {
-  for (const auto& directory : replicas.directories->directories()) {
-    storage::DirectorySeal seal{replicas.broker_epoch, is_final, std::move(all[directory->path()].seals)};
-    for (storage::SealEntry& entry : seal.entries)
-      for (const PartitionOffset& cleaner_entry :
-           std::ranges::equal_range(directory->written_cleaner_offsets, name_of(std::as_const(entry)), {}, name_of))
-        entry.cleaner_offset = cleaner_entry.offset;
-    if (const auto written = co_await replace_seal(*directory, std::move(seal)); !written)
-      log_error("{}", written.error().message);
-  }
+// Writes the directory's seal, and returns the entries for its checkpoint files.
+task<CheckpointEntries> write_seal(Replicas& replicas, LogDir& directory, bool is_final) {
+  std::vector<SealEntries> per_shard =
+      co_await replicas.shards.on_all([&](const ReplicaShard& shard) { return collect_shard_seals(shard, directory); });
+  CheckpointEntries entries = merge_seals(per_shard);
+  keep_unopened_log_entries(directory, entries);
+  storage::DirectorySeal seal{replicas.broker_epoch, is_final, std::move(entries.seals)};
+  for (storage::SealEntry& entry : seal.entries)
+    for (const PartitionOffset& cleaner_entry :
+         std::ranges::equal_range(directory.written_cleaner_offsets, key_of(std::as_const(entry)), {}, key_of))
+      entry.cleaner_offset = cleaner_entry.offset;
+  if (const auto written = co_await replace_seal(directory, std::move(seal)); !written)
+    log_error("{}", written.error().message);
+  co_return entries;
+}
+
+task<void> run_locked(LogDir& directory, std::function<task<void>(LogDir&)> update) {
+  const auto lock = co_await directory.checkpoint_mutex.lock();
+  co_await update(directory);
 }
 
 // Finds a partition's entry in a checkpoint sorted by name. The range has at most one element.
 std::ranges::subrange<Offsets::const_iterator> entry_of(const Offsets& offsets, const LogSpec& spec) {
-  return std::ranges::equal_range(offsets, std::tie(spec.topic, spec.partition), {}, name_of);
+  return std::ranges::equal_range(offsets, std::tie(spec.topic, spec.partition), {}, key_of);
 }
 
 bool is_checkpointed(const LogDir& directory, const LogSpec& spec) {
@@ -167,6 +167,10 @@ task<storage::log_result<>> rewrite_without_partition(storage::LogDirectory& dir
 task<storage::log_result<LogDir*>> DirectorySet::place_log(Replicas& replicas, const LogSpec& spec) {
   LogDir* target = choose_directory(spec);
   if (target == nullptr) co_return target;
+  if (target->state() == DirectoryState::hung) {
+    --target->partition_count;
+    co_return fail(target->files->health()->hung_error());
+  }
   // Thousands of partitions may be recreated together. Placing the first log purges all deleted partitions from the
   // checkpoints; otherwise every new log would rewrite the checkpoint files.
   if (spec.is_new && is_checkpointed(*target, spec)) co_await prune_checkpoints(replicas);
@@ -179,19 +183,18 @@ task<storage::log_result<LogDir*>> DirectorySet::place_log(Replicas& replicas, c
 task<void> DirectorySet::prune_checkpoints(Replicas& replicas) {
   co_await checkpoint_recovery_points(replicas);
   co_await checkpoint_high_watermarks(replicas);
-  const auto lock = co_await checkpoint_mutex_.lock();
-  for (const auto& directory : directories_) {
+  co_await update_checkpoints([](LogDir& directory) {
     Offsets cleaner_offsets;
-    std::ranges::set_intersection(directory->written_cleaner_offsets, directory->written_recovery_points,
-                                  std::back_inserter(cleaner_offsets), {}, name_of, name_of);
-    co_await write_if_changed(*directory->files, std::move(cleaner_offsets), directory->written_cleaner_offsets,
-                              &storage::LogDirectory::write_cleaner_offsets);
-  }
+    std::ranges::set_intersection(directory.written_cleaner_offsets, directory.written_recovery_points,
+                                  std::back_inserter(cleaner_offsets), {}, key_of, key_of);
+    return write_if_changed(*directory.files, std::move(cleaner_offsets), directory.written_cleaner_offsets,
+                            &storage::LogDirectory::write_cleaner_offsets);
+  });
 }
 
 task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(LogDir& directory, const LogSpec& spec) {
   using storage::LogDirectory;
-  const auto lock = co_await checkpoint_mutex_.lock();
+  const auto lock = co_await directory.checkpoint_mutex.lock();
   const auto remove_entry = [&](Offsets& written, auto write) {
     return rewrite_without_partition(*directory.files, written, spec, write);
   };
@@ -209,32 +212,43 @@ task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(LogDir& dire
   co_return co_await remove_entry(directory.written_cleaner_offsets, &LogDirectory::write_cleaner_offsets);
 }
 
-task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
-  const auto lock = co_await checkpoint_mutex_.lock();
-  EntriesByDirectory all = co_await collect_checkpoint_entries(replicas);
-  co_await write_seals(replicas, all, false);
+task<void> DirectorySet::update_checkpoints(std::function<task<void>(LogDir&)> update) {
+  runtime::Scope updates;
   for (const auto& directory : directories_)
-    co_await write_if_changed(*directory->files, std::move(all[directory->path()].high_watermarks),
-                              directory->written_high_watermarks, &storage::LogDirectory::write_high_watermarks);
+    if (directory->state() < DirectoryState::hung)
+      updates.spawn(wait_unless_hung(held_up_work_, directory->files->health(), run_locked(*directory, update)));
+  co_await updates.join();
+}
+
+static task<void> write_high_watermarks(Replicas& replicas, LogDir& directory) {
+  CheckpointEntries entries = co_await write_seal(replicas, directory, false);
+  co_await write_if_changed(*directory.files, std::move(entries.high_watermarks), directory.written_high_watermarks,
+                            &storage::LogDirectory::write_high_watermarks);
+}
+
+static task<void> write_recovery_points(Replicas& replicas, LogDir& directory) {
+  CheckpointEntries entries = co_await write_seal(replicas, directory, false);
+  co_await write_if_changed(*directory.files, std::move(entries.recovery_points), directory.written_recovery_points,
+                            &storage::LogDirectory::write_recovery_points);
+  co_await write_if_changed(*directory.files, std::move(entries.log_start_offsets), directory.written_log_start_offsets,
+                            &storage::LogDirectory::write_log_starts);
+}
+
+static task<void> write_only_seal(Replicas& replicas, LogDir& directory, bool is_final) {
+  (void)co_await write_seal(replicas, directory, is_final);
+}
+
+task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
+  return update_checkpoints([&replicas](LogDir& directory) { return write_high_watermarks(replicas, directory); });
 }
 
 task<void> DirectorySet::checkpoint_recovery_points(Replicas& replicas) {
-  const auto lock = co_await checkpoint_mutex_.lock();
-  EntriesByDirectory all = co_await collect_checkpoint_entries(replicas);
-  co_await write_seals(replicas, all, false);
-  for (const auto& directory : directories_) {
-    CheckpointEntries& entries = all[directory->path()];
-    co_await write_if_changed(*directory->files, std::move(entries.recovery_points), directory->written_recovery_points,
-                              &storage::LogDirectory::write_recovery_points);
-    co_await write_if_changed(*directory->files, std::move(entries.log_start_offsets),
-                              directory->written_log_start_offsets, &storage::LogDirectory::write_log_starts);
-  }
+  return update_checkpoints([&replicas](LogDir& directory) { return write_recovery_points(replicas, directory); });
 }
 
 task<void> DirectorySet::seal(Replicas& replicas, bool is_final) {
-  const auto lock = co_await checkpoint_mutex_.lock();
-  EntriesByDirectory all = co_await collect_checkpoint_entries(replicas);
-  co_await write_seals(replicas, all, is_final);
+  return update_checkpoints(
+      [&replicas, is_final](LogDir& directory) { return write_only_seal(replicas, directory, is_final); });
 }
 
 }  // namespace moldau::replicas

@@ -284,7 +284,10 @@ task<Outcome> DirectorySet::identify_directories() {
   }
   add_missing_directory_ids(environment_, config_, found, state, pending_format_files_);
   cluster_id_ = state.cluster_id;
-  for (LogDir* directory : online_directories()) directory->id = state.directory_ids[directory->path()];
+  for (LogDir* directory : online_directories()) {
+    directory->id = state.directory_ids[directory->path()];
+    directory->is_newly_formatted = std::ranges::count(new_directories_, directory->path()) > 0;
+  }
   co_return Outcome{};
 }
 

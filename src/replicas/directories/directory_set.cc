@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "metadata/image.h"
+#include "replicas/directories/unless_hung.h"
 
 namespace moldau::replicas {
 
@@ -10,6 +11,23 @@ using storage::PartitionDirectoryKind;
 
 static constexpr size_t max_preferred_directories =
     100'000;  // limit on the entries stored by set_preferred_directory()
+
+// A healthy disk can take this long for a large flush that no client waits for.
+static constexpr int64_t background_flush_timeout_ms = 60'000;
+
+std::string_view name_of(DirectoryState state) {
+  static constexpr std::string_view names[] = {"new", "healthy", "cordoned", "full", "hung", "failed"};
+  return names[static_cast<size_t>(state)];
+}
+
+DirectoryState LogDir::state() const {
+  const storage::DirectoryHealth& health = *files->health();
+  if (health.is_offline()) return DirectoryState::failed;
+  if (health.is_hung()) return DirectoryState::hung;
+  if (!health.has_free_space()) return DirectoryState::full;
+  if (is_cordoned) return DirectoryState::cordoned;
+  return is_newly_formatted && partition_count == 0 ? DirectoryState::fresh : DirectoryState::healthy;
+}
 
 DirectorySet::~DirectorySet() = default;
 
@@ -81,14 +99,12 @@ void DirectorySet::set_preferred_directory(const std::string& topic, int32_t par
 LogDir* DirectorySet::choose_directory(const LogSpec& spec) {
   const auto preferred = preferred_directories_.extract({spec.topic, spec.partition});
   LogDir* best = preferred.empty() ? find(spec.directory) : find(preferred.mapped()->path());
-  if (best == nullptr || best->is_offline()) {
-    best = nullptr;
-    const auto comes_before = [](const LogDir& candidate, const LogDir& other) {
-      return std::pair(candidate.is_cordoned.load(), candidate.partition_count.load()) <
-             std::pair(other.is_cordoned.load(), other.partition_count.load());
+  if (best == nullptr || best->state() >= DirectoryState::full) {
+    const auto rank = [](const auto& directory) {
+      return std::pair(directory->state(), directory->partition_count.load());
     };
-    for (const auto& directory : directories_)
-      if (!directory->is_offline() && (best == nullptr || comes_before(*directory, *best))) best = directory.get();
+    best = std::ranges::min_element(directories_, {}, rank)->get();
+    if (best->is_offline()) best = nullptr;
   }
   if (best != nullptr) ++best->partition_count;
   return best;
@@ -136,6 +152,12 @@ task<void> DirectorySet::delete_log(ReplicaShard& shard, std::shared_ptr<storage
   return delete_logs(shard, {std::move(log)});
 }
 
+static task<void> remove_partition(LogDir& directory, std::string name) {
+  if (directory.is_offline()) co_return;
+  const auto removed = co_await directory.files->remove(std::move(name));
+  if (!removed) log_warning("{}", removed.error().message);
+}
+
 task<void> DirectorySet::remove_deleted_partitions() {
   std::vector<PendingDeletion> due;
   std::erase_if(pending_deletions_, [&](PendingDeletion& deletion) {
@@ -143,10 +165,12 @@ task<void> DirectorySet::remove_deleted_partitions() {
     due.push_back(std::move(deletion));
     return true;
   });
-  for (const PendingDeletion& deletion : due) {
-    if (deletion.directory->is_offline()) continue;
-    const auto removed = co_await deletion.directory->files->remove(deletion.name);
-    if (!removed) log_warning("{}", removed.error().message);
+  for (PendingDeletion& deletion : due) {
+    LogDir& directory = *deletion.directory;
+    if (directory.state() == DirectoryState::hung)
+      pending_deletions_.push_back(std::move(deletion));
+    else
+      co_await wait_unless_hung(held_up_work_, directory.files->health(), remove_partition(directory, deletion.name));
   }
 }
 
@@ -225,6 +249,43 @@ task<void> DirectorySet::update_free_space() {
     else
       co_await directory->files->update_free_space();
   }
+}
+
+void DirectorySet::update_hung_states() {
+  const int64_t timeout_ms = config_.quorum.broker_session_timeout_ms / 2;
+  for (LogDir* directory : online_directories()) {
+    storage::DirectoryHealth& health = *directory->files->health();
+    const runtime::DiskStall stall = environment_.files().stall(directory->path());
+    const bool is_hung = stall.operation_ms >= timeout_ms ||
+                         stall.flush_ms >= (health.has_awaited_flushes() ? timeout_ms : background_flush_timeout_ms);
+    if (is_hung == health.is_hung()) continue;
+    health.set_hung(is_hung);
+    if (is_hung)
+      log_error("log directory {} is hung: its disk has not responded for {} ms", directory->path(),
+                std::max(stall.operation_ms, stall.flush_ms));
+    else
+      log_info("log directory {} is responding again", directory->path());
+  }
+}
+
+std::vector<std::string> DirectorySet::problems() const {
+  std::vector<std::string> all;
+  const auto check = [&all](const LogDir& directory) {
+    if (const DirectoryState state = directory.state(); state >= DirectoryState::full)
+      all.push_back(fmt::format("log directory {} {}", directory.path(),
+                                state == DirectoryState::full ? "is full: free up space, or reduce retention"
+                                : state == DirectoryState::hung
+                                    ? "is hung: check its disk, which is not responding"
+                                    : "has failed: replace its disk, and restart the node"));
+  };
+  for (const auto& directory : directories_) check(*directory);
+  if (dedicated_metadata_dir_) check(*dedicated_metadata_dir_);
+  return all;
+}
+
+task<void> DirectorySet::stop() {
+  co_await held_up_work_.join();
+  for (const auto& directory : directories_) directory->files->health()->set_hung(false);
 }
 
 static void log_marker_failure(const storage::log_result<>& written) {

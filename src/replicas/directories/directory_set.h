@@ -23,6 +23,11 @@
 
 namespace moldau::replicas {
 
+// In order of preference for a new log. A directory is `fresh` if this startup has formatted it and it holds no log.
+enum class DirectoryState : uint8_t { fresh, healthy, cordoned, full, hung, failed };
+// The name in metrics, in which `fresh` is "new".
+[[nodiscard]] std::string_view name_of(DirectoryState state);
+
 // One entry of log.dirs.
 struct LogDir {
   std::unique_ptr<storage::LogDirectory> files;
@@ -30,6 +35,7 @@ struct LogDir {
   std::atomic<int64_t> partition_count{0};  // includes future logs; new logs go to the directory with the fewest
   std::atomic<bool> is_cordoned{
       false};  // gets no new partitions if another directory is available (cordoned_directories.h)
+  bool is_newly_formatted = false;
   // The load state of each partition directory found at startup, keyed by directory name. A directory is claimed once a
   // partition in the metadata refers to it, and opened once its log has loaded.
   enum class LoadState : uint8_t { unclaimed, claimed, opened };
@@ -43,9 +49,11 @@ struct LogDir {
   std::vector<storage::PartitionOffset> written_high_watermarks;
   std::vector<storage::PartitionOffset> written_cleaner_offsets;
   storage::DirectorySeal written_seal;
+  runtime::Mutex checkpoint_mutex;  // held while offsets are collected for these files and written; shard 0 only
 
   [[nodiscard]] const std::string& path() const { return files->path(); }
   [[nodiscard]] bool is_offline() const { return files->is_offline(); }
+  [[nodiscard]] DirectoryState state() const;  // thread-safe
 };
 
 // Describes the log of a replica assigned to this node.
@@ -142,8 +150,15 @@ class DirectorySet {
   // Refreshes each directory's free space, which limits how much clients may still write. Without that limit, clients
   // could fill the disk completely.
   [[nodiscard]] runtime::task<void> update_free_space();
-  // Hold this lock while collecting offsets for a checkpoint and writing it.
-  [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_checkpoints() { return checkpoint_mutex_.lock(); }
+  // Determines which directories are hung: an operation has been waiting for half of broker.session.timeout.ms.
+  void update_hung_states();
+  // One actionable message for each directory that is full, hung or failed. Thread-safe.
+  [[nodiscard]] std::vector<std::string> problems() const;
+  // Runs `update` for each directory that is neither offline nor hung, under its checkpoint_mutex. Does not wait for a
+  // directory that hangs meanwhile, so `update` must own what it captures.
+  [[nodiscard]] runtime::task<void> update_checkpoints(std::function<runtime::task<void>(LogDir&)> update);
+  // Waits for the work that hung directories have held up. From then on, no directory is skipped as hung.
+  [[nodiscard]] runtime::task<void> stop();
   // Write the checkpoint files whose contents have changed (directory_checkpoints.cc).
   [[nodiscard]] runtime::task<void> checkpoint_high_watermarks(Replicas& replicas);
   [[nodiscard]] runtime::task<void> checkpoint_recovery_points(Replicas& replicas);
@@ -227,7 +242,7 @@ class DirectorySet {
   // The remaining members are accessed only on shard 0.
   std::vector<PendingDeletion> pending_deletions_;
   std::map<std::pair<std::string, int32_t>, const LogDir*> preferred_directories_;
-  runtime::Mutex checkpoint_mutex_;
+  runtime::Scope held_up_work_;  // see wait_unless_hung()
 };
 
 }  // namespace moldau::replicas

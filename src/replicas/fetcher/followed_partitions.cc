@@ -320,17 +320,24 @@ task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch 
     const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
     MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.truncate_fully_at, epoch));
   }
-  if (!records.empty()) {
-    // The last free disk space is reserved for the metadata log and for group, transaction and upload state.
-    if (!protocol::is_internal_topic(partition.topic()) && partition.topic() != protocol::remote_log_metadata_topic &&
-        !log->health()->try_reserve_space(static_cast<int64_t>(records.size())))
-      co_return fail(log->health()->full_error());
-    MOLDAU_CO_TRY(const storage::AppendInfo info, co_await log->append_as_follower(records, epoch));
-    bytes_in_->add(info.size_bytes);
-  }
+  log_result<storage::AppendInfo> appended;
+  // The last free disk space is reserved for the metadata log and for group, transaction and upload state.
+  const bool may_use_reserve =
+      protocol::is_internal_topic(partition.topic()) || partition.topic() == protocol::remote_log_metadata_topic;
+  if (!records.empty() && !may_use_reserve && !log->health()->try_reserve_space(static_cast<int64_t>(records.size())))
+    appended = fail(log->health()->full_error());
+  else if (!records.empty())
+    appended = co_await log->append_as_follower(records, epoch);
+  if (appended)
+    bytes_in_->add(appended->size_bytes);
+  else
+    partition.on_append_error(appended.error());
+  // On a full disk, go on following the leader's deletions, which free space.
+  if (!appended && !appended.error().is_disk_full()) co_return fail(appended.error());
   partition.update_follower_high_watermark(step.high_watermark(view_of(*log)));
   const Offset start = std::min(step.leader_log_start, log->high_watermark());
   if (start > log->log_start_offset()) MOLDAU_CO_CHECK(co_await log->delete_records_before(start));
+  if (!appended) co_return fail(appended.error());
   co_return log_result<>{};
 }
 

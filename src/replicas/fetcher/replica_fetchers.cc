@@ -25,11 +25,11 @@ ReplicaShard& ReplicaFetchers::fetching_shard(const runtime::Shard& owner, int32
 }
 
 void ReplicaFetchers::request_exchange(runtime::Shard& owner, FetcherKey fetcher_key, FollowedPartitions& partitions) {
-  ReplicaShard& shard = fetching_shard(owner, fetcher_key.first);
+  ReplicaShard& shard = fetching_shard(owner, fetcher_key.leader);
   shard.shard.post([&shard, &state = shards_.of(shard.shard), &owner, fetcher_key, &partitions] {
     if (state.is_stopped) return;
     auto& fetcher = state.fetchers[fetcher_key];
-    if (!fetcher) fetcher = std::make_unique<ReplicaFetcher>(shard, fetcher_key.first);
+    if (!fetcher) fetcher = std::make_unique<ReplicaFetcher>(shard, fetcher_key.leader);
     fetcher->request_exchange(owner, partitions);
   });
 }
@@ -52,10 +52,10 @@ task<void> ReplicaFetchers::became_follower(ReplicaShard& shard, Partition& part
   const PartitionKey key{partition.topic_id(), partition.index()};
   remove_follower(state, key);
   if (state.is_stopped || partition.leader_id() == metadata::no_leader) return runtime::ready();
-  const FetcherKey fetcher_key{partition.leader_id(), partition.has_group_commit()};
+  const FetcherKey fetcher_key{partition.leader_id(), partition.has_group_commit(), partition.log().log_dir()};
   auto& followed = state.followed[fetcher_key];
   if (!followed)
-    followed = std::make_unique<FollowedPartitions>(shard, fetcher_key.first, fetcher_key.second,
+    followed = std::make_unique<FollowedPartitions>(shard, fetcher_key.leader, fetcher_key.is_durable,
                                                     [this, &shard, fetcher_key](FollowedPartitions& partitions) {
                                                       request_exchange(shard.shard, fetcher_key, partitions);
                                                     });
@@ -81,7 +81,7 @@ task<std::vector<int32_t>> ReplicaFetchers::unreachable_leaders(int64_t timeout_
   const auto per_shard = co_await shards_.on_all([timeout_ms](const ShardState& state) {
     std::vector<int32_t> leaders;
     for (const auto& [key, fetcher] : state.fetchers)
-      if (fetcher->unresponsive_ms() >= timeout_ms) leaders.push_back(key.first);
+      if (fetcher->unresponsive_ms() >= timeout_ms) leaders.push_back(key.leader);
     return leaders;
   });
   std::set<int32_t> all;

@@ -1,8 +1,8 @@
 // ReplicaFetchers: starts and stops the fetchers for this broker's follower replicas. Kafka: ReplicaFetcherManager.
 //
-// Owned by the node. A group of shards shares one fetcher per leader, plus a second fetcher for topics with
-// moldau.durable.acks. As a result, the records of one Produce request are replicated in a single Fetch response, no
-// matter which shards of the group own the partitions.
+// Owned by the node. A group of shards shares one fetcher per leader and local log directory, so that a hung
+// disk holds up no other, plus a second fetcher for topics with moldau.durable.acks. As a result, the records of one
+// Produce request are replicated in a single Fetch response, no matter which shards of the group own the partitions.
 #pragma once
 
 #include <map>
@@ -28,7 +28,12 @@ class ReplicaFetchers final : public Subscriber {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  using FetcherKey = std::pair<int32_t, bool>;  // a leader, and whether the topics have moldau.durable.acks
+  struct FetcherKey {
+    int32_t leader = 0;
+    bool is_durable = false;  // the topics have moldau.durable.acks
+    std::string_view log_dir;
+    auto operator<=>(const FetcherKey&) const = default;
+  };
   struct ShardState {
     std::map<FetcherKey, std::unique_ptr<FollowedPartitions>> followed;
     std::unordered_map<PartitionKey, FollowedPartitions*, PartitionKeyHash> by_partition;

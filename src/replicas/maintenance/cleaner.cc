@@ -101,23 +101,23 @@ task<void> Cleaner::write_checkpoints() {
   // the log start offset back but kept the cleaner checkpoint, those records would become visible again, count as
   // already compacted, and outlive their tombstones.
   co_await replicas_.directories->checkpoint_recovery_points(replicas_);
-  const auto lock = co_await replicas_.directories->lock_checkpoints();
+  co_await replicas_.directories->update_checkpoints([this](LogDir& directory) { return write_checkpoint(directory); });
+}
+
+task<void> Cleaner::write_checkpoint(LogDir& directory) {
   std::vector<std::vector<ShardCleaner::Checkpoint>> per_shard =
       co_await per_shard_.on_all([](const ShardCleaner& cleaner) { return cleaner.checkpoints(); });
-  std::map<std::string, std::vector<storage::PartitionOffset>> by_directory;
+  std::vector<storage::PartitionOffset> offsets;
   for (auto& checkpoints : per_shard)
     for (ShardCleaner::Checkpoint& checkpoint : checkpoints)
-      by_directory[checkpoint.log_dir].push_back(std::move(checkpoint.offset));
-  for (const auto& directory : replicas_.directories->directories()) {
-    std::vector<storage::PartitionOffset>& offsets = by_directory[directory->path()];
-    std::ranges::sort(offsets, {},
-                      [](const storage::PartitionOffset& entry) { return std::tie(entry.topic, entry.partition); });
-    if (directory->files->is_offline() || offsets == directory->written_cleaner_offsets) continue;
-    if (const auto written = co_await directory->files->write_cleaner_offsets(offsets))
-      directory->written_cleaner_offsets = std::move(offsets);
-    else
-      log_error("{}", written.error().message);
-  }
+      if (checkpoint.log_dir == directory.path()) offsets.push_back(std::move(checkpoint.offset));
+  std::ranges::sort(offsets, {},
+                    [](const storage::PartitionOffset& entry) { return std::tie(entry.topic, entry.partition); });
+  if (directory.is_offline() || offsets == directory.written_cleaner_offsets) co_return;
+  if (const auto written = co_await directory.files->write_cleaner_offsets(offsets))
+    directory.written_cleaner_offsets = std::move(offsets);
+  else
+    log_error("{}", written.error().message);
 }
 
 // --- metrics ---

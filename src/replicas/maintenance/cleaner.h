@@ -19,6 +19,8 @@
 
 namespace moldau::replicas {
 
+struct LogDir;
+
 class Cleaner final : public Subscriber {
  public:
   explicit Cleaner(Replicas& replicas);
@@ -36,6 +38,7 @@ class Cleaner final : public Subscriber {
   [[nodiscard]] runtime::task<void> write_checkpoints();
 
  private:
+  [[nodiscard]] runtime::task<void> write_checkpoint(LogDir& directory);
   runtime::task<void> run_worker(int64_t index);
   runtime::task<bool> clean_dirtiest();
   void apply_settings(const metadata::MetadataImage& image);

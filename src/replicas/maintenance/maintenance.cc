@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "replicas/apply_metadata.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/maintenance/stray_logs.h"
 #include "replicas/partition.h"
 
@@ -22,6 +23,11 @@ constexpr int64_t clock_interval_ms = 5'000;
 
 bool any_log(const storage::Log&) { return true; }
 
+template <class Work>
+task<void> work_on(std::shared_ptr<storage::Log> log, Work work) {
+  co_await work(*log);
+}
+
 // Calls `work` for each log on the shard that `needs_work`. Partitions may be opened and deleted concurrently.
 template <class Filter, class Work>
 task<void> for_each_log(ReplicaShard& shard, Filter needs_work, Work work) {
@@ -32,7 +38,8 @@ task<void> for_each_log(ReplicaShard& shard, Filter needs_work, Work work) {
     const Partition* partition = shard.find(key.topic_id, key.partition);
     if (partition == nullptr) continue;
     const std::shared_ptr<storage::Log> log = partition->shared_log();
-    if (!log->is_offline()) co_await work(*log);
+    if (!log->is_offline() && !log->health()->is_hung())
+      co_await wait_unless_hung(shard.held_up_work, log->health(), work_on(log, work));
     co_await runtime::yield();
   }
 }
@@ -88,6 +95,10 @@ void Maintenance::start_directory_jobs() {
   DirectorySet& directories = *replicas_.directories;
   runtime::PeriodicWork& work = work_.first();
   work.every(free_space_interval_ms, [&directories] { return directories.update_free_space(); });
+  work.every(free_space_interval_ms, [&directories] {
+    directories.update_hung_states();
+    return runtime::ready();
+  });
   work.every(replicas_.config.replication.high_watermark_checkpoint_interval_ms,
              [this, &directories] { return directories.checkpoint_high_watermarks(replicas_); });
   work.every(replicas_.config.logs.log_flush_offset_checkpoint_interval_ms,

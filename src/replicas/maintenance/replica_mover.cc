@@ -52,8 +52,12 @@ task<std::vector<MetricFamily>> ReplicaMover::collect_metrics() {
   MetricFamily offline_total = gauge("moldau_offline_log_directories", "Log directories that have failed.");
   MetricFamily cordoned =
       gauge("moldau_log_directory_cordoned", "1 for a cordoned log directory, which accepts no new partitions.");
+  MetricFamily states = gauge("moldau_log_directory_state", "1 for the state that a log directory is in.");
   double offline_count = 0;
   for (const auto& directory : replicas_.directories->directories()) {
+    states.samples.push_back(
+        {.labels = {{"directory", directory->path()}, {"state", std::string(name_of(directory->state()))}},
+         .value = 1});
     offline_count += directory->is_offline() ? 1 : 0;
     offline.samples.push_back(
         {.labels = {{"directory", directory->path()}}, .value = directory->is_offline() ? 1.0 : 0.0});
@@ -62,7 +66,8 @@ task<std::vector<MetricFamily>> ReplicaMover::collect_metrics() {
   }
   offline_total.samples.push_back({.value = offline_count});
   std::vector<MetricFamily> families;
-  for (MetricFamily* family : {&lags, &offline, &offline_total, &cordoned}) families.push_back(std::move(*family));
+  for (MetricFamily* family : {&lags, &offline, &offline_total, &cordoned, &states})
+    families.push_back(std::move(*family));
   co_return families;
 }
 

@@ -162,7 +162,7 @@ task<void> ShardMover::run() {
     move.is_busy = true;
     co_await step(key, move);
     if (move.has_failed) dependencies_.cleaner.for_shard(shard_).resume(key);  // a failed move is not retried
-    // Otherwise the future log would keep the disk full, and the broker fenced.
+    // Otherwise the future log would keep the disk full.
     if (move.has_filled_disk) co_await shard_.replicas.directories->delete_log(shard_, take_future_log(key));
     move.is_busy = false;
     if (!shard_.future_logs.contains(key))
@@ -238,6 +238,10 @@ task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared
   if (!promoted) co_return fail_move(move, *future, promoted.error());
   if (!*promoted) co_return;
   const PartitionKey key{partition->topic_id(), partition->index()};
+  if (partition->has_group_commit()) future->health()->expect_awaited_flushes();
+  if (!partition->is_leader() && shard_.partitions.contains(key))
+    for (Subscriber* subscriber : shard_.replicas.subscribers())
+      co_await subscriber->became_follower(shard_, *partition);
   co_await finish(key, current, take_future_log(key));
 }
 

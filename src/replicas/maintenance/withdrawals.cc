@@ -14,8 +14,19 @@ namespace moldau::replicas {
 
 using runtime::task;
 
-bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition) {
+// An unwritable replica is still good to read from and to elect, so it leaves only where that helps: as the leader if
+// another can take over, and as a follower if the rest of the ISR can then commit records.
+static bool makes_way(const metadata::Partition& partition, int32_t broker, int32_t min_insync_replicas) {
+  const auto others =
+      std::ranges::count_if(partition.isr, [&](int32_t other) { return other != broker && !partition.is_lost(other); });
+  if (partition.leader == metadata::no_leader || others == 0) return false;
+  return partition.leader == broker || others >= min_insync_replicas || std::ranges::count(partition.isr, broker) == 0;
+}
+
+bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition,
+                   int32_t min_insync_replicas) {
   if (partition.replicas.size() == 1) return false;
+  if (condition.is_unwritable && makes_way(partition, broker, min_insync_replicas)) return true;
   const bool is_eligible_or_withdrawn = partition.is_eligible(broker) || partition.is_lost(broker);
   // A replica that has lost committed records must not lead, even if no other replica can. Only an unclean leader
   // election may accept that loss.
@@ -85,11 +96,13 @@ class HealthCheck {
       stall_messages.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
                                            partition.index(), partition.leader_id(), stall->second.reason));
     const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();
-    const bool is_intact = !is_corrupt && !log.corruption().has_lost_tail();
+    const bool is_hung = log.health()->is_hung();
+    const bool is_unwritable = is_hung || partition.lacks_space();
+    const bool is_intact = !is_corrupt && !is_unwritable && !log.corruption().has_lost_tail();
     has_corruption = has_corruption || is_corrupt;
     if ((partition.has_directory() && is_intact) || log.is_offline()) return;
     const metadata::Partition* registration = find(key);
-    if (registration == nullptr || registration->leader_epoch != partition.leader_epoch())
+    if (registration == nullptr || (registration->leader_epoch != partition.leader_epoch() && !is_hung))
       return;  // a metadata update is still being applied
     if (registration->replicas.size() == 1) log.accept_data_loss();
     if (log.corruption().is_corrupt() || log.has_corruption())
@@ -105,10 +118,12 @@ class HealthCheck {
                       {.is_incomplete = log.corruption().is_incomplete,
                        .has_lost_tail = log.corruption().has_lost_tail(),
                        .needs_truncation = log.corruption().needs_truncation(),
-                       .has_quarantined_records = log.has_corruption() && !partition.is_beyond_repair()});
+                       .has_quarantined_records = log.has_corruption() && !partition.is_beyond_repair(),
+                       .is_unwritable = is_unwritable},
+                      partition.min_insync_replicas());
     MOLDAU_ASSERT_MSG(should_withdraw || !registration->is_lost(self_) || !log.corruption().is_incomplete,
                       "only a complete replica may be reinstated");
-    if (should_withdraw || !partition.has_directory())
+    if (should_withdraw || !partition.has_directory() || registration->is_lost(self_))
       assign(key, *registration,
              should_withdraw ? metadata::lost_directory : shard_.replicas.directories->find(log.log_dir())->id);
   }
@@ -134,7 +149,7 @@ class HealthCheck {
     assignments.emplace_back(key, directory);
     const std::string& topic = shard_.image->find_topic(key.topic_id)->name;
     if (directory == metadata::lost_directory) {
-      log_warning("{}-{}: withdrawing this replica from the ISR and from elections until it is repaired", topic,
+      log_warning("{}-{}: withdrawing this replica from the ISR and from elections until it has recovered", topic,
                   key.partition);
     } else if (registration.is_lost(self_)) {
       log_info("{}-{}: this replica may join the ISR again", topic, key.partition);

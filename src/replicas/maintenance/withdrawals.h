@@ -1,5 +1,5 @@
-// Withdrawals: withdraws a corrupt replica (takes it offline), which keeps it out of the ISR and out of leader
-// elections until it is repaired.
+// Withdrawals: withdraws a replica (takes it offline) that is corrupt, or whose disk is full or hung. That keeps it out
+// of the ISR and out of leader elections until it has recovered.
 //
 // The broker assigns the replica to the LOST directory (KIP-858). The controller, Moldau's or Apache Kafka's, then
 // removes the replica from the ISR and does not elect it. The assignment is stored in the metadata, so it survives
@@ -27,10 +27,12 @@ struct ReplicaCondition {
   bool has_lost_tail = false;            // a power loss may have taken records that another replica still has
   bool needs_truncation = false;         // must be truncated and replicated again
   bool has_quarantined_records = false;  // has quarantined records that another replica may supply
+  bool is_unwritable = false;            // its disk is hung, or has no room for its next records
 };
 
 // Whether the replica on `broker` should be withdrawn.
-[[nodiscard]] bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition);
+[[nodiscard]] bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition,
+                                 int32_t min_insync_replicas = 1);
 
 class Withdrawals {
  public:

@@ -41,6 +41,18 @@ TEST(Withdrawals, replica_with_a_lost_tail_is_withdrawn_if_it_could_be_elected) 
   EXPECT_TRUE(must_withdraw(three_replicas(-1, {2}), 2, {.has_lost_tail = true}));
 }
 
+TEST(Withdrawals, unwritable_replica_is_withdrawn_only_where_that_helps) {
+  const auto withdraws = [](const metadata::Partition& partition) {
+    return must_withdraw(partition, 1, {.is_unwritable = true}, 2);
+  };
+  EXPECT_TRUE(withdraws(three_replicas(1, {1, 2})));
+  EXPECT_TRUE(withdraws(three_replicas(2, {1, 2, 3})));
+  EXPECT_TRUE(withdraws(three_replicas(2, {2}, {1})));
+  EXPECT_FALSE(withdraws(three_replicas(1, {1}, {2})));
+  EXPECT_FALSE(withdraws(three_replicas(2, {1, 2})));
+  EXPECT_FALSE(withdraws(three_replicas(-1, {}, {1, 2})));
+}
+
 TEST(Withdrawals, ineligible_replica_is_withdrawn_only_for_truncation) {
   EXPECT_FALSE(must_withdraw(three_replicas(2, {2, 3}), 1, {.is_incomplete = true, .has_quarantined_records = true}));
   EXPECT_TRUE(must_withdraw(three_replicas(2, {2, 3}), 1, {.needs_truncation = true}));

@@ -53,7 +53,40 @@ class SimulatedLock final : public FileLock {
 
 }  // namespace
 
+const std::pair<const std::string, DirectoryFault>* SimulatedFiles::find_fault(std::string_view path) const {
+  for (const auto& fault : environment_.node().disk_faults.directories)
+    if (path.starts_with(fault.first) && (path.size() == fault.first.size() || path[fault.first.size()] == '/'))
+      return &fault;
+  return nullptr;
+}
+
+bool SimulatedFiles::is_faulty(std::string_view path) const {
+  const auto* fault = find_fault(path);
+  return fault != nullptr && fault->second != DirectoryFault::full;
+}
+
+template <class T, class Retry>
+task<io_result<T>> SimulatedFiles::after_fault(std::string path, const char* operation, Retry retry) {
+  const auto waiting = waiting_since_us_.emplace(find_fault(path)->first, environment_.world().now_us());
+  while (is_faulty(path) && find_fault(path)->second == DirectoryFault::hung) co_await suspend_for_us(100'000);
+  waiting_since_us_.erase(waiting);
+  if (is_faulty(path)) co_return failed<T>(EIO, operation, path);
+  co_return co_await retry();
+}
+
+DiskStall SimulatedFiles::stall(const std::string& directory) {
+  const auto oldest = waiting_since_us_.lower_bound(directory);
+  if (oldest == waiting_since_us_.end() || oldest->first != directory) return {};
+  return {.operation_ms = (environment_.world().now_us() - oldest->second) / 1000};
+}
+
+static SimulatedFiles& files_of(SimulatedEnvironment& environment) {
+  return static_cast<SimulatedFiles&>(environment.files());
+}
+
 task<io_result<FilePtr>> SimulatedFiles::open(std::string path, OpenMode mode) {
+  if (mode != OpenMode::read && mode != OpenMode::read_write && is_faulty(path))
+    return after_fault<FilePtr>(path, "open", [=, this] { return open(path, mode); });
   InodePtr inode;
   Node& node = environment_.node();
   if (environment_.world().random().chance(node.disk_faults.emfile_error)) {
@@ -69,24 +102,28 @@ task<io_result<FilePtr>> SimulatedFiles::open(std::string path, OpenMode mode) {
 }
 
 task<io_result<>> SimulatedFiles::rename(std::string from, std::string to) {
+  if (is_faulty(from)) return after_fault<void>(from, "rename", [=, this] { return rename(from, to); });
   const int error = environment_.node().disk.rename(from, to);
   environment_.world().trace("rename", from + " to " + to, static_cast<uint64_t>(error));
   return maybe_delay(environment_, errno_to_result(error, "rename", from + " to " + to));
 }
 
 task<io_result<>> SimulatedFiles::remove(std::string path) {
+  if (is_faulty(path)) return after_fault<void>(path, "remove", [=, this] { return remove(path); });
   const int error = environment_.node().disk.remove(path);
   environment_.world().trace("remove", path, static_cast<uint64_t>(error));
   return maybe_delay(environment_, errno_to_result(error, "remove", path));
 }
 
 task<io_result<>> SimulatedFiles::create_directory(std::string path) {
+  if (is_faulty(path)) return after_fault<void>(path, "create", [=, this] { return create_directory(path); });
   const int error = environment_.node().disk.create_directory(path);
   environment_.world().trace("mkdir", path, static_cast<uint64_t>(error));
   return maybe_delay(environment_, errno_to_result(error, "create", path));
 }
 
 task<io_result<>> SimulatedFiles::sync_directory(std::string path) {
+  if (is_faulty(path)) co_return co_await after_fault<void>(path, "fsync", [&] { return sync_directory(path); });
   // The sync takes effect only after the delay, so that a crash can interrupt it.
   co_await suspend_for_us(choose_delay(environment_) + 1);
   if (environment_.world().random().chance(environment_.node().disk_faults.emfile_error))
@@ -130,6 +167,8 @@ task<io_result<DiskSpace>> SimulatedFiles::space(std::string path) {
   Disk& disk = environment_.node().disk;
   if (const int error = disk.status(path, status))
     return maybe_delay(environment_, failed<DiskSpace>(error, "stat the file system of", path));
+  if (const auto* fault = find_fault(path); fault != nullptr && fault->second == DirectoryFault::full)
+    return maybe_delay(environment_, io_result<DiskSpace>(DiskSpace{.total_bytes = disk.capacity_bytes}));
   return maybe_delay(environment_, io_result<DiskSpace>(
                                        DiskSpace{.total_bytes = disk.capacity_bytes, .free_bytes = disk.free_bytes()}));
 }
@@ -175,6 +214,8 @@ io_result<> SimulatedFile::write_now(uint64_t position, std::span<const ByteView
 }
 
 task<io_result<>> SimulatedFile::write_at(uint64_t position, std::span<const ByteView> parts) {
+  if (SimulatedFiles& files = files_of(environment_); files.is_faulty(path_))
+    return files.after_fault<void>(path_, "write", [=, this] { return write_at(position, parts); });
   const int64_t delay_us = choose_delay(environment_);
   if (delay_us == 0) return ready(write_now(position, parts));
   // The data reaches the page cache when the write starts, when it completes, or partly at each point. A crash during
@@ -219,6 +260,8 @@ bool SimulatedFile::should_fail_sync() {
 }
 
 task<io_result<>> SimulatedFile::sync() {
+  if (SimulatedFiles& files = files_of(environment_); files.is_faulty(path_))
+    co_return co_await files.after_fault<void>(path_, "fsync", [this] { return sync(); });
   InFlightSync& sync = Disk::begin_sync(*inode_);
   co_await suspend_for_us(choose_delay(environment_) + environment_.node().disk_faults.sync_us + 1);
   const bool fails = should_fail_sync();
@@ -233,6 +276,8 @@ task<io_result<>> SimulatedFile::sync() {
 // Syncs all files and directories. Directories are persisted in the state that they have when the sync completes, which
 // includes all changes made before it started.
 task<io_result<>> SimulatedFile::sync_file_system() {
+  if (SimulatedFiles& files = files_of(environment_); files.is_faulty(path_))
+    co_return co_await files.after_fault<void>(path_, "syncfs", [this] { return sync_file_system(); });
   Disk& disk = environment_.node().disk;
   std::vector<std::pair<InodePtr, InFlightSync*>> in_flight;
   for (InodePtr& file : disk.all_files()) {
@@ -253,6 +298,8 @@ task<io_result<>> SimulatedFile::sync_file_system() {
 }
 
 task<io_result<>> SimulatedFile::truncate(uint64_t size_bytes) {
+  if (SimulatedFiles& files = files_of(environment_); files.is_faulty(path_))
+    return files.after_fault<void>(path_, "truncate", [=, this] { return truncate(size_bytes); });
   const int error = environment_.node().disk.truncate(*inode_, size_bytes, environment_.wall_clock_ms());
   environment_.world().trace("truncate", path_, size_bytes, static_cast<uint64_t>(error));
   return maybe_delay(environment_, errno_to_result(error, "truncate", path_));

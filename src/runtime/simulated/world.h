@@ -28,6 +28,10 @@ namespace moldau::runtime::simulated {
 class World;
 class SimulatedEnvironment;
 
+// A fault of the disk that holds one directory. `full`: it reports no free space, but has a reserve. `hung`: changes
+// and flushes wait until the fault is removed. `failed`: they fail with EIO.
+enum class DirectoryFault : uint8_t { full, hung, failed };
+
 // The behavior of a node's disk; may be changed at any time. Probabilities are per operation.
 struct DiskFaults {
   double deferred = 0.5;  // the operation completes asynchronously instead of inline
@@ -41,6 +45,7 @@ struct DiskFaults {
   double early_writeback = 0;  // the kernel writes the file back right after a write, without a sync
   double sync_error = 0;       // a sync fails with EIO; the dirty data never reaches stable storage
   int fail_next_syncs = 0;     // number of syncs that will fail, starting now
+  std::map<std::string, DirectoryFault> directories;
 };
 
 // A simulated machine: the state that survives process restarts.

@@ -47,8 +47,11 @@ TEST(Cluster, broker_with_full_disk_fails_over) {
     disk.capacity_bytes = disk.used_bytes() + 20'000;  // less free space than the node's disk reserve
     cluster.world.run_for(4 * TestCluster::second_us);
     cluster.run_client([&](Cluster& client) -> task<void> {
+      const int64_t start_us = cluster.world.now_us();
+      co_await produce(client, 0, 1, sent);
+      EXPECT_LT(cluster.world.now_us() - start_us, 3 * TestCluster::second_us);
       EXPECT_NE(co_await leader_of(client), full_broker);
-      co_await produce(client, 0, 400, sent);
+      co_await produce(client, 1, 399, sent);
     });
     EXPECT_GT(disk.free_bytes(), 5'000U) << "replication used the node's reserved space";
     disk.capacity_bytes = UINT64_MAX;
