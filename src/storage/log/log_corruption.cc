@@ -277,6 +277,11 @@ task<> Log::dismiss_suspicion() {
 
 void Log::accept_lost_tail() {
   const Offset committed_end = std::exchange(state_.corruption.lost_tail_end, no_offset);
+  if (committed_end != no_offset && first_unstable_offset_)
+    log_warning(
+        "{}-{}: the transaction at offset {} is open after a power loss. If its end was lost, read_committed consumers "
+        "wait there until you abort it: see moldau transaction find-hanging",
+        topic(), partition(), *first_unstable_offset_);
   if (committed_end <= log_end_.offset) return;
   log_error(
       "{}-{}: a power loss has taken offsets {} to {} ({} committed records), and any later ones, from every replica "

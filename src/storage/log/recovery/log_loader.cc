@@ -172,11 +172,8 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
 }
 
 task<log_result<>> LogLoader::read_metadata_files() {
-  const auto file_exists = [this](std::string_view name) {
-    return std::ranges::find(other_files_, name) != other_files_.end();
-  };
   const std::string epochs_path = fmt::format("{}/{}", log_.directory(), leader_epoch_file);
-  if (file_exists(leader_epoch_file)) {
+  if (has_file(leader_epoch_file)) {
     MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), epochs_path));
     auto epochs = decode_leader_epochs(text);
     has_epoch_checkpoint_ = epochs && !text.empty();
@@ -191,7 +188,7 @@ task<log_result<>> LogLoader::read_metadata_files() {
 
   const std::string metadata_path = fmt::format("{}/{}", log_.directory(), partition_metadata_file);
   std::optional<Uuid>& topic_id = log_.options.topic_id;
-  if (!file_exists(partition_metadata_file)) {
+  if (!has_file(partition_metadata_file)) {
     if (topic_id)
       MOLDAU_CO_CHECK(
           co_await runtime::write_file_atomically(log_.files(), metadata_path, encode_partition_metadata(*topic_id)));
@@ -247,12 +244,10 @@ task<log_result<>> LogLoader::open_segments() {
 // compaction fail. Scan the segments that could overflow: those for which the next segment's base offset is beyond the
 // range of a 32-bit relative offset.
 task<log_result<>> LogLoader::split_overflowed_segments() {
-  std::vector<SegmentPtr> candidates;
-  for (auto it = log_.segments.begin(); log_.options.had_clean_shutdown && it != log_.segments.end(); ++it) {
-    const auto next = std::next(it);
-    if (next != log_.segments.end() && it->second->overflows_index(next->first - 1)) candidates.push_back(it->second);
-  }
-  for (const SegmentPtr& segment : candidates) {
+  for (const SegmentPtr& segment : all_segments(log_.segments)) {
+    const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
+    if (!log_.options.had_clean_shutdown || next == nullptr || !segment->overflows_index(next->base_offset() - 1))
+      continue;
     MOLDAU_CO_TRY(const std::vector<SplitRange> ranges, co_await find_split_ranges(segment));
     const bool has_overflow =
         ranges.size() > 1 || (!ranges.empty() && ranges.front().base_offset != segment->base_offset());

@@ -7,6 +7,7 @@
 // `.damaged` file. See docs/internals/recovery.md.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -35,8 +36,6 @@ class LogLoader {
   runtime::task<log_result<>> load_producers(Offset end);
   runtime::task<log_result<>> rebuild_producers(Offset end);
   runtime::task<log_result<>> recover_unflushed();
-  // Returns a segment that must be split before recovery restarts, or null if recovery is complete.
-  runtime::task<log_result<SegmentPtr>> recover_until_overflow();
   // `truncated`: an invalid tail and all later segments were removed. `overflowed`: recovery stopped at an index offset
   // overflow.
   enum class RecoveryOutcome : uint8_t { intact, truncated, overflowed };
@@ -60,7 +59,6 @@ class LogLoader {
                                                       std::optional<TransactionIndexDigest> expected,
                                                       bool may_have_more);
   void apply_layout(Segment& segment, const SegmentSummary* summary, bool may_have_grown);
-  runtime::task<log_result<>> check_active_segment_against_seal();
   void require_recovery_from(Offset offset, const std::string& reason);
   runtime::task<log_result<>> check_epochs(Offset end);
   // Returns the offset from which the batches and the leader epoch history may diverge, or null if they agree.
@@ -102,6 +100,7 @@ class LogLoader {
     return file_path(log_.directory(), name.base_offset, name.kind, name.stage);
   }
   [[nodiscard]] bool has_file(Offset base_offset, FileKind kind) const;
+  [[nodiscard]] bool has_file(std::string_view name) const { return std::ranges::count(other_files_, name) > 0; }
   void report_corruption(std::string message, LogCorruption corruption = {});
 
   LogState& log_;

@@ -16,32 +16,26 @@ using runtime::FilePtr;
 using runtime::task;
 
 task<log_result<>> LogLoader::recover_unflushed() {
-  // Splitting a segment changes the set of segments to recover, so start over after each split.
-  while (true) {
-    report_.segments_recovered = 0;
-    MOLDAU_CO_TRY(const SegmentPtr overflowed, co_await recover_until_overflow());
-    if (overflowed == nullptr) co_return log_result<>{};
-    MOLDAU_CO_CHECK(co_await split(overflowed));
-  }
-}
-
-task<log_result<SegmentPtr>> LogLoader::recover_until_overflow() {
   // The segment that ends at the recovery point may have been rolled just before the crash, with its records flushed
   // but not its last index entries. Recover it too.
   const Offset first_unflushed = std::max(log_.options.recovery_point - 1, Offset(0));
   const std::vector<SegmentPtr> unflushed = segments_between(log_.segments, first_unflushed, Offset(INT64_MAX));
-  if (unflushed.empty()) co_return SegmentPtr();
+  report_.segments_recovered = 0;
+  if (unflushed.empty()) co_return log_result<>{};
   // Restore the producer state up to the first unflushed segment.
   MOLDAU_CO_CHECK(co_await rebuild_producers(unflushed.front()->base_offset()));
   for (const SegmentPtr& segment : unflushed) {
     ++report_.segments_recovered;
     MOLDAU_CO_CHECK(co_await segment->reset_indexes());
     MOLDAU_CO_TRY(const RecoveryOutcome outcome, co_await recover(segment, {segment->base_offset(), 0}));
-    if (outcome == RecoveryOutcome::overflowed) co_return segment;
+    if (outcome == RecoveryOutcome::overflowed) {
+      MOLDAU_CO_CHECK(co_await split(segment));
+      co_return co_await recover_unflushed();  // the set of segments has changed
+    }
     MOLDAU_CO_CHECK(co_await log_.producers.write_snapshot(lock_, true));
     if (outcome == RecoveryOutcome::truncated) break;
   }
-  co_return SegmentPtr();
+  co_return log_result<>{};
 }
 
 task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segment, Segment::ResumePoint from) {
@@ -174,12 +168,9 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
   std::vector<SegmentPtr> dropped;
   for (auto it = log_.segments.upper_bound(base_offset); it != log_.segments.end(); ++it) dropped.push_back(it->second);
   for (const SegmentPtr& segment : dropped) {
-    if (keep_copies && segment->size_bytes() > 0) {
-      MOLDAU_CO_CHECK(co_await copy_to_damaged_file(segment, 0));
-    } else if (segment->size_bytes() > 0) {
-      log_warning("{}: deleting {} bytes that follow a torn segment", segment->path(FileKind::log),
-                  segment->size_bytes());
-    }
+    if (keep_copies && segment->size_bytes() > 0) MOLDAU_CO_CHECK(co_await copy_to_damaged_file(segment, 0));
+    log_warning("{}: deleting {} bytes that follow a truncated segment", segment->path(FileKind::log),
+                segment->size_bytes());
     report_.bytes_truncated += segment->size_bytes();
     ++report_.segments_dropped;
   }

@@ -21,7 +21,7 @@ using runtime::task;
 
 task<log_result<>> LogLoader::read_manifest() {
   const LogOptions& options = log_.options;
-  if (std::ranges::find(other_files_, manifest_file) == other_files_.end()) {
+  if (!has_file(manifest_file)) {
     const bool is_first_roll =
         options.seal && !options.had_clean_shutdown && log_.segments.size() == 2 && log_.active().size_bytes() == 0;
     manifest_state_ = is_first_roll ? Manifest::unwritten : Manifest::missing;
@@ -43,7 +43,7 @@ task<log_result<>> LogLoader::read_manifest() {
 }
 
 task<log_result<>> LogLoader::read_end_offset_file() {
-  if (std::ranges::find(other_files_, end_offset_file) == other_files_.end()) co_return log_result<>{};
+  if (!has_file(end_offset_file)) co_return log_result<>{};
   LogOptions& options = log_.options;
   if (options.seal && !options.had_clean_shutdown) {
     MOLDAU_CO_TRY(const Bytes text,
@@ -89,7 +89,14 @@ task<log_result<>> LogLoader::check_segments() {
     const auto sealed_index = summary != nullptr ? std::optional(summary->transaction_index) : std::nullopt;
     MOLDAU_CO_CHECK(co_await check_transaction_index(segment, sealed_index, may_have_grown));
   }
-  if (was_clean && options.seal) MOLDAU_CO_CHECK(co_await check_active_segment_against_seal());
+  if (was_clean && options.seal && options.seal->active_segment.layout.end_offset != no_offset) {
+    const SegmentSummary& sealed = options.seal->active_segment;
+    Segment& last = log_.active();
+    MOLDAU_CO_TRY(cached_end_offset_, co_await last.read_next_offset());
+    if (last.base_offset() != sealed.base_offset || last.size_bytes() != sealed.size_bytes ||
+        cached_end_offset_ != sealed.layout.end_offset)
+      require_recovery_from(last.base_offset(), last.path(FileKind::log) + " has changed since the last shutdown");
+  }
   if (!forced_recovery_offset_) co_return log_result<>{};
   // Force recovery by lowering the recovery point; recovery starts with the segment that contains the offset just below
   // it. Remember the old recovery point, so that flushed data is not mistaken for a torn tail.
@@ -131,20 +138,6 @@ task<log_result<>> LogLoader::check_transaction_index(SegmentPtr segment,
   const size_t compared = may_have_more ? std::min<size_t>(expected->count, found.size()) : found.size();
   if (TransactionIndex::digest_of(std::span(found).first(compared)) != *expected)
     require_recovery_from(segment->base_offset(), name + " is corrupt");
-  co_return log_result<>{};
-}
-
-// After a clean shutdown, checks the active segment and the log end offset against the seal. The log end offset is
-// found by scanning batch headers from the last index entry.
-task<log_result<>> LogLoader::check_active_segment_against_seal() {
-  const SegmentSummary& sealed_summary = log_.options.seal->active_segment;
-  Segment& last = log_.active();
-  if (sealed_summary.layout.end_offset == no_offset) co_return log_result<>{};
-  MOLDAU_CO_TRY(cached_end_offset_, co_await last.read_next_offset());
-  if (last.base_offset() != sealed_summary.base_offset || last.size_bytes() != sealed_summary.size_bytes ||
-      cached_end_offset_ != sealed_summary.layout.end_offset)
-    require_recovery_from(last.base_offset(),
-                          fmt::format("{} has changed since the last shutdown", last.path(FileKind::log)));
   co_return log_result<>{};
 }
 
@@ -257,15 +250,15 @@ task<log_result<>> LogLoader::refresh_manifest() {
   log_.manifest_aborted_digest = log_.active().summary().transaction_index;
   // Do not rewrite the manifest yet. Until the seal records the corruption, the old manifest (or its absence) is the
   // only evidence from which the next startup can detect the corruption again.
-  const bool has_file = manifest_state_ != Manifest::missing && manifest_state_ != Manifest::unwritten;
+  const bool is_present = manifest_state_ != Manifest::missing && manifest_state_ != Manifest::unwritten;
   if (log_.corruption.needs_truncation()) {
     // The next seal would make an unsealed manifest look current. Empty the file, so that it explains no offset gap.
-    if (has_file && !log_.options.seal)
+    if (is_present && !log_.options.seal)
       MOLDAU_CO_CHECK(
           co_await log_.open_file(fmt::format("{}/{}", log_.directory(), manifest_file), runtime::OpenMode::truncate));
     co_return log_result<>{};
   }
-  const bool is_needed = has_file || log_.segments.size() > 1 || log_.manifest_aborted_digest.count > 0;
+  const bool is_needed = is_present || log_.segments.size() > 1 || log_.manifest_aborted_digest.count > 0;
   if (is_needed && (manifest_state_ != Manifest::current || is_manifest_stale_ || !log_.options.had_clean_shutdown))
     co_await log_.write_manifest(lock_);
   co_return log_result<>{};

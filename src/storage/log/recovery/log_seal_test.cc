@@ -135,6 +135,48 @@ TEST(LogSeal, short_log_is_incomplete_until_caught_up) {
   EXPECT_TRUE(fixture.log().corruption().is_incomplete) << "a restart must not clear the incomplete flag";
 }
 
+TEST(LogSeal, tail_lost_in_a_power_loss_is_not_corruption_unless_it_was_flushed) {
+  for (const int64_t flushed : {20, 22}) {
+    SealFixture fixture;
+    fixture.seal = fixture.log().seal();
+    fixture.seal.recovery_point = Offset(flushed);
+    fixture.world.crash();
+    fixture.file(16).resize(2 * fixture.batch_bytes);
+    fixture.world.open(fixture.options());
+    const LogCorruption expected =
+        flushed == 20 ? LogCorruption{.lost_tail_end = Offset(24)} : LogCorruption{.is_incomplete = true};
+    EXPECT_EQ(fixture.log().corruption(), expected);
+
+    fixture.stop();
+    fixture.seal = decode_seal(encode_seal({.entries = {{.topic = "t", .log = fixture.seal}}}))->entries.front().log;
+    fixture.open(true);
+    EXPECT_EQ(fixture.log().corruption(), expected);
+  }
+}
+
+TEST(LogSeal, gap_in_a_log_from_kafka_is_kept_if_its_cleaner_has_been_there) {
+  for (const int64_t cleaner_offset : {0, 16}) {
+    SealFixture fixture;
+    fixture.stop();
+    for (const std::string& path : {SealFixture::path(8), std::string("/data/t-0/moldau.manifest")})
+      fixture.world.environment.disk.files.erase(path);
+    LogOptions options = fixture.options();
+    options.had_clean_shutdown = true;
+    options.seal.reset();
+    options.cleaner_offset = Offset(cleaner_offset);
+    fixture.world.open(std::move(options));
+    EXPECT_EQ(
+        fixture.log().corruption(),
+        (cleaner_offset == 0 ? LogCorruption{.truncation_offset = Offset(0), .is_suspected = true} : LogCorruption{}));
+    if (cleaner_offset > 0) continue;
+    EXPECT_EQ(now(fixture.log().find_suspected_gaps()).value(), (std::vector{std::pair(Offset(8), Offset(16))}));
+    now(fixture.log().dismiss_suspicion());
+    fixture.kill();
+    fixture.open(false);
+    EXPECT_EQ(fixture.log().corruption(), LogCorruption{});
+  }
+}
+
 TEST(LogSeal, missing_or_short_segment_must_be_replicated_again) {
   for (const int64_t base : {0, 8}) {
     for (const bool is_missing : {true, false}) {

@@ -19,41 +19,27 @@ task<log_result<>> LogLoader::remove_temp_files() {
     co_return log_result<>{};
   }
   if (!entries) co_return fail(Error(entries.error()));
-  std::vector<SegmentFileName> cleaned;
-  std::vector<SegmentFileName> swaps;
+  std::vector<SegmentFileName> temporary;
+  Offset min_cleaned_offset(INT64_MAX);
   for (const runtime::DirectoryEntry& entry : *entries) {
     if (entry.is_directory) continue;
-    const auto name = parse_file_name(entry.name);
-    if (!name) {
+    if (const auto name = parse_file_name(entry.name)) {
+      (name->stage == FileStage::live ? files_ : temporary).push_back(*name);
+      if (name->stage == FileStage::cleaned) min_cleaned_offset = std::min(min_cleaned_offset, name->base_offset);
+    } else {
       other_files_.push_back(entry.name);
-      continue;
-    }
-    switch (name->stage) {
-      case FileStage::live:
-        files_.push_back(*name);
-        break;
-      case FileStage::deleted:
-        MOLDAU_CO_CHECK(co_await files.remove(path(*name)));
-        break;
-      case FileStage::cleaned:
-        cleaned.push_back(*name);
-        break;
-      case FileStage::swap:
-        swaps.push_back(*name);
-        break;
     }
   }
-  // A .swap file at or after the first .cleaned file belongs to the same incomplete compaction, so it is discarded too.
-  Offset min_cleaned_offset(INT64_MAX);
-  for (const SegmentFileName& name : cleaned) min_cleaned_offset = std::min(min_cleaned_offset, name.base_offset);
+  // A .swap file at or after the first .cleaned file belongs to the same incomplete compaction, so it is discarded too,
+  // and first: without the .cleaned files, it would look complete.
+  std::ranges::partition(temporary, [](const SegmentFileName& name) { return name.stage != FileStage::cleaned; });
   std::vector<SegmentFileName> complete_swaps;
-  for (const SegmentFileName& name : swaps) {
-    if (name.base_offset < min_cleaned_offset)
+  for (const SegmentFileName& name : temporary) {
+    if (name.stage == FileStage::swap && name.base_offset < min_cleaned_offset)
       complete_swaps.push_back(name);
     else
       MOLDAU_CO_CHECK(co_await files.remove(path(name)));
   }
-  for (const SegmentFileName& name : cleaned) MOLDAU_CO_CHECK(co_await files.remove(path(name)));
   if (!complete_swaps.empty()) MOLDAU_CO_CHECK(co_await finish_swaps(complete_swaps));
   std::ranges::sort(files_, {}, &SegmentFileName::base_offset);
   co_return log_result<>{};
