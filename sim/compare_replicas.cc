@@ -21,8 +21,10 @@ using runtime::task;
 namespace {
 
 struct Replica {
+  bool may_have_hanging_transaction = false;
   int32_t broker = -1;
   int64_t log_start = -1;
+  int64_t last_stable_offset = -1;
   int64_t high_watermark = -1;
   std::map<int64_t, Bytes> batches;                     // by last offset
   std::map<Bytes, std::optional<Bytes>> latest_values;  // for compacted logs: the latest value of each key
@@ -62,6 +64,7 @@ task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica
     co_return fail(fmt::format("broker {} at offset {}: {}", replica.broker, target.offset,
                                protocol::error_name(data.error_code)));
   replica.log_start = data.log_start_offset;
+  replica.last_stable_offset = data.last_stable_offset;
   replica.high_watermark = data.high_watermark;
   protocol::BatchCursor batches(data.records.bytes);
   while (true) {
@@ -86,6 +89,7 @@ task<std::string> read_replica(Cluster& cluster, Replica& replica, FetchTarget t
     if (replica.high_watermark != end)
       co_return fmt::format("broker {} has high watermark {} instead of {}", replica.broker, replica.high_watermark,
                             end);
+    if (*next == target.offset && replica.may_have_hanging_transaction && *next >= replica.last_stable_offset) break;
     if (*next == target.offset && *next < end)
       co_return fmt::format("broker {} returned no records at offset {}", replica.broker, *next);
     target.offset = *next;
@@ -107,7 +111,8 @@ std::string describe_difference(const Replica& lhs, const Replica& rhs) {
                      describe(b, rhs.batches.end()));
 }
 
-task<std::string> compare(Cluster& cluster, TopicPartition partition, Uuid topic_id, std::vector<int32_t> brokers) {
+task<std::string> compare(Cluster& cluster, const Workload& workload, TopicPartition partition, Uuid topic_id,
+                          std::vector<int32_t> brokers) {
   const bool is_compacted = protocol::is_internal_topic(partition.topic);
   std::vector<client::OffsetQuery> queries{{.partition = partition, .timestamp = client::latest_offset}};
   const auto found = co_await client::find_offsets(cluster, std::move(queries));
@@ -117,7 +122,8 @@ task<std::string> compare(Cluster& cluster, TopicPartition partition, Uuid topic
   std::vector<Replica> replicas;
   int64_t start = 0;
   for (const int32_t broker : brokers) {
-    Replica& replica = replicas.emplace_back(Replica{.broker = broker});
+    Replica& replica =
+        replicas.emplace_back(Replica{.may_have_hanging_transaction = workload.has_lost_tails, .broker = broker});
     if (std::string problem = co_await read_replica(cluster, replica, {partition, topic_id, end}, end);
         !problem.empty())
       co_return problem;
@@ -140,7 +146,7 @@ task<std::string> compare(Cluster& cluster, TopicPartition partition, Uuid topic
 task<void> compare_separately(runtime::Environment& environment, const Workload& workload, TopicPartition partition,
                               Uuid topic_id, std::vector<int32_t> brokers, std::string& problem) {
   Cluster cluster(environment, cluster_options(workload));
-  const std::string found = co_await compare(cluster, partition, topic_id, std::move(brokers));
+  const std::string found = co_await compare(cluster, workload, partition, topic_id, std::move(brokers));
   co_await cluster.close();
   if (!found.empty()) problem = fmt::format("{}-{}: {}", partition.topic, partition.partition, found);
 }

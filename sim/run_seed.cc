@@ -112,6 +112,7 @@ class Scenario {
         if (const auto mismatch_text = describe_state_difference(before, after, workload_.has_retention))
           result_.failures.push_back("a restart changed the state: " + *mismatch_text);
       check_replicas("10.0.3.4");
+      if (plan_.cluster && plan_.cluster->relies_on_replication && result_.failures.empty()) cut_all_power();
     }
     for (const auto& server : servers_)
       if (faults_ && server.get() != faults_->faulty_node() && !server->failure().empty())
@@ -373,6 +374,15 @@ class Scenario {
       if (!server->machine.is_running()) continue;
       is_power_loss ? world_.crash(server->machine) : world_.kill(server->machine);
     }
+  }
+
+  // Unflushed records are lost, so only the outcome is checked: every partition has a leader, and identical replicas.
+  void cut_all_power() {
+    workload_.has_lost_tails = true;
+    for (const auto& server : servers_)
+      if (server->machine.is_running()) world_.crash(server->machine);
+    await("10.0.3.9", "after a power loss of all nodes, the replicas are not identical and in sync", compare_replicas);
+    if (!result_.failures.empty()) explain_stall();
   }
 
   void summarize() {

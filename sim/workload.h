@@ -67,6 +67,7 @@ struct Workload {
   int64_t wall_clock_origin_ms = 0;  // what a correct wall clock showed at simulated time 0
   bool topic_exists = false;
   bool producers_stopping = false;  // producers stop after their current operation
+  bool has_lost_tails = false;      // all nodes have lost power without flushing, which can lose transaction markers
   bool draining = false;            // the producers have stopped; consumers commit their last positions
   bool stopping = false;            // the consumers stop as well
   Value next_value = 1;

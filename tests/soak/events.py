@@ -145,21 +145,10 @@ def two_full_disks(soak):
         machine.disks[1].free_up_space()
 
 
-@contextlib.contextmanager
-def hanging(soak, machine, disk):
-    with disk.frozen():
-        soak.hung_machine = machine
-        yield
-    soak.hung_machine = None
-    if soak.has_met("hung-disk"):  # and has sent the signal
-        machine.kill()
-        machine.start()
-
-
 @event
 def hung_disk(soak):
     machine = soak.choose(soak.site.brokers)
-    with hanging(soak, machine, soak.choose_disk(machine)):
+    with soak.choose_disk(machine).frozen():
         soak.expect_failover()
 
 
@@ -178,7 +167,7 @@ def hang_dedicated_disk(soak):
     move_replicas(soak, machine, others - {chosen}, machine.disks[0])
     move_replicas(soak, machine, [chosen], machine.disks[1])
     witness = next(broker for broker in soak.site.brokers if broker is not machine)
-    with hanging(soak, machine, machine.disks[1]):
+    with machine.disks[1].frozen():
         if soak.expect(NO_SERVICE, lambda: witness.leader_of(chosen) in (None, machine.number) and f"{machine} still leads {chosen}", FAILOVER_SECONDS):
             soak.expect_service()
     soak.expect_replicas()
@@ -192,8 +181,6 @@ def hung_dedicated_disk(soak):
     """
     for _ in range(3):
         hang_dedicated_disk(soak)
-        if soak.has_met("hung-disk"):
-            break
 
 
 def fail_disk(soak, machine, disk):

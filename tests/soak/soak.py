@@ -48,7 +48,7 @@ class Soak:
         self.site, self.applications, self.random = site, applications, random.Random(seed)
         self.monitor = site.world.enter_context(contextlib.closing(Monitor(site)))
         self.started, self.steps, self.findings, self.occasions = time.monotonic(), [], [], {}
-        self.logs, self.silent_stalls, self.hung_machine = {}, set(), None
+        self.logs, self.silent_stalls = {}, set()
 
     def log(self, text):
         print("{:3.0f}:{:02.0f}".format(*divmod(int(time.monotonic() - self.started), 60)), text, flush=True)

@@ -194,6 +194,54 @@ TEST(CorruptNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
   EXPECT_EQ(records_of(3), records_of(1));
 }
 
+// Returns a world whose stopped nodes have three segments with one record each.
+std::unique_ptr<ThreeNodeWorld> stopped_with_three_segments() {
+  auto world = std::make_unique<ThreeNodeWorld>(
+      TestCluster::Controllers::dedicated, std::vector<std::pair<std::string, std::string>>{{"segment.ms", "100"}});
+  world->cluster.run_client([&](Cluster& client) { return produce(client, 0, 3, world->sent, 500); });
+  world->stop({1, 2, 3});
+  return world;
+}
+
+TEST(CorruptNode, no_replica_is_erased_for_a_gap_that_all_have) {
+  const auto world = stopped_with_three_segments();
+  std::map<int, InodePtr> first_segments;
+  for (const int id : {1, 2, 3}) {
+    world->modify_disk(id, [](Volume& volume) {
+      std::erase_if(volume, [](const auto& file) {
+        return file.first.contains("orders-0/00000000000000000001.") || file.first.contains("orders-0/moldau.");
+      });
+    });
+    ASSERT_EQ(world->cluster.machine(id).disk.find(world->segment, first_segments[id]), 0);
+  }
+  world->sent.acknowledged.erase(1);
+  world->start({1, 2, 3});
+  world->cluster.world.run_for(20 * TestCluster::second_us);
+  world->expect_no_data_loss(3);
+  for (const auto& [id, before] : first_segments) {
+    InodePtr now;
+    ASSERT_EQ(world->cluster.machine(id).disk.find(world->segment, now), 0);
+    EXPECT_EQ(now, before) << id;
+    EXPECT_THAT(world->cluster.problems(id), testing::IsEmpty());
+  }
+}
+
+TEST(CorruptNode, two_corrupt_replicas_are_erased_one_after_the_other) {
+  const auto world = stopped_with_three_segments();
+  for (const int id : {1, 2}) {
+    world->modify_disk(id, [](Volume& volume) { volume.erase("/data/orders-0/00000000000000000001.log"); });
+    world->cluster.machine(id).disk_faults.sync_us = 300'000;  // prolongs the repair
+  }
+  world->start({1, 2, 3});
+  const auto is_erased = [&](int id) {
+    InodePtr last;
+    return world->cluster.machine(id).disk.find("/data/orders-0/00000000000000000002.log", last) != 0;
+  };
+  EXPECT_FALSE(
+      world->cluster.world.run_until([&] { return is_erased(1) && is_erased(2); }, 60 * TestCluster::second_us));
+  world->expect_no_data_loss(3);
+}
+
 TEST(CorruptNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_start) {
   ThreeNodeWorld world(TestCluster::Controllers::dedicated, {{"cleanup.policy", "compact"},
                                                              {"delete.retention.ms", "1000"},

@@ -97,9 +97,9 @@ class Drill:
 
     # ---- incidents
 
-    def write(self, topic="orders"):
+    def write(self, topic="orders", *options):
         """Writes records with acks=all."""
-        self.moldau("produce", topic, stdin="".join(f"{n}\n" for n in range(RECORDS)))
+        self.moldau("produce", topic, *options, stdin="".join(f"{n}\n" for n in range(RECORDS)))
         self.written[topic] += RECORDS
 
     def check_recovered(self):
@@ -147,6 +147,9 @@ class Drill:
 
     def disk_full(self):
         self.volume(self.cluster.broker(2)).fill()
+        eventually(lambda: self.cluster.broker(2).metric("moldau_log_directory_state", state="full"), "the node finds its disk full")
+        for partition in range(3):  # a replica leaves the ISR once it cannot append
+            self.write("orders", "--partition", str(partition))
 
     def disk_space_freed(self):
         self.volume(self.cluster.broker(2)).free_up_space()

@@ -1,0 +1,104 @@
+// All machines lose power under load, with default settings, so that each log keeps a different part of its tail.
+#include "client/admin/features.h"
+#include "client/admin/reassignments.h"
+#include "protocol/legacy_batch.h"
+#include "server/orders_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+struct PowerLossWorld {
+  static constexpr int64_t second_us = TestCluster::second_us;
+
+  PowerLossWorld(uint64_t seed, bool has_eligible_leader_replicas, TestCluster::Controllers controllers)
+      : cluster(3, seed, "", controllers) {
+    for (const int id : {1, 2, 3}) cluster.machine(id).disk.max_preallocation_bytes = 4096;
+    EXPECT_TRUE(cluster.run_until_ready());
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      const std::vector<client::FeatureUpdate> downgrade{{"eligible.leader.replicas.version", 0, true}};
+      if (!has_eligible_leader_replicas) EXPECT_TRUE(co_await client::update_features(client, downgrade, false));
+      co_await create_orders_topic(client, 3, 1, {{"min.insync.replicas", "2"}});
+      co_await produce(client, 0, 100, sent, 70);  // outlasts a checkpoint of the high watermark
+    });
+  }
+
+  // Node `id` keeps the first `kept[id - 1]` records.
+  void cut_power(std::array<size_t, 3> kept) {
+    for (const int id : {1, 2, 3}) {
+      runtime::simulated::InodePtr file;
+      ASSERT_EQ(cluster.machine(id).disk.find("/data/orders-0/00000000000000000000.log", file), 0);
+      protocol::BatchCursor cursor(file->cached);
+      for (size_t i = 0; i < kept.at(static_cast<size_t>(id - 1)); ++i) ASSERT_TRUE(cursor.next().value());
+      const Bytes surviving(file->cached.begin(), file->cached.begin() + static_cast<ptrdiff_t>(cursor.position()));
+      cluster.world.crash(cluster.machine(id));
+      file->cached = file->durable = surviving;
+      file->min_size_bytes = surviving.size();
+    }
+  }
+
+  // The log must continue after the first `count` records, on `isr_size` replicas.
+  void expect_to_continue_after(int64_t count, size_t isr_size) {
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      co_await wait_for_isr(client, isr_size);
+      sent.acknowledged.erase(sent.acknowledged.lower_bound(count), sent.acknowledged.end());
+      co_await produce(client, 1000, 1, sent);
+      EXPECT_EQ(sent.acknowledged.rbegin()->first, count);
+      EXPECT_EQ(co_await read_all(client, sent.acknowledged.size()), sent.acknowledged);
+    });
+  }
+
+  TestCluster cluster;
+  ProduceResults sent;
+};
+
+class PowerLoss : public testing::TestWithParam<bool> {};
+
+TEST_P(PowerLoss, the_most_complete_replica_prevails) {
+  std::array<size_t, 3> kept{0, 20, 40};
+  for (uint64_t seed = 1; seed <= 3; ++seed, std::ranges::rotate(kept, kept.begin() + 1)) {
+    for (const auto controllers : {TestCluster::Controllers::dedicated, TestCluster::Controllers::every_broker}) {
+      SCOPED_TRACE(fmt::format("seed {}, controllers {}", seed, static_cast<int>(controllers)));
+      PowerLossWorld world(1, GetParam(), controllers);
+      world.cut_power(kept);
+      for (const int id : {1, 2, 3}) world.cluster.start(id);
+      ASSERT_TRUE(world.cluster.run_until_ready());
+      world.expect_to_continue_after(40, 3);
+    }
+  }
+}
+
+TEST_P(PowerLoss, a_partition_waits_for_a_late_replica_that_may_have_more) {
+  for (const int late : {1, 2, 3}) {
+    SCOPED_TRACE(late);
+    PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+    std::array<size_t, 3> kept{10, 10, 10};
+    kept.at(static_cast<size_t>(late - 1)) = 100;
+    world.cut_power(kept);
+    for (const int id : {late % 3 + 1, (late + 1) % 3 + 1}) world.cluster.start(id);
+    world.cluster.world.run_for(100 * world.second_us);
+    EXPECT_THAT(world.cluster.problems(late % 3 + 1), testing::Contains(testing::HasSubstr("power loss")));
+    world.cluster.start(late);
+    ASSERT_TRUE(world.cluster.run_until_ready());
+    world.expect_to_continue_after(100, 3);
+  }
+}
+
+TEST_P(PowerLoss, an_unclean_election_keeps_what_the_running_replicas_have) {
+  for (const int absent : {1, 2, 3}) {
+    SCOPED_TRACE(absent);
+    PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+    world.cut_power({10, 20, 30});
+    for (const int id : {absent % 3 + 1, (absent + 1) % 3 + 1}) world.cluster.start(id);
+    world.cluster.world.run_for(60 * world.second_us);
+    world.cluster.run_client([](Cluster& client) -> task<void> {
+      EXPECT_TRUE(co_await client::elect_leaders(client, client::ElectionType::unclean,
+                                                 std::vector<client::TopicPartition>{{topic, 0}}));
+    });
+    world.expect_to_continue_after(absent == 3 ? 20 : 30, 2);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(EligibleLeaderReplicas, PowerLoss, testing::Bool());
+
+}  // namespace
+}  // namespace moldau::server

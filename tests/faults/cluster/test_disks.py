@@ -1,0 +1,103 @@
+"""Samples of the simulator's sweep over the states of a log directory, on real file systems."""
+import contextlib
+import subprocess
+
+import pytest
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.cluster import replicas_on
+from tests.harness.node import moldau_binary
+
+PARTITIONS, RECORDS = 3, 300
+
+
+class TwoDisks:
+    """Three combined nodes. Topic `a` is on their first disks, with the metadata log, and topic `b` on their second."""
+
+    def __init__(self, world):
+        self.cluster = cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
+        self.disks = {(node.number, name): world.new_volume(name, 100, node.directory) for node in cluster.brokers for name in "ab"}
+        if any(disk.kind != "ext4" for disk in self.disks.values()):
+            pytest.skip("needs loop devices")
+        for node in cluster.brokers:
+            node.properties["log.dirs"] = ",".join(self.log_dir(node, name) for name in "ab")
+        cluster.start()
+        self.written = dict.fromkeys("ab", 0)
+        for name in "ab":
+            cluster.create_topic(name, replicas_on(cluster.brokers, PARTITIONS), {"min.insync.replicas": "2"})
+            for node in cluster.brokers:
+                for partition in range(PARTITIONS):
+                    self.moldau("directory", "move", name, str(partition), self.log_dir(node, name), "--wait", at=node)
+            self.write(name)
+
+    def log_dir(self, node, name):
+        return str(self.disks[node.number, name].path / "data")
+
+    def moldau(self, *args, stdin="", at=None):
+        command = [moldau_binary(), *args, "-b", (at or self.cluster.broker(3)).bootstrap]
+        return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, text=True, check=True, timeout=TIMEOUT).stdout
+
+    def write(self, topic):
+        for partition in range(PARTITIONS):
+            self.moldau("produce", topic, "--partition", str(partition), stdin="record\n" * RECORDS)
+            self.written[topic] += RECORDS
+
+    @contextlib.contextmanager
+    def writing(self, topic):
+        """Starts a write to each partition, which must succeed once the block has ended."""
+        command = [moldau_binary(), "produce", topic, "-b", self.cluster.broker(3).bootstrap, "--partition"]
+        producers = [subprocess.Popen([*command, str(partition)], stdin=subprocess.PIPE, text=True) for partition in range(PARTITIONS)]
+        try:
+            for producer in producers:
+                producer.stdin.write("record\n")
+                producer.stdin.close()
+            yield
+            equal([producer.wait(TIMEOUT) for producer in producers], [0] * PARTITIONS, "the producers' exit codes")
+            self.written[topic] += PARTITIONS
+        finally:
+            for producer in producers:
+                producer.kill()
+                producer.wait()
+
+    def states(self, topic):
+        return self.cluster.metadata(self.cluster.broker(3)).topics[topic].values()
+
+    def check_recovered(self):
+        self.cluster.ensure_healthy()
+        for topic, count in self.written.items():
+            equal(len(self.moldau("consume", topic, "--from-beginning", "-e").splitlines()), count, f"records in topic {topic}")
+
+
+@pytest.mark.parametrize("state", ["hung", "full"])
+def test_only_the_replicas_on_the_disk_are_affected(world, state):
+    """The second disks of two nodes hang or fill up. The topic there is led by the third, and the other topic notices nothing."""
+    site = TwoDisks(world)
+    victims = site.cluster.brokers[:2]
+    with contextlib.ExitStack() as after_repair, contextlib.ExitStack() as faults:
+        for node in victims:
+            disk = site.disks[node.number, "b"]
+            if state == "hung":
+                faults.enter_context(disk.frozen())
+            else:
+                disk.fill(500_000)
+                faults.callback(disk.free_up_space)
+                eventually(lambda node=node: node.metric("moldau_log_directory_state", state="full"), "the node finds its disk full")
+        after_repair.enter_context(site.writing("b"))
+        eventually(lambda: all(partition.leader == 3 for partition in site.states("b")), "node 3 leads topic b")
+        site.write("a")
+        equal([len(partition.isr) for partition in site.states("a")], [3] * PARTITIONS, "the sizes of the ISRs of topic a")
+        for node in victims:
+            check(f"is {state}" in node.health(), f"/health of {node} says {node.health()}")
+    site.check_recovered()
+
+
+def test_the_metadata_disk_is_replaced_alone(world):
+    site = TwoDisks(world)
+    node = site.cluster.broker(1)
+    site.cluster.create_topic("sole", [[1]], {"min.insync.replicas": "1"})
+    site.moldau("directory", "move", "sole", "0", site.log_dir(node, "b"), "--wait", at=node)
+    site.moldau("produce", "sole", stdin="record\n")
+    site.written["sole"] = 1
+    node.kill()
+    site.disks[1, "a"].replace()
+    site.check_recovered()
