@@ -20,18 +20,23 @@ task<client_result<std::optional<Problem>>> ContinuousBalancer::poll(BalancerOpt
   co_await cluster_.environment().run_off_shard(
       [&] { is_plan_obsolete = policy_.observe(model, options.policy, now_ms); });
   if (is_plan_obsolete) discard_plan();
-  if (executor_.is_idle() && !find_health_problem(model, policy_.goals()) &&
-      std::ranges::none_of(model.partitions, &Partition::is_moving))
-    co_await plan(model);
+  const bool only_repairs = policy_.goals().only_urgent;
+  if (executor_.is_idle() && std::ranges::none_of(model.partitions, &Partition::is_copying)) {
+    if (only_repairs)
+      co_await preempt(model);
+    else if (!find_health_problem(model, policy_.goals()))
+      co_await plan(model);
+  }
   Actions actions;
   const auto stepped = co_await executor_.step(model, policy_.goals(), options.limits, actions);
   record(actions);
   if (!stepped) co_return fail(client::Error(stepped.error()));
-  if (actions.pause) {
+  if (actions.pause && !only_repairs) {
     discard_plan();  // the plan may be hours old when the pause ends
     co_return actions.pause;
   }
   if (!has_plan_ && !executor_.is_idle()) co_await preempt(model);
+  if (actions.pause) co_return actions.pause;
   co_return actions.stall ? actions.stall : unmet_goal_;
 }
 
@@ -62,9 +67,13 @@ void ContinuousBalancer::discard_plan() {
 void ContinuousBalancer::log_plan(const Plan& plan) const {
   if (plan.moves.empty()) return;
   const BrokerIds& lost = policy_.goals().drained_brokers;
-  log_info("balancer: planned {}, copying {}{}", pluralize(plan.moves.size(), "move"),
+  const size_t lost_replicas = policy_.goals().lost_replicas.size();
+  log_info("balancer: planned {}, copying {}{}{}", pluralize(plan.moves.size(), "move"),
            format_size(static_cast<uint64_t>(plan.bytes())),
-           lost.empty() ? "" : fmt::format("; brokers {} have been down for moldau.balancer.broker.timeout.ms", lost));
+           lost.empty() ? "" : fmt::format("; brokers {} have been down for moldau.balancer.broker.timeout.ms", lost),
+           lost_replicas == 0 ? ""
+                              : fmt::format("; {} offline for moldau.balancer.broker.timeout.ms",
+                                            pluralize(lost_replicas, "replica")));
 }
 
 void ContinuousBalancer::record(const Actions& actions) {

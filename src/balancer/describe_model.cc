@@ -58,6 +58,15 @@ task<client_result<>> require_all_topics(client::Cluster& cluster, const Cluster
   co_return client_result<>{};
 }
 
+// Below metadata.version 3.7-IV2, the controller does not know log directories, and Metadata reports no replica of a
+// running broker as offline. A missing log on a broker with a failed disk tells the same.
+bool is_offline(const Partition& partition, const client::PartitionMetadata& metadata, const Broker& broker) {
+  if (broker.state != Broker::State::running) return false;
+  return contains(metadata.offline_replicas, broker.id) ||
+         (!broker.failed_disks.empty() && partition.find_log(broker.id) == nullptr &&
+          !contains(partition.isr, broker.id) && !contains(partition.adding, broker.id));
+}
+
 ClusterModel build_model(const ClusterResponses& responses) {
   ClusterModel model;
   for (const client::TopicMetadata& topic : responses.topics)
@@ -83,10 +92,19 @@ ClusterModel build_model(const ClusterResponses& responses) {
     broker.state = directories == responses.directories.end() ? Broker::State::unresponsive : Broker::State::running;
     if (broker.state != Broker::State::running) continue;
     for (const client::LogDirectoryMetadata& directory : directories->second)
-      if (directory.error == protocol::ErrorCode::none) add_disk(model, broker, directory);
+      if (directory.error == protocol::ErrorCode::none)
+        add_disk(model, broker, directory);
+      else
+        broker.failed_disks.push_back(directory.path);
   }
-  for (const Partition& partition : model.partitions)
-    for (const int32_t id : partition.replicas) brokers.try_emplace(id, Broker{.id = id, .state = Broker::State::down});
+  for (Partition& partition : model.partitions) {
+    const auto topic = std::ranges::lower_bound(responses.topics, partition.id.topic, {}, &client::TopicMetadata::name);
+    for (const int32_t id : partition.replicas) {
+      const Broker& broker = brokers.try_emplace(id, Broker{.id = id, .state = Broker::State::down}).first->second;
+      if (is_offline(partition, topic->partitions[static_cast<size_t>(partition.id.index)], broker))
+        partition.offline.push_back(id);
+    }
+  }
   for (auto& [id, broker] : brokers) model.brokers.push_back(std::move(broker));
   return model;
 }

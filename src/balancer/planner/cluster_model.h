@@ -36,7 +36,8 @@ struct Broker {
   int32_t id = -1;
   std::optional<std::string> rack;
   State state = State::running;
-  std::vector<Disk> disks;  // empty unless running
+  std::vector<Disk> disks;                // empty unless running
+  std::vector<std::string> failed_disks;  // the paths of its offline log directories
 
   [[nodiscard]] bool accepts_replicas() const { return !std::ranges::all_of(disks, &Disk::is_cordoned); }
 };
@@ -62,6 +63,8 @@ struct Partition {
   BrokerIds isr;
   BrokerIds adding;
   BrokerIds removing;
+  BrokerIds
+      offline;  // running brokers whose replica is out of service: its disk is full or has failed, or it is corrupt
   int32_t leader = -1;
   int64_t size_bytes = 0;        // of the largest replica
   int64_t bytes_per_second = 0;  // produce traffic
@@ -70,6 +73,8 @@ struct Partition {
   [[nodiscard]] bool is_reassigning() const { return !adding.empty() || !removing.empty(); }
   // Whether a replica is moving to another broker or log directory.
   [[nodiscard]] bool is_moving() const { return is_reassigning() || std::ranges::any_of(logs, &ReplicaLog::is_future); }
+  // Whether it has a move that can complete. New replicas fetch from the leader.
+  [[nodiscard]] bool is_copying() const { return leader >= 0 && is_moving(); }
   [[nodiscard]] const ReplicaLog* find_log(int32_t broker, bool is_future = false) const;
   // Whether the move in progress will delete this log.
   [[nodiscard]] bool is_leaving(const ReplicaLog& log) const;

@@ -34,6 +34,14 @@ struct ModelForTest : ClusterModel {
     }
   }
 
+  // Takes a follower out of service, as a failed disk does.
+  void take_offline(size_t index, int32_t id) {
+    Partition& partition = partitions[index];
+    partition.offline.push_back(id);
+    std::erase(partition.isr, id);
+    std::erase_if(partition.logs, [id](const ReplicaLog& log) { return log.broker == id; });
+  }
+
   void apply(const Plan& plan) {
     for (const Move& move : plan.moves)
       assign(partitions[static_cast<size_t>(find(move.partition) - partitions.data())], move.to);
@@ -76,6 +84,7 @@ struct ModelForTest : ClusterModel {
     partition.replicas = partition.isr = replicas;
     partition.leader = replicas.front();
     partition.logs.clear();
+    partition.offline.clear();
     for (const int32_t id : replicas) partition.logs.push_back({.broker = id, .size_bytes = partition.size_bytes});
   }
 };

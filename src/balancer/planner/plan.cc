@@ -59,7 +59,7 @@ class Planner {
       : model_(model), goals_(goals), placement_(model, goals), is_urgent_(model.partitions.size()) {
     for (const Partition& partition : model.partitions) {
       largest_first_.push_back(largest_first_.size());
-      is_pinned_.push_back(!is_movable(partition) || goals.pinned.contains(partition.id));
+      is_pinned_.push_back(!is_movable(partition) || !partition.offline.empty() || goals.pinned.contains(partition.id));
     }
     std::ranges::sort(largest_first_, {},
                       [&](size_t index) { return std::pair(-model.partitions[index].size_bytes, index); });
@@ -67,6 +67,7 @@ class Planner {
 
   Plan plan() && {
     drain_brokers();
+    replace_lost_replicas();
     for (size_t broker = 0; broker < model_.brokers.size() && !goals_.only_drains; ++broker)
       for (size_t disk = 0; disk < model_.brokers[broker].disks.size(); ++disk) relieve_disk(broker, disk);
     if (!plan_.undrained && !goals_.only_drains && !goals_.only_urgent) {
@@ -88,12 +89,33 @@ class Planner {
       for (const Placement::Replica& replica : placement_.replicas(index)) {
         if (!contains(goals_.drained_brokers, model_.brokers[replica.broker].id)) continue;
         const Item item = placement_.item(index, replica.broker);
-        is_urgent_[index] = true;
-        if (const auto to = placement_.find_broker(item, INT_MAX); to && is_movable(model_.partitions[index]))
-          placement_.move_replica(item, *to);
-        else if (!plan_.undrained)
-          plan_.undrained = explain_undrained(item);
+        if (!replace(item) && !plan_.undrained) plan_.undrained = explain_undrained(item);
       }
+  }
+
+  // Unlike an undrained broker, a replica that cannot be replaced holds up no other goal.
+  void replace_lost_replicas() {
+    std::optional<Problem> obstacle;
+    for (const size_t index : largest_first_)
+      for (const int32_t broker : model_.partitions[index].offline) {
+        const Item item = placement_.item(index, model_.position_of(broker));
+        if (!goals_.lost_replicas.contains({model_.partitions[index].id, broker}) ||
+            !placement_.hosts(index, item.broker))
+          continue;
+        if (!replace(item) && !obstacle) obstacle = explain_undrained(item);
+      }
+    if (obstacle)
+      plan_.warnings.push_back(
+          {"a replica is offline, and the plan " + obstacle->message,
+           "Free space on its disk or replace it, as moldau doctor advises. Or: " + obstacle->advice});
+  }
+
+  bool replace(const Item& replica) {
+    is_urgent_[replica.partition] = true;
+    const auto to = placement_.find_broker(replica, INT_MAX);
+    if (!to || !is_movable(model_.partitions[replica.partition])) return false;
+    placement_.move_replica(replica, *to);
+    return true;
   }
 
   [[nodiscard]] Problem explain_undrained(const Item& item) const {
@@ -129,7 +151,7 @@ class Planner {
       const Partition& partition = model_.partitions[index];
       const ReplicaLog* log = partition.find_log(id);
       if (log == nullptr || log->disk != disk_index) continue;
-      if (partition.is_leaving(*log))
+      if (partition.is_leaving(*log) || !placement_.hosts(index, broker))  // the latter is being replaced
         freed_bytes += log->size_bytes;
       else if (log->size_bytes > 0 && is_movable(partition))
         items.push_back(placement_.item(index, broker));
@@ -256,7 +278,7 @@ int64_t Plan::bytes() const {
 Plan plan_balance(const ClusterModel& model, const Goals& goals) { return Planner(model, goals).plan(); }
 
 bool is_moving_urgently(const ClusterModel& model, const Goals& goals, const Partition& partition) {
-  return without(partition.removing, goals.drained_brokers) != partition.removing ||
+  return std::ranges::any_of(partition.removing, [&](int32_t id) { return goals.must_replace(partition.id, id); }) ||
          std::ranges::any_of(partition.logs, [&](const ReplicaLog& log) {
            return partition.is_leaving(log) &&
                   model.find(log.broker)->disks[log.disk].headroom_bytes(goals.max_disk_percent) < 0;
@@ -274,14 +296,14 @@ std::optional<Problem> find_health_problem(const ClusterModel& model, const Goal
       const Broker& broker = *model.find(id);
       if (broker.state == Broker::State::down)
         return Problem{fmt::format("broker {} is down", id),
-                       fmt::format("Start it. If it is running, its /health shows why it is fenced; if a disk is full, "
-                                   "free some space first. If it is permanently lost: moldau cluster drain {}",
+                       fmt::format("Start it. If it is running, its /health shows why it is fenced. If it is "
+                                   "permanently lost: moldau cluster drain {}",
                                    id)};
       if (contains(partition.removing, id)) continue;  // its move may have just completed
       const ReplicaLog* log = partition.find_log(id);
       const bool is_disk_full = log != nullptr && broker.disks[log->disk].headroom_bytes(goals.max_disk_percent) < 0;
-      // The replicas of a partition whose only eligible leader is being drained cannot catch up, however long we wait.
-      if (!contains(partition.isr, id) && !is_disk_full && (partition.leader >= 0 || goals.drained_brokers.empty()))
+      const bool can_catch_up = partition.leader >= 0 && !is_disk_full && !contains(partition.offline, id);
+      if (!contains(partition.isr, id) && can_catch_up)
         return Problem{fmt::format("the replica of {} on broker {} is out of sync", partition.id.name(), id),
                        "Wait until it has caught up; if it does not, run moldau doctor"};
     }

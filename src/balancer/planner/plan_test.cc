@@ -153,6 +153,42 @@ TEST(Plan, drains_brokers_or_explains_why_not) {
   EXPECT_EQ(partial.moves.size(), 5U);
 }
 
+TEST(Plan, replaces_a_lost_replica_on_a_broker_with_a_usable_disk) {
+  ModelForTest model(6);
+  model.broker(3).disks.clear();
+  model.broker(4).disks = {disk_with(89)};
+  model.broker(5).disks[0].is_cordoned = true;
+  model.add(1, {1, 2});
+  model.take_offline(0, 2);
+  EXPECT_THAT(plan_balance(model, {}).moves, IsEmpty());
+  const Move move = plan_balance(model, {.lost_replicas = {{model.partitions[0].id, 2}}}).moves.at(0);
+  EXPECT_THAT(move.to, ElementsAre(1, 6));
+  EXPECT_TRUE(move.is_urgent);
+}
+
+TEST(Plan, evens_out_the_rest_beside_a_lost_replica_that_has_nowhere_to_go) {
+  ModelForTest model(2);
+  model.add(4, {1, 2});
+  model.take_offline(0, 2);
+  model.take_offline(1, 2);
+  const Plan plan = balance(model, {.lost_replicas = {{model.partitions[0].id, 2}}});
+  EXPECT_THAT(plan.warnings.at(0).message, HasSubstr("cannot move t0000-0 off broker 2"));
+  std::vector<int32_t> leaders;
+  for (const Partition& partition : model.partitions) leaders.push_back(partition.leader);
+  EXPECT_THAT(leaders, ElementsAre(1, 1, 2, 2));
+}
+
+TEST(Plan, moves_an_offline_replica_off_its_full_disk_once) {
+  ModelForTest model(3);
+  model.broker(2).disks = {disk_with(100), disk_with(0, "/second")};
+  model.add(1, {1, 2}, 20 * gigabyte);
+  model.partitions[0].offline = {2};
+  EXPECT_EQ(plan_balance(model, {}).moves.at(0).directories.at(0).path, "/second");
+  const Plan plan = plan_balance(model, {.lost_replicas = {{model.partitions[0].id, 2}}});
+  EXPECT_THAT(plan.moves.at(0).to, ElementsAre(1, 3));
+  EXPECT_THAT(plan.warnings, IsEmpty());
+}
+
 TEST(Plan, moves_pinned_partitions_only_if_it_must) {
   ModelForTest model(2);
   model.add(2, {1});
@@ -184,6 +220,16 @@ TEST(Plan, large_clusters_end_even_near_the_lower_bound) {
     EXPECT_LE(static_cast<double>(balance(model).bytes()), 1.2 * lower_bound) << shape.name;
     EXPECT_LE(model.max_deviation(), 0.1) << shape.name;
   }
+}
+
+TEST(Health, does_not_wait_for_replicas_that_cannot_catch_up) {
+  ModelForTest model(2);
+  model.add(2, {1, 2});
+  model.take_offline(0, 2);
+  EXPECT_FALSE(find_health_problem(model, {}));
+  model.partitions[1].isr = {};
+  model.partitions[1].leader = -1;
+  EXPECT_FALSE(find_health_problem(model, {}));
 }
 
 TEST(Health, only_replicas_that_stay_must_be_in_sync) {

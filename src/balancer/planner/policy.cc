@@ -10,10 +10,32 @@ static DiskIds::key_type disk_of(const ClusterModel& model, const ReplicaLog& lo
   return {log.broker, model.find(log.broker)->disks[log.disk].path};
 }
 
+ReplicaIds Policy::find_lost_replicas(const ClusterModel& model, int64_t timeout_ms, int64_t now_ms) {
+  const auto previous = std::exchange(offline_since_ms_, {});
+  ReplicaIds lost;
+  for (const Partition& partition : model.partitions)
+    for (const int32_t broker : partition.offline) {
+      const ReplicaIds::key_type replica{partition.id, broker};
+      const auto known = previous.find(replica);
+      const int64_t since_ms = offline_since_ms_[replica] = known == previous.end() ? now_ms : known->second;
+      if (timeout_ms >= 0 && now_ms - since_ms >= timeout_ms) lost.insert(replica);
+    }
+  return lost;
+}
+
+// A replica that has merely been replaced does not count.
+static bool has_lost_or_regained(const ClusterModel& model, const ReplicaIds& before, const ReplicaIds& after) {
+  return !std::ranges::includes(before, after) || std::ranges::any_of(before, [&](const auto& replica) {
+    const Partition* partition = model.find(replica.first);
+    return partition != nullptr && contains(partition->replicas, replica.second) && !after.contains(replica);
+  });
+}
+
 bool Policy::observe(ClusterModel& model, const PolicyOptions& options, int64_t now_ms) {
   traffic_.measure(model, now_ms);
   Goals goals{.tolerance = {.min_efficiency = drift_tolerance.min_efficiency},
-              .max_disk_percent = options.max_disk_percent};
+              .max_disk_percent = options.max_disk_percent,
+              .lost_replicas = find_lost_replicas(model, options.broker_timeout_ms, now_ms)};
   std::erase_if(relieved_ms_, [&](const auto& entry) { return now_ms - entry.second >= deletion_delay_ms; });
   for (const auto& [disk, time_ms] : relieved_ms_) goals.relieved_disks.insert(disk);
   BrokerIds eligible;
@@ -40,6 +62,12 @@ bool Policy::observe(ClusterModel& model, const PolicyOptions& options, int64_t 
         relieving_[partition.id].insert(disk_of(model, log));
   const bool have_brokers_changed = eligible != eligible_brokers_ || goals.drained_brokers != goals_.drained_brokers;
   const bool has_disk_filled = !std::ranges::includes(full_disks_, full_disks);
+  const bool have_replicas_changed = has_lost_or_regained(model, goals_.lost_replicas, goals.lost_replicas);
+  if (!find_health_problem(model, goals))
+    unhealthy_since_ms_.reset();
+  else if (!unhealthy_since_ms_)
+    unhealthy_since_ms_ = now_ms;
+  goals.only_urgent = now_ms - unhealthy_since_ms_.value_or(now_ms) >= max_repair_pause_ms;
   if (have_brokers_changed) needs_full_plan_ = true;
   std::erase_if(moved_ms_, [&](const auto& entry) {
     return have_brokers_changed || now_ms - entry.second >= options.cooldown_ms;
@@ -48,7 +76,7 @@ bool Policy::observe(ClusterModel& model, const PolicyOptions& options, int64_t 
   goals_ = std::move(goals);
   eligible_brokers_ = std::move(eligible);
   full_disks_ = std::move(full_disks);
-  return have_brokers_changed || has_disk_filled;
+  return have_brokers_changed || have_replicas_changed || has_disk_filled;
 }
 
 Plan Policy::plan(const ClusterModel& model) {

@@ -1,6 +1,6 @@
-// Policy: decides when the continuous balancer plans, and with which goals. It remembers how long brokers have been
-// down and what has moved, so that a fluctuating load cannot make replicas oscillate. Pure; the caller provides the
-// time. A new active controller starts with a new Policy.
+// Policy: decides when the continuous balancer plans, and with which goals. It remembers how long brokers and replicas
+// have been down and what has moved, so that a fluctuating load cannot make replicas oscillate. Pure; the caller
+// provides the time. A new active controller starts with a new Policy.
 #pragma once
 
 #include <map>
@@ -12,14 +12,17 @@ namespace moldau::balancer {
 
 struct PolicyOptions {
   int32_t max_disk_percent = 90;
-  int64_t broker_timeout_ms = 1'800'000;  // after this long down, a broker's replicas are replaced; -1 means never
+  int64_t broker_timeout_ms = 1'800'000;  // after this long down or offline, a replica is replaced; -1 means never
   int64_t cooldown_ms = 3'600'000;        // how long a partition stays where a move has put it
 };
+
+// How long a health problem holds up urgent moves. A restart fits; a hung broker or a stuck replica may never recover.
+inline constexpr int64_t max_repair_pause_ms = 300'000;
 
 class Policy {
  public:
   // Updates the goals, and sets the traffic in `model`. Returns true if earlier plans are obsolete, because a broker
-  // was added, cordoned or lost, or a disk has become full.
+  // was added, cordoned or lost, a replica was lost or has returned, or a disk has become full.
   bool observe(ClusterModel& model, const PolicyOptions& options, int64_t now_ms);
   [[nodiscard]] const Goals& goals() const { return goals_; }
   // Plans for the model that was last observed.
@@ -30,11 +33,14 @@ class Policy {
   void record_move(const PartitionId& partition, int64_t now_ms);
 
  private:
+  [[nodiscard]] ReplicaIds find_lost_replicas(const ClusterModel& model, int64_t timeout_ms, int64_t now_ms);
   void expect(const ClusterModel& model, const Plan& plan);
 
   TrafficMeter traffic_{3'600'000};
   Goals goals_;
   std::map<int32_t, int64_t> down_since_ms_;
+  std::map<ReplicaIds::key_type, int64_t> offline_since_ms_;
+  std::optional<int64_t> unhealthy_since_ms_;
   std::map<PartitionId, int64_t> moved_ms_;
   BrokerIds eligible_brokers_;  // includes those that are down only briefly
   DiskIds full_disks_;

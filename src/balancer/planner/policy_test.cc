@@ -102,6 +102,42 @@ TEST_F(BalancerPolicy, replaces_a_broker_only_after_an_uninterrupted_outage) {
   }
 }
 
+TEST_F(BalancerPolicy, replaces_a_replica_only_after_it_has_been_offline_without_interruption) {
+  model.brokers.push_back({.id = 3, .disks = {{}}});
+  model.partitions.clear();
+  model.add(1, {1, 2});
+  for (const bool returns : {true, false}) {
+    model.partitions[0].offline = {2};
+    for (int minute = 0; minute < 30; ++minute) EXPECT_EQ(tick(), 0U);
+    if (returns) model.partitions[0].offline = {};
+    EXPECT_EQ(tick(), returns ? 0U : 1U);
+  }
+  EXPECT_EQ(model.partitions[0].replicas, (BrokerIds{1, 3}));
+  EXPECT_FALSE(policy.observe(model, {}, now_ms)) << "a completed repair leaves the plan valid";
+}
+
+TEST_F(BalancerPolicy, a_replica_that_is_lost_or_returns_makes_the_plan_obsolete) {
+  model.partitions[0].offline = {1};
+  EXPECT_FALSE(policy.observe(model, {.broker_timeout_ms = -1}, now_ms));
+  EXPECT_TRUE(policy.observe(model, {.broker_timeout_ms = 0}, now_ms));
+  EXPECT_FALSE(policy.observe(model, {.broker_timeout_ms = 0}, now_ms));
+  model.partitions[0].offline = {};
+  EXPECT_TRUE(policy.observe(model, {.broker_timeout_ms = 0}, now_ms));
+}
+
+TEST_F(BalancerPolicy, a_lasting_health_problem_stops_holding_up_repairs) {
+  const auto repairs_after = [&](int64_t elapsed_ms) {
+    policy.observe(model, {}, now_ms += elapsed_ms);
+    return policy.goals().only_urgent;
+  };
+  model.broker(2).state = Broker::State::unresponsive;
+  EXPECT_FALSE(repairs_after(0));
+  EXPECT_FALSE(repairs_after(max_repair_pause_ms - 1));
+  EXPECT_TRUE(repairs_after(1));
+  model.broker(2).state = Broker::State::running;
+  EXPECT_FALSE(repairs_after(1));
+}
+
 TEST_F(BalancerPolicy, waits_for_the_deletion_of_replicas_that_left_a_full_disk) {
   model.broker(1).disks = {{.total_bytes = 100 * gigabyte, .free_bytes = 9 * gigabyte}};
   EXPECT_EQ(tick(), 6U);

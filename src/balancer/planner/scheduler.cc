@@ -27,6 +27,8 @@ bool has_lost_destination(const ClusterModel& model, const Goals& goals, const M
   return std::ranges::any_of(move.directories, [&](const Move::Directory& directory) {
     const Broker* broker = model.find(directory.broker);
     if (broker != nullptr && broker->state == Broker::State::unresponsive) return false;
+    if (!contains(move.from, directory.broker) && contains(model.find(move.partition)->offline, directory.broker))
+      return true;
     if (directory.path.empty()) return broker == nullptr || broker->state == Broker::State::down;
     const Disk* disk = find_destination(model, directory);
     return disk == nullptr || disk->headroom_bytes(goals.max_disk_percent) < 0;
@@ -38,7 +40,7 @@ bool has_lost_destination(const ClusterModel& model, const Goals& goals, const M
 bool has_throttled_follower(const Partition& partition) {
   return !partition.adding.empty() && std::ranges::any_of(partition.replicas, [&](int32_t broker) {
     return !contains(partition.isr, broker) && !contains(partition.adding, broker) &&
-           partition.find_log(broker) != nullptr;
+           !contains(partition.offline, broker) && partition.find_log(broker) != nullptr;
   });
 }
 
@@ -121,19 +123,21 @@ Actions Scheduler::advance(const ClusterModel& model, const Goals& goals, size_t
   Actions actions{.pause = find_health_problem(model, goals)};
   for (auto entry = active_.begin(); entry != active_.end();)
     entry = monitor(entry->second, model, goals, now_ms, actions) ? std::next(entry) : active_.erase(entry);
+  bool may_start = !actions.pause || goals.only_urgent;
   for (const Partition& partition : model.partitions) {
-    if (!partition.is_moving() || active_.contains(partition.id)) continue;
-    // Whoever started it, a reassignment to a lost broker never completes, and would block that broker's replacement.
-    const bool is_doomed = std::ranges::any_of(model.brokers, [&](const Broker& broker) {
-      return broker.state == Broker::State::down && contains(partition.adding, broker.id) &&
-             contains(goals.drained_brokers, broker.id);
+    if (!partition.is_copying() || active_.contains(partition.id)) continue;
+    may_start = false;
+    // Whoever started it, a reassignment to a lost broker or disk never completes, and would block all repairs.
+    const bool is_doomed = std::ranges::any_of(partition.adding, [&](int32_t id) {
+      return (model.find(id)->state == Broker::State::down || contains(partition.offline, id)) &&
+             goals.must_replace(partition.id, id);
     });
     if (is_doomed && can_cancel(partition)) actions.cancellations.push_back(partition.id);
     if (!actions.pause)
       actions.pause = {fmt::format("another tool is moving {}", partition.id.name()),
                        "Wait until it has finished (moldau cluster reassign --list), or stop it (--cancel)"};
   }
-  if (!actions.pause) start_moves(model, goals, max_moves, now_ms, actions);
+  if (may_start) start_moves(model, goals, max_moves, now_ms, actions);
   detect_stall(model, now_ms, actions);
   return actions;
 }
@@ -183,8 +187,10 @@ bool Scheduler::monitor(Active& active, const ClusterModel& model, const Goals& 
 
 void Scheduler::start_moves(const ClusterModel& model, const Goals& goals, size_t max_moves, int64_t now_ms,
                             Actions& actions) {
-  auto copying = static_cast<size_t>(
-      std::ranges::count_if(active_, [](const auto& entry) { return entry.second.move.copies_data(); }));
+  size_t copying = 0;
+  size_t electing = 0;
+  for (const auto& [id, active] : active_)
+    if (model.find(id)->leader >= 0) ++(active.move.copies_data() ? copying : electing);  // the others may never end
   for (; !pending_.empty(); pending_.pop_front()) {
     const Move& move = pending_.front();
     const Partition* partition = model.find(move.partition);
@@ -194,11 +200,12 @@ void Scheduler::start_moves(const ClusterModel& model, const Goals& goals, size_
       actions.abandoned.emplace_back(move.partition, conflict_over(move.partition));
       continue;
     }
-    for (const int32_t id : move.to)
+    for (const int32_t id : move.to)  // a repair does not wait, but is abandoned below and planned again
       if (const Broker* broker = model.find(id);
-          broker != nullptr && broker->state == Broker::State::down && !contains(move.from, id))
+          !goals.only_urgent && broker != nullptr && broker->state == Broker::State::down && !contains(move.from, id)) {
         actions.pause = {fmt::format("broker {} is down", id), "Start it, unless the next plan should leave it out"};
-    if (actions.pause) return;
+        return;
+      }
     if (!fits(model, goals, move, {})) {
       actions.abandoned.emplace_back(
           move.partition, Problem{fmt::format("a destination of {} is now offline, cordoned or short of disk space",
@@ -206,10 +213,10 @@ void Scheduler::start_moves(const ClusterModel& model, const Goals& goals, size_
                                   "Check moldau cluster brokers, and balance again for a new plan"});
       continue;
     }
-    if (move.copies_data() ? copying >= max_moves : active_.size() - copying >= max_leader_moves) return;
+    if (move.copies_data() ? copying >= max_moves : electing >= max_leader_moves) return;
     // Counted per broker, because its log directories may share a file system.
     if (!fits(model, goals, move, incoming_bytes(model))) return;
-    copying += move.copies_data() ? 1 : 0;
+    ++(move.copies_data() ? copying : electing);
     active_[move.partition] = {move, now_ms};
     actions.starts.push_back(move);
   }

@@ -18,7 +18,7 @@ struct Actions {
   std::vector<PartitionId> elections;
   std::vector<PartitionId> completed;
   std::vector<std::pair<PartitionId, Problem>> abandoned;
-  std::optional<Problem> pause;  // why nothing starts
+  std::optional<Problem> pause;  // why nothing starts, except with Goals::only_urgent
   std::optional<Problem> stall;  // the active moves are not getting closer to completion
 };
 

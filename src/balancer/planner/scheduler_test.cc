@@ -121,9 +121,41 @@ TEST_F(MoveScheduler, urgent_moves_do_not_share_the_throttle) {
   EXPECT_EQ(advance().starts.size(), 1U);
 }
 
-TEST_F(MoveScheduler, names_a_full_disk_as_a_cause_of_fencing) {
-  model.broker(2) = {.id = 2, .state = Broker::State::down};
-  EXPECT_TRUE(advance().pause.value().advice.contains("disk is full"));
+TEST_F(MoveScheduler, starts_repairs_despite_a_lasting_health_problem) {
+  partition(2).isr = {1};
+  goals.only_urgent = true;
+  const Actions actions = advance();
+  EXPECT_TRUE(actions.pause);
+  EXPECT_EQ(actions.starts.size(), 2U);
+  model.broker(3) = {.id = 3, .state = Broker::State::down};
+  EXPECT_EQ(advance().abandoned.size(), 1U) << "the next plan finds another destination";
+}
+
+TEST_F(MoveScheduler, leaderless_moves_hold_up_no_others) {
+  model.add(1, {1, 2});
+  begin(3);  // by another tool
+  partition(3).leader = -1;
+  EXPECT_EQ(advance().starts.size(), 2U);
+  partition(0).leader = -1;
+  EXPECT_EQ(advance().starts.size(), 1U);
+}
+
+TEST_F(MoveScheduler, cancels_a_move_only_if_its_new_replica_is_offline) {
+  advance();
+  partition(0).isr = {1};
+  partition(0).offline = {2};
+  advance();
+  EXPECT_TRUE(advance(60'000).cancellations.empty());
+  partition(1).offline = {3};
+  EXPECT_EQ(advance().cancellations, std::vector{partition(1).id});
+}
+
+TEST_F(MoveScheduler, cancels_another_tools_move_to_a_failed_disk_after_the_timeout) {
+  begin(0);
+  partition(0).offline = {3};
+  EXPECT_EQ(advance().cancellations.size(), 0U);
+  goals.lost_replicas = {{partition(0).id, 3}};
+  EXPECT_EQ(advance().cancellations.size(), 1U);
 }
 
 TEST_F(MoveScheduler, cancels_a_move_whose_throttle_keeps_a_follower_out_of_sync) {

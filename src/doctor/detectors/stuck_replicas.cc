@@ -30,8 +30,10 @@ void add_offline_replicas(Findings& findings, const ClusterSnapshot& snapshot) {
              fmt::format("Broker {} is running but has {}", broker, pluralize(partitions.size(), "offline replica")),
          .evidence = {format_list(partitions)},
          .remedies = {
-             "Check its log and /health: a log directory has failed or was replaced, or the replica is corrupt",
-             "If moldau directory list shows an offline directory, repair or replace it and restart the broker"}});
+             "Check its log and /health: a log directory is full, has failed or was replaced, or the replica is "
+             "corrupt",
+             "If moldau directory list shows a full directory, free some space; its replicas then return by themselves",
+             "If it shows an offline directory, repair or replace it and restart the broker"}});
 }
 
 // A throttled replica is copied in bursts, which can be further apart than the two collection passes.

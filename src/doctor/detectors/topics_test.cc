@@ -196,11 +196,6 @@ TEST_F(TopicsTest, a_moving_sole_replica_is_not_under_min_isr) {
   EXPECT_THAT(find_unavailable_brokers(snapshot), IsEmpty());
 }
 
-TEST_F(TopicsTest, names_a_full_disk_as_a_cause_of_fencing) {
-  snapshot.brokers[1].is_fenced = true;
-  EXPECT_TRUE(find_unavailable_brokers(snapshot).at(0).remedies.at(0).contains("disk is full"));
-}
-
 TEST_F(TopicsTest, the_destination_of_a_throttled_move_is_not_stuck) {
   snapshot.lagging_replicas = {{.partition = test_partition, .broker = 2, .lag_bytes = 5, .first_pass_lag_bytes = 5}};
   snapshot.balance.model.partitions = {{.id = {"orders", 0}, .adding = {2}}};

@@ -56,10 +56,10 @@ void add_broker_finding(Findings& findings, const ClusterSnapshot& snapshot, con
                                   : fmt::format("Broker {} is down", broker.id),
        .evidence = {fmt::format("{}:{}, hosting replicas of {}", broker.host, broker.port,
                                 pluralize(replicas, "partition"))},
-       .remedies = {is_unresponsive
-                        ? "Check its log, its disks and the network path to it"
-                        : "Start the broker. If it is running, it is fenced: check its /health and log for the reason. "
-                          "If a disk is full, free some space, and then run moldau cluster balance"}});
+       .remedies = {
+           is_unresponsive
+               ? "Check its log, its disks and the network path to it"
+               : "Start the broker. If it is running, it is fenced: check its /health and log for the reason"}});
   if (snapshot.has_controller)
     findings.back().remedies.push_back(
         fmt::format("If it is permanently lost: moldau cluster drain {} --unregister", broker.id));

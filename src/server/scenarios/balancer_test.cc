@@ -142,5 +142,33 @@ TEST_F(Balancer, replacing_a_lost_broker_preempts_a_stalled_move) {
   await_replicas(lost, 0);
 }
 
+// Broker 2 goes down shortly before broker 1 counts as lost.
+TEST(BalancerRepair, waits_only_briefly_for_another_broker) {
+  TestCluster nodes(4, 1, "", TestCluster::Controllers::dedicated);
+  ASSERT_TRUE(nodes.run_until_ready());
+  nodes.run_client([](Cluster& cluster) -> task<void> {
+    EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "t", .partitions = 2, .replication_factor = 2}));
+    EXPECT_TRUE(co_await cluster.topic("t", true));
+    for (int32_t i = 0; i < 2; ++i)
+      EXPECT_TRUE(co_await client::reassign(cluster, {{{"t", i}, std::vector{3, i + 1}}}));
+    co_await runtime::sleep_ms(10'000);
+  });
+  nodes.kill(1);
+  nodes.run_client([](Cluster& cluster) -> task<void> {
+    co_await runtime::sleep_ms(20'000);
+    const std::vector<client::ConfigChange> changes{{"moldau.balancer.enable", "true"},
+                                                    {"moldau.balancer.broker.timeout.ms", "400000"}};
+    EXPECT_TRUE(co_await client::alter_broker_configs(cluster, std::nullopt, changes));
+  });
+  nodes.world.run_for(350 * TestCluster::second_us);
+  nodes.kill(2);
+  nodes.world.run_for(150 * TestCluster::second_us);
+  nodes.run_client([](Cluster& cluster) -> task<void> {
+    const ClusterModel model = (co_await balancer::describe_model(cluster)).value();
+    EXPECT_THAT(model.partitions.at(0).replicas, ::testing::ElementsAre(3, 4));
+    EXPECT_THAT(model.partitions.at(1).replicas, ::testing::ElementsAre(3, 2));
+  });
+}
+
 }  // namespace
 }  // namespace moldau::server

@@ -205,6 +205,25 @@ def test_dedicated_controller_fills_a_new_broker_and_replaces_a_lost_one(world):
     check_replicas(cluster, "orders")
 
 
+def test_controller_replaces_the_replicas_of_a_failed_disk(world):
+    cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=3)
+    broker, volume = cluster.broker(2), world.new_volume("failing", 64)
+    broker.properties["log.dirs"] = f"{broker.data},{volume.path}/data"
+    cluster.ensure_healthy()
+    cluster.create_topic("orders", [[1, 2]] * 6, {"min.insync.replicas": "1", "flush.messages": "1"})
+    produce(cluster.bootstrap, "orders", 60, 6)
+    check(volume.inject_failure(), "cannot inject the disk failure")
+    produce(cluster.bootstrap, "orders", 60, 6)
+
+    def out_of_sync():
+        return [state for state in cluster.metadata().topics["orders"].values() if set(state.isr) != set(state.replicas)]
+
+    eventually(out_of_sync, "the replicas on the failed disk are offline")
+    cluster_command(cluster, "config", "--set", "moldau.balancer.enable=true", "--set", "moldau.balancer.interval.ms=500",
+                    "--set", "moldau.balancer.max.disk.percent=100", "--set", "moldau.balancer.broker.timeout.ms=1000")
+    settle(lambda: out_of_sync() or throttles(cluster))
+
+
 def test_controller_avoids_and_relieves_a_full_disk(world):
     cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=2)
     volumes = only, crowded, spacious = [world.new_volume(name, 64) for name in ("only", "crowded", "spacious")]
