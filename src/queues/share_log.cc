@@ -153,7 +153,7 @@ task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOpti
     ByteView bytes = options.needs_keys ? scanner.bytes() : ByteView();
     std::optional<int64_t> expiry_now_ms;
     if (delivery::ScheduleProducer::is_schedule_id(header.producer_id)) {
-      expiry_now_ms = partition.log().expiry_now_ms();
+      expiry_now_ms = environment.wall_clock_ms();
       max_records = std::min(max_records, max_decoded_records);
     }
     Bytes content;

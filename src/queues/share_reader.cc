@@ -40,7 +40,7 @@ task<result<int64_t, ErrorCode>> ShareReader::initial_start_offset(const std::st
   if (!auto_offset_reset.starts_with(by_duration)) co_return log->high_watermark().value();
   const int64_t duration_ms = metadata::parse_iso_duration_ms(auto_offset_reset.substr(by_duration.size())).value_or(0);
   const auto found =
-      co_await partition_->offset_for_timestamp(std::max<int64_t>(log->expiry_now_ms() - duration_ms, 0));
+      co_await partition_->offset_for_timestamp(std::max<int64_t>(log->environment().wall_clock_ms() - duration_ms, 0));
   if (!found) co_return fail(found.error().code);
   co_return *found ? std::min((*found)->offset, log->high_watermark()).value() : log->high_watermark().value();
 }

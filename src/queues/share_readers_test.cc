@@ -293,6 +293,34 @@ TEST(ShareReaders, added_partition_starts_at_offset_zero) {
   server::with_broker(scenario, 2, share_test_configs);
 }
 
+// After the clock has jumped, the clock of retention stays behind that of the records' timestamps.
+TEST(ShareReaders, start_by_duration_and_expire_records_on_the_wall_clock) {
+  Machine machine;
+  const server::Scenario scenario = [&machine](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await replicas::create(broker, "s", 1,
+                              {{"moldau.schedule.target", "t"}, {"message.timestamp.type", "LogAppendTime"}});
+    IncrementalAlterConfigsRequest request;
+    request.resources.push_back({.resource_type = 32,
+                                 .resource_name = "g",
+                                 .configs = {{.name = "share.auto.offset.reset", .value = "by_duration:PT1H"}}});
+    (void)co_await broker.send<IncrementalAlterConfigsResponse>(request);
+    co_await write(broker, 1);
+    machine.node.clock_offset_ms += 3 * 86'400'000;
+    for (const std::string_view lifetime_ms : {"20000", "60000"}) {
+      BatchBuilder builder({});
+      const std::vector<RecordHeader> headers{{"moldau.expire.after", as_bytes(lifetime_ms)}};
+      builder.append(0, std::nullopt, as_bytes("value"), headers);
+      EXPECT_EQ(co_await replicas::produce_batch(broker, "s", 0, builder.finish()), ErrorCode::none);
+    }
+    co_await runtime::sleep_ms(30'000);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(2, 2, 1))) << "0 is too old, and 1 has expired";
+  };
+  machine.run(scenario, share_test_configs);
+}
+
 TEST(ShareReaders, offsets_can_be_reset) {
   const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);

@@ -56,6 +56,20 @@ TEST(Schedule, delivers_each_record_once_when_it_is_due) {
   });
 }
 
+// The clock of retention stays behind, as it does after a weekend without power.
+TEST(Schedule, measures_delays_on_the_clock_of_the_append_times) {
+  replicas::Machine machine;
+  const server::Scenario scenario = [&machine](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker);
+    machine.node.clock_offset_ms += 3 * 86'400'000;
+    co_await write(broker, "after", deliver_after(1'000));
+    Consumer consumer{broker};
+    EXPECT_THAT(co_await consumer.read(900), IsEmpty());
+    EXPECT_THAT(co_await consumer.read(300), ElementsAre("after"));
+  };
+  machine.run(scenario, durable_node_configs);
+}
+
 TEST(Schedule, delivers_overdue_records_in_due_order_and_counts_expired_ones) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"compression.type", "lz4"}});

@@ -33,7 +33,8 @@ class SourcePartition {
   [[nodiscard]] std::string name() const;
   [[nodiscard]] int32_t leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] delivery::ScheduleProducer producer() const { return {topic_id(), index()}; }
-  [[nodiscard]] int64_t now_ms() const { return log().expiry_now_ms(); }
+  // The wall clock, because due times derive from append times (docs/internals/clocks.md).
+  [[nodiscard]] int64_t now_ms() const { return log().environment().wall_clock_ms(); }
 
   [[nodiscard]] int64_t epoch_start() const { return epoch_start_; }
   // Records the start offset that a previous leader's epoch had in that leader's log.

@@ -102,8 +102,13 @@ AppendId Coordinator::begin_uncommitted() { return uncommitted_load_id_ = ++last
 Output Coordinator::finish_loading(int64_t now_ms) {
   status_ = Status::running;
   StepContext context{no_call, now_ms};
-  for (auto& [id, entry] : entries_)
+  for (auto& [id, entry] : entries_) {
+    // The previous coordinator's clock may be days ahead of ours, which would keep the transaction open for that long.
+    entry.current.start_ms = std::min(entry.current.start_ms, now_ms);
+    if (entry.pending && entry.pending->next)
+      entry.pending->next->start_ms = std::min(entry.pending->next->start_ms, now_ms);
     if (!entry.pending) start_background_work(context, id, entry);
+  }
   expire_at_ms_ = now_ms + config_.expiration_interval_ms;
   return std::move(context.output);
 }

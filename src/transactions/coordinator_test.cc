@@ -215,6 +215,19 @@ TEST(Coordinator, aborts_timed_out_transactions) {
   EXPECT_EQ(world.submit(EndTransaction{"id", {producer, false, v2}}).producer.epoch, ProducerEpoch(1));
 }
 
+TEST(Coordinator, aborts_a_transaction_that_began_on_a_clock_that_is_ahead) {
+  World world;
+  world.now_ms += 86'400'000;
+  world.add(world.init());
+  world.now_ms -= 86'400'000;
+  world.restart();
+  world.advance_ms(60'000);
+  EXPECT_EQ(world.state(), TransactionState::ongoing);
+  world.advance_ms(10'001);
+  world.commit();
+  EXPECT_EQ(world.state(), TransactionState::prepare_abort);
+}
+
 TEST(Coordinator, expires_idle_transactional_ids_but_not_ongoing_transactions) {
   World world({.expiration_ms = 10'000'000, .expiration_interval_ms = 1'000'000});
   world.init("idle");

@@ -51,7 +51,7 @@ class GroupHistory {
     const auto parsed =
         groups::parse_record(*record.key, record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
     if (!parsed) return 0;  // truncated, or written by a newer release
-    if (const auto* commit = std::get_if<groups::OffsetRecord>(&*parsed)) add(*commit);
+    if (const auto* commit = std::get_if<groups::OffsetRecord>(&*parsed)) add(*commit, record.timestamp_ms);
     if (const auto* classic = std::get_if<groups::ClassicGroupRecord>(&*parsed)) add(*classic, record.timestamp_ms);
     if (const auto* consumer = std::get_if<groups::ParsedConsumerGroupRecord>(&*parsed))
       add<protocol::ConsumerGroupMemberMetadataValue, protocol::ConsumerGroupMetadataValue>(*consumer,
@@ -63,12 +63,12 @@ class GroupHistory {
   }
 
  private:
-  void add(const groups::OffsetRecord& record) {
+  // The commit's own timestamp is on the coordinator's clock for expiration, which can be days behind the wall clock.
+  void add(const groups::OffsetRecord& record, int64_t time_ms) {
     const auto group = snapshot_.groups.find(record.key.group);
     if (group == snapshot_.groups.end() || !record.offset) return;
     const auto position = group->second.positions.find({record.key.topic, record.key.partition});
-    if (position != group->second.positions.end())
-      position->second.commits.push_back({record.offset->commit_timestamp_ms, record.offset->offset});
+    if (position != group->second.positions.end()) position->second.commits.push_back({time_ms, record.offset->offset});
   }
 
   void add(const groups::ClassicGroupRecord& record, int64_t time_ms) {
