@@ -60,6 +60,7 @@ constexpr Example all_examples[] = {
     {"Move leaders back after a restart", "moldau cluster elect"},
     {"Bring back a partition, at the risk of losing records",
      "moldau cluster elect --unclean --topic orders --partition 3"},
+    {"The same for every partition without a leader", "moldau cluster elect --unclean"},
     {"See what balancing would move", "moldau cluster balance --dry-run"},
     {"Balance, at up to 100 MB per second", "moldau cluster balance --throttle 100MB"},
     {"Give a topic three replicas", "moldau cluster reassign --topic orders --replication-factor 3 --wait"},

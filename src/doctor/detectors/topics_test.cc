@@ -163,6 +163,11 @@ TEST_F(TopicsTest, suggests_unclean_election_if_all_replica_brokers_are_running)
   snapshot.brokers.push_back({.id = 3});
   EXPECT_THAT(find_unavailable_brokers(snapshot).at(0).remedies,
               Contains(EndsWith("elect --unclean --topic " + topic.metadata.name + " --partition 1")));
+  topic.metadata.partitions[2].leader_id = -1;
+  EXPECT_THAT(find_unavailable_brokers(snapshot).at(0).remedies,
+              Contains(EndsWith("elect --unclean --topic " + topic.metadata.name)));
+  snapshot.add_topic("other", 1).metadata.partitions[0].leader_id = -1;
+  EXPECT_THAT(find_unavailable_brokers(snapshot).at(0).remedies, Contains(EndsWith("elect --unclean")));
 }
 
 TEST_F(TopicsTest, reports_offline_replicas_only_on_running_brokers) {

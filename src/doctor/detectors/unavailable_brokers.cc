@@ -27,6 +27,9 @@ void add_lost_partition_finding(Findings& findings, const std::vector<client::To
   if (partitions.empty()) return;
   std::vector<std::string> names;
   for (const client::TopicPartition& partition : partitions) names.push_back(format_partition(partition));
+  std::string scope;
+  if (partitions.front().topic == partitions.back().topic) scope = " --topic " + partitions.front().topic;
+  if (partitions.size() == 1) scope += fmt::format(" --partition {}", partitions.front().partition);
   findings.push_back(
       {.severity = Severity::critical,
        .pitfall = unavailable_brokers,
@@ -36,9 +39,7 @@ void add_lost_partition_finding(Findings& findings, const std::vector<client::To
        .evidence = {format_list(names)},
        .remedies = {
            "If a failed or replaced disk can be restored, restart its broker with that disk",
-           fmt::format("Otherwise, accept data loss with an unclean leader election for each partition: moldau "
-                       "cluster elect --unclean --topic {} --partition {}",
-                       partitions.front().topic, partitions.front().partition)}});
+           "Otherwise, accept data loss with an unclean leader election: moldau cluster elect --unclean" + scope}});
 }
 
 void add_broker_finding(Findings& findings, const ClusterSnapshot& snapshot, const client::BrokerDescription& broker) {
