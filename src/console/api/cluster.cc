@@ -101,7 +101,10 @@ task<ApiResult> show_balance(client::Cluster& cluster, const ApiRequest&) {
   doctor::ClusterSnapshot snapshot;
   MOLDAU_CO_TRY(snapshot.balance, co_await doctor::collect_balance(cluster));
   doctor::Findings findings;
-  co_await cluster.environment().run_off_shard([&] { findings = doctor::find_imbalance(snapshot); });
+  co_await cluster.environment().run_off_shard([&] {
+    findings = doctor::find_disk_problems(snapshot);
+    for (doctor::Finding& finding : doctor::find_imbalance(snapshot)) findings.push_back(std::move(finding));
+  });
   boost::json::array moves;
   for (const balancer::Partition& partition : snapshot.balance.model.partitions)
     if (partition.is_moving() && moves.size() < max_listed_moves)

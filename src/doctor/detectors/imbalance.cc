@@ -27,19 +27,18 @@ std::vector<std::string> imbalance_remedies(bool is_controller_balancing) {
 // Reports only what a plan can improve, with the drift tolerance of the continuous balancer.
 void add_imbalance(Findings& findings, const BalanceSnapshot& snapshot) {
   const balancer::ClusterModel& model = snapshot.model;
-  const balancer::Goals goals{.tolerance = balancer::drift_tolerance};
+  balancer::Goals goals{.tolerance = balancer::drift_tolerance};
+  for (const balancer::Broker& broker : model.brokers)  // find_disk_problems() reports the full ones
+    for (const balancer::Disk& disk : broker.disks) goals.relieved_disks.emplace(broker.id, disk.path);
   if (model.brokers.size() < 2 || find_health_problem(model, goals)) return;
   const balancer::Plan plan = plan_balance(model, goals);
   if (plan.moves.empty()) return;
   const bool needs_copies = std::ranges::any_of(plan.moves, &balancer::Move::copies_data);
   Finding finding{.severity = Severity::notice,
                   .pitfall = "imbalance",
-                  .summary = needs_copies ? "Replicas are unevenly spread across brokers, racks or disks"
+                  .summary = needs_copies ? "Replicas are unevenly spread across brokers or racks"
                                           : "Leadership is uneven, or not with the preferred replicas",
                   .remedies = imbalance_remedies(snapshot.is_controller_balancing)};
-  for (const auto& [broker, path] : plan.relieved_disks)
-    finding.evidence.push_back(
-        fmt::format("{} on broker {} is more than {}% full", path, broker, goals.max_disk_percent));
   const std::vector<balancer::BrokerLoad> loads = broker_loads(model);
   std::set<size_t> extremes;
   for (const auto field :

@@ -219,6 +219,7 @@ def test_controller_replaces_the_replicas_of_a_failed_disk(world):
         return [state for state in cluster.metadata().topics["orders"].values() if set(state.isr) != set(state.replicas)]
 
     eventually(out_of_sync, "the replicas on the failed disk are offline")
+    check("failed disk" in pitfalls(cluster), "the doctor does not report the disk")
     cluster_command(cluster, "config", "--set", "moldau.balancer.enable=true", "--set", "moldau.balancer.interval.ms=500",
                     "--set", "moldau.balancer.max.disk.percent=100", "--set", "moldau.balancer.broker.timeout.ms=1000")
     settle(lambda: out_of_sync() or throttles(cluster))
