@@ -45,6 +45,48 @@ task<result<int64_t, ErrorCode>> ShareReader::initial_start_offset(const std::st
   co_return *found ? std::min((*found)->offset, log->high_watermark()).value() : log->high_watermark().value();
 }
 
+// A power loss or an unclean leader election can take records that the state remembers. New records reuse their
+// offsets, and must not count as complete. Resets the state as an operator would, because a state write cannot lower
+// the start offset, and then restores the part that is still true.
+task<share::StateResult> ShareReader::forget_lost_records(share::StateResult stored) {
+  const std::shared_ptr<storage::Log> log = partition_->shared_log();
+  share::StoredState& state = stored.state;
+  const int64_t state_end =
+      std::max(state.start_offset, state.batches.empty() ? 0 : state.batches.back().last_offset + 1);
+  int64_t end = log->log_end_offset().value();
+  if (state_end <= end || is_stopped_) co_return stored;
+  if (!partition_->may_serve_as_leader()) co_return share::StateResult{.error = ErrorCode::fenced_leader_epoch};
+  // If an earlier leader wrote the state, the records of our epoch already stand in the place of lost ones. An
+  // operator's reset, which leaves the count unset, says nothing about them.
+  const auto previous_epoch = log->end_offset_for_epoch(LeaderEpoch(leader_epoch_ - 1));
+  share::StateResult response = co_await coordinators_.send(share::ReadStateSummary{key()});
+  if (response.error != ErrorCode::none) co_return response;
+  if (previous_epoch && response.state.delivery_complete_count >= 0) end = previous_epoch->end_offset.value();
+
+  ++state.state_epoch;
+  state.start_offset = std::min(state.start_offset, end);
+  std::erase_if(state.batches, [end](const share::StateBatch& batch) { return batch.first_offset >= end; });
+  if (!state.batches.empty()) state.batches.back().last_offset = std::min(state.batches.back().last_offset, end - 1);
+  int64_t complete_count = 0;
+  for (const share::StateBatch& batch : state.batches)
+    if (is_final(batch.state)) complete_count += batch.last_offset - batch.first_offset + 1;
+  response = co_await coordinators_.send(share::InitializeState{key(), state.state_epoch, state.start_offset});
+  if (response.error != ErrorCode::none) co_return response;
+  log_warning(
+      "share group {}: its state for {}-{} reaches offset {}, beyond the log end offset, as after a power loss or "
+      "an unclean leader election. Delivering the records from offset {} on as new ones",
+      group_, partition_->topic(), partition_->index(), state_end, end);
+  response = co_await coordinators_.send(share::WriteState{
+      .key = key(),
+      .state_epoch = state.state_epoch,
+      .update = {.leader_epoch = leader_epoch_,
+                 .start_offset = state.start_offset,
+                 .delivery_complete_count = static_cast<int32_t>(std::min<int64_t>(complete_count, INT32_MAX)),
+                 .batches = state.batches}});
+  if (response.error != ErrorCode::none) co_return response;
+  co_return stored;
+}
+
 task<ShareError> ShareReader::load() {
   const runtime::Mutex::Guard lock = co_await load_mutex_.lock();
   if (is_stopped_) co_return ShareError{ErrorCode::not_leader_or_follower, {}};
@@ -61,6 +103,7 @@ task<ShareError> ShareReader::load() {
     if (response.error == ErrorCode::none)
       response = co_await coordinators_.send(share::ReadState{key(), leader_epoch_});
   }
+  if (response.error == ErrorCode::none) response = co_await forget_lost_records(std::move(response));
   share::StoredState state = std::move(response.state);
   if (response.error == ErrorCode::none && state.start_offset < 0) {
     const auto first = co_await initial_start_offset(settings_().auto_offset_reset);

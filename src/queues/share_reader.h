@@ -75,6 +75,7 @@ class ShareReader {
   [[nodiscard]] runtime::task<share::ShareError> load();
   [[nodiscard]] runtime::task<result<int64_t, protocol::ErrorCode>> initial_start_offset(
       const std::string& auto_offset_reset);
+  [[nodiscard]] runtime::task<share::StateResult> forget_lost_records(share::StateResult stored);
   void schedule_persist();
   runtime::task<void> persist_changes();
   runtime::task<void> send_dead_letters();

@@ -529,6 +529,72 @@ TEST(ShareReaders, records_and_acknowledgements_survive_a_power_loss) {
   }
 }
 
+task<void> reset_start_offset(TestBroker& broker, Member& only_member, int64_t offset) {
+  (void)co_await broker.send<ShareGroupHeartbeatResponse>(
+      ShareGroupHeartbeatRequest{.group_id = "g", .member_id = only_member.id, .member_epoch = -1});
+  AlterShareGroupOffsetsRequest alter{.group_id = "g"};
+  alter.topics.push_back({.topic_name = "t", .partitions = {{.start_offset = offset}}});
+  EXPECT_EQ((co_await broker.send<AlterShareGroupOffsetsResponse>(alter)).error_code, ErrorCode::none);
+}
+
+// The log loses offsets 10 to 29, but the group's state survives. Five new records reuse offsets before a member
+// fetches.
+TEST(ShareReaders, deliver_new_records_at_the_offsets_of_lost_ones) {
+  using Ranges = std::vector<std::vector<int64_t>>;
+  for (const auto& [first_accepted, expected] :
+       {std::pair(0, Ranges{{10, 14, 1}}), std::pair(4, Ranges{{0, 3, 1}, {10, 14, 1}})}) {
+    Machine machine;
+    machine.run(
+        [&](TestBroker& broker) -> task<void> {
+          co_await replicas::create(broker, "t", 1);
+          co_await configure_from_earliest(broker);
+          co_await write(broker, 10);
+          co_await write(broker, 20);
+          Member member{broker};
+          co_await member.join();
+          EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 29, 1)));
+          EXPECT_EQ(co_await member.acknowledge(first_accepted, 29, accept), ErrorCode::none);
+          replicas::Partition& partition = *replicas::find(broker, "t", 0);
+          replicas::ReplicaShard& owner = broker.broker().replicas.shard_of(partition.topic_id(), 0);
+          EXPECT_TRUE(co_await runtime::call_on(owner.shard, [&] { return partition.log().truncate_to(Offset(10)); }));
+        },
+        share_test_configs);
+    machine.run(
+        [&](TestBroker& broker) -> task<void> {
+          co_await write(broker, 5);
+          Member member{broker, "n"};
+          co_await member.join();
+          EXPECT_EQ(co_await member.fetch(10'000), expected);
+          EXPECT_EQ(co_await member.acknowledge(10, 14, accept), ErrorCode::none);
+          co_await write(broker, 20);
+        },
+        share_test_configs);
+    machine.run(
+        [&](TestBroker& broker) -> task<void> {
+          Member member{broker, "o"};
+          co_await member.join();
+          EXPECT_THAT(co_await member.fetch(10'000), testing::Contains(ElementsAre(15, 34, 1))) << "the rewind lasts";
+        },
+        share_test_configs);
+  }
+}
+
+TEST(ShareReaders, reset_beyond_the_log_end_starts_at_the_log_end) {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await write(broker, 10);
+    Member member{broker};
+    co_await member.join();
+    co_await reset_start_offset(broker, member, 100);
+    Member next{broker, "n"};
+    co_await next.join();
+    EXPECT_THAT(co_await next.fetch(), IsEmpty());
+    co_await write(broker, 2);
+    EXPECT_THAT(co_await next.fetch(), ElementsAre(ElementsAre(10, 11, 1)));
+  };
+  server::with_broker(scenario, 2, share_test_configs);
+}
+
 // No member fetches after the restart, but the dead letters must still be written before retention deletes their
 // records.
 TEST(ShareReaders, pending_dead_letters_are_written_after_a_restart_without_members) {

@@ -1,5 +1,7 @@
-// Detects consumer lag, including lag so large that retention deletes unconsumed records.
+// Detects consumer lag, including lag so large that retention deletes unconsumed records, and offsets that are
+// ahead of the log.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -171,12 +173,46 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
   findings.push_back(std::move(finding));
 }
 
+// The offset of the first pass is older than any end offset in the snapshot, so a busy group cannot appear to be ahead.
+// The leader rewinds a share group by itself.
+void add_offsets_beyond_end(Findings& findings, const ClusterSnapshot& snapshot, const GroupSnapshot& group) {
+  if (group.is_share_group()) return;
+  const std::string& id = group.description.id;
+  struct Ahead {
+    std::vector<int32_t> partitions;
+    std::vector<std::string> evidence;
+  };
+  std::map<std::string, Ahead> topics;
+  for (const auto& [partition, position] : group.positions) {
+    const PartitionSnapshot* offsets = snapshot.find(partition);
+    if (offsets == nullptr || offsets->end < 0 ||
+        std::min(position.committed, position.first_pass_committed) <= offsets->end)
+      continue;
+    topics[partition.topic].partitions.push_back(partition.partition);
+    topics[partition.topic].evidence.push_back(
+        fmt::format("{} (committed {}, ends at {})", format_partition(partition), position.committed, offsets->end));
+  }
+  for (const auto& [topic, ahead] : topics)
+    findings.push_back(
+        {.severity = Severity::critical,
+         .pitfall = "offset beyond the log",
+         .subject = {.topic = topic, .group = id},
+         .summary = fmt::format("Group {} has committed offsets beyond the end of topic {}, and can skip new records",
+                                id, topic),
+         .evidence = {format_list(ahead.evidence),
+                      "The log has probably lost its newest records in a power loss or an unclean leader election"},
+         .remedies = {fmt::format("Stop the group, then: moldau group seek {} --topic {}:{} --to-latest", id, topic,
+                                  fmt::join(ahead.partitions, ",")),
+                      "If records were produced since the loss, use --to-time with the time of the loss instead"}});
+}
+
 }  // namespace
 
 Findings find_lag(const ClusterSnapshot& snapshot) {
   Findings findings;
   for (const auto& [id, group] : snapshot.groups) {
     if (id == client::resend_group_id) continue;  // this group's offsets only track which dead letters were resent
+    add_offsets_beyond_end(findings, snapshot, group);
     for (const auto& [topic, lag] : lags_of(snapshot, group)) add_findings(findings, snapshot, group, topic, lag);
   }
   return findings;

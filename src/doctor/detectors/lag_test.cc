@@ -22,6 +22,17 @@ TEST_F(LagTest, ignores_small_lag) {
   EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
+TEST_F(LagTest, reports_an_offset_that_is_beyond_the_log_end_in_both_passes) {
+  position.first_pass_committed = 1'000;
+  position.committed = 1'200;
+  EXPECT_THAT(find_lag(snapshot), IsEmpty()) << "the end offset may be that of the first pass";
+  position.first_pass_committed = 1'200;
+  const Findings found = find_lag(snapshot);
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_EQ(found[0].evidence[0], "orders-0 (committed 1200, ends at 1000)");
+  EXPECT_THAT(found[0].remedies[0], HasSubstr("moldau group seek billing --topic orders:0 --to-latest"));
+}
+
 TEST_F(LagTest, reports_large_lag) {
   position.next_record = make_unread_record(900, 6 * minute_ms);
   position.first_pass_committed = 890;
