@@ -58,6 +58,7 @@ void add_doctor(Command app, Context& context);
 void add_directory(Command app, Context& context);  // also adds the subcommands below
 void add_directory_list(Command directory, Context& context);
 void add_directory_move(Command directory, Context& context);
+void add_directory_drain(Command directory, Context& context);
 void add_log(Command app, Context& context);  // also adds the subcommands below
 void add_log_dump(Command log, Context& context);
 void add_log_verify(Command log, Context& context);

@@ -89,6 +89,7 @@ constexpr Example all_examples[] = {
     {"Keep looking, and serve the findings to Prometheus", "moldau doctor --watch 60s --metrics 127.0.0.1:9650"},
     {"See how full a node's disks are", "moldau directory list"},
     {"Move partition 3 to another disk", "moldau directory move orders 3 /mnt/disk2/moldau --wait"},
+    {"Empty a disk of broker 2 before removing it", "moldau directory drain /mnt/disk2/moldau --broker 2"},
     {"Print the first batches of a partition with their records",
      "moldau log dump moldau-data/orders-0 --records -n 10"},
     {"Check all files of a stopped node", "moldau log verify moldau-data"},

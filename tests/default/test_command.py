@@ -126,3 +126,37 @@ def test_relative_directories(world):
     first, second = (node.directory.resolve() / name for name in ("first", "second"))
     equal([node.metric("moldau_log_directory_cordoned", directory=each) for each in (first, second)], [1, 0], "cordoned directories")
     subprocess.run([moldau_binary(), "directory", "move", "-b", world.bootstrap, "orders", "0", second], check=True, timeout=TIMEOUT)
+
+
+def test_directory_drain(world):
+    """Drained directories can leave log.dirs one after the other, and no record is lost."""
+    node = world.node = world.start_node(log_dirs="first,second,third")
+    first, second, third = (str(node.directory.resolve() / name) for name in ("first", "second", "third"))
+
+    def moldau(*args, stdin="", code=0):
+        result = subprocess.run([moldau_binary(), *args, "-b", world.bootstrap], input=stdin, capture_output=True, text=True, timeout=TIMEOUT)
+        equal(result.returncode, code, f"the exit code of {result}")
+        return result.stderr if code else result.stdout
+
+    def restart(**properties):
+        node.stop()
+        node.properties.update({name.replace("_", "."): value for name, value in properties.items()})
+        node.start()
+
+    world.create("orders", 6)
+    moldau("produce", "orders", "-K", ":", stdin="".join(f"{n}:{n}\n" for n in range(100)))
+    check("is not a log directory" in moldau("directory", "drain", "/elsewhere", code=1), "an unknown directory is accepted")
+    check("orders-" in moldau("directory", "drain", second, "--dry-run"), "the plan has no partition")
+    equal(node.metric("moldau_log_directory_cordoned", directory=second), 0, "the cordon after a dry run")
+
+    output = moldau("directory", "drain", second)
+    check("can now be removed from log.dirs" in output and "metadata log" not in output, f"the output: {output}")
+    equal(node.metric("moldau_log_directory_cordoned", directory=second), 1, "the cordon")
+    restart(log_dirs="first,third")
+
+    output = moldau("directory", "drain", first, "--broker", "1")  # although cordoned.log.dirs still names the removed one
+    check(f"metadata.log.dir={first}" in output, f"the output: {output}")
+    check("no other log directory" in moldau("directory", "drain", third, code=1), "the last directory is accepted")
+    restart(log_dirs="third", metadata_log_dir=first)
+    moldau(*output.split("remove its cordon: moldau ")[1].split())
+    equal(sorted(map(int, moldau("consume", "orders", "--from-beginning", "-e", "-f", "%v").split())), list(range(100)), "the records")

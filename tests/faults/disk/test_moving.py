@@ -160,6 +160,21 @@ def fail_disk_while_metadata_disk_is_full(node):
     check(node.is_rejected(TOPIC, 0), "a record was acknowledged although the disk has failed")
 
 
+def test_drain_needs_room(world):
+    """`moldau directory drain` changes nothing if the replicas do not fit, and otherwise chooses the disk with room."""
+    with MovingNode(world, "drained", 3) as node:
+        node.prepare(1)
+        for number in (0, 2):
+            node.volumes[number].fill(leave_bytes=3 << 20)
+        result = node.moldau("directory", "drain", node.directory(1))
+        check(result.returncode == 1 and "no room for moving-0" in result.stdout + result.stderr, f"the refusal: {result}")
+        equal(node.node.metric("moldau_log_directory_cordoned", directory=node.directory(1)), 0, "the cordon")
+        node.volumes[2].free_up_space()
+        equal(node.moldau("directory", "drain", node.directory(1)).returncode, 0, "the exit code with room")
+        equal([node.directories()[number][1] for number in range(3)], [[], [], [0]], "the partitions of each directory")
+        node.check_values("after the drain")
+
+
 def check_repaired(node):
     node.node.kill()
     node.volumes[0].free_up_space()
