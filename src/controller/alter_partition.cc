@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "controller/broker_lists.h"
 #include "controller/controller.h"
 #include "controller/partition_updater.h"
 #include "metadata/delta.h"
@@ -102,6 +103,11 @@ ControllerResult<AlterPartitionResponse> Controller::handle(const AlterPartition
     if (!is_valid_isr(*partition, isr, partition_request.leader_recovery_state)) return ErrorCode::invalid_request;
     if (!std::ranges::all_of(members, [&](const auto& member) { return is_eligible(current, member); }))
       return ErrorCode::ineligible_replica;
+    const auto joins_while_offline = [&](int32_t id) {
+      return !contains(partition->isr, id) &&
+             !current.find_broker(id)->has_online_directory(partition->directory_of(id));
+    };
+    if (std::ranges::any_of(isr, joins_while_offline)) return ErrorCode::ineligible_replica;
 
     auto record =
         updater.change(topic, *partition,

@@ -40,7 +40,19 @@ bool apply_durability_config(ReplicaShard& shard, Partition& partition, const me
   return true;
 }
 
-task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, const metadata::Partition& registration) {
+// A follower in a failed directory has caught up if the partition is idle. Its leader must treat it as withdrawn, or it
+// would return to the ISR at once.
+void mark_failed_followers(const ReplicaShard& shard, metadata::Partition& registration) {
+  for (size_t i = 0; i < registration.directories.size(); ++i) {
+    const metadata::Broker* broker = shard.image->find_broker(registration.replicas[i]);
+    if (broker != nullptr && broker->id != registration.leader &&
+        !broker->has_online_directory(registration.directories[i]))
+      registration.directories[i] = metadata::lost_directory;
+  }
+}
+
+task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, metadata::Partition registration) {
+  if (registration.leader == shard.replicas.config.node_id.value()) mark_failed_followers(shard, registration);
   co_await partition.fence_earlier_epochs(registration);
   const bool was_leader = partition.is_leader();
   const Partition::RoleChange change = partition.apply_state(registration);
@@ -58,7 +70,7 @@ task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, cons
 task<void> change_partition_state(ReplicaShard& shard, std::shared_ptr<Partition> partition,
                                   metadata::Partition registration) {
   const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
-  co_await apply_partition_state(shard, *partition, registration);
+  co_await apply_partition_state(shard, *partition, std::move(registration));
 }
 
 task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, const metadata::Partition& registration,
@@ -242,6 +254,24 @@ task<void> drop_deleted_topics(ReplicaShard& shard, const MetadataChanges& chang
   co_await drop_topics(shard, changes.deleted_topics);
 }
 
+// A broker may now be eligible for the ISR, or no longer hold back the high watermark. A failed directory comes back
+// with its broker's next registration, which changes no partition.
+void apply_broker_changes(ReplicaShard& shard, const MetadataImage& image) {
+  for (const auto& [key, partition] : shard.partitions) {
+    const replication::LeaderReplica* leader = partition->leader_state();
+    const bool has_lost_follower =
+        leader != nullptr && std::ranges::any_of(leader->followers(), &replication::Follower::is_lost);
+    const metadata::Topic* topic = has_lost_follower ? image.find_topic(key.topic_id) : nullptr;
+    const metadata::Partition* found = topic == nullptr ? nullptr : topic->find(key.partition);
+    if (found != nullptr && found->leader_epoch == partition->leader_epoch()) {
+      metadata::Partition registration = *found;
+      mark_failed_followers(shard, registration);
+      (void)partition->apply_state(registration);
+    }
+    partition->check_isr();
+  }
+}
+
 task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata& published) {
   const MetadataChanges& changes = published.changes;
   const MetadataImage& image = *published.image;
@@ -263,8 +293,7 @@ task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata
     co_await apply_all_configs(shard, image);
   else
     co_await apply_changed_configs(shard, image, changes);
-  if (!changes.brokers.empty())  // a broker may now be ISR-eligible, or no longer hold back the high watermark
-    for (const auto& [key, partition] : shard.partitions) partition->check_isr();
+  if (!changes.brokers.empty()) apply_broker_changes(shard, image);
   if (changes.deleted_topics.empty()) co_return;
   for (Subscriber* subscriber : shard.replicas.subscribers()) subscriber->topics_deleted(shard, changes.deleted_topics);
 }

@@ -165,7 +165,7 @@ std::optional<Offset> LeaderReplica::high_watermark(Offset leader_end, int32_t m
 Offset LeaderReplica::low_watermark(Offset leader_log_start, const Brokers& brokers) const {
   Offset lowest = leader_log_start;
   for (const Follower& follower : followers_) {
-    if (follower.log_start >= lowest) continue;
+    if (follower.log_start >= lowest || follower.is_lost) continue;
     const auto registration = brokers.find(follower.broker);
     if (registration && !registration->is_fenced) lowest = follower.log_start;
   }
