@@ -7,6 +7,7 @@
 #include "broker/process_sasl_token.h"
 #include "broker/reply.h"
 #include "protocol/messages/api_versions_response.h"
+#include "replicas/directories/directory_set.h"
 
 namespace moldau::broker {
 
@@ -107,6 +108,15 @@ static bool is_allowed_while_unformatted(ApiKey key) {
          key == ApiKey::describe_cluster;
 }
 
+// A broker that cannot write its metadata log does not learn that it has been fenced, and would go on naming itself as
+// a leader. Without a response, the client asks another broker.
+static bool would_misdirect_client(const RequestContext& context) {
+  const auto key = static_cast<ApiKey>(context.api_key);
+  return (key == ApiKey::metadata || key == ApiKey::find_coordinator) &&
+         context.broker.replicas.directories->metadata_directory().state() == replicas::DirectoryState::hung &&
+         context.image()->brokers.size() > 1;
+}
+
 task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView frame,
                           std::shared_ptr<void> frame_owner) {
   RequestContext context{
@@ -132,6 +142,9 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
     co_return reject_unauthenticated(context, reader);
   if (broker.is_unformatted && !is_allowed_while_unformatted(static_cast<ApiKey>(context.api_key)))
     co_return reject(RejectionKind::unanswered, "this node has not joined a cluster yet");
+  if (would_misdirect_client(context))
+    co_return reject(RejectionKind::unanswered,
+                     "the disk with this node's metadata log is hung, so its metadata is stale");
   // ApiVersions responds to any version, because clients use it to discover the supported versions (KIP-511).
   const bool is_api_versions = context.api_key == static_cast<int16_t>(ApiKey::api_versions);
   if (!handler.versions.contains(context.version) && !is_api_versions)
