@@ -18,6 +18,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/nodes.h"
 #include "client/admin/schedules.h"
+#include "client/admin/transactions.h"
 #include "client/cluster.h"
 #include "client/dead_letter.h"
 #include "client/groups/groups.h"
@@ -173,6 +174,7 @@ struct ClusterSnapshot {
   client::QuorumDescription quorum;  // has no voters if DescribeQuorum failed
   std::vector<LaggingReplica> lagging_replicas;
   std::vector<TieredDisk> tiered_disks;
+  std::vector<client::OpenTransaction> untracked_transactions;  // open, but not in progress at a coordinator
   BalanceSnapshot balance;  // empty without a controller, or if a broker is unresponsive
   std::map<std::string, TopicSnapshot> topics;
   std::map<std::string, GroupSnapshot> groups;

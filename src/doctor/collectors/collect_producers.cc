@@ -4,6 +4,7 @@
 #include "doctor/collectors/collectors.h"
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
+#include "protocol/topic_name.h"
 
 namespace moldau::doctor {
 
@@ -28,6 +29,32 @@ static task<void> fetch_producers(CollectorContext& context, int32_t broker, std
   std::ranges::copy(response->message.notable_clients, std::back_inserter(context.snapshot.flagged_clients));
 }
 
+// A transaction that ends between the queries is open in the first only, and one that begins in the last only.
+static task<void> collect_untracked_transactions(CollectorContext& context) {
+  ClusterSnapshot& snapshot = context.snapshot;
+  const auto state = snapshot.topics.find(std::string(protocol::transaction_state_topic));
+  if (state == snapshot.topics.end() || !snapshot.unresponsive_brokers.empty() ||
+      std::ranges::any_of(state->second.metadata.partitions,
+                          [](const auto& partition) { return partition.leader_id < 0; }))
+    co_return;
+  const auto before = co_await client::list_open_transactions(context.cluster);
+  if (!before || before->empty()) co_return;
+  const auto listings = co_await client::list_transactions(context.cluster);
+  const auto after = co_await client::list_open_transactions(context.cluster);
+  if (!listings || !after) co_return;
+  for (const client::OpenTransaction& open : *after) {
+    const auto is_same = [&](const auto& other) {
+      return other.partition == open.partition && other.start_offset == open.start_offset;
+    };
+    const auto is_in_progress = [&](const client::TransactionListing& listing) {
+      return listing.producer_id == open.producer_id &&
+             (listing.state == "Ongoing" || listing.state.starts_with("Prepare"));
+    };
+    if (std::ranges::any_of(*before, is_same) && std::ranges::none_of(*listings, is_in_progress))
+      snapshot.untracked_transactions.push_back(open);
+  }
+}
+
 task<void> collect_producers(CollectorContext& context) {
   ClusterSnapshot& snapshot = context.snapshot;
   std::set<int32_t> supporting_brokers;
@@ -44,6 +71,7 @@ task<void> collect_producers(CollectorContext& context) {
   for (FlaggedProducer& producer : producers)
     if (const auto topic = snapshot.topics.find(producer.topic); topic != snapshot.topics.end())
       topic->second.flagged_producers.push_back(std::move(producer));
+  co_await collect_untracked_transactions(context);
 }
 
 }  // namespace moldau::doctor

@@ -23,6 +23,7 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings find_dead_letters(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_stalled_schedules(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_ignored_delivery_times(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_hanging_transactions(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_lag(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_poison_records(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_rebalance_storms(const ClusterSnapshot& snapshot);
