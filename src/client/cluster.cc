@@ -86,6 +86,12 @@ task<client_result<BrokerPtr>> Cluster::any_broker() {
   for (const auto& [id, address] : addresses_) {
     if (std::ranges::find(candidates, address) == candidates.end()) candidates.push_back(address);
   }
+  // The broker that closed the last connection may do so again, so it comes last.
+  const auto is_last_used = [this](const runtime::Address& address) {
+    return bootstrap_ && bootstrap_->address() == address.to_string();
+  };
+  if (const auto last_used = std::ranges::find_if(candidates, is_last_used); last_used != candidates.end())
+    std::ranges::rotate(candidates, last_used + 1);
   Error last_error{.kind = Error::Kind::cannot_connect,
                    .message = "no broker to connect to",
                    .advice = "Specify one with --bootstrap-server host:port"};
