@@ -263,7 +263,9 @@ std::optional<raft::Server> Voter::server_of(int32_t voter) const {
 
 std::optional<raft::Server> Voter::leader() const {
   const int32_t id = quorum_.elections().leader();
-  return id < 0 ? std::nullopt : server_of(id);
+  if (id < 0) return std::nullopt;
+  const std::optional<raft::Server> known = server_of(id);
+  return known || announced_leader_.id != id ? known : announced_leader_;
 }
 
 // Returns null if there is no response.
@@ -441,6 +443,9 @@ task<BeginQuorumEpochResponse> Voter::serve(BeginQuorumEpochRequest request, std
     error = ErrorCode::invalid_request;
   else if (!co_await observe_epoch(LeaderEpoch(partition_request.leader_epoch), partition_request.leader_id))
     error = ErrorCode::broker_not_available;  // any other error is fatal to an Apache Kafka leader
+  for (const auto& endpoint : request.leader_endpoints)
+    if (error == ErrorCode::none && endpoint.name == options_.listener_name)
+      announced_leader_ = {partition_request.leader_id, endpoint.host, endpoint.port};
   response = make_response<BeginQuorumEpochResponse>(request, listener_name);
   response.topics[0].partitions[0].error_code = error;
   co_return response;

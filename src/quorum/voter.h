@@ -120,6 +120,8 @@ class Voter final : public FetchListener {
   runtime::Mutex state_mutex_;
   bool has_blank_marker_ = false;
   int64_t fetch_start_ms_ = 0;  // fetching is delayed until this time
+  // From the last BeginQuorumEpoch. The leader may have become a voter through a record that this log still lacks.
+  raft::Server announced_leader_{-1, {}, 0};
   uint64_t last_sent_vote_round_ = 0;
   LeaderEpoch last_leader_epoch_{-1};  // the last epoch in which this node was elected
   bool is_leading_ = false;            // whether the controller has been told to lead

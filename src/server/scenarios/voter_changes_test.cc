@@ -72,6 +72,19 @@ TEST(VoterChanges, quorum_grows_to_three_and_tolerates_loss_of_any_voter) {
   });
 }
 
+TEST(VoterChanges, voter_follows_a_leader_whose_addition_it_has_missed) {
+  TestCluster cluster = dynamic_quorum_cluster();
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await add(client, 2);
+    co_await runtime::sleep_ms(500);
+    cluster.world.wire().block(cluster.machine(1).host, cluster.machine(2).host);
+    co_await add(client, 3);
+  });
+  cluster.kill(1);
+  cluster.run_client([](Cluster& client) { return create_named_topic(client, "without-1"); });
+}
+
 TEST(VoterChanges, removed_leader_resigns_and_becomes_observer) {
   TestCluster cluster = dynamic_quorum_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
