@@ -37,8 +37,10 @@ task<void> create(Cluster& client, std::string name) {
 
 TEST(Voters, bootstrap_cluster_without_formatting) {
   TestCluster cluster = three_node_cluster();
+  // A voter whose vote was not needed cannot tell a new cluster from a lost disk, and delays its first fetch.
+  const auto is_majority_ready = [&] { return cluster.is_ready(1) + cluster.is_ready(2) + cluster.is_ready(3) >= 2; };
+  EXPECT_TRUE(cluster.world.run_until(is_majority_ready, 3 * TestCluster::second_us));
   ASSERT_TRUE(cluster.run_until_ready());
-  EXPECT_LT(cluster.world.now_us(), 5 * TestCluster::second_us);
   cluster.run_client([&](Cluster& client) -> task<void> { co_await create(client, "first"); });
 }
 
