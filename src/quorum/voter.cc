@@ -85,7 +85,7 @@ bool Voter::should_resign_for_slow_disk() const {
   const MetadataLog::AppendLatency latency = state_.log().append_latency();
   const std::vector<raft::ReplicaKey>& voters = quorum_.elections().voters();
   const Offset followers_end = quorum_.followers().majority_end_offset(voters, quorum_.elections().self(), Offset(0));
-  const bool is_stalled = latency.pending_ms > 5 * options_.fetch_timeout_ms;
+  const bool is_stalled = latency.pending_ms > 2 * options_.fetch_timeout_ms;
   const bool is_slow = latency.last_duration_ms > options_.fetch_timeout_ms &&
                        latency.since_last_append_ms < options_.fetch_timeout_ms / 2 &&
                        followers_end >= latency.last_end_offset;
