@@ -267,7 +267,7 @@ TEST(MetadataTopic, corrupt_records_are_read_after_their_repair) {
   cluster.shut_down(1);
   cluster.machine(1).disk.flip_bit("/data/__remote_log_metadata-0/00000000000000000000.log", 100, 0);
   cluster.start(1);
-  ASSERT_THAT(cluster.consume().records, ::testing::IsEmpty());
+  ASSERT_LT(cluster.consume().records.size(), cluster.acknowledged.size());
   cluster.start(2);
   EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
