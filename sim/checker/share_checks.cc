@@ -89,6 +89,7 @@ void check_share_group(const History& history, Findings& findings) {
           findings.add(Anomaly::key_order_violation,
                        "{} received offset {} of {} at {} us, before an earlier record with key {} was completed",
                        delivery->member, record.offset, log.partition, delivery->received_us, keyed->second);
+      if (has_retention && !is_done) continue;  // its deletion may have unblocked the key
       unblocked_us = std::max(unblocked_us, found->second.ack_sent_us);
     }
   }
