@@ -266,7 +266,7 @@ std::vector<std::string> Node::problems() const {
   if (const AlarmLevel level = replicas_.environment.memory_alarm(); level != AlarmLevel::none)
     all.push_back(fmt::format("memory alarm: {} are rejected; delete unused groups, or raise the memory limit",
                               describe_rejected_operations(level)));
-  if (is_ready_)
+  if (is_ready_ || logs_are_open_)  // a hung disk also holds up a shutdown
     for (std::string& problem : replicas_.directories->problems()) all.push_back(std::move(problem));
   for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
   if (const metadata::MetadataImagePtr current = image())
@@ -340,6 +340,10 @@ task<void> Node::stop() {
   is_ready_ = false;
   status_.set("the node is stopping");
   shutdown_deadline_.start();
+  if (logs_are_open_)
+    for (const auto& directory : replicas_.directories->directories())
+      if (directory->state() == replicas::DirectoryState::hung)
+        log_warning("the shutdown waits for log directory {}, which is hung", directory->path());
   listeners_.stop_updates();
   balancer_.request_stop();
   sampler_.cancel();

@@ -157,8 +157,8 @@ class Node final : private replicas::Subscriber {
   std::atomic<bool> is_controller_serving_{false};
   StartupStatus status_;
   bool started_ = false;
-  bool logs_are_open_ = false;        // all logs are loaded and recovered; required for a clean shutdown
-  bool are_logs_unverified_ = false;  // logs not yet compared with other replicas; no clean shutdown marker
+  std::atomic<bool> logs_are_open_ = false;  // all logs are loaded and recovered; required for a clean shutdown
+  bool are_logs_unverified_ = false;         // logs not yet compared with other replicas; no clean shutdown marker
 };
 
 }  // namespace moldau::server

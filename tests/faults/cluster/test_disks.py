@@ -91,6 +91,19 @@ def test_only_the_replicas_on_the_disk_are_affected(world, state):
     site.check_recovered()
 
 
+def test_a_shutdown_names_the_hung_disk_that_it_waits_for(world):
+    site = TwoDisks(world)
+    node = site.cluster.broker(1)
+    with contextlib.ExitStack() as after_repair, site.disks[1, "b"].frozen():
+        after_repair.enter_context(site.writing("b"))
+        eventually(lambda: "is hung" in node.health(), "the node finds its disk hung")
+        node.process.terminate()
+        eventually(lambda: f"the shutdown waits for log directory {site.log_dir(node, 'b')}" in node.output(200), "the log names it")
+        check("is hung" in node.health(), f"/health says {node.health()}")
+    equal(node.end(0, TIMEOUT), 0, "the exit code")  # signal 0 only waits
+    site.check_recovered()
+
+
 def test_the_metadata_disk_is_replaced_alone(world):
     site = TwoDisks(world)
     node = site.cluster.broker(1)
