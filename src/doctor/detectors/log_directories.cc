@@ -16,12 +16,13 @@ void add_failed_disk(Findings& findings, const balancer::Broker& broker, const s
   findings.push_back(
       {.severity = Severity::critical,
        .pitfall = "failed disk",
-       .summary = fmt::format("Log directory {} on broker {} has failed", path, broker.id),
-       .evidence = {"Its replicas are offline until the broker restarts. The broker's log names the error"},
-       .remedies = {
-           fmt::format("On broker {}: systemctl stop moldau, repair the disk or mount an empty one for {}, and "
-                       "systemctl start moldau (docs/runbooks/disk.md)",
-                       broker.id, path)}});
+       .summary = fmt::format("Log directory {} on broker {} has failed or hangs", path, broker.id),
+       .evidence = {"Its replicas are offline. The broker's log and /health tell which of the two it is",
+                    "A hung disk returns to service by itself once it responds; a failed one needs a restart"},
+       .remedies = {fmt::format("If it does not return, on broker {}: systemctl stop moldau, repair the disk or mount "
+                                "an empty one for {}, and "
+                                "systemctl start moldau (docs/runbooks/disk.md)",
+                                broker.id, path)}});
 }
 
 std::vector<std::string> disk_space_remedies(const BalanceSnapshot& snapshot, const balancer::Broker& broker,
