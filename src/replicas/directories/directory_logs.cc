@@ -171,7 +171,7 @@ task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const Log
       co_return storage_error(
           fmt::format("it is in the log directory with id {}, which is offline or missing from log.dirs. Restore that "
                       "directory and restart the node. If it is lost, start the brokers that host the other replicas; "
-                      "if there are none, accept the data loss with moldau cluster elect --unclean",
+                      "if none of them becomes the leader, accept the data loss with moldau cluster elect --unclean",
                       spec.directory));
     const LogDir* assigned_directory = find(spec.directory);
     if (assigned_directory != nullptr ? assigned_directory->is_offline() : any_offline())
