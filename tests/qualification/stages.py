@@ -6,7 +6,7 @@ import collections
 
 Stage = collections.namedtuple("Stage", "summary commands")
 
-EARLIER_COMMIT = "57de07b4"  # the oldest that a cluster can be upgraded from, and rolled back to
+EARLIER_COMMIT = "88a57f7c"  # the oldest that a cluster can be rolled back to; it writes the files of older builds
 
 
 def build(kind, targets):
@@ -54,7 +54,7 @@ STAGES = {
     "kubernetes": Stage("the Helm chart under a real control plane", ["./dev package", *packaged("tests/clients/packages/kubernetes -n 0")]),
     "upgrade": Stage(f"an upgrade from {EARLIER_COMMIT} and a rollback, under load", [
         f"mkdir -p build/earlier && git archive {EARLIER_COMMIT} | tar -x -C build/earlier && build/earlier/dev build",
-        *packaged("tests/faults/cluster/test_fault_tolerance.py::test_upgrade --earlier=$PWD/build/earlier/build/release/moldau")]),
+        *packaged("tests/faults/cluster/test_fault_tolerance.py::test_upgrade --earlier=$PWD/build/earlier/build/dev/moldau")]),
 
     "kafka": Stage("clusters and directories shared with Apache Kafka", packaged("kafka --ignore tests/kafka/upstream")),
     "kafka-reference": Stage("clusters with Kafka 4.3, and the interop tests against Kafka itself",
