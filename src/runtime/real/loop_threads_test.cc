@@ -22,10 +22,10 @@ task<void> block(DiskThreads& disk, std::counting_semaphore<>& thaw, int& comple
 
 // If the blocked calls held up the shard, nothing would release them.
 TEST(LoopThreads, a_shard_goes_on_while_calls_to_one_disk_are_blocked) {
-  DiskThreads hung(2);
-  DiskThreads healthy(2);
-  hung.is_isolated = healthy.is_isolated = true;
-  run_in_environment(2, [&](Environment&) -> task<void> {
+  run_in_environment(2, [](Environment&) -> task<void> {
+    DiskThreads hung(2);  // joins its threads while the shards that they post to still exist
+    DiskThreads healthy(2);
+    hung.is_isolated = healthy.is_isolated = true;
     for (int round = 0; round < 2; ++round) {
       std::counting_semaphore<> thaw(0);
       int completed = 0;
