@@ -133,21 +133,20 @@ MountTraits& DiskFileSystem::mount_of(int descriptor, dev_t device) {
   return *mount;
 }
 
-// Existing files are opened inline; creating or truncating a file would block the shard for too long.
+// Existing files are opened on the shard's thread; creating or truncating a file would block it for too long.
 task<io_result<FilePtr>> DiskFileSystem::open(std::string path, OpenMode mode) {
-  if (mode == OpenMode::create_new || mode == OpenMode::truncate) return open_off_shard(std::move(path), mode);
-  const int descriptor = ::open(path.c_str(), open_flags(mode) & ~O_CREAT);
-  if (descriptor < 0 && errno == ENOENT && mode == OpenMode::create) return open_off_shard(std::move(path), mode);
-  return ready(finish_open(descriptor, errno, std::move(path)));
-}
-
-task<io_result<FilePtr>> DiskFileSystem::open_off_shard(std::string path, OpenMode mode) {
-  int error = 0;
-  const int descriptor = co_await on_io_thread(threads_for(path).quick, [&] {
-    const int fd = ::open(path.c_str(), open_flags(mode), is_private_(path) ? 0600 : 0644);
-    error = errno;
-    return fd;
-  });
+  DiskThreads& threads = threads_for(path);
+  int descriptor = -1;
+  const auto open_with = [&](int flags, mode_t permissions) {
+    descriptor = ::open(path.c_str(), flags, permissions);
+    return descriptor < 0 ? errno : 0;
+  };
+  int error = ENOENT;
+  if (mode != OpenMode::create_new && mode != OpenMode::truncate)
+    error = co_await call_disk(threads, [&] { return open_with(open_flags(mode) & ~O_CREAT, 0); });
+  if (error == ENOENT && (open_flags(mode) & O_CREAT) != 0)
+    error = co_await on_io_thread(threads.quick,
+                                  [&] { return open_with(open_flags(mode), is_private_(path) ? 0600 : 0644); });
   co_return finish_open(descriptor, error, std::move(path));
 }
 
@@ -221,14 +220,9 @@ task<io_result<>> DiskFileSystem::sync_directory(std::string path) {
   co_return io_result<>{};
 }
 
-task<io_result<std::vector<DirectoryEntry>>> DiskFileSystem::list(std::string path) {
-  std::vector<DirectoryEntry> entries;
+static int list_blocking(const std::string& path, std::vector<DirectoryEntry>& entries) {
   DIR* const directory = opendir(path.c_str());
-  if (directory == nullptr) {
-    const int open_error = errno;
-    check_too_many_open_files(open_error);
-    return failed<std::vector<DirectoryEntry>>(open_error, "list", std::move(path));
-  }
+  if (directory == nullptr) return errno;
   int error = 0;
   while (true) {
     errno = 0;
@@ -246,25 +240,36 @@ task<io_result<std::vector<DirectoryEntry>>> DiskFileSystem::list(std::string pa
     entries.push_back({found->d_name, is_directory});
   }
   closedir(directory);
-  if (error != 0) return failed<std::vector<DirectoryEntry>>(error, "list", std::move(path));
+  return error;
+}
+
+task<io_result<std::vector<DirectoryEntry>>> DiskFileSystem::list(std::string path) {
+  std::vector<DirectoryEntry> entries;
+  if (const int error = co_await call_disk(threads_for(path), [&] { return list_blocking(path, entries); })) {
+    check_too_many_open_files(error);
+    co_return fail(IoError{error, "list", std::move(path)});
+  }
   std::ranges::sort(entries, {}, &DirectoryEntry::name);
-  return ready(io_result<std::vector<DirectoryEntry>>(std::move(entries)));
+  co_return entries;
 }
 
 task<io_result<FileStatus>> DiskFileSystem::status(std::string path) {
   struct statx found{};
-  if (statx(AT_FDCWD, path.c_str(), 0, STATX_BASIC_STATS | STATX_BTIME, &found) != 0)
-    return failed<FileStatus>(errno, "stat", std::move(path));
+  const auto look_up = [&] {
+    return statx(AT_FDCWD, path.c_str(), 0, STATX_BASIC_STATS | STATX_BTIME, &found) == 0 ? 0 : errno;
+  };
+  if (const int error = co_await call_disk(threads_for(path), look_up))
+    co_return fail(IoError{error, "stat", std::move(path)});
   const auto to_ms = [](const statx_timestamp& time) -> int64_t {
     return time.tv_sec * 1000 + time.tv_nsec / 1'000'000;
   };
   const bool has_birth_time = (found.stx_mask & STATX_BTIME) != 0;
-  return ready(io_result<FileStatus>(
-      FileStatus{.size_bytes = found.stx_size,
-                 .modified_ms = to_ms(found.stx_mtime),
-                 .changed_ms = to_ms(found.stx_ctime),
-                 .created_ns = has_birth_time ? found.stx_btime.tv_sec * 1'000'000'000 + found.stx_btime.tv_nsec : 0,
-                 .is_directory = S_ISDIR(found.stx_mode)}));
+  co_return FileStatus{
+      .size_bytes = found.stx_size,
+      .modified_ms = to_ms(found.stx_mtime),
+      .changed_ms = to_ms(found.stx_ctime),
+      .created_ns = has_birth_time ? found.stx_btime.tv_sec * 1'000'000'000 + found.stx_btime.tv_nsec : 0,
+      .is_directory = S_ISDIR(found.stx_mode)};
 }
 
 task<io_result<>> DiskFileSystem::set_modified_ms(std::string path, int64_t modified_ms) {
@@ -277,7 +282,14 @@ task<io_result<>> DiskFileSystem::set_modified_ms(std::string path, int64_t modi
   co_return io_result<>{};
 }
 
-task<io_result<std::unique_ptr<FileLock>>> DiskFileSystem::lock(std::string path) { return ready(lock_file(path)); }
+task<io_result<std::unique_ptr<FileLock>>> DiskFileSystem::lock(std::string path) {
+  io_result<std::unique_ptr<FileLock>> locked;
+  co_await call_disk(threads_for(path), [&] {
+    locked = lock_file(path);
+    return 0;
+  });
+  co_return locked;
+}
 
 task<io_result<DiskSpace>> DiskFileSystem::space(std::string path) {
   struct statvfs fs_stats{};

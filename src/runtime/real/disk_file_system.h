@@ -1,6 +1,6 @@
-// The Linux FileSystem implementation. Opening an existing file, listing and stat run inline, since that metadata is
-// cached. File creation, removal, renames and directory syncs may block on the file system journal, so they run on I/O
-// threads. Usable from any shard.
+// The Linux FileSystem implementation. Opening an existing file, listing and stat run on the shard's thread
+// (call_disk), since that metadata is usually cached. File creation, removal, renames and directory syncs may block on
+// the file system journal, so they run on I/O threads. Usable from any shard.
 #pragma once
 
 #include <sys/types.h>
@@ -41,7 +41,6 @@ class DiskFileSystem final : public FileSystem {
   void stop_isolated_threads();
 
  private:
-  task<io_result<FilePtr>> open_off_shard(std::string path, OpenMode mode);
   // Converts the result of open(2): a descriptor, or a negative value and its errno.
   io_result<FilePtr> finish_open(int descriptor, int error, std::string path);
   DiskThreads& threads_for(std::string_view path);

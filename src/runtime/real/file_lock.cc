@@ -21,6 +21,11 @@ std::set<FileId>& locked_files() {
   return files;
 }
 
+bool is_locked_here(FileId id) {
+  const std::lock_guard guard(locked_mutex);
+  return locked_files().contains(id);
+}
+
 class RecordLock final : public FileLock {
  public:
   RecordLock(Descriptor descriptor, FileId id) : descriptor_(std::move(descriptor)), id_(id) {}
@@ -39,10 +44,9 @@ class RecordLock final : public FileLock {
 
 io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path) {
   const auto lock_error = [&](int error_number) { return fail(IoError{error_number, "lock", path}); };
-  const std::lock_guard guard(locked_mutex);
   struct stat status{};
   // Check by path first: opening and closing a file that this process has locked would release the lock.
-  if (stat(path.c_str(), &status) == 0 && locked_files().contains({status.st_dev, status.st_ino}))
+  if (stat(path.c_str(), &status) == 0 && is_locked_here({status.st_dev, status.st_ino}))
     return lock_error(EWOULDBLOCK);
   Descriptor descriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
   if (!descriptor.valid() || fstat(descriptor.get(), &status) != 0) return lock_error(errno);
@@ -56,7 +60,8 @@ io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path) {
       path_status.st_dev != status.st_dev)
     return lock_error(EWOULDBLOCK);
   const FileId id{status.st_dev, status.st_ino};
-  locked_files().insert(id);
+  const std::lock_guard guard(locked_mutex);  // only now: the calls above wait for a hung disk
+  MOLDAU_ASSERT_MSG(locked_files().insert(id).second, "two tasks must not lock the same file concurrently");
   return std::make_unique<RecordLock>(std::move(descriptor), id);
 }
 

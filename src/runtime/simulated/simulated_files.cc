@@ -65,10 +65,16 @@ bool SimulatedFiles::is_faulty(std::string_view path) const {
   return fault != nullptr && fault->second != DirectoryFault::full;
 }
 
+// Lookups in the cache survive a failure. On a hung disk, they queue up behind other operations.
+bool SimulatedFiles::is_hung(std::string_view path) const {
+  const auto* fault = find_fault(path);
+  return fault != nullptr && fault->second == DirectoryFault::hung;
+}
+
 template <class T, class Retry>
 task<io_result<T>> SimulatedFiles::after_fault(std::string path, const char* operation, Retry retry) {
   const auto waiting = waiting_since_us_.emplace(find_fault(path)->first, environment_.world().now_us());
-  while (is_faulty(path) && find_fault(path)->second == DirectoryFault::hung) co_await suspend_for_us(100'000);
+  while (is_hung(path)) co_await suspend_for_us(100'000);
   waiting_since_us_.erase(waiting);
   if (is_faulty(path)) co_return failed<T>(EIO, operation, path);
   co_return co_await retry();
@@ -85,7 +91,7 @@ static SimulatedFiles& files_of(SimulatedEnvironment& environment) {
 }
 
 task<io_result<FilePtr>> SimulatedFiles::open(std::string path, OpenMode mode) {
-  if (mode != OpenMode::read && mode != OpenMode::read_write && is_faulty(path))
+  if (mode == OpenMode::read || mode == OpenMode::read_write ? is_hung(path) : is_faulty(path))
     return after_fault<FilePtr>(path, "open", [=, this] { return open(path, mode); });
   InodePtr inode;
   Node& node = environment_.node();
@@ -134,6 +140,7 @@ task<io_result<>> SimulatedFiles::sync_directory(std::string path) {
 }
 
 task<io_result<std::vector<DirectoryEntry>>> SimulatedFiles::list(std::string path) {
+  if (is_hung(path)) return after_fault<std::vector<DirectoryEntry>>(path, "list", [=, this] { return list(path); });
   std::vector<DirectoryEntry> entries;
   if (const int error = environment_.node().disk.list(path, entries))
     return maybe_delay(environment_, failed<std::vector<DirectoryEntry>>(error, "list", path));
@@ -141,6 +148,7 @@ task<io_result<std::vector<DirectoryEntry>>> SimulatedFiles::list(std::string pa
 }
 
 task<io_result<FileStatus>> SimulatedFiles::status(std::string path) {
+  if (is_hung(path)) return after_fault<FileStatus>(path, "stat", [=, this] { return status(path); });
   FileStatus status;
   if (const int error = environment_.node().disk.status(path, status))
     return maybe_delay(environment_, failed<FileStatus>(error, "stat", path));

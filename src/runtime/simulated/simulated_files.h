@@ -31,6 +31,7 @@ class SimulatedFiles final : public FileSystem {
 
  private:
   [[nodiscard]] const std::pair<const std::string, DirectoryFault>* find_fault(std::string_view path) const;
+  [[nodiscard]] bool is_hung(std::string_view path) const;
 
   SimulatedEnvironment& environment_;
   std::multimap<std::string, int64_t> waiting_since_us_;  // by hung directory
