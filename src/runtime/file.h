@@ -108,6 +108,8 @@ struct DiskStall {
 class FileLock {
  public:
   virtual ~FileLock() = default;
+  // Makes the locked file occupy this much disk space although it stays empty; 0 frees it. Best effort.
+  virtual task<void> set_ballast(uint64_t /*size_bytes*/) { return ready(); }
 };
 
 class FileSystem {

@@ -99,6 +99,7 @@ task<Outcome> Node::start() {
   MOLDAU_CO_CHECK(co_await open_directories());
   replicas::DirectorySet& directories = *replicas_.directories;
   co_await directories.remove_stale_run_files();
+  co_await directories.update_free_space();
   directory_failures_.subscribe();
   clock_monitor_ =
       std::make_unique<replicas::ClockMonitor>(environment_, replicas_.clock, directories.metadata_directory().path());
@@ -159,7 +160,6 @@ task<Outcome> Node::start_broker() {
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
   MOLDAU_CO_CHECK(co_await register_broker(broker_, quorum_, lifecycle_, unclean_shutdown_, status_, is_in_cluster));
   status_.set("the node is opening its logs");
-  co_await directories.update_free_space();
   co_await quorum_.publish_to_shards();
   co_await listeners_.wait_for_updates();  // close dynamically removed static listeners before serving clients
   co_await directories.seal(replicas_);    // the seal (integrity checkpoint) records any corruption found

@@ -58,7 +58,8 @@ ExitCode take_over(const Context& context, const TakeOverOptions& options) {
   if (!config->node.is_controller || !std::filesystem::is_directory(log_directory))
     return reject(fmt::format("no controller metadata log found in {}", directory.string()),
                   "Specify the configuration file of a controller whose disk is intact");
-  const auto lock = runtime::real::lock_file((directory / ".lock").string());
+  runtime::real::DiskThreads threads(1);
+  const auto lock = runtime::real::lock_file((directory / ".lock").string(), threads);
   if (!lock) return reject(fmt::format("a node is using {}", directory.string()), "Stop the node first");
   const auto reject_write = [&] {
     return reject(fmt::format("cannot write {}: {}", (log_directory / state_file).string(), std::strerror(errno)),

@@ -285,7 +285,7 @@ task<io_result<>> DiskFileSystem::set_modified_ms(std::string path, int64_t modi
 task<io_result<std::unique_ptr<FileLock>>> DiskFileSystem::lock(std::string path) {
   io_result<std::unique_ptr<FileLock>> locked;
   co_await call_disk(threads_for(path), [&] {
-    locked = lock_file(path);
+    locked = lock_file(path, threads_for(path));
     return 0;
   });
   co_return locked;

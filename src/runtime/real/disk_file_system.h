@@ -63,6 +63,6 @@ class DiskFileSystem final : public FileSystem {
 
 // Acquires a POSIX record lock on the entire file, like Java's FileChannel.tryLock, so that Moldau and Apache Kafka
 // exclude each other. Fails with EWOULDBLOCK if the lock is already held, even by this process.
-[[nodiscard]] io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path);
+[[nodiscard]] io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path, DiskThreads& threads);
 
 }  // namespace moldau::runtime::real

@@ -28,21 +28,32 @@ bool is_locked_here(FileId id) {
 
 class RecordLock final : public FileLock {
  public:
-  RecordLock(Descriptor descriptor, FileId id) : descriptor_(std::move(descriptor)), id_(id) {}
+  RecordLock(Descriptor descriptor, FileId id, DiskThreads& threads)
+      : descriptor_(std::move(descriptor)), id_(id), threads_(threads) {}
   ~RecordLock() override {
     const std::lock_guard guard(locked_mutex);
     descriptor_.reset();
     locked_files().erase(id_);
   }
 
+  task<void> set_ballast(uint64_t size_bytes) override {
+    co_await call_disk(threads_, [&] {
+      const int file = descriptor_.get();
+      const int outcome = size_bytes == 0 ? ftruncate(file, 0)
+                                          : fallocate(file, FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size_bytes));
+      return outcome == 0 ? 0 : errno;
+    });
+  }
+
  private:
   Descriptor descriptor_;
   FileId id_;
+  DiskThreads& threads_;
 };
 
 }  // namespace
 
-io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path) {
+io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path, DiskThreads& threads) {
   const auto lock_error = [&](int error_number) { return fail(IoError{error_number, "lock", path}); };
   struct stat status{};
   // Check by path first: opening and closing a file that this process has locked would release the lock.
@@ -62,7 +73,7 @@ io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path) {
   const FileId id{status.st_dev, status.st_ino};
   const std::lock_guard guard(locked_mutex);  // only now: the calls above wait for a hung disk
   MOLDAU_ASSERT_MSG(locked_files().insert(id).second, "two tasks must not lock the same file concurrently");
-  return std::make_unique<RecordLock>(std::move(descriptor), id);
+  return std::make_unique<RecordLock>(std::move(descriptor), id, threads);
 }
 
 }  // namespace moldau::runtime::real

@@ -19,6 +19,7 @@ constexpr std::string_view lock_file = ".lock";
 constexpr std::string_view clean_shutdown_file = ".kafka_cleanshutdown";
 constexpr std::string_view metadata_topic = "__cluster_metadata";
 constexpr uint64_t max_reserved_bytes = 64 * 1024 * 1024;
+constexpr uint64_t max_ballast_bytes = 4 * 1024 * 1024;
 constexpr std::string_view remote_index_cache = "remote-log-index-cache";
 
 // Parses the broker epoch from a clean shutdown marker such as {"version":0,"brokerEpoch":19}. Older Kafka releases
@@ -289,6 +290,19 @@ task<log_result<>> LogDirectory::replace_file(std::string_view file, Bytes conte
   co_return fail(std::move(error));
 }
 
+// The reserve is only a rule for our own appends, so another program can still take the last byte. The ballast is
+// smaller than the reserve, so client records get none of it.
+task<void> LogDirectory::adjust_ballast(runtime::DiskSpace space) {
+  const uint64_t ballast_bytes = std::min(space.total_bytes / 200, max_ballast_bytes);
+  const bool is_exhausted = space.free_bytes < ballast_bytes / 4;
+  if (is_exhausted ? has_ballast_ == false : has_ballast_ == true || space.free_bytes < 4 * ballast_bytes) co_return;
+  has_ballast_ = !is_exhausted;
+  if (is_exhausted)
+    log_warning("the disk of {} has only {} bytes left: releasing the space that {} holds for this case", path(),
+                space.free_bytes, lock_file);
+  co_await lock_->set_ballast(is_exhausted ? 0 : ballast_bytes);
+}
+
 task<void> LogDirectory::update_free_space() {
   const auto space = co_await environment_.files().space(path());
   if (!space) co_return;
@@ -302,6 +316,7 @@ task<void> LogDirectory::update_free_space() {
         path(), space->free_bytes, reserved_bytes);
   else if (!had_free_space && health_->has_free_space())
     log_info("log directory {} is no longer full: {} bytes are free", path(), space->free_bytes);
+  co_await adjust_ballast(*space);
 }
 
 task<log_result<>> LogDirectory::write_recovery_points(std::vector<PartitionOffset> offsets) {

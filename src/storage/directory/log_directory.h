@@ -113,7 +113,7 @@ class LogDirectory {
   runtime::task<log_result<>> remove(std::string name);
 
   // Measures the space available for client records: the free space minus a reserve of 1% of the disk, capped at 64
-  // MiB.
+  // MiB. Also sets aside a ballast while there is room, and releases it when even the reserve is gone.
   runtime::task<void> update_free_space();
 
  private:
@@ -125,6 +125,7 @@ class LogDirectory {
   runtime::task<log_result<>> read_seal();
   runtime::task<log_result<>> renew_seal(int64_t previous_epoch);
   runtime::task<log_result<>> sync_all();
+  runtime::task<void> adjust_ballast(runtime::DiskSpace space);
   runtime::task<log_result<Offsets>> read_checkpoint(std::string_view file);
   runtime::task<log_result<>> replace_file(std::string_view file, Bytes contents);
   [[nodiscard]] static std::vector<PartitionOffset> to_entries(const Offsets& offsets);
@@ -133,6 +134,7 @@ class LogDirectory {
   runtime::Environment& environment_;
   DirectoryHealthPtr health_;
   std::unique_ptr<runtime::FileLock> lock_;
+  std::optional<bool> has_ballast_;  // null: as the last run left it
   std::vector<DiscoveredPartition> discovered_partitions_;
   bool was_empty_ = false;
   bool had_clean_shutdown_ = false;

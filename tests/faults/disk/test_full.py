@@ -57,6 +57,10 @@ class NodeUnderLoad(NodeOnVolumes):
     def fill(self, leave_bytes=0):
         """Fills the disk and waits until the node accepts no more records."""
         self.volumes[0].fill(leave_bytes)
+        if leave_bytes == 0:
+            lock, = self.volumes[0].path.rglob(".lock")
+            eventually(lambda: lock.stat().st_blocks == 0, "the node releases its ballast")
+            self.volumes[0].fill()
         self.await_rejection()
 
     def await_rejection(self):
@@ -124,4 +128,17 @@ def test_crash_on_completely_full_disk(world):
         node.node.kill()
         node.volumes[0].free_up_space()
         node.node.start()
+        node.finish()
+
+
+def test_starts_after_other_files_have_taken_the_last_byte(world):
+    """The node's ballast lets it start, serve its records, and change the metadata, as freeing space requires."""
+    with NodeUnderLoad(world, "ballast") as node:
+        node.node.kill()
+        node.volumes[0].fill()
+        node.node.start()
+        node.check_records()
+        node.create("made-on-a-full-disk", 1)
+        node.await_rejection()
+        node.free_up_space()
         node.finish()
