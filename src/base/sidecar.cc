@@ -18,7 +18,9 @@ struct Envelope {
   std::string_view payload;
 };
 
-std::string checksum_line(std::string_view text) { return fmt::format("crc32c={:08x}\n", crc32c(as_bytes(text))); }
+std::string checksum_line(std::string_view text, uint32_t previous_crc = 0) {
+  return fmt::format("{}{:08x}\n", sidecar_checksum_key, crc32c(as_bytes(text), previous_crc));
+}
 
 std::optional<Envelope> open_envelope(std::string_view file) {
   const size_t checksum_bytes = checksum_line({}).size();
@@ -54,8 +56,23 @@ std::optional<std::string_view> decode_sidecar(std::string_view kind, std::strin
   return envelope->payload;
 }
 
+std::string encode_sidecar_addition(uint32_t file_crc, std::string_view payload) {
+  return std::string(payload) + checksum_line(payload, file_crc);
+}
+
+std::string_view without_torn_addition(std::string_view file) {
+  size_t line = file.size();
+  for (int i = 0; i < 2 && line > 0; ++i) {  // the torn addition may or may not have its checksum line
+    line = file.rfind(sidecar_checksum_key, line - 1);
+    if (line == std::string_view::npos) break;
+    if (const std::string_view prefix = file.substr(0, line + checksum_line({}).size()); open_envelope(prefix))
+      return prefix;
+  }
+  return file;
+}
+
 bool is_sidecar_too_new(std::string_view file) {
-  const std::optional<Envelope> envelope = open_envelope(file);
+  const std::optional<Envelope> envelope = open_envelope(without_torn_addition(file));
   return envelope && envelope->oldest_reader > sidecar_version;
 }
 

@@ -10,6 +10,7 @@
 // These functions are pure and thread-safe. See docs/internals/corruption.md.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,14 @@ inline constexpr int sidecar_version = 1;
 
 // Returns the payload, or null if the file is corrupt, of another kind, or too new.
 [[nodiscard]] std::optional<std::string_view> decode_sidecar(std::string_view kind, std::string_view file);
+
+// A file can grow without being rewritten, by more payload and another checksum line, which again covers all bytes
+// before it. Returns those bytes for a file whose CRC-32C is `file_crc`.
+[[nodiscard]] std::string encode_sidecar_addition(uint32_t file_crc, std::string_view payload);
+// The payload of such a file includes its earlier checksum lines, which begin with this.
+inline constexpr std::string_view sidecar_checksum_key = "crc32c=";
+// Returns the file without its last addition if a crash has torn that, and otherwise all of it.
+[[nodiscard]] std::string_view without_torn_addition(std::string_view file);
 
 // Whether the file is intact, but only a newer release can read it.
 [[nodiscard]] bool is_sidecar_too_new(std::string_view file);

@@ -24,10 +24,13 @@ void SegmentLayout::add(const protocol::RecordBatchHeader& batch) {
   header_crc = crc32c(fields, header_crc);
 }
 
+static std::pair<std::string_view, int32_t> key_of_entry(const SealEntry& entry) {
+  return {entry.topic, entry.partition};
+}
+
 const SealEntry* DirectorySeal::find(std::string_view topic, int32_t partition) const {
-  const auto key_of = [](const SealEntry& entry) { return std::pair(std::string_view(entry.topic), entry.partition); };
-  const auto found = std::ranges::lower_bound(entries, std::pair(topic, partition), {}, key_of);
-  return found != entries.end() && key_of(*found) == std::pair(topic, partition) ? &*found : nullptr;
+  const auto found = std::ranges::lower_bound(entries, std::pair(topic, partition), {}, key_of_entry);
+  return found != entries.end() && key_of_entry(*found) == std::pair(topic, partition) ? &*found : nullptr;
 }
 
 static void write_segment_summary(fmt::memory_buffer& text, const SegmentSummary& summary) {
@@ -63,46 +66,74 @@ std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file
   return segments;
 }
 
+static void write_seal_entry(fmt::memory_buffer& text, const SealEntry& entry) {
+  const auto& [topic, partition, topic_id, cleaner_offset, log, is_tiered] = entry;
+  fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {} {} {} {} {} {} {} {} "), topic, partition,
+                 topic_id.to_string(), cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
+                 log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.last_caught_up.at_ms,
+                 log.last_caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
+                 log.corruption.truncation_offset.value(), int{log.corruption.is_incomplete});
+  write_segment_summary(text, log.active_segment);
+  fmt::format_to(fmt::appender(text), FMT_COMPILE(" {} {}\n"), int{log.corruption.is_suspected},
+                 log.corruption.lost_tail_end.value());
+}
+
 std::string encode_seal(const DirectorySeal& seal) {
   fmt::memory_buffer text;
   fmt::format_to(fmt::appender(text), "broker.epoch {}\nfinal {:d}\n", seal.broker_epoch, seal.is_final);
-  for (const auto& [topic, partition, topic_id, cleaner_offset, log, is_tiered] : seal.entries) {
-    fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {} {} {} {} {} {} {} {} "), topic, partition,
-                   topic_id.to_string(), cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
-                   log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.last_caught_up.at_ms,
-                   log.last_caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
-                   log.corruption.truncation_offset.value(), int{log.corruption.is_incomplete});
-    write_segment_summary(text, log.active_segment);
-    fmt::format_to(fmt::appender(text), FMT_COMPILE(" {} {}\n"), int{log.corruption.is_suspected},
-                   log.corruption.lost_tail_end.value());
-  }
+  for (const SealEntry& entry : seal.entries) write_seal_entry(text, entry);
   return encode_sidecar("seal", {text.data(), text.size()});
 }
 
+// A damaged last addition looks like a torn one, which leaves the previous entries in force. So an addition holds only
+// progress, which makes those entries old but not wrong.
+static bool is_progress(const SealEntry& from, const SealEntry& to) {
+  return key_of_entry(from) == key_of_entry(to) && from.topic_id == to.topic_id &&
+         from.log.corruption == to.log.corruption && from.log.log_start == to.log.log_start &&
+         from.cleaner_offset <= to.cleaner_offset && from.log.recovery_point <= to.log.recovery_point &&
+         from.log.high_watermark <= to.log.high_watermark;
+}
+
+std::optional<std::string> encode_seal_addition(uint32_t file_crc, const DirectorySeal& from, const DirectorySeal& to) {
+  if (from.broker_epoch != to.broker_epoch || from.is_final || to.is_final ||
+      !std::ranges::equal(from.entries, to.entries, is_progress))
+    return std::nullopt;
+  fmt::memory_buffer text;
+  for (size_t i = 0; i < to.entries.size(); ++i)
+    if (from.entries[i] != to.entries[i]) write_seal_entry(text, to.entries[i]);
+  return encode_sidecar_addition(file_crc, {text.data(), text.size()});
+}
+
 std::optional<DirectorySeal> decode_seal(std::string_view file) {
-  TokenReader tokens(decode_sidecar("seal", file).value_or(""));
+  TokenReader tokens(decode_sidecar("seal", without_torn_addition(file)).value_or(""));
   DirectorySeal seal;
   tokens.expect("broker.epoch");
   seal.broker_epoch = tokens.number();
   tokens.expect("final");
   seal.is_final = tokens.number() != 0;
   for (tokens.finish_line(); tokens.has_more(); tokens.finish_line()) {
-    seal.entries.push_back({.topic = std::string(tokens.token()),
-                            .partition = tokens.number<int32_t>(),
-                            .topic_id = Uuid::parse(tokens.token()).value_or(Uuid{}),
-                            .cleaner_offset = Offset(tokens.number()),
-                            .log = {.recovery_point = Offset(tokens.number()),
-                                    .log_start = Offset(tokens.number()),
-                                    .high_watermark = Offset(tokens.number()),
-                                    .committed_epoch = LeaderEpoch(tokens.number<int32_t>()),
-                                    .epochs_crc = tokens.number<uint32_t>(),
-                                    .last_caught_up = {tokens.number(), tokens.number()},
-                                    .snapshot = {Offset(tokens.number()), tokens.number<uint32_t>()},
-                                    .corruption = {Offset(tokens.number()), tokens.number() != 0},
-                                    .active_segment = read_segment_summary(tokens)}});
-    LogCorruption& corruption = seal.entries.back().log.corruption;
+    const std::string_view topic = tokens.token();
+    if (topic.starts_with(sidecar_checksum_key)) continue;
+    SealEntry entry{.topic = std::string(topic),
+                    .partition = tokens.number<int32_t>(),
+                    .topic_id = Uuid::parse(tokens.token()).value_or(Uuid{}),
+                    .cleaner_offset = Offset(tokens.number()),
+                    .log = {.recovery_point = Offset(tokens.number()),
+                            .log_start = Offset(tokens.number()),
+                            .high_watermark = Offset(tokens.number()),
+                            .committed_epoch = LeaderEpoch(tokens.number<int32_t>()),
+                            .epochs_crc = tokens.number<uint32_t>(),
+                            .last_caught_up = {tokens.number(), tokens.number()},
+                            .snapshot = {Offset(tokens.number()), tokens.number<uint32_t>()},
+                            .corruption = {Offset(tokens.number()), tokens.number() != 0},
+                            .active_segment = read_segment_summary(tokens)}};
+    LogCorruption& corruption = entry.log.corruption;
     corruption.is_suspected = tokens.number_or(0) != 0;
     corruption.lost_tail_end = Offset(tokens.number_or(no_offset.value()));
+    if (const SealEntry* earlier = seal.find(entry.topic, entry.partition))  // this line is from an addition
+      seal.entries[static_cast<size_t>(earlier - seal.entries.data())] = std::move(entry);
+    else
+      seal.entries.push_back(std::move(entry));
   }
   if (tokens.failed()) return std::nullopt;
   return seal;

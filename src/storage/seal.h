@@ -129,6 +129,10 @@ struct DirectorySeal {
 [[nodiscard]] std::string encode_manifest(const std::vector<SegmentSummary>& segments);
 [[nodiscard]] std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file);
 [[nodiscard]] std::string encode_seal(const DirectorySeal& seal);
+// What to append to the file of `from`, which has the CRC-32C `file_crc`, so that it decodes to `to`: the entries that
+// differ. Null if the file must be replaced instead.
+[[nodiscard]] std::optional<std::string> encode_seal_addition(uint32_t file_crc, const DirectorySeal& from,
+                                                              const DirectorySeal& to);
 [[nodiscard]] std::optional<DirectorySeal> decode_seal(std::string_view file);
 struct RecordedOffsets {
   Offset end{0};

@@ -112,7 +112,7 @@ task<void> write_if_changed(storage::LogDirectory& directory, Offsets offsets, O
 
 task<storage::log_result<>> replace_seal(LogDir& directory, storage::DirectorySeal seal) {
   if (directory.is_offline() || seal == directory.written_seal) co_return storage::log_result<>{};
-  MOLDAU_CO_CHECK(co_await directory.files->write_seal(seal));
+  MOLDAU_CO_CHECK(co_await directory.files->update_seal(directory.written_seal, seal));
   directory.written_seal = std::move(seal);
   co_return storage::log_result<>{};
 }

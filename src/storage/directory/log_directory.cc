@@ -5,6 +5,7 @@
 #include <boost/json/parse.hpp>
 #include <cerrno>
 
+#include "base/crc32c.h"
 #include "base/log.h"
 #include "storage/sidecar_versions.h"
 
@@ -124,7 +125,35 @@ task<log_result<>> LogDirectory::renew_seal(int64_t previous_epoch) {
 }
 
 task<log_result<>> LogDirectory::write_seal(const DirectorySeal& seal) {
-  return replace_file(seal_file, to_bytes(encode_seal(seal)));
+  seal_on_disk_.reset();
+  Bytes file = to_bytes(encode_seal(seal));
+  const SealOnDisk written{.size_bytes = file.size(), .max_size_bytes = 2 * file.size(), .crc = crc32c(file)};
+  MOLDAU_CO_CHECK(co_await replace_file(seal_file, std::move(file)));
+  seal_on_disk_ = written;
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogDirectory::update_seal(const DirectorySeal& from, const DirectorySeal& to) {
+  const auto addition = seal_on_disk_ ? encode_seal_addition(seal_on_disk_->crc, from, to) : std::nullopt;
+  if (addition && seal_on_disk_->size_bytes + addition->size() <= seal_on_disk_->max_size_bytes) {
+    const log_result<bool> appended = co_await append_to_seal(as_bytes(*addition));
+    if (!appended) health_->handle_error(appended.error());
+    if (appended.value_or(false)) co_return log_result<>{};
+  }
+  co_return co_await write_seal(to);
+}
+
+// Returns false if somebody else has removed or changed the file.
+task<log_result<bool>> LogDirectory::append_to_seal(ByteView addition) {
+  const auto file =
+      co_await environment_.files().open(fmt::format("{}/{}", path(), seal_file), runtime::OpenMode::read_write);
+  if (!file) co_return false;
+  if (co_await (*file)->size() != seal_on_disk_->size_bytes) co_return false;
+  MOLDAU_CO_CHECK(co_await (*file)->write_at(seal_on_disk_->size_bytes, {&addition, 1}));
+  MOLDAU_CO_CHECK(co_await (*file)->sync());
+  seal_on_disk_->size_bytes += addition.size();
+  seal_on_disk_->crc = crc32c(addition, seal_on_disk_->crc);
+  co_return true;
 }
 
 bool LogDirectory::crashed_without_reboot(int64_t previous_epoch) const {

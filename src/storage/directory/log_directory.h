@@ -93,6 +93,9 @@ class LogDirectory {
   // The seal as read at startup. After begin_run(), a stale seal retains only the entries with unrepaired corruption.
   [[nodiscard]] const DirectorySeal& seal() const { return seal_; }
   runtime::task<log_result<>> write_seal(const DirectorySeal& seal);
+  // Like write_seal(to), where `from` was written last. Appends the entries that differ, and replaces the file once it
+  // has doubled, so the bytes written follow the number of busy logs.
+  runtime::task<log_result<>> update_seal(const DirectorySeal& from, const DirectorySeal& to);
 
   // Each of these functions atomically replaces a checkpoint file. `offsets` covers all partitions in this directory;
   // log start offsets are listed only if above the first segment's base offset.
@@ -124,6 +127,7 @@ class LogDirectory {
   runtime::task<log_result<>> read_clean_shutdown_marker();
   runtime::task<log_result<>> read_seal();
   runtime::task<log_result<>> renew_seal(int64_t previous_epoch);
+  runtime::task<log_result<bool>> append_to_seal(ByteView addition);
   runtime::task<log_result<>> sync_all();
   runtime::task<void> adjust_ballast(runtime::DiskSpace space);
   runtime::task<log_result<Offsets>> read_checkpoint(std::string_view file);
@@ -145,6 +149,12 @@ class LogDirectory {
   enum class SealState : uint8_t { none, corrupt, current };
   SealState seal_state_ = SealState::none;
   DirectorySeal seal_;
+  struct SealOnDisk {
+    uint64_t size_bytes = 0;
+    uint64_t max_size_bytes = 0;
+    uint32_t crc = 0;
+  };
+  std::optional<SealOnDisk> seal_on_disk_;  // null unless this run's last write of it succeeded
   bool has_clean_shutdown_marker_ = false;
   Offsets recovery_points_;
   Offsets log_starts_;
