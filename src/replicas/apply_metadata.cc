@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <functional>
+#include <list>
 
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
@@ -73,9 +74,19 @@ task<void> change_partition_state(ReplicaShard& shard, std::shared_ptr<Partition
   co_await apply_partition_state(shard, *partition, std::move(registration));
 }
 
+task<void> flush_opened_log(std::shared_ptr<storage::Log> log) {
+  if (const auto flushed = co_await log->flush(); !flushed) log_error("{}", flushed.error().message);
+}
+
 task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, const metadata::Partition& registration,
                           const metadata::TopicConfig& config, bool is_new) {
   const PartitionKey key{topic.id, registration.index};
+  if (shard.dropping.contains(key)) {
+    if (!std::exchange(shard.unopened_logs[key], true))
+      log_error("{}-{} is offline and will be retried: its earlier log here awaits deletion on a hung disk", topic.name,
+                key.partition);
+    co_return;
+  }
   const bool has_other_leader =
       registration.leader != metadata::no_leader && registration.leader != shard.replicas.config.node_id.value();
   auto opened_log = co_await shard.replicas.directories->open_log(
@@ -102,7 +113,7 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
   // temporarily move backward and hide records that clients have already seen.
   const int64_t unflushed = shared_log->log_end_offset() - shared_log->recovery_point();
   if (unflushed >= shared_log->config().flush_messages || (config.durable_acks && unflushed > 0)) {
-    if (const auto flushed = co_await shared_log->flush(); !flushed) log_error("{}", flushed.error().message);
+    co_await wait_unless_hung(shard.held_up_work, shared_log->health(), flush_opened_log(shared_log));
   }
   auto partition = std::make_shared<Partition>(
       Partition::Identity{.topic = topic.name, .topic_id = topic.id, .index = registration.index},
@@ -112,16 +123,13 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
   apply_durability_config(shard, opened, config);
   shard.partitions.emplace(key, std::move(partition));
   for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->opened(shard, opened, registration);
-  co_await apply_partition_state(shard, opened, registration);
+  co_await wait_unless_hung(shard.held_up_work, opened.log().health(),
+                            change_partition_state(shard, opened.shared_from_this(), registration));
 }
 
-// Removes the partition from the shard and returns its log, without deleting any files. Returns null if this shard has
-// no such partition.
+// Removes the partition from the shard and returns its log, without deleting any files.
 task<std::shared_ptr<storage::Log>> drop_partition(ReplicaShard& shard, PartitionKey key) {
-  shard.unopened_logs.erase(key);
-  const auto found = shard.partitions.find(key);
-  if (found == shard.partitions.end()) co_return nullptr;
-  const std::shared_ptr<Partition> partition = found->second;
+  const std::shared_ptr<Partition> partition = shard.partitions.at(key);
   const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
   for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, *partition);
   shard.partitions.erase(key);
@@ -133,13 +141,34 @@ task<std::shared_ptr<storage::Log>> drop_partition(ReplicaShard& shard, Partitio
   co_return partition->shared_log();
 }
 
-task<void> drop_partitions(ReplicaShard& shard, const std::vector<PartitionKey>& keys) {
+task<void> drop_from_disks(ReplicaShard& shard, Disks disks, std::vector<PartitionKey> keys) {
+  const storage::DirectoryHealth::FlushWaiter waiter(*disks.front());
+  std::list<BusyName> names;
+  for (const storage::DirectoryHealthPtr& disk : disks)
+    for (const PartitionKey& key : keys)
+      names.emplace_back(*shard.replicas.directories->find(disk->path()),
+                         storage::partition_directory_name(shard.partitions.at(key)->topic(), key.partition));
   std::vector<std::shared_ptr<storage::Log>> logs;
   for (const PartitionKey& key : keys) {
-    if (auto log = co_await drop_partition(shard, key)) logs.push_back(std::move(log));
+    logs.push_back(co_await drop_partition(shard, key));
+    shard.dropping.erase(key);
     co_await runtime::yield();  // do not block clients while dropping thousands of partitions
   }
-  if (!logs.empty()) co_await shard.replicas.directories->delete_logs(shard, std::move(logs));
+  co_await shard.replicas.directories->delete_logs(shard, std::move(logs));
+}
+
+// Ignores the keys of partitions that this shard does not have.
+task<void> drop_partitions(ReplicaShard& shard, const std::vector<PartitionKey>& keys) {
+  std::vector<std::pair<Disks, std::vector<PartitionKey>>> groups;
+  for (const PartitionKey& key : keys) {
+    shard.unopened_logs.erase(key);
+    if (!shard.partitions.contains(key) || !shard.dropping.insert(key).second) continue;
+    const Disks disks = shard.disks_of(key);
+    const auto group = std::ranges::find_if(groups, [&](const auto& other) { return other.first == disks; });
+    (group == groups.end() ? groups.emplace_back(disks, 0) : *group).second.push_back(key);
+  }
+  for (auto& [disks, group] : groups)
+    co_await wait_unless_hung(shard.held_up_work, disks, drop_from_disks(shard, disks, std::move(group)));
 }
 
 struct PendingOpen {
@@ -191,8 +220,9 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
         removed.push_back({id, registration.index});
         continue;
       }
-      if (Partition* partition = shard.find(id, registration.index)) {
-        co_await wait_unless_hung(shard.held_up_work, partition->log().health(),
+      if (Partition* partition = shard.find(id, registration.index);
+          partition != nullptr && !shard.dropping.contains(partition->key())) {
+        co_await wait_unless_hung(shard.held_up_work, shard.disks_of(partition->key()),
                                   change_partition_state(shard, partition->shared_from_this(), registration));
         continue;
       }
@@ -208,15 +238,26 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
   if (!pending.empty()) co_await open_partitions(shard, pending);
 }
 
+task<void> notify_reconfigured(ReplicaShard& shard, std::shared_ptr<Partition> partition) {
+  const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
+  for (Subscriber* subscriber : subscribers_of(shard)) {
+    if (partition->is_leader())
+      co_await subscriber->reconfigured(shard, *partition);
+    else
+      co_await subscriber->became_follower(shard, *partition);
+  }
+}
+
 task<void> apply_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
+  if (shard.dropping.contains(partition.key()) || shard.find(partition.topic_id(), partition.index()) != &partition)
+    co_return;
   partition.log().update_config(log_config(config));
   apply_replication_config(shard, partition, config);
   const bool has_durability_changed = apply_durability_config(shard, partition, config);
   partition.check_isr();
-  if (partition.is_leader())
-    for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->reconfigured(shard, partition);
-  if (has_durability_changed && !partition.is_leader())
-    for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_follower(shard, partition);
+  if (partition.is_leader() || has_durability_changed)
+    co_await wait_unless_hung(shard.held_up_work, shard.disks_of(partition.key()),
+                              notify_reconfigured(shard, partition.shared_from_this()));
 }
 
 // Called after a broker config change, which may affect the defaults of every topic.
@@ -312,7 +353,7 @@ task<void> retry_unopened_logs(ReplicaShard& shard) {
     const metadata::Partition* registration = topic == nullptr ? nullptr : topic->find(key.partition);
     if (registration == nullptr) continue;
     co_await open_partition(shard, *topic, *registration, topic_config(shard, *image, topic->name), false);
-    if (shard.find(key.topic_id, key.partition) != nullptr)
+    if (!shard.unopened_logs.contains(key))
       log_info("{}-{} is online: a disk can hold its log again", topic->name, key.partition);
   }
 }

@@ -17,7 +17,8 @@ runtime::task<void> expose_metadata(Replicas& replicas, std::shared_ptr<const me
 // Returns once every shard has applied the image. Calls must not overlap.
 runtime::task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
 
-// Tries again to open the logs that could not be opened because a disk was full. Called periodically on each shard.
+// Tries again to open the logs that could not be opened because a disk was full or hung. Called periodically on each
+// shard.
 runtime::task<void> retry_unopened_logs(ReplicaShard& shard);
 
 }  // namespace moldau::replicas

@@ -11,7 +11,7 @@ namespace moldau::replicas {
 struct PartitionKey {
   Uuid topic_id;
   int32_t partition = 0;
-  friend bool operator==(const PartitionKey&, const PartitionKey&) = default;
+  friend auto operator<=>(const PartitionKey&, const PartitionKey&) = default;
 };
 
 struct PartitionKeyHash {

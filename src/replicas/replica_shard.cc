@@ -20,6 +20,13 @@ std::optional<replication::BrokerRegistration> KnownBrokers::find(int32_t broker
       .epoch = found->epoch, .is_fenced = found->fenced, .is_shutting_down = found->in_controlled_shutdown};
 }
 
+std::vector<storage::DirectoryHealthPtr> ReplicaShard::disks_of(const PartitionKey& key) const {
+  std::vector<storage::DirectoryHealthPtr> disks;
+  if (Partition* partition = find(key.topic_id, key.partition)) disks.push_back(partition->log().health());
+  if (const auto future = future_logs.find(key); future != future_logs.end()) disks.push_back(future->second->health());
+  return disks;
+}
+
 void ReplicaShard::set_config(metadata::EffectiveConfig effective) {
   config = std::move(effective);
   topic_defaults = metadata::topic_defaults(config);

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <unordered_map>
+#include <unordered_set>
 
 #include "base/metrics.h"
 #include "base/uuid.h"
@@ -69,6 +70,8 @@ struct ReplicaShard {
   std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> future_logs;
   // Partitions whose log could not be opened. The value is true if the error is retriable, such as a full disk.
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened_logs;
+  // Partitions that are being removed. If a disk hangs, that outlasts the metadata change.
+  std::unordered_set<PartitionKey, PartitionKeyHash> dropping;
   // Replication state that is kept on the shard because it must outlive any individual replica fetcher.
   ThrottledReplicas throttled_followers;  // follower.replication.throttled.replicas
   std::unordered_map<PartitionKey, FetchStall, PartitionKeyHash> fetch_stalls;  // in the current leader epoch
@@ -82,6 +85,8 @@ struct ReplicaShard {
 
   // Null if the partition is not open on this shard.
   [[nodiscard]] Partition* find(const Uuid& topic_id, int32_t partition) const;
+  // The directories of the partition's log and of its future log, if any.
+  [[nodiscard]] std::vector<storage::DirectoryHealthPtr> disks_of(const PartitionKey& key) const;
   // The error to return to a client when find() returns null.
   [[nodiscard]] protocol::ErrorCode missing_partition_error(const PartitionKey& key) const {
     return unopened_logs.contains(key) ? protocol::ErrorCode::kafka_storage_error

@@ -70,8 +70,18 @@ class DirectoryHealth {
     return error;
   }
   // Whether clients wait for flushes in this directory, so that a slow one counts as a hang.
-  [[nodiscard]] bool has_awaited_flushes() const { return has_awaited_flushes_.load(std::memory_order_relaxed); }
-  void expect_awaited_flushes() { has_awaited_flushes_.store(true, std::memory_order_relaxed); }
+  [[nodiscard]] bool has_awaited_flushes() const { return has_awaited_flushes_ || flush_waiters_ > 0; }
+  void expect_awaited_flushes() { has_awaited_flushes_ = true; }
+  // Has the same effect for as long as it exists. For work that the whole node waits for, and that flushes little.
+  class FlushWaiter {
+   public:
+    explicit FlushWaiter(DirectoryHealth& health) : health_(health) { ++health_.flush_waiters_; }
+    FlushWaiter(const FlushWaiter&) = delete;
+    ~FlushWaiter() { --health_.flush_waiters_; }
+
+   private:
+    DirectoryHealth& health_;
+  };
 
   // Charges `bytes` to the rate limit for reverifying the checksums of previously verified data: 4 MB per second, with
   // a burst of up to four seconds' worth. Returns false if the budget is exhausted. `now_ms` is wall-clock time.
@@ -104,6 +114,7 @@ class DirectoryHealth {
   std::atomic<bool> offline_ = false;
   std::atomic<bool> is_hung_ = false;
   std::atomic<bool> has_awaited_flushes_ = false;
+  std::atomic<int> flush_waiters_ = 0;
   std::atomic<bool> is_failure_recorded_ = false;
   std::atomic<bool> needs_recovery_ = false;
   std::atomic<bool> has_failed_flush_ = false;

@@ -5,7 +5,6 @@
 
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
-#include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
 
 namespace moldau::replicas {
@@ -164,22 +163,6 @@ task<storage::log_result<>> rewrite_without_partition(storage::LogDirectory& dir
 
 }  // namespace
 
-task<storage::log_result<LogDir*>> DirectorySet::place_log(Replicas& replicas, const LogSpec& spec) {
-  LogDir* target = choose_directory(spec);
-  if (target == nullptr) co_return target;
-  if (target->state() == DirectoryState::hung) {
-    --target->partition_count;
-    co_return fail(target->files->health()->hung_error());
-  }
-  // Thousands of partitions may be recreated together. Placing the first log purges all deleted partitions from the
-  // checkpoints; otherwise every new log would rewrite the checkpoint files.
-  if (spec.is_new && is_checkpointed(*target, spec)) co_await prune_checkpoints(replicas);
-  const auto removed = co_await remove_checkpoint_entries(*target, spec);
-  if (removed) co_return target;
-  --target->partition_count;
-  co_return fail(storage::Error(removed.error()));
-}
-
 task<void> DirectorySet::prune_checkpoints(Replicas& replicas) {
   co_await checkpoint_recovery_points(replicas);
   co_await checkpoint_high_watermarks(replicas);
@@ -192,8 +175,12 @@ task<void> DirectorySet::prune_checkpoints(Replicas& replicas) {
   });
 }
 
-task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(LogDir& directory, const LogSpec& spec) {
+task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(Replicas& replicas, LogDir& directory,
+                                                                    const LogSpec& spec) {
   using storage::LogDirectory;
+  // Thousands of partitions may be recreated together. The first purges all deleted partitions from the
+  // checkpoints; otherwise every new log would rewrite the checkpoint files.
+  if (spec.is_new && is_checkpointed(directory, spec)) co_await prune_checkpoints(replicas);
   const auto lock = co_await directory.checkpoint_mutex.lock();
   const auto remove_entry = [&](Offsets& written, auto write) {
     return rewrite_without_partition(*directory.files, written, spec, write);
@@ -216,7 +203,7 @@ task<void> DirectorySet::update_checkpoints(std::function<task<void>(LogDir&)> u
   runtime::Scope updates;
   for (const auto& directory : directories_)
     if (directory->state() < DirectoryState::hung)
-      updates.spawn(wait_unless_hung(held_up_work_, directory->files->health(), run_locked(*directory, update)));
+      updates.spawn(run_unless_hung(*directory, run_locked(*directory, update)));
   co_await updates.join();
 }
 

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "metadata/image.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/directories/unless_hung.h"
 #include "storage/directory/future_log.h"
 
 namespace moldau::replicas {
@@ -16,16 +17,20 @@ using LogPtr = std::unique_ptr<Log>;
 
 // The directories that contain a current (not future) log of the partition. There are two if the node stopped while
 // promoting a future log.
-task<std::vector<LogDir*>> DirectorySet::directories_containing(const std::string& name) {
+task<std::vector<LogDir*>> DirectorySet::directories_containing(ReplicaShard& shard, const std::string& name) {
   std::vector<LogDir*> candidates;
   const bool loading = loading_.load(std::memory_order_acquire);
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    if (loading) {
-      if (directory->load_states.contains(name)) candidates.push_back(directory.get());
-    } else if (co_await environment_.files().status(directory->path() + "/" + name)) {
-      candidates.push_back(directory.get());
+    // Where the disk cannot be asked, a log with records that is not open was already there at startup.
+    const auto found = directory->load_states.find(name);
+    bool contains = found != directory->load_states.end() && (loading || found->second != LogDir::LoadState::opened);
+    if (!loading && !directory->is_busy(name)) {
+      const auto status = co_await unless_hung(shard.held_up_work, directory->files->health(),
+                                               environment_.files().status(directory->path() + "/" + name));
+      if (status) contains = status->has_value();
     }
+    if (contains) candidates.push_back(directory.get());
   }
   co_return candidates;
 }
@@ -53,14 +58,55 @@ storage::LogOptions DirectorySet::log_options_for(ReplicaShard& shard, const Log
   return options;
 }
 
+struct DirectorySet::OpenAttempt {
+  LogSpec spec;
+  LogDir& directory;
+  std::string name;
+  Opening opening;
+  log_result<LogPtr> log{};
+  std::optional<BusyName> given_up{};
+};
+
+task<void> DirectorySet::run_attempt(ReplicaShard& shard, std::shared_ptr<OpenAttempt> attempt) {
+  auto& [spec, directory, name, opening, log, given_up] = *attempt;
+  std::optional<storage::DirectoryHealth::FlushWaiter> waiter;
+  if (opening == Opening::create) {
+    waiter.emplace(*directory.files->health());
+    const auto removed = co_await runtime::call_on(shard.replicas.first_shard().shard, [&] {
+      return remove_checkpoint_entries(shard.replicas, attempt->directory, attempt->spec);
+    });
+    if (!removed) log = fail(removed.error());
+  }
+  if (log && !given_up) log = co_await load_log(shard, spec, directory, name);
+  if (!given_up || !log || *log == nullptr) co_return;
+  if (opening == Opening::existing || (*log)->size_bytes() > 0) co_return co_await (*log)->abandon();
+  ++directory.partition_count;  // the caller has stopped counting it
+  co_await delete_log(shard, std::move(*log));
+}
+
 task<log_result<LogPtr>> DirectorySet::open_log_in(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
-                                                   std::string name) {
+                                                   std::string name, Opening opening) {
+  const storage::DirectoryHealthPtr& health = directory.files->health();
+  if (health->is_hung() || directory.is_busy(name)) co_return fail(health->hung_error());
+  const auto attempt = std::make_shared<OpenAttempt>(spec, directory, name, opening);
+  if (!co_await wait_unless_hung(shard.held_up_work, health, run_attempt(shard, attempt))) {
+    attempt->given_up.emplace(directory, name);
+    if (opening == Opening::existing) health->require_recovery();
+    co_return fail(health->hung_error());
+  }
+  if (const auto found = directory.load_states.find(name); attempt->log && found != directory.load_states.end())
+    found->second = LogDir::LoadState::opened;
+  co_return std::move(attempt->log);
+}
+
+task<log_result<LogPtr>> DirectorySet::load_log(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
+                                                std::string name) {
   const auto found = directory.load_states.find(name);
   const auto set_load_state = [&](LogDir::LoadState state) {
     if (found != directory.load_states.end()) found->second.store(state);
   };
   storage::LogOptions options = log_options_for(shard, spec, directory, name);
-  set_load_state(LogDir::LoadState::claimed);
+  if (loading_) set_load_state(LogDir::LoadState::claimed);
   storage::LoadReport report;
   auto log = co_await Log::open(std::move(options), &report);
   if (!log && log.error().code != ErrorCode::inconsistent_topic_id && log.error().io_error_number == 0 &&
@@ -82,7 +128,6 @@ task<log_result<LogPtr>> DirectorySet::open_log_in(ReplicaShard& shard, const Lo
     directory.files->health()->require_recovery();
     co_return log;
   }
-  set_load_state(LogDir::LoadState::opened);
   if (report.bytes_truncated > 0 || report.segments_dropped > 0)
     log_warning("{}: truncated a torn tail of {} bytes and {} segments after it; the log now ends at offset {}", name,
                 report.bytes_truncated, report.segments_dropped, (*log)->log_end_offset());
@@ -120,9 +165,9 @@ task<LogPtr> DirectorySet::resolve_duplicate(ReplicaShard& shard, const LogSpec&
 task<log_result<LogPtr>> DirectorySet::open_existing_log(ReplicaShard& shard, const LogSpec& spec,
                                                          const std::string& name) {
   LogPtr selected;
-  const auto candidates = co_await directories_containing(name);
+  const auto candidates = co_await directories_containing(shard, name);
   for (LogDir* directory : candidates) {
-    auto log = co_await open_log_in(shard, spec, *directory, name);
+    auto log = co_await open_log_in(shard, spec, *directory, name, Opening::existing);
     if (!log && log.error().code == ErrorCode::inconsistent_topic_id) continue;
     if (!log) {
       if (selected) co_await selected->abandon();
@@ -145,7 +190,7 @@ task<LogPtr> DirectorySet::open_future_log(ReplicaShard& shard, const LogSpec& s
     if (found == directory->future_log_names.end() || directory->is_offline()) continue;
     LogSpec future_spec = spec;
     future_spec.config = storage::future_log_config(spec.config);
-    auto log = co_await open_log_in(shard, future_spec, *directory, found->second);
+    auto log = co_await open_log_in(shard, future_spec, *directory, found->second, Opening::existing);
     if (!log) {
       if (log.error().code != ErrorCode::inconsistent_topic_id)
         log_error("cannot resume an interrupted replica move: cannot open future log {}/{}: {}", directory->path(),
@@ -179,12 +224,17 @@ task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const Log
           "it may be in a log directory that is offline. Repair that directory and restart the node, or delete the "
           "topic");
   }
-  MOLDAU_CO_TRY(LogDir* const target, co_await runtime::call_on(shard.replicas.first_shard().shard,
-                                                                [&] { return place_log(shard.replicas, spec); }));
-  if (target == nullptr) co_return storage_error("all log directories are offline");
-  auto log = co_await open_log_in(shard, spec, *target, name);
-  if (!log) --target->partition_count;
-  co_return log;
+  while (true) {
+    LogDir* const target = co_await runtime::call_on(shard.replicas.first_shard().shard,
+                                                     [&] { return runtime::ready(choose_directory(spec)); });
+    if (target == nullptr) co_return storage_error("all log directories are offline");
+    const bool was_usable = target->state() < DirectoryState::hung;
+    auto log = co_await open_log_in(shard, spec, *target, name, Opening::create);
+    if (log) co_return log;
+    --target->partition_count;
+    // If this attempt has revealed the trouble, another directory may be better.
+    if (!was_usable || target->state() < DirectoryState::hung) co_return log;
+  }
 }
 
 void DirectorySet::mark_incomplete_if_lost(Log& created) const {
@@ -231,11 +281,10 @@ task<log_result<LogPtr>> DirectorySet::create_future_log(ReplicaShard& shard, co
                .partition = current.partition(),
                .config = storage::future_log_config(current.config())};
   spec.topic_id = *current.topic_id();
-  MOLDAU_CO_CHECK(co_await runtime::call_on(shard.replicas.first_shard().shard,
-                                            [&] { return remove_checkpoint_entries(target, spec); }));
   ++target.partition_count;
   auto future = co_await open_log_in(
-      shard, spec, target, target.files->deletion_name(spec.topic, spec.partition, PartitionDirectoryKind::future));
+      shard, spec, target, target.files->deletion_name(spec.topic, spec.partition, PartitionDirectoryKind::future),
+      Opening::create);
   if (!future) --target.partition_count;
   co_return future;
 }

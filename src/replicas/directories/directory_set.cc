@@ -89,6 +89,10 @@ bool DirectorySet::was_sealed() const {
                              [](const auto& dir) { return dir->is_offline() || dir->files->was_sealed(); });
 }
 
+task<void> DirectorySet::run_unless_hung(LogDir& directory, task<void> work) {
+  co_await wait_unless_hung(held_up_work_, directory.files->health(), std::move(work));
+}
+
 // --- placement ---
 
 void DirectorySet::set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory) {
@@ -149,7 +153,14 @@ task<void> DirectorySet::delete_logs(ReplicaShard& shard, std::vector<std::share
 }
 
 task<void> DirectorySet::delete_log(ReplicaShard& shard, std::shared_ptr<storage::Log> log) {
-  return delete_logs(shard, {std::move(log)});
+  const auto remove = [](LogDir& directory, std::string name, task<void> deletion) -> task<void> {
+    const BusyName busy(directory, name);
+    co_await std::move(deletion);
+  };
+  LogDir& directory = *find(log->log_dir());
+  const std::string name = log->directory().substr(directory.path().size() + 1);
+  co_await wait_unless_hung(shard.held_up_work, directory.files->health(),
+                            remove(directory, name, delete_logs(shard, std::vector(1, log))));
 }
 
 static task<void> remove_partition(LogDir& directory, std::string name) {
@@ -170,7 +181,7 @@ task<void> DirectorySet::remove_deleted_partitions() {
     if (directory.state() == DirectoryState::hung)
       pending_deletions_.push_back(std::move(deletion));
     else
-      co_await wait_unless_hung(held_up_work_, directory.files->health(), remove_partition(directory, deletion.name));
+      co_await run_unless_hung(directory, remove_partition(directory, deletion.name));
   }
 }
 

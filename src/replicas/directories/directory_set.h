@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "controller/local_node.h"
 #include "quorum/raft/format.h"
 #include "replicas/replicas.h"
+#include "runtime/guarded.h"
 #include "storage/directory/log_directory.h"
 #include "storage/log/log.h"
 
@@ -50,10 +52,31 @@ struct LogDir {
   std::vector<storage::PartitionOffset> written_cleaner_offsets;
   storage::DirectorySeal written_seal;
   runtime::Mutex checkpoint_mutex;  // held while offsets are collected for these files and written; shard 0 only
+  // Partition directories that are being deleted, or whose creation was given up. Such work can outlast the metadata
+  // change that began it if a disk hangs, and no log of that name may be opened here until it has ended.
+  runtime::Guarded<std::multiset<std::string>> busy_names;
 
   [[nodiscard]] const std::string& path() const { return files->path(); }
   [[nodiscard]] bool is_offline() const { return files->is_offline(); }
   [[nodiscard]] DirectoryState state() const;  // thread-safe
+  [[nodiscard]] bool is_busy(const std::string& name) {
+    return busy_names.with([&](const auto& names) { return names.contains(name); });
+  }
+};
+
+// An entry of LogDir::busy_names.
+class BusyName {
+ public:
+  BusyName(LogDir& directory, const std::string& name)
+      : directory_(directory), entry_(directory.busy_names.with([&](auto& names) { return names.insert(name); })) {}
+  BusyName(const BusyName&) = delete;
+  ~BusyName() {
+    directory_.busy_names.with([this](auto& names) { names.erase(entry_); });
+  }
+
+ private:
+  LogDir& directory_;
+  std::multiset<std::string>::iterator entry_;
 };
 
 // Describes the log of a replica assigned to this node.
@@ -130,6 +153,7 @@ class DirectorySet {
       ReplicaShard& shard, const storage::Log& current, LogDir& target);
   // Renames the partition directories now, and deletes them after file.delete.delay.ms.
   [[nodiscard]] runtime::task<void> delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs);
+  // Likewise for one log. Returns early if its disk hangs.
   [[nodiscard]] runtime::task<void> delete_log(ReplicaShard& shard, std::shared_ptr<storage::Log> log);
   // Sets the preferred directory for a partition that does not exist yet (AlterReplicaLogDirs). Must be called on shard
   // 0.
@@ -187,13 +211,20 @@ class DirectorySet {
   [[nodiscard]] runtime::task<void> track_created_path(std::string path);
 
   // Defined in directory_logs.cc.
-  [[nodiscard]] runtime::task<std::vector<LogDir*>> directories_containing(const std::string& name);
+  [[nodiscard]] runtime::task<std::vector<LogDir*>> directories_containing(ReplicaShard& shard,
+                                                                           const std::string& name);
   [[nodiscard]] storage::LogOptions log_options_for(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
                                                     const std::string& name) const;
-  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log_in(ReplicaShard& shard,
-                                                                                              const LogSpec& spec,
-                                                                                              LogDir& directory,
-                                                                                              std::string name);
+  enum class Opening : uint8_t { existing, create };
+  // Fails if the directory hangs. A log that is then still being created is deleted afterward.
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log_in(
+      ReplicaShard& shard, const LogSpec& spec, LogDir& directory, std::string name, Opening opening);
+  struct OpenAttempt;
+  [[nodiscard]] runtime::task<void> run_attempt(ReplicaShard& shard, std::shared_ptr<OpenAttempt> attempt);
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> load_log(ReplicaShard& shard,
+                                                                                           const LogSpec& spec,
+                                                                                           LogDir& directory,
+                                                                                           std::string name);
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_existing_log(
       ReplicaShard& shard, const LogSpec& spec, const std::string& name);
   [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> resolve_duplicate(ReplicaShard& shard, const LogSpec& spec,
@@ -210,14 +241,16 @@ class DirectorySet {
   runtime::task<std::string> rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
                                              int32_t partition);
 
-  // Chooses the directory for a new log, and removes the checkpoint entries of any earlier log with the same name;
-  // otherwise the new log would inherit the old log start offset after a crash. Returns null if every directory is
-  // offline. Must be called on shard 0.
-  [[nodiscard]] runtime::task<storage::log_result<LogDir*>> place_log(Replicas& replicas, const LogSpec& spec);
   // Removes the checkpoint entries of partitions that this node no longer hosts.
   [[nodiscard]] runtime::task<void> prune_checkpoints(Replicas& replicas);
-  [[nodiscard]] runtime::task<storage::log_result<>> remove_checkpoint_entries(LogDir& directory, const LogSpec& spec);
+  // Removes those of an earlier log with the same name; otherwise a new log would inherit its log start offset after a
+  // crash.
+  [[nodiscard]] runtime::task<storage::log_result<>> remove_checkpoint_entries(Replicas& replicas, LogDir& directory,
+                                                                               const LogSpec& spec);
+  // Returns null if every directory is offline.
   [[nodiscard]] LogDir* choose_directory(const LogSpec& spec);
+
+  [[nodiscard]] runtime::task<void> run_unless_hung(LogDir& directory, runtime::task<void> work);
 
   struct PendingDeletion {
     int64_t due_ms = 0;

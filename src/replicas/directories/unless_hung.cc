@@ -1,6 +1,6 @@
 #include "replicas/directories/unless_hung.h"
 
-#include <memory>
+#include <algorithm>
 
 namespace moldau::replicas {
 
@@ -23,11 +23,12 @@ task<void> complete(task<void> work, std::shared_ptr<Completion> completion) {
 
 }  // namespace
 
-task<void> wait_unless_hung(runtime::Scope& scope, storage::DirectoryHealthPtr health, task<void> work) {
+task<bool> wait_unless_hung(runtime::Scope& scope, Disks disks, task<void> work) {
   const auto completion = std::make_shared<Completion>();
   scope.spawn(complete(std::move(work), completion));
-  while (!completion->is_done && !health->is_hung())
+  while (!completion->is_done && std::ranges::none_of(disks, &storage::DirectoryHealth::is_hung))
     (void)co_await completion->done.wait_until(runtime::Shard::current().now_us() + poll_interval_us);
+  co_return completion->is_done;
 }
 
 }  // namespace moldau::replicas

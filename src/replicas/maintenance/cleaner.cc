@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/directories/unless_hung.h"
 
 namespace moldau::replicas {
 
@@ -63,6 +64,14 @@ task<void> Cleaner::run_worker(int64_t index) {
   if (!stopping_) start_missing_workers();
 }
 
+// The round must start even if the disk is already hung, because only its end releases the log.
+static task<bool> clean_unless_hung(ReplicaShard& shard, PartitionKey key, task<bool> round) {
+  const auto is_cleaned = std::make_shared<bool>(false);
+  const auto run = [](task<bool> from, std::shared_ptr<bool> to) -> task<void> { *to = co_await std::move(from); };
+  co_await wait_unless_hung(shard.held_up_work, shard.disks_of(key), run(std::move(round), is_cleaned));
+  co_return *is_cleaned;
+}
+
 task<bool> Cleaner::clean_dirtiest() {
   std::optional<ShardCleaner::Candidate> dirtiest;
   {
@@ -90,8 +99,8 @@ task<bool> Cleaner::clean_dirtiest() {
   options.io_buffer_bytes = settings_.block_bytes();
   options.chunk_bytes = settings_.throttle_interval_bytes();
   ReplicaShard& owner = replicas_.shard_of(dirtiest->key.topic_id, dirtiest->key.partition);
-  const bool is_cleaned =
-      co_await runtime::call_on(owner.shard, [&] { return for_shard(owner).clean(*dirtiest, options); });
+  const bool is_cleaned = co_await runtime::call_on(
+      owner.shard, [&] { return clean_unless_hung(owner, dirtiest->key, for_shard(owner).clean(*dirtiest, options)); });
   if (is_cleaned) co_await write_checkpoints();
   co_return is_cleaned;
 }

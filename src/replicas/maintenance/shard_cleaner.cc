@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
 
@@ -45,6 +46,11 @@ std::vector<ShardCleaner::Checkpoint> ShardCleaner::checkpoints() const {
 
 // --- scanning ---
 
+static task<storage::log_result<storage::CleanableLog>> measure(std::shared_ptr<storage::Log> log,
+                                                                std::optional<Offset> checkpoint, int64_t now_ms) {
+  co_return co_await storage::measure_cleanable(*log, checkpoint, now_ms);
+}
+
 task<ShardCleaner::ScanResult> ShardCleaner::scan(int64_t now_ms) {
   ScanResult scan;
   std::erase_if(states_, [this](const auto& state) {
@@ -60,7 +66,10 @@ task<ShardCleaner::ScanResult> ShardCleaner::scan(int64_t now_ms) {
     if (const State& state = states_[key]; stopping_ || log->is_offline() || state.is_running || state.is_paused ||
                                            now_ms < state.not_before_ms || !state.stats.uncleanable_reason.empty())
       continue;
-    const auto cleanable = co_await storage::measure_cleanable(*log, states_[key].checkpoint, now_ms);
+    const auto measured =
+        co_await unless_hung(shard_.held_up_work, log->health(), measure(log, states_[key].checkpoint, now_ms));
+    if (!measured) continue;
+    const auto& cleanable = *measured;
     co_await runtime::yield();
     if (shard_.find(key.topic_id, key.partition) != partition) continue;
     State& state = states_[key];

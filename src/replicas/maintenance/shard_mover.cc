@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "replicas/directories/directory_assignments.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/maintenance/cleaner.h"
 #include "replicas/maintenance/scrubber.h"
 #include "replicas/maintenance/shard_scrubber.h"
@@ -21,6 +22,7 @@ using storage::Log;
 static constexpr double min_copy_bytes = 4 << 10;
 static constexpr double max_copy_bytes = 1 << 20;
 static constexpr int max_chunks_per_step = 8;
+static constexpr int64_t hung_retry_ms = 500;
 
 ShardMover::ShardMover(ReplicaShard& shard, IoThrottle& throttle, MoveDependencies dependencies)
     : shard_(shard), throttle_(throttle), dependencies_(dependencies) {
@@ -44,7 +46,9 @@ std::vector<ShardMover::MoveStatus> ShardMover::moves() const {
 task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& target) {
   const PartitionKey key{partition->topic_id(), partition->index()};
   DirectorySet& directories = *shard_.replicas.directories;
-  const auto lock = co_await request_mutex_.lock();
+  if (std::ranges::any_of(shard_.disks_of(key), &storage::DirectoryHealth::is_hung))
+    co_return ErrorCode::kafka_storage_error;
+  const auto lock = co_await request_mutex_.lock(key);
   if (stopping_ || shard_.find(key.topic_id, key.partition) != partition.get())
     co_return ErrorCode::replica_not_available;
   if (target.is_offline() || partition->log().is_offline()) co_return ErrorCode::kafka_storage_error;
@@ -117,17 +121,17 @@ std::shared_ptr<Log> ShardMover::take_future_log(PartitionKey key) {
 }
 
 task<void> ShardMover::release(PartitionKey key) {
-  const auto lock = co_await request_mutex_.lock();
+  const auto lock = co_await request_mutex_.lock(key);
   if (const auto future = co_await cancel(key)) co_await shard_.replicas.directories->delete_log(shard_, future);
 }
 
 task<void> ShardMover::directory_failed(const LogDir& directory) {
-  const auto lock = co_await request_mutex_.lock();
   for (const MoveStatus& move : moves()) {
     const auto found = shard_.partitions.find(move.key);
     if (found == shard_.partitions.end()) continue;  // deleted concurrently
     const std::shared_ptr<Partition> partition = found->second;
     if (move.future->log_dir() != directory.path() && partition->log().log_dir() != directory.path()) continue;
+    const auto lock = co_await request_mutex_.lock(move.key);
     const auto future = co_await cancel(move.key);
     if (future == nullptr) continue;  // the move completed while we waited
     log_warning("stopped moving {}-{} to {}, because a log directory has failed", partition->topic(),
@@ -158,20 +162,24 @@ task<void> ShardMover::run() {
     queue_.pop_front();
     const auto found = moves_.find(key);
     if (found == moves_.end()) continue;
-    Move& move = found->second;  // stays valid: cancel() never erases a busy move, and inserts keep references valid
-    move.is_busy = true;
-    co_await step(key, move);
-    if (move.has_failed) dependencies_.cleaner.for_shard(shard_).resume(key);  // a failed move is not retried
-    // Otherwise the future log would keep the disk full.
-    if (move.has_filled_disk) co_await shard_.replicas.directories->delete_log(shard_, take_future_log(key));
-    move.is_busy = false;
-    if (!shard_.future_logs.contains(key))
-      moves_.erase(key);
-    else if (!move.has_failed)
-      queue_.push_back(key);
-    changed_.notify_all();
+    co_await wait_unless_hung(loop_, shard_.disks_of(key), take_turn(key, found->second));
     co_await runtime::yield();
   }
+}
+
+// `move` stays valid: cancel() never erases a busy move, and inserts keep references valid.
+task<void> ShardMover::take_turn(PartitionKey key, Move& move) {
+  move.is_busy = true;
+  co_await step(key, move);
+  if (move.has_failed) dependencies_.cleaner.for_shard(shard_).resume(key);  // a failed move is not retried
+  // Otherwise the future log would keep the disk full.
+  if (move.has_filled_disk) co_await shard_.replicas.directories->delete_log(shard_, take_future_log(key));
+  move.is_busy = false;
+  if (!shard_.future_logs.contains(key))
+    moves_.erase(key);
+  else if (!move.has_failed)
+    queue_.push_back(key);
+  changed_.notify_all();
 }
 
 task<void> ShardMover::wait_for_throttle(const Move& move, uint64_t bytes) {
@@ -194,6 +202,8 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
   const std::shared_ptr<Partition> partition = shard_.partitions.at(key);
   const std::shared_ptr<Log> current = partition->shared_log();
   const std::shared_ptr<Log> future = shard_.future_logs.at(key);
+  // Take no lock of the healthy log, and no buffer, only to wait for the other disk.
+  if (current->health()->is_hung() || future->health()->is_hung()) co_return co_await runtime::sleep_ms(hung_retry_ms);
   if (current->is_offline() || future->is_offline()) {
     move.has_failed = true;  // directory_failed() removes the move
     co_return;
@@ -224,7 +234,10 @@ task<storage::log_result<uint64_t>> ShardMover::copy_chunk(Partition& partition,
   // Copy at most 100 ms worth of quota, because a large chunk would temporarily exceed a low rate.
   const auto max_bytes =
       static_cast<uint32_t>(std::clamp<double>(throttle_.bytes_per_second() / 10, min_copy_bytes, max_copy_bytes));
-  co_return co_await storage::copy_to_future(current, future, max_bytes, buffer_);
+  Bytes buffer = std::exchange(spare_buffer_, {});  // other moves go on if this one hangs
+  auto copied = co_await storage::copy_to_future(current, future, max_bytes, buffer);
+  spare_buffer_ = std::move(buffer);
+  co_return copied;
 }
 
 task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared_ptr<Log> future, Move& move) {

@@ -17,6 +17,7 @@
 #include "protocol/error_code.h"
 #include "replicas/io_throttle.h"
 #include "replicas/replica_shard.h"
+#include "runtime/keyed_mutex.h"
 #include "runtime/scope.h"
 #include "storage/log/log.h"
 
@@ -41,7 +42,7 @@ class ShardMover {
 
   // Starts moving the partition to `target`, and cancels a move to any other directory. If the partition is already in
   // `target`, no new move is started. Returns REPLICA_NOT_AVAILABLE if the partition was removed or the node is
-  // stopping, and KAFKA_STORAGE_ERROR if a log directory is offline or the future log cannot be created.
+  // stopping, and KAFKA_STORAGE_ERROR if a log directory is offline or hung, or the future log cannot be created.
   runtime::task<protocol::ErrorCode> move(std::shared_ptr<Partition> partition, LogDir& target);
   // Resumes the partition's move if a future log was found at startup.
   runtime::task<void> resume(Partition& partition);
@@ -78,6 +79,7 @@ class ShardMover {
   };
 
   runtime::task<void> run();
+  runtime::task<void> take_turn(PartitionKey key, Move& move);
   runtime::task<void> step(PartitionKey key, Move& move);
   runtime::task<storage::log_result<uint64_t>> copy_chunk(Partition& partition, storage::Log& future, Move& move);
   runtime::task<void> promote(std::shared_ptr<Partition> partition, std::shared_ptr<storage::Log> future, Move& move);
@@ -95,10 +97,10 @@ class ShardMover {
   MoveDependencies dependencies_;
   std::unordered_map<PartitionKey, Move, PartitionKeyHash> moves_;
   std::deque<PartitionKey> queue_;
-  Bytes buffer_;
+  Bytes spare_buffer_;
   bool stopping_ = false;
-  runtime::Mutex request_mutex_;  // serializes requests to start or cancel moves
-  runtime::Signal changed_;       // signaled on step completion, cancellation, a new move, or shutdown
+  runtime::KeyedMutex<PartitionKey> request_mutex_;  // serializes requests to start or cancel moves
+  runtime::Signal changed_;  // signaled on step completion, cancellation, a new move, or shutdown
   runtime::Scope loop_;
   struct Counters {
     Counter *copied_bytes, *finished, *fail_move;

@@ -69,7 +69,7 @@ task<void> ShardRepairer::repair(PartitionKey key) {
   // repaired.
   const bool can_repair = should_truncate || (log->has_corruption() && !log->corruption().needs_truncation() &&
                                               !source_brokers(key).empty());
-  if (!can_repair || !cleaner.reserve(key)) co_return;
+  if (!can_repair || log->health()->is_hung() || !cleaner.reserve(key)) co_return;
   std::string problem;
   if (!log->is_offline()) {
     // The other replica's records may be less compacted than the local ones, so reset the cleaner checkpoint. Writing

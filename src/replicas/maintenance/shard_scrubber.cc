@@ -80,7 +80,7 @@ task<std::optional<Offset>> ShardScrubber::scrub_next_segment(PartitionKey key, 
   const Partition* partition = shard_.find(key.topic_id, key.partition);
   if (partition == nullptr) co_return std::nullopt;
   const std::shared_ptr<storage::Log> log = partition->shared_log();
-  if (log->is_offline()) co_return std::nullopt;
+  if (log->is_offline() || log->health()->is_hung()) co_return std::nullopt;
   const auto segments = log->segments_between(std::max(after + 1, Offset(0)), log->log_end_offset());
   const auto next = std::ranges::find_if(
       segments, [after](const storage::SegmentPtr& segment) { return segment->base_offset() > after; });

@@ -72,7 +72,8 @@ std::string describe_corruption(const Partition& partition, const storage::Log& 
 class HealthCheck {
  public:
   explicit HealthCheck(ReplicaShard& shard) : shard_(shard), self_(shard.replicas.config.node_id.value()) {
-    for (const auto& [key, partition] : shard.partitions) check(key, *partition);
+    for (const auto& [key, partition] : shard.partitions)
+      if (shard.dropping.empty() || !shard.dropping.contains(key)) check(key, *partition);
     for (const auto& [key, is_disk_full] : shard.unopened_logs) check_unopened(key);
   }
 
