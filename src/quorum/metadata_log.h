@@ -111,6 +111,7 @@ class MetadataLog {
     Offset last_end_offset{0};
   };
   [[nodiscard]] AppendLatency append_latency() const;
+  [[nodiscard]] bool is_disk_hung() const { return options_.health->is_hung(); }
 
   [[nodiscard]] runtime::task<void> close();
 

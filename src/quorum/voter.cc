@@ -85,12 +85,12 @@ bool Voter::should_resign_for_slow_disk() const {
   const MetadataLog::AppendLatency latency = state_.log().append_latency();
   const std::vector<raft::ReplicaKey>& voters = quorum_.elections().voters();
   const Offset followers_end = quorum_.followers().majority_end_offset(voters, quorum_.elections().self(), Offset(0));
-  const bool is_stalled = latency.pending_ms > 2 * options_.fetch_timeout_ms;
+  const bool is_stalled = latency.pending_ms > 2 * options_.fetch_timeout_ms || state_.log().is_disk_hung();
   const bool is_slow = latency.last_duration_ms > options_.fetch_timeout_ms &&
                        latency.since_last_append_ms < options_.fetch_timeout_ms / 2 &&
                        followers_end >= latency.last_end_offset;
   if (voters.size() < 3 || !(is_stalled || is_slow)) return false;
-  log_warning("resigning as the metadata quorum leader: a metadata log write took {} ms",
+  log_warning("resigning as the metadata quorum leader: its disk is hung or slow; a metadata log write took {} ms",
               std::max(latency.pending_ms, latency.last_duration_ms));
   return true;
 }

@@ -16,7 +16,8 @@ Replicas::Replicas(runtime::Environment& env, const metadata::LoadedConfig& load
       static_config(loaded_config.static_config),
       inter_broker_security(std::move(broker_security)),
       clock(env),
-      shards(env.shards(), [this](runtime::Shard& shard) { return std::make_unique<ReplicaShard>(*this, shard); }) {}
+      shards(env.shards(), [this](runtime::Shard& shard) { return std::make_unique<ReplicaShard>(*this, shard); }),
+      disks(std::make_shared<DiskWatchdog>(env, config)) {}
 
 Replicas::~Replicas() = default;
 

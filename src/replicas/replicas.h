@@ -22,6 +22,7 @@
 namespace moldau::replicas {
 
 class DirectorySet;
+class DiskWatchdog;
 
 class Replicas {
  public:
@@ -38,6 +39,7 @@ class Replicas {
   ReplicationThrottle leader_throttle;        // leader.replication.throttled.rate
   ReplicationThrottle follower_throttle;      // follower.replication.throttled.rate
   runtime::PerShard<ReplicaShard> shards;
+  std::shared_ptr<DiskWatchdog> disks;
   std::unique_ptr<DirectorySet> directories;          // log.dirs; set by the node before a log is opened
   std::atomic<int64_t> broker_epoch{-1};              // -1 until the broker has registered
   std::atomic<int64_t> applied_metadata_offset{-1};   // latest metadata offset applied by all shards

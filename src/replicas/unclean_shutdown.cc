@@ -346,22 +346,22 @@ task<void> UncleanShutdown::stop() {
 
 task<bool> UncleanShutdown::read_markers(Uuid last_incarnation) {
   for (const auto& directory : replicas_.directories->directories()) {
-    const auto marker =
-        co_await storage::read_state(replicas_.environment.files(), directory->path(), durable_incarnations_key);
-    if (directory->is_offline() || !marker || !marker->value_or("").contains(last_incarnation.to_string()))
-      co_return false;
+    const auto marker = co_await replicas_.directories->startup_step(
+        directory->path(),
+        storage::read_state(replicas_.environment.files(), directory->path(), durable_incarnations_key));
+    if (!marker || !*marker || !(*marker)->value_or("").contains(last_incarnation.to_string())) co_return false;
   }
   co_return true;
 }
 
 task<void> UncleanShutdown::write_markers(std::string incarnations) {
   for (const auto& directory : replicas_.directories->directories()) {
-    if (directory->is_offline()) continue;
-    const auto written = co_await storage::write_state(replicas_.environment.files(), directory->path(),
-                                                       durable_incarnations_key, incarnations);
-    if (!written)
+    const auto written = co_await replicas_.directories->startup_step(
+        directory->path(),
+        storage::write_state(replicas_.environment.files(), directory->path(), durable_incarnations_key, incarnations));
+    if (written && !*written)
       log_warning("after a power loss, the controller will not trust the records in {}: {}", directory->path(),
-                  written.error().message());
+                  written->error().message());
   }
 }
 

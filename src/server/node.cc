@@ -88,10 +88,21 @@ void Node::on_fatal_error(const std::string& reason) {
   if (const auto callback = std::exchange(on_fatal, nullptr)) callback(reason);
 }
 
+task<void> Node::on_hung_disk() {
+  if (!is_ready_ || !config_.node.is_broker) co_return;
+  // Requests that have not reached the disk end meanwhile, and this node's controller resigns if it must.
+  constexpr int64_t settling_ms = 1000;
+  const int64_t since_us = runtime::Shard::current().now_us();
+  co_await runtime::sleep_ms(settling_ms);
+  co_await sessions_.close_waiting_for_disk(since_us);
+  if (is_ready_ && lifecycle_.heartbeat().want_fence) (void)co_await lifecycle_.report_directories();
+}
+
 // --- startup ---
 
 task<Outcome> Node::start() {
   started_ = true;
+  replicas_.disks->start([this] { background_.spawn(on_hung_disk()); });
   // Local checks come first, so that a failure leaves the directories unchanged for another attempt or for Apache
   // Kafka.
   MOLDAU_CO_CHECK(co_await security_.load(config_.static_config));
@@ -121,6 +132,7 @@ task<Outcome> Node::start() {
     MOLDAU_CO_CHECK(co_await start_broker());
   } else {
     co_await quorum_.publish_to_shards();
+    replicas_.disks->enter(replicas::DiskWatchdog::Phase::running);
     broker_.ready = true;
   }
   balancer_.start();
@@ -133,7 +145,7 @@ task<Outcome> Node::open_directories() {
   MOLDAU_CO_TRY(replicas::StorageFormat format,
                 co_await choose_format(environment_, config_.node, quorum_, status_, agree));
   MOLDAU_CO_TRY(replicas_.directories,
-                co_await replicas::DirectorySet::open(environment_, config_.node, std::move(format)));
+                co_await replicas::DirectorySet::open(environment_, config_.node, std::move(format), replicas_.disks));
   broker_.cluster_id = replicas_.directories->cluster_id();
   co_return co_await load_and_format(*replicas_.directories, quorum_);
 }
@@ -170,6 +182,7 @@ task<Outcome> Node::start_broker() {
   if (is_in_cluster) broker_.ready = true;
   are_logs_unverified_ = is_in_cluster && !directories.was_sealed();
   MOLDAU_CO_CHECK(co_await check_replicas());
+  replicas_.disks->enter(replicas::DiskWatchdog::Phase::running);
   MOLDAU_CO_CHECK(co_await lifecycle_.unfence());
   co_await alter_partition_manager_.start();
   maintenance_ = std::make_unique<replicas::Maintenance>(replicas_, *clock_monitor_);
@@ -335,15 +348,34 @@ task<void> Node::collect_sample(SampleCallback callback) { callback(co_await sam
 
 // --- shutdown ---
 
+void Node::begin_shutdown() {
+  shutdown_deadline_.start();
+  hung_shutdown_.start({.hand_over = [this] { return hand_over(); }, .exit = on_hung_shutdown});
+}
+
+// Moves the leadership of the partitions and of the quorum to other nodes.
+task<void> Node::hand_over() {
+  const runtime::Mutex::Guard lock = co_await hand_over_mutex_.lock();
+  if (!std::exchange(must_hand_over_, false)) co_return;
+  co_await lifecycle_.controlled_shutdown();
+  shutdown_deadline_.on_controlled_shutdown_ended();
+  co_await alter_partition_manager_.stop();
+  co_await quorum_.resign();
+}
+
 task<void> Node::stop() {
   if (!started_) co_return;
   is_ready_ = false;
+  must_hand_over_ = true;
   status_.set("the node is stopping");
-  shutdown_deadline_.start();
-  if (logs_are_open_)
-    for (const auto& directory : replicas_.directories->directories())
-      if (directory->state() == replicas::DirectoryState::hung)
-        log_warning("the shutdown waits for log directory {}, which is hung", directory->path());
+  begin_shutdown();
+  co_await stop_components();
+  if (replicas_.directories) co_await replicas_.directories->stop();
+  co_await replicas_.disks->stop();
+  co_await hung_shutdown_.stop();
+}
+
+task<void> Node::stop_components() {
   listeners_.stop_updates();
   balancer_.request_stop();
   sampler_.cancel();
@@ -360,11 +392,8 @@ task<void> Node::stop() {
   co_await scrubber_.stop();
   if (maintenance_) co_await maintenance_->stop();
   // Keep serving followers and clients until controlled shutdown has moved leadership to other brokers.
-  co_await lifecycle_.controlled_shutdown();
-  shutdown_deadline_.on_controlled_shutdown_ended();
-  co_await alter_partition_manager_.stop();
+  co_await hand_over();
   co_await fetchers_.stop();
-  co_await quorum_.resign();
   co_await listeners_.join();  // after leadership has moved: a certificate read may hang
   co_await security_.stop();
   broker_.ready = false;

@@ -36,6 +36,7 @@
 #include "replicas/maintenance/withdrawals.h"
 #include "replicas/unclean_shutdown.h"
 #include "runtime/network.h"
+#include "server/hung_shutdown.h"
 #include "server/network/node_listeners.h"
 #include "server/network/node_security.h"
 #include "server/network/node_sessions.h"
@@ -63,12 +64,14 @@ class Node final : private replicas::Subscriber {
   // Makes start() fail if it is waiting for other nodes. Call on shard 0.
   void abort_startup() {
     replicas_.is_stopping = true;
-    shutdown_deadline_.start();
+    begin_shutdown();
   }
 
   // Called at most once, on shard 0, with the message for a fatal error. If unset, the error is only logged and the
   // node keeps running.
   std::function<void(const std::string&)> on_fatal;
+  // Called on shard 0 if a hung disk keeps stop() from returning, and must end the process (hung_shutdown.h).
+  std::function<void(const std::string&)> on_hung_shutdown;
 
   [[nodiscard]] broker::Broker& broker() { return broker_; }
   [[nodiscard]] bool is_ready() const { return is_ready_; }
@@ -113,6 +116,10 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] NodeListeners::SessionCallbacks session_callbacks();
   [[nodiscard]] client::ConnectionOptions inter_broker_options();
   void on_fatal_error(const std::string& reason);
+  [[nodiscard]] runtime::task<void> on_hung_disk();
+  void begin_shutdown();
+  [[nodiscard]] runtime::task<void> hand_over();
+  [[nodiscard]] runtime::task<void> stop_components();
   [[nodiscard]] runtime::task<void> collect_measurements(MeasureCallback callback);
   [[nodiscard]] runtime::task<void> collect_sample(SampleCallback callback);
 
@@ -124,6 +131,7 @@ class Node final : private replicas::Subscriber {
   NodeQuorum quorum_;
   replicas::Lifecycle lifecycle_;
   ShutdownDeadline shutdown_deadline_{environment_, replicas_, lifecycle_, controller_};
+  HungShutdown hung_shutdown_{replicas_};
   replicas::AlterPartitionManager alter_partition_manager_;
   replicas::ReplicaFetchers fetchers_;
   replicas::LinkMonitor link_monitor_{replicas_, fetchers_, lifecycle_};
@@ -157,6 +165,8 @@ class Node final : private replicas::Subscriber {
   std::atomic<bool> is_controller_serving_{false};
   StartupStatus status_;
   bool started_ = false;
+  runtime::Mutex hand_over_mutex_;
+  bool must_hand_over_ = false;              // stop() has begun, and hand_over() has not
   std::atomic<bool> logs_are_open_ = false;  // all logs are loaded and recovered; required for a clean shutdown
   bool are_logs_unverified_ = false;         // logs not yet compared with other replicas; no clean shutdown marker
 };

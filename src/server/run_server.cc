@@ -40,6 +40,10 @@ task<void> serve(runtime::Environment& environment, metadata::LoadedConfig confi
     stop.failure = reason;
     stop.request();
   };
+  node.on_hung_shutdown = [](const std::string& reason) {
+    log_error("{}", reason);
+    runtime::exit_with_blocked_threads(1);
+  };
   stop.node = &node;
   outcome = co_await node.start();
   stop.node = nullptr;

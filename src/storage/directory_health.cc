@@ -17,6 +17,13 @@ void DirectoryHealth::set_offline(const std::string& reason) {
   if (on_offline_) on_offline_();
 }
 
+void DirectoryHealth::give_up(const std::string& reason) {
+  if (offline_.exchange(true)) return;
+  is_given_up_ = true;
+  log_error("log directory {} is offline: {}", path_, reason);
+  if (on_offline_) on_offline_();
+}
+
 // Two shards may race and both spend the same budget, which is harmless.
 bool DirectoryHealth::try_spend_verification_budget(uint32_t bytes, int64_t now_ms) {
   constexpr int64_t bytes_per_ms = 4'000;

@@ -39,6 +39,9 @@ class DirectoryHealth {
   // Takes the directory offline. The first call also records the failure in the run file (run_file.h), so that the next
   // startup rewrites unflushed data.
   void set_offline(const std::string& reason);
+  // Takes the directory offline without touching its disk, on which nothing has failed.
+  void give_up(const std::string& reason);
+  [[nodiscard]] bool is_given_up() const { return is_given_up_; }
   // The callback runs once, on any shard, when the directory fails. Set it before sharing this object.
   void on_offline(std::function<void()> callback) { on_offline_ = std::move(callback); }
   // Takes the directory offline if the error indicates a disk failure.
@@ -113,6 +116,7 @@ class DirectoryHealth {
   runtime::FilePtr run_file_;
   std::atomic<bool> offline_ = false;
   std::atomic<bool> is_hung_ = false;
+  std::atomic<bool> is_given_up_ = false;
   std::atomic<bool> has_awaited_flushes_ = false;
   std::atomic<int> flush_waiters_ = 0;
   std::atomic<bool> is_failure_recorded_ = false;

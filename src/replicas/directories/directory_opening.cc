@@ -14,23 +14,19 @@ namespace moldau::replicas {
 using runtime::task;
 using Outcome = result<void, std::string>;
 
-// Directory paths are stored without a trailing slash.
-static std::string without_trailing_slash(std::string path) {
-  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
-  return path;
-}
-
 // A disk I/O error takes only that directory offline. A directory locked by another process is a configuration error.
 task<storage::log_result<std::unique_ptr<LogDir>>> DirectorySet::open_directory(const std::string& path,
                                                                                 bool may_be_offline) {
   auto directory = std::make_unique<LogDir>();
-  co_await track_created_path(path + "/.lock");
-  auto opened = co_await storage::LogDirectory::open(environment_, path);
-  if (!opened && (!may_be_offline || opened.error().io_error_number == 0 || opened.error().is_resource_exhausted))
+  const storage::DirectoryHealthPtr& health = disks_->health_of(path);
+  if (!health->is_offline()) co_await track_created_path(path + "/.lock");
+  auto opened = (co_await startup_step(path, storage::LogDirectory::open(environment_, health)))
+                    .value_or(fail(health->offline_error()));
+  if (!opened && !health->is_given_up() &&
+      (!may_be_offline || opened.error().io_error_number == 0 || opened.error().is_resource_exhausted))
     co_return fail(std::move(opened.error()));
   directory->files =
-      opened ? std::move(*opened)
-             : storage::LogDirectory::offline(environment_, without_trailing_slash(path), opened.error().message);
+      opened ? std::move(*opened) : storage::LogDirectory::offline(environment_, health, opened.error().message);
   directory->written_recovery_points = directory->files->recovery_points();
   directory->written_log_start_offsets = directory->files->log_starts();
   directory->written_high_watermarks = directory->files->high_watermarks();
@@ -105,7 +101,14 @@ std::unexpected<std::string> startup_error(std::string_view key, const storage::
 task<Outcome> DirectorySet::open_all() {
   const std::vector<std::string>& paths = config_.logs.log_dirs;
   const std::string metadata_path = without_trailing_slash(config_.logs.metadata_log_dir);
-  MOLDAU_CO_CHECK(co_await reject_duplicate_paths(environment_.files(), paths, metadata_path));
+  std::vector<std::string> responsive_paths;
+  std::vector<bool> existing;
+  for (const std::string& path : paths) {
+    const auto status = co_await startup_step(path, environment_.files().status(without_trailing_slash(path)));
+    if (status) responsive_paths.push_back(path);
+    existing.push_back(!status || status->has_value());
+  }
+  MOLDAU_CO_CHECK(co_await reject_duplicate_paths(environment_.files(), responsive_paths, metadata_path));
   MOLDAU_CO_CHECK(co_await preflight_check());
   directories_.resize(paths.size());
   // Open existing directories first, starting with the metadata directory. That way no directory is created if the
@@ -114,7 +117,7 @@ task<Outcome> DirectorySet::open_all() {
   for (const bool exists : {true, false}) {
     for (size_t i = 0; i < paths.size(); ++i) {
       const std::string path = without_trailing_slash(paths[i]);
-      if (directories_[i] || (co_await environment_.files().status(path)).has_value() != exists) continue;
+      if (directories_[i] || existing[i] != exists) continue;
       const bool may_be_offline = path != metadata_path && paths.size() > 1;
       auto opened = co_await open_directory(path, may_be_offline);
       if (!opened) co_return startup_error("log.dirs", opened.error());
@@ -152,8 +155,7 @@ std::vector<LogDir*> DirectorySet::online_directories() const {
 
 namespace {
 
-task<result<raft::DirectoryContents, std::string>> inspect_directory(runtime::FileSystem& files,
-                                                                     const std::string& path) {
+task<result<raft::DirectoryContents, std::string>> inspect_directory(runtime::FileSystem& files, std::string path) {
   raft::DirectoryContents found;
   found.directory = path;
   const auto meta_properties =
@@ -249,7 +251,8 @@ task<Outcome> DirectorySet::preflight_check() {
   if (std::ranges::find(paths, metadata_path) == paths.end()) paths.push_back(metadata_path);
   std::vector<raft::DirectoryContents> found;
   for (const std::string& path : paths) {
-    if (auto entry = co_await inspect_directory(files, path)) found.push_back(std::move(*entry));
+    auto entry = co_await startup_step(path, inspect_directory(files, path));
+    if (entry && *entry) found.push_back(std::move(**entry));
   }
   MOLDAU_CO_TRY(const raft::DirectoriesState state,
                 raft::classify_directories(found, config_.node_id.value(), format_.cluster_id));
@@ -261,7 +264,9 @@ task<Outcome> DirectorySet::identify_directories() {
   runtime::FileSystem& files = environment_.files();
   std::vector<raft::DirectoryContents> found;
   for (LogDir* directory : online_directories()) {
-    auto entry = co_await inspect_directory(files, directory->path());
+    auto inspected = co_await startup_step(directory->path(), inspect_directory(files, directory->path()));
+    if (!inspected) continue;
+    auto& entry = *inspected;
     if (!entry && (directory == metadata_directory_ || directories_.size() == 1))
       co_return fail(std::move(entry.error()));
     if (entry)
@@ -335,8 +340,10 @@ task<void> DirectorySet::roll_back() {
 
 task<result<std::unique_ptr<DirectorySet>, std::string>> DirectorySet::open(runtime::Environment& environment,
                                                                             const metadata::NodeConfig& config,
-                                                                            StorageFormat format) {
-  std::unique_ptr<DirectorySet> set(new DirectorySet(environment, config, std::move(format)));
+                                                                            StorageFormat format,
+                                                                            std::shared_ptr<DiskWatchdog> disks) {
+  if (disks == nullptr) disks = std::make_shared<DiskWatchdog>(environment, config);
+  std::unique_ptr<DirectorySet> set(new DirectorySet(environment, config, std::move(format), std::move(disks)));
   Outcome opened = co_await set->open_all();
   if (opened) opened = co_await set->identify_directories();
   if (opened && set->all_offline())

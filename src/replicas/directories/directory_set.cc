@@ -12,9 +12,6 @@ using storage::PartitionDirectoryKind;
 static constexpr size_t max_preferred_directories =
     100'000;  // limit on the entries stored by set_preferred_directory()
 
-// A healthy disk can take this long for a large flush that no client waits for.
-static constexpr int64_t background_flush_timeout_ms = 60'000;
-
 std::string_view name_of(DirectoryState state) {
   static constexpr std::string_view names[] = {"new", "healthy", "cordoned", "full", "hung", "failed"};
   return names[static_cast<size_t>(state)];
@@ -211,24 +208,25 @@ task<void> DirectorySet::finish_loading() {
       if (kind == PartitionDirectoryKind::deleted || kind == PartitionDirectoryKind::stray) continue;
       if (directory->load_states.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
       --directory->partition_count;
-      std::string stray = co_await rename_to_stray(*directory, found.name, topic, partition);
-      directory->pending_strays.push_back({std::move(stray), found.partition});
+      const auto stray =
+          co_await startup_step(directory->path(), rename_to_stray(*directory, found.name, topic, partition));
+      if (stray) directory->pending_strays.push_back({*stray, found.partition});
       directory->load_states.at(found.name).store(LogDir::LoadState::opened);  // lets its checkpoint entries be dropped
     }
   }
   for (LogDir* directory : online_directories()) {
-    const auto recorded = co_await directory->files->mark_running();
-    if (!recorded)
+    const auto recorded = co_await startup_step(directory->path(), directory->files->mark_running());
+    if (recorded && !*recorded)
       log_warning("{}: startup after a crash will need full log recovery: {}", directory->path(),
-                  recorded.error().message);
+                  recorded->error().message);
   }
   co_await remove_deleted_partitions();
 }
 
 task<void> DirectorySet::remove_stale_run_files() {
   for (LogDir* directory : online_directories()) {
-    const auto done = co_await directory->files->remove_stale_run_file();
-    if (!done) log_warning("{}", done.error().message);
+    const auto done = co_await startup_step(directory->path(), directory->files->remove_stale_run_file());
+    if (done && !*done) log_warning("{}", done->error().message);
   }
 }
 
@@ -236,7 +234,9 @@ task<storage::log_result<>> DirectorySet::begin_run(int64_t previous_epoch, int6
                                                     bool trust_manifests) {
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    const auto begun = co_await directory->files->begin_run(previous_epoch, current_epoch, trust_manifests);
+    const auto begun = (co_await startup_step(directory->path(), directory->files->begin_run(
+                                                                     previous_epoch, current_epoch, trust_manifests)))
+                           .value_or(fail(directory->files->health()->offline_error()));
     directory->written_seal = directory->files->seal();
     if (begun) continue;
     directory->files->health()->set_offline(begun.error().message);
@@ -253,29 +253,13 @@ task<void> DirectorySet::update_free_space() {
   for (const auto& directory : directories_) all.push_back(directory.get());
   if (dedicated_metadata_dir_) all.push_back(dedicated_metadata_dir_.get());
   for (LogDir* directory : all) {
-    // After a write error the kernel may have dropped other dirty pages, so the next startup must rewrite them.
     const storage::DirectoryHealthPtr& health = directory->files->health();
-    if (health->is_offline())
-      co_await storage::record_failed_flush(environment_.files(), health, "the directory went offline");
-    else
-      co_await directory->files->update_free_space();
-  }
-}
-
-void DirectorySet::update_hung_states() {
-  const int64_t timeout_ms = config_.quorum.broker_session_timeout_ms / 2;
-  for (LogDir* directory : online_directories()) {
-    storage::DirectoryHealth& health = *directory->files->health();
-    const runtime::DiskStall stall = environment_.files().stall(directory->path());
-    const bool is_hung = stall.operation_ms >= timeout_ms ||
-                         stall.flush_ms >= (health.has_awaited_flushes() ? timeout_ms : background_flush_timeout_ms);
-    if (is_hung == health.is_hung()) continue;
-    health.set_hung(is_hung);
-    if (is_hung)
-      log_error("log directory {} is hung: its disk has not responded for {} ms", directory->path(),
-                std::max(stall.operation_ms, stall.flush_ms));
-    else
-      log_info("log directory {} is responding again", directory->path());
+    if (health->is_hung() || health->is_given_up()) continue;
+    // After a write error the kernel may have dropped other dirty pages, so the next startup must rewrite them.
+    task<void> update = health->is_offline()
+                            ? storage::record_failed_flush(environment_.files(), health, "the directory went offline")
+                            : directory->files->update_free_space();
+    co_await run_unless_hung(*directory, std::move(update));
   }
 }
 
@@ -284,9 +268,10 @@ std::vector<std::string> DirectorySet::problems() const {
   const auto check = [&all](const LogDir& directory) {
     if (const DirectoryState state = directory.state(); state >= DirectoryState::full)
       all.push_back(fmt::format("log directory {} {}", directory.path(),
-                                state == DirectoryState::full ? "is full: free up space, or reduce retention"
-                                : state == DirectoryState::hung
-                                    ? "is hung: check its disk, which is not responding"
+                                state == DirectoryState::full   ? "is full: free up space, or reduce retention"
+                                : state == DirectoryState::hung ? "is hung: check its disk, which is not responding"
+                                : directory.files->health()->is_given_up()
+                                    ? "was hung at startup: check its disk, and restart the node"
                                     : "has failed: replace its disk, and restart the node"));
   };
   for (const auto& directory : directories_) check(*directory);
@@ -296,7 +281,7 @@ std::vector<std::string> DirectorySet::problems() const {
 
 task<void> DirectorySet::stop() {
   co_await held_up_work_.join();
-  for (const auto& directory : directories_) directory->files->health()->set_hung(false);
+  disks_->enter(DiskWatchdog::Phase::closing);
 }
 
 static void log_marker_failure(const storage::log_result<>& written) {

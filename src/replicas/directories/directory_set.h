@@ -18,6 +18,8 @@
 
 #include "controller/local_node.h"
 #include "quorum/raft/format.h"
+#include "replicas/directories/disk_watchdog.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/replicas.h"
 #include "runtime/guarded.h"
 #include "storage/directory/log_directory.h"
@@ -104,9 +106,11 @@ class DirectorySet {
  public:
   // Locks every directory, creating it if it is missing, and checks that it belongs to this node. Writes nothing else.
   // A directory that cannot be read or written is marked offline, unless it is the metadata directory or the last
-  // usable one. On failure, rolls back all changes and returns an actionable error message.
+  // usable one. On failure, rolls back all changes and returns an actionable error message. Without a started
+  // watchdog, this waits for a hung disk.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<DirectorySet>, std::string>> open(
-      runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format = {});
+      runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format = {},
+      std::shared_ptr<DiskWatchdog> disks = nullptr);
   ~DirectorySet();
 
   // Whether format() will format the metadata directory. If false, that directory holds existing cluster metadata,
@@ -131,6 +135,8 @@ class DirectorySet {
 
   [[nodiscard]] LogDir& metadata_directory() const { return *metadata_directory_; }
   [[nodiscard]] const std::vector<std::unique_ptr<LogDir>>& directories() const { return directories_; }
+  // Includes a separate metadata directory.
+  [[nodiscard]] std::vector<LogDir*> online_directories() const;
   // Finds a log directory by path or by directory id. Returns null if there is no such directory.
   [[nodiscard]] LogDir* find(const std::string& path) const;
   [[nodiscard]] LogDir* find(const Uuid& id) const;
@@ -159,6 +165,16 @@ class DirectorySet {
   // 0.
   void set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory);
 
+  // Runs a step of the startup, which may flush only little. Returns null if the watchdog gives up on the directory;
+  // `work` must own its arguments.
+  template <class T>
+  [[nodiscard]] runtime::task<std::optional<T>> startup_step(std::string path, runtime::task<T> work) {
+    const storage::DirectoryHealthPtr& health = disks_->health_of(path);
+    if (health->is_offline()) co_return std::nullopt;
+    const storage::DirectoryHealth::FlushWaiter waiter(*health);
+    co_return co_await unless_hung(disks_->startup_work, health, std::move(work));
+  }
+
   // Calls LogDirectory::remove_stale_run_file() for every online directory. Call this as soon as startup validation has
   // passed, before any flush.
   [[nodiscard]] runtime::task<void> remove_stale_run_files();
@@ -174,8 +190,6 @@ class DirectorySet {
   // Refreshes each directory's free space, which limits how much clients may still write. Without that limit, clients
   // could fill the disk completely.
   [[nodiscard]] runtime::task<void> update_free_space();
-  // Determines which directories are hung: an operation has been waiting for half of broker.session.timeout.ms.
-  void update_hung_states();
   // One actionable message for each directory that is full, hung or failed. Thread-safe.
   [[nodiscard]] std::vector<std::string> problems() const;
   // Runs `update` for each directory that is neither offline nor hung, under its checkpoint_mutex. Does not wait for a
@@ -197,8 +211,9 @@ class DirectorySet {
   [[nodiscard]] runtime::task<void> renew_clean_shutdown(int64_t broker_epoch);
 
  private:
-  DirectorySet(runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format)
-      : environment_(environment), config_(config), format_(std::move(format)) {}
+  DirectorySet(runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format,
+               std::shared_ptr<DiskWatchdog> disks)
+      : environment_(environment), config_(config), format_(std::move(format)), disks_(std::move(disks)) {}
 
   // Defined in directory_opening.cc.
   [[nodiscard]] runtime::task<result<void, std::string>> open_all();
@@ -206,7 +221,6 @@ class DirectorySet {
   [[nodiscard]] runtime::task<result<void, std::string>> preflight_check();
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<LogDir>>> open_directory(const std::string& path,
                                                                                            bool may_be_offline);
-  [[nodiscard]] std::vector<LogDir*> online_directories() const;
   [[nodiscard]] runtime::task<result<void, std::string>> identify_directories();
   [[nodiscard]] runtime::task<void> track_created_path(std::string path);
 
@@ -263,6 +277,7 @@ class DirectorySet {
   runtime::Environment& environment_;
   const metadata::NodeConfig& config_;
   StorageFormat format_;
+  std::shared_ptr<DiskWatchdog> disks_;
   std::string cluster_id_;
   std::vector<std::unique_ptr<LogDir>> directories_;
   std::unique_ptr<LogDir> dedicated_metadata_dir_;  // metadata.log.dir, if it is not in log.dirs

@@ -95,10 +95,6 @@ void Maintenance::start_directory_jobs() {
   DirectorySet& directories = *replicas_.directories;
   runtime::PeriodicWork& work = work_.first();
   work.every(free_space_interval_ms, [&directories] { return directories.update_free_space(); });
-  work.every(free_space_interval_ms, [&directories] {
-    directories.update_hung_states();
-    return runtime::ready();
-  });
   work.every(replicas_.config.replication.high_watermark_checkpoint_interval_ms,
              [this, &directories] { return directories.checkpoint_high_watermarks(replicas_); });
   work.every(replicas_.config.logs.log_flush_offset_checkpoint_interval_ms,

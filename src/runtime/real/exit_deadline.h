@@ -2,16 +2,29 @@
 // hung network mount can be neither interrupted nor joined.
 #pragma once
 
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
+#include <filesystem>
 #include <mutex>
 #include <thread>
 
 #include "base/log.h"
 
 namespace moldau::runtime {
+
+// Ends the process although some threads are blocked. Its descriptors stay open until those return, so this first shuts
+// down its sockets: peers must not wait for it, and the next process needs its ports.
+[[noreturn]] inline void exit_with_blocked_threads(int exit_code) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator it("/proc/self/fd", error), end; !error && it != end; it.increment(error))
+    if (const long descriptor = std::strtol(it->path().filename().c_str(), nullptr, 10); descriptor > STDERR_FILENO)
+      shutdown(static_cast<int>(descriptor), SHUT_RDWR);
+  _exit(exit_code);
+}
 
 class ExitDeadline {
  public:
@@ -23,7 +36,7 @@ class ExitDeadline {
       std::condition_variable_any().wait_for(lock, canceled, delay, [] { return false; });
       if (canceled.stop_requested()) return;
       log_warning("exiting although a file operation has not returned; check for a hung mount");
-      _exit(exit_code);
+      exit_with_blocked_threads(exit_code);
     });
   }
 

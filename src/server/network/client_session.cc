@@ -138,6 +138,16 @@ void ClientSession::reject(broker::Rejection rejection) {
   close(rejection.detail);
 }
 
+bool ClientSession::uses_logs_since(int64_t time_us) const {
+  using protocol::ApiKey;
+  return std::ranges::any_of(slots_, [time_us](const Slot& slot) {
+    const auto api = static_cast<ApiKey>(slot.api_key);
+    return !slot.finished && slot.started_us <= time_us &&
+           (api == ApiKey::produce || api == ApiKey::fetch || api == ApiKey::list_offsets ||
+            api == ApiKey::delete_records);
+  });
+}
+
 void ClientSession::reject_slow() {
   if (awaits_authentication())
     return reject({broker::RejectionKind::slow, "authentication timed out (moldau.request.receive.timeout.ms)"});
@@ -284,6 +294,8 @@ static size_t memory_of(const broker::Reply& response) {
 
 task<void> ClientSession::serve(Frame frame, Slot& slot) {
   const ByteView bytes = frame.bytes;
+  slot.started_us = shard_.shard.now_us();
+  if (bytes.size() >= sizeof(int16_t)) slot.api_key = load_be<int16_t>(bytes.data());
   slot.response = co_await broker::serve_request(broker_, shard_, client_, bytes, std::move(frame.owner));
   slot.finished = true;
   is_closing_ = is_closing_ || slot.response.close_connection || slot.response.rejection;

@@ -61,12 +61,16 @@ class ClientSession {
   // Null on a listener without SASL.
   [[nodiscard]] security::SaslSession* sasl() const { return client_.sasl.get(); }
   [[nodiscard]] bool is_closed() const { return closed_; }
+  // Whether a request that reads or writes partitions has been running since that time.
+  [[nodiscard]] bool uses_logs_since(int64_t time_us) const;
   [[nodiscard]] int64_t last_activity_us() const { return timers_.last_activity_us(); }
 
  private:
   struct Slot {
     broker::Reply response;
     broker::RequestMemory::Charge memory;  // memory charged for the response
+    int64_t started_us = 0;
+    int16_t api_key = -1;
     bool is_concurrent = false;
     bool finished = false;
   };

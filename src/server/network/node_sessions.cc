@@ -41,8 +41,17 @@ void NodeSessions::serve(std::unique_ptr<runtime::Connection> connection, const 
 }
 
 task<void> NodeSessions::close_listener(std::string listener_name) {
-  co_await broker_.replicas.shards.on_all(
-      [&](const replicas::ReplicaShard&) { local().close_listener(listener_name); });
+  co_await broker_.replicas.shards.on_all([&](const replicas::ReplicaShard&) {
+    local().close_if([&](const ClientSession& session) { return session.listener_name() == listener_name; },
+                     "the listener was removed");
+  });
+}
+
+task<void> NodeSessions::close_waiting_for_disk(int64_t since_us) {
+  co_await broker_.replicas.shards.on_all([&](const replicas::ReplicaShard&) {
+    local().close_if([&](const ClientSession& session) { return session.uses_logs_since(since_us); },
+                     "its request may be waiting for a hung disk");
+  });
 }
 
 task<void> NodeSessions::evict_one() {

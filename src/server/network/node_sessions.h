@@ -22,6 +22,9 @@ class NodeSessions {
   void serve(std::unique_ptr<runtime::Connection> connection, const std::string& listener_name);
   // Closes the connections of a listener that has been removed.
   [[nodiscard]] runtime::task<void> close_listener(std::string listener_name);
+  // Closes the connections with a request for partitions that was already running at `since_us`. It has probably
+  // reached a hung disk, and would hold up the client's requests for the other disks.
+  [[nodiscard]] runtime::task<void> close_waiting_for_disk(int64_t since_us);
   // Closes the longest-idle client connection on the first shard that has one.
   [[nodiscard]] runtime::task<void> evict_one();
   // Closes all connections and waits for their requests to complete.

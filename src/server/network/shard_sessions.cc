@@ -73,18 +73,15 @@ bool ShardSessions::close_longest_idle() {
   return true;
 }
 
-void ShardSessions::close_listener(std::string_view listener_name) {
+void ShardSessions::close_if(const std::function<bool(const ClientSession&)>& matches, std::string_view reason) {
   const auto open = open_;  // copied, because closing a session may remove it
   for (const auto& [session_id, session] : open)
-    if (open_.contains(session_id) && session->listener_name() == listener_name)
-      session->close("the listener was removed");
+    if (open_.contains(session_id) && matches(*session)) session->close(reason);
 }
 
 task<void> ShardSessions::stop() {
   stopping_ = true;
-  const auto open = open_;  // copied, because closing a session may remove it
-  for (const auto& [session_id, session] : open)
-    if (open_.contains(session_id)) session->close("the node is stopping");
+  close_if([](const ClientSession&) { return true; }, "the node is stopping");
   co_await sessions_.join();
 }
 

@@ -3,6 +3,7 @@
 // Owned by the node, one per shard, and used on that shard only.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -25,8 +26,7 @@ class ShardSessions {
   // Closes the connection that has been idle longest, except those on the reserved listener. False if there is none.
   bool close_longest_idle();
 
-  // Closes the connections of a listener that has been removed.
-  void close_listener(std::string_view listener_name);
+  void close_if(const std::function<bool(const ClientSession&)>& matches, std::string_view reason);
 
   // Closes all connections and waits for their requests to complete. Later connections are closed immediately.
   [[nodiscard]] runtime::task<void> stop();

@@ -35,13 +35,18 @@ std::optional<int64_t> parse_broker_epoch(std::string_view text) {
 
 }  // namespace
 
-LogDirectory::LogDirectory(runtime::Environment& environment, std::string path)
-    : environment_(environment), health_(std::make_shared<DirectoryHealth>(std::move(path))) {}
+LogDirectory::LogDirectory(runtime::Environment& environment, DirectoryHealthPtr health)
+    : environment_(environment), health_(std::move(health)) {}
 
 task<log_result<std::unique_ptr<LogDirectory>>> LogDirectory::open(runtime::Environment& environment,
                                                                    std::string path) {
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
-  std::unique_ptr<LogDirectory> directory(new LogDirectory(environment, std::move(path)));
+  return open(environment, std::make_shared<DirectoryHealth>(std::move(path)));
+}
+
+task<log_result<std::unique_ptr<LogDirectory>>> LogDirectory::open(runtime::Environment& environment,
+                                                                   DirectoryHealthPtr health) {
+  std::unique_ptr<LogDirectory> directory(new LogDirectory(environment, std::move(health)));
   MOLDAU_CO_CHECK(co_await directory->load());
   co_return directory;
 }
@@ -49,13 +54,17 @@ task<log_result<std::unique_ptr<LogDirectory>>> LogDirectory::open(runtime::Envi
 task<log_result<>> LogDirectory::load() {
   runtime::FileSystem& files = environment_.files();
   MOLDAU_CO_CHECK(co_await runtime::make_directories(files, path()));
-  files.isolate(path());
   auto locked = co_await files.lock(fmt::format("{}/{}", path(), lock_file));
-  if (!locked && locked.error().error_number == EWOULDBLOCK)
+  if (!locked && locked.error().error_number == EWOULDBLOCK) {
+    // The holder may be a process that cannot end because this disk hangs. Neither call changes anything, but the first
+    // waits for a frozen file system, and the second for the device.
+    (void)co_await files.create_directory(fmt::format("{}/{}", path(), lock_file));
+    (void)co_await files.sync_directory(path());
     co_return fail(Error(
         ErrorCode::kafka_storage_error,
         fmt::format("{} is in use by another process, which holds {}/{}: stop that process or use another directory",
                     path(), path(), lock_file)));
+  }
   if (!locked) co_return fail(Error(locked.error()));
   lock_ = std::move(*locked);
   MOLDAU_CO_CHECK(co_await check_sidecar_versions(files, path()));
@@ -226,9 +235,9 @@ task<log_result<>> LogDirectory::read_clean_shutdown_marker() {
   co_return log_result<>{};
 }
 
-std::unique_ptr<LogDirectory> LogDirectory::offline(runtime::Environment& environment, std::string path,
+std::unique_ptr<LogDirectory> LogDirectory::offline(runtime::Environment& environment, DirectoryHealthPtr health,
                                                     const std::string& reason) {
-  std::unique_ptr<LogDirectory> directory(new LogDirectory(environment, std::move(path)));
+  std::unique_ptr<LogDirectory> directory(new LogDirectory(environment, std::move(health)));
   directory->health_->set_offline(reason);
   return directory;
 }
@@ -329,7 +338,8 @@ task<void> LogDirectory::adjust_ballast(runtime::DiskSpace space) {
   if (is_exhausted)
     log_warning("the disk of {} has only {} bytes left: releasing the space that {} holds for this case", path(),
                 space.free_bytes, lock_file);
-  co_await lock_->set_ballast(is_exhausted ? 0 : ballast_bytes);
+  const uint64_t size_bytes = is_exhausted ? 0 : ballast_bytes;
+  if (lock_ != nullptr) co_await lock_->set_ballast(size_bytes);
 }
 
 task<void> LogDirectory::update_free_space() {
@@ -362,8 +372,11 @@ task<log_result<>> LogDirectory::write_cleaner_offsets(std::vector<PartitionOffs
 }
 
 task<log_result<>> LogDirectory::sync_all() {
-  MOLDAU_CO_TRY(const runtime::FilePtr file,
-                co_await environment_.files().open(fmt::format("{}/{}", path(), lock_file), runtime::OpenMode::create));
+  if (lock_file_ == nullptr) {
+    MOLDAU_CO_TRY(lock_file_, co_await environment_.files().open(fmt::format("{}/{}", path(), lock_file),
+                                                                 runtime::OpenMode::create));
+  }
+  const runtime::FilePtr file = lock_file_;
   MOLDAU_CO_CHECK(co_await file->sync_file_system());
   co_return log_result<>{};
 }

@@ -32,8 +32,10 @@ class LogDirectory {
   // the disk fails.
   static runtime::task<log_result<std::unique_ptr<LogDirectory>>> open(runtime::Environment& environment,
                                                                        std::string path);
+  static runtime::task<log_result<std::unique_ptr<LogDirectory>>> open(runtime::Environment& environment,
+                                                                       DirectoryHealthPtr health);
   // An offline placeholder for a directory that could not be opened.
-  static std::unique_ptr<LogDirectory> offline(runtime::Environment& environment, std::string path,
+  static std::unique_ptr<LogDirectory> offline(runtime::Environment& environment, DirectoryHealthPtr health,
                                                const std::string& reason);
 
   [[nodiscard]] const std::string& path() const { return health_->path(); }
@@ -109,6 +111,11 @@ class LogDirectory {
   // Like mark_clean_shutdown(), for a run that opened no log. Does nothing unless the previous shutdown was clean.
   runtime::task<log_result<>> renew_clean_shutdown(int64_t broker_epoch);
 
+  // Flushes the whole file system.
+  runtime::task<log_result<>> sync_all();
+  // Only for a process that exits next.
+  void unlock() { lock_.reset(); }
+
   // The name to pass to Log::rename_directory when the topic was deleted or this node no longer hosts the partition.
   [[nodiscard]] std::string deletion_name(const std::string& topic, int32_t partition,
                                           PartitionDirectoryKind kind) const;
@@ -122,13 +129,12 @@ class LogDirectory {
  private:
   using Offsets = std::map<std::pair<std::string, int32_t>, Offset>;
 
-  LogDirectory(runtime::Environment& environment, std::string path);
+  LogDirectory(runtime::Environment& environment, DirectoryHealthPtr health);
   runtime::task<log_result<>> load();
   runtime::task<log_result<>> read_clean_shutdown_marker();
   runtime::task<log_result<>> read_seal();
   runtime::task<log_result<>> renew_seal(int64_t previous_epoch);
   runtime::task<log_result<bool>> append_to_seal(ByteView addition);
-  runtime::task<log_result<>> sync_all();
   runtime::task<void> adjust_ballast(runtime::DiskSpace space);
   runtime::task<log_result<Offsets>> read_checkpoint(std::string_view file);
   runtime::task<log_result<>> replace_file(std::string_view file, Bytes contents);
@@ -138,6 +144,7 @@ class LogDirectory {
   runtime::Environment& environment_;
   DirectoryHealthPtr health_;
   std::unique_ptr<runtime::FileLock> lock_;
+  runtime::FilePtr lock_file_;       // kept open, because closing any descriptor of the file would release the lock
   std::optional<bool> has_ballast_;  // null: as the last run left it
   std::vector<DiscoveredPartition> discovered_partitions_;
   bool was_empty_ = false;
