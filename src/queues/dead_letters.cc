@@ -88,11 +88,7 @@ task<ErrorCode> produce(const replicas::Replicas& replicas, coordinators::PeerCo
     co_return co_await runtime::call_on(owner.shard, [&]() -> task<ErrorCode> {
       replicas::Partition* const partition = owner.find(target.topic_id, target.partition);
       if (partition == nullptr || !partition->is_leader()) co_return ErrorCode::not_leader_or_follower;
-      const auto keep_alive = partition->shared_from_this();
-      const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{produce_timeout_ms} * 1000;
-      const replicas::AppendResult appended =
-          co_await keep_alive->append(batch, {.produce_version = 12, .deadline_us = deadline_us});
-      co_return appended.error;
+      co_return (co_await partition->append_as_local_producer(std::move(batch), produce_timeout_ms)).error;
     });
   }
   protocol::ProduceRequest request;

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/events.h"
 #include "protocol/batch_validation.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/remote_tier.h"
 
 namespace moldau::replicas {
@@ -343,6 +344,16 @@ task<AppendResult> Partition::append(MutableByteView records, AppendOptions opti
     co_return outcome;
   }
   co_return co_await complete_append(*appended_info, options);
+}
+
+task<AppendResult> Partition::append_as_local_producer(Bytes batch, int64_t timeout_ms) {
+  const auto append_owned = [](Partition& partition, Bytes owned, int64_t deadline_us) -> task<AppendResult> {
+    co_return co_await partition.append(owned, {.produce_version = 12, .deadline_us = deadline_us});
+  };
+  const auto appended =
+      co_await unless_hung(*context_.held_up_work, log_->health(),
+                           append_owned(*this, std::move(batch), Shard::current().now_us() + timeout_ms * 1000));
+  co_return appended.value_or(AppendResult{.error = ErrorCode::kafka_storage_error});
 }
 
 task<AppendResult> Partition::complete_append(const storage::AppendInfo& info, AppendOptions options) {

@@ -8,6 +8,7 @@
 #include "base/metrics.h"
 #include "replicas/replication/leader_replica.h"
 #include "replicas/replication_throttle.h"
+#include "runtime/scope.h"
 #include "storage/log/tail_cache.h"
 
 namespace moldau::replicas {
@@ -35,6 +36,7 @@ struct LeadershipContext {
   ThrottledReplicas throttled_replicas;      // leader.replication.throttled.replicas
   storage::TailCache* tail_cache = nullptr;  // may be null
   RemoteTier* remote_tier = nullptr;         // must be set if any log is tiered
+  runtime::Scope* held_up_work = nullptr;    // see wait_unless_hung()
   // The result goes to Partition::on_isr_result().
   std::function<void(Partition&, replication::IsrProposal)> propose_isr;
 };

@@ -44,6 +44,7 @@ ReplicaShard::ReplicaShard(Replicas& owner, runtime::Shard& runtime_shard)
   set_config(metadata::EffectiveConfig(owner.static_config));
   leadership.options = {.broker = owner.config.node_id.value(), .max_lag_ms = owner.config.replication.lag_time_max_ms};
   leadership.tail_cache = &tail_cache;
+  leadership.held_up_work = &held_up_work;
   leadership.brokers = &brokers;
   leadership.throttle = &owner.leader_throttle;
   leadership.metadata_caught_up_us = &owner.metadata_caught_up_us;

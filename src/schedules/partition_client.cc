@@ -69,9 +69,8 @@ AsyncResult<Value> PartitionClient::on_local_leader(Work work) const {
   });
 }
 
-AsyncResult<int64_t> PartitionClient::append_locally(Partition& partition, MutableByteView batch) const {
-  const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{append_timeout_ms} * 1000;
-  const auto appended = co_await partition.append(batch, {.produce_version = 12, .deadline_us = deadline_us});
+AsyncResult<int64_t> PartitionClient::append_locally(Partition& partition, Bytes batch) const {
+  const auto appended = co_await partition.append_as_local_producer(std::move(batch), append_timeout_ms);
   if (appended.error != ErrorCode::none) co_return fail(make_error(appended.error, appended.message));
   co_return appended.base_offset;
 }
@@ -129,7 +128,8 @@ AsyncResult<int64_t> PartitionClient::append(Bytes batch, ProducerPosition produ
 AsyncResult<int64_t> PartitionClient::append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const {
   protocol::patch_producer(batch, id, epoch, sequence);
   if (is_local())
-    co_return co_await on_local_leader<int64_t>([&](Partition& partition) { return append_locally(partition, batch); });
+    co_return co_await on_local_leader<int64_t>(
+        [&](Partition& partition) { return append_locally(partition, std::move(batch)); });
   using Response = protocol::ProduceResponse;
   protocol::ProduceRequest produce{.acks = -1, .timeout_ms = append_timeout_ms};
   produce.topic_data.push_back({.name = topic_,

@@ -49,7 +49,7 @@ class PartitionClient {
   [[nodiscard]] bool is_local() const { return leader() == context_->shard.replicas.config.node_id.value(); }
   template <class Value, class Work>
   [[nodiscard]] AsyncResult<Value> on_local_leader(Work work) const;
-  [[nodiscard]] AsyncResult<int64_t> append_locally(replicas::Partition& partition, MutableByteView batch) const;
+  [[nodiscard]] AsyncResult<int64_t> append_locally(replicas::Partition& partition, Bytes batch) const;
   [[nodiscard]] AsyncResult<int64_t> list_offset_locally(replicas::Partition& partition, int64_t timestamp) const;
   [[nodiscard]] AsyncResult<FetchedRecords> fetch_locally(replicas::Partition& partition, int64_t offset) const;
   template <class Response, class Select>

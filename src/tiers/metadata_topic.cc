@@ -49,8 +49,7 @@ storage::Error missing_topic_error() {
 }
 
 task<log_result<Offset>> append_as_leader(Partition& partition, Bytes batch) {
-  const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{metadata_append_timeout_ms} * 1000;
-  const auto appended = co_await partition.append(batch, {.produce_version = 12, .deadline_us = deadline_us});
+  const auto appended = co_await partition.append_as_local_producer(std::move(batch), metadata_append_timeout_ms);
   if (appended.error != ErrorCode::none) co_return fail(metadata_error(partition.index(), appended.error));
   co_return Offset(appended.base_offset);
 }

@@ -11,6 +11,7 @@
 #include "broker/write_markers.h"
 #include "protocol/topic_name.h"
 #include "protocol/transaction_marker.h"
+#include "replicas/directories/unless_hung.h"
 
 namespace moldau::broker {
 
@@ -46,7 +47,8 @@ ErrorCode to_marker_error(ErrorCode error) {
   }
 }
 
-task<ErrorCode> write_marker(Partition& partition, const TransactionMarker& marker, int64_t deadline_us) {
+task<ErrorCode> write_marker(Partition& partition, TransactionMarker marker, int64_t deadline_us) {
+  const auto keep_alive = partition.shared_from_this();
   const LeaderEpoch epoch(partition.leader_epoch());
   if (partition.is_under_min_isr()) co_return ErrorCode::not_enough_replicas;
   Bytes batch = protocol::marker_batch(marker, partition.log().environment().wall_clock_ms());
@@ -73,10 +75,13 @@ struct MarkerCall {
   // In __consumer_offsets, the group coordinator writes the marker, because it must also commit or abort the
   // transaction's pending offset commits.
   static task<void> write(const MarkerCall& call, Partition& partition) {
-    const auto error = partition.topic() == protocol::offsets_topic
-                           ? co_await call.broker->groups.end_transaction(partition.index(), call.marker)
-                           : co_await write_marker(partition, call.marker, call.deadline_us);
-    *call.result = to_marker_error(error);
+    task<ErrorCode> writing = partition.topic() == protocol::offsets_topic
+                                  ? call.broker->groups.end_transaction(partition.index(), call.marker)
+                                  : write_marker(partition, call.marker, call.deadline_us);
+    // The coordinator must be able to repeat the marker at the next leader.
+    replicas::ReplicaShard& shard = call.broker->replicas.shards.of(runtime::Shard::current());
+    const auto error = co_await replicas::unless_hung(shard.held_up_work, partition.log().health(), std::move(writing));
+    *call.result = to_marker_error(error.value_or(ErrorCode::kafka_storage_error));
   }
 };
 
