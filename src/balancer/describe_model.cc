@@ -91,11 +91,13 @@ ClusterModel build_model(const ClusterResponses& responses) {
     const auto directories = responses.directories.find(broker.id);
     broker.state = directories == responses.directories.end() ? Broker::State::unresponsive : Broker::State::running;
     if (broker.state != Broker::State::running) continue;
-    for (const client::LogDirectoryMetadata& directory : directories->second)
+    for (const client::LogDirectoryMetadata& directory : directories->second) {
+      if (directory.is_hung) broker.hung_disks.push_back(directory.path);
       if (directory.error == protocol::ErrorCode::none)
         add_disk(model, broker, directory);
       else
         broker.failed_disks.push_back(directory.path);
+    }
   }
   for (Partition& partition : model.partitions) {
     const auto topic = std::ranges::lower_bound(responses.topics, partition.id.topic, {}, &client::TopicMetadata::name);

@@ -38,6 +38,7 @@ struct Broker {
   State state = State::running;
   std::vector<Disk> disks;                // empty unless running
   std::vector<std::string> failed_disks;  // the paths of its offline log directories
+  std::vector<std::string> hung_disks;    // those of them that return when their disk responds
 
   [[nodiscard]] bool accepts_replicas() const { return !std::ranges::all_of(disks, &Disk::is_cordoned); }
 };

@@ -79,6 +79,7 @@ task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::descr
     result.is_cordoned = context.version >= 5 && directory->is_cordoned;
     if (directory->state() >= replicas::DirectoryState::hung) {
       result.error_code = ErrorCode::kafka_storage_error;
+      result.is_hung = context.version >= 2 && !directory->is_offline();
       continue;
     }
     for (const auto& [topic, partitions] : sizes[directory->path()]) {

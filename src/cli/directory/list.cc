@@ -19,13 +19,18 @@ boost::json::object json_of(const client::LogDirectoryMetadata& directory) {
                                              {"size_bytes", replica.size_bytes},
                                              {"moving_here", replica.is_future},
                                              {"lag", replica.lag}});
-  return {{"directory", directory.path},          {"offline", directory.error != protocol::ErrorCode::none},
-          {"cordoned", directory.is_cordoned},    {"total_bytes", directory.total_bytes},
-          {"free_bytes", directory.usable_bytes}, {"partitions", std::move(partitions)}};
+  return {{"directory", directory.path},
+          {"offline", directory.error != protocol::ErrorCode::none},
+          {"hung", directory.is_hung},
+          {"cordoned", directory.is_cordoned},
+          {"total_bytes", directory.total_bytes},
+          {"free_bytes", directory.usable_bytes},
+          {"partitions", std::move(partitions)}};
 }
 
 std::vector<std::string> row_of(const client::LogDirectoryMetadata& directory) {
-  if (directory.error != protocol::ErrorCode::none) return {directory.path, "offline", "-", "-", "-", "-"};
+  if (directory.error != protocol::ErrorCode::none)
+    return {directory.path, directory.is_hung ? "hung" : "offline", "-", "-", "-", "-"};
   int64_t size_bytes = 0;
   int64_t future_replica_count = 0;
   for (const auto& replica : directory.replicas) {

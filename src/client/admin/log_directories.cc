@@ -28,7 +28,8 @@ static client_result<std::vector<LogDirectoryMetadata>> parse_log_dirs_response(
                                                                     dir_result.total_bytes,
                                                                     dir_result.usable_bytes,
                                                                     dir_result.is_cordoned,
-                                                                    {}});
+                                                                    {},
+                                                                    dir_result.is_hung});
     for (const auto& topic : dir_result.topics)
       for (const auto& partition : topic.partitions)
         directory.replicas.push_back({topic.name, partition.partition_index, partition.partition_size,

@@ -25,6 +25,7 @@ struct LogDirectoryMetadata {
   int64_t usable_bytes = -1;
   bool is_cordoned = false;  // accepts no new partitions
   std::vector<LogDirReplicaInfo> replicas;
+  bool is_hung = false;  // the error ends when the disk responds
 };
 
 task<client_result<std::vector<LogDirectoryMetadata>>> describe_log_dirs(Cluster& cluster);

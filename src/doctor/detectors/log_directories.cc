@@ -13,16 +13,16 @@ constexpr int32_t disk_critical_percent = 95;
 constexpr int64_t ample_free_bytes = int64_t{10} << 30;
 
 void add_failed_disk(Findings& findings, const balancer::Broker& broker, const std::string& path) {
+  const bool is_hung = std::ranges::count(broker.hung_disks, path) > 0;
   findings.push_back(
       {.severity = Severity::critical,
-       .pitfall = "failed disk",
-       .summary = fmt::format("Log directory {} on broker {} has failed or hangs", path, broker.id),
-       .evidence = {"Its replicas are offline. The broker's log and /health tell which of the two it is",
-                    "A hung disk returns to service by itself once it responds; a failed one needs a restart"},
-       .remedies = {fmt::format("If it does not return, on broker {}: systemctl stop moldau, repair the disk or mount "
-                                "an empty one for {}, and "
-                                "systemctl start moldau (docs/runbooks/disk.md)",
-                                broker.id, path)}});
+       .pitfall = is_hung ? "hung disk" : "failed disk",
+       .summary = fmt::format("Log directory {} on broker {} {}", path, broker.id, is_hung ? "is hung" : "has failed"),
+       .evidence = {is_hung ? "Its disk does not respond. Its replicas return to service by themselves once it does"
+                            : "Its replicas are offline until a restart. The broker's log gives the reason"},
+       .remedies = {fmt::format("{} broker {}: systemctl stop moldau, repair the disk or mount an empty one for {}, "
+                                "and systemctl start moldau (docs/runbooks/disk.md)",
+                                is_hung ? "If it does not return, on" : "On", broker.id, path)}});
 }
 
 std::vector<std::string> disk_space_remedies(const BalanceSnapshot& snapshot, const balancer::Broker& broker,

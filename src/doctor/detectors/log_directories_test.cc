@@ -46,8 +46,10 @@ TEST(LogDirectories, names_a_failed_directory) {
   ClusterSnapshot snapshot;
   snapshot.balance.model.brokers = {{.id = 4, .failed_disks = {"/b"}}};
   const Finding finding = diagnose(snapshot).at(0);
-  EXPECT_EQ(finding.summary, "Log directory /b on broker 4 has failed or hangs");
+  EXPECT_EQ(finding.summary, "Log directory /b on broker 4 has failed");
   EXPECT_THAT(finding.remedies, Contains(HasSubstr("systemctl start moldau")));
+  snapshot.balance.model.brokers[0].hung_disks = {"/b"};
+  EXPECT_EQ(diagnose(snapshot).at(0).summary, "Log directory /b on broker 4 is hung");
 }
 
 }  // namespace

@@ -93,7 +93,8 @@ class HealthCheck {
   void check(PartitionKey key, Partition& partition) {
     storage::Log& log = partition.log();
     if (const auto stall = shard_.fetch_stalls.find(key);
-        stall != shard_.fetch_stalls.end() && shard_.shard.now_ms() - stall->second.since_ms >= stall_threshold_ms)
+        stall != shard_.fetch_stalls.end() && !log.is_offline() && !log.health()->is_hung() &&
+        shard_.shard.now_ms() - stall->second.since_ms >= stall_threshold_ms)
       stall_messages.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
                                            partition.index(), partition.leader_id(), stall->second.reason));
     const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();

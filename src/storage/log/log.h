@@ -200,7 +200,7 @@ class Log {
   void accept_lost_tail();
   // Call when the replica has caught up with a leader or won an unclean leader election.
   void mark_complete() {
-    accept_lost_tail();
+    state_.corruption.lost_tail_end = no_offset;
     state_.corruption.is_incomplete = false;
   }
   // Clears the corruption state, accepting the data loss. Call when there is no other replica to repair from.
