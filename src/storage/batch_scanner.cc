@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "protocol/legacy_batch.h"
+#include "runtime/shard.h"
 
 namespace moldau::storage {
 namespace {
@@ -74,6 +75,17 @@ runtime::task<log_result<>> BatchScanner::fill() {
 ByteView BatchScanner::bytes() const {
   MOLDAU_ASSERT(depth_ == ScanDepth::whole_batches && is_buffered(batch_position_, header_.size_bytes()));
   return ByteView(buffer_).subspan(batch_position_ - buffer_position_, header_.size_bytes());
+}
+
+static runtime::task<log_result<ScanStep>> fill_and_step(BatchScanner& scanner) {
+  MOLDAU_CO_CHECK(co_await scanner.fill());
+  if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
+  co_return co_await scanner.read_next();
+}
+
+runtime::task<log_result<ScanStep>> BatchScanner::read_next() {
+  const ScanStep step = next();
+  return step == ScanStep::need_bytes ? fill_and_step(*this) : runtime::ready(log_result<ScanStep>(step));
 }
 
 }  // namespace moldau::storage

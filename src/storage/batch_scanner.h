@@ -32,6 +32,9 @@ class BatchScanner {
 
   ScanStep next();
   runtime::task<log_result<>> fill();
+  // next() with fill() as needed, so never need_bytes. Yields after each read, so that a long scan does not starve the
+  // shard.
+  runtime::task<log_result<ScanStep>> read_next();
 
   // The header of the batch that next() found, for any magic (see protocol::read_header_any_magic).
   [[nodiscard]] const protocol::RecordBatchHeader& header() const { return header_; }

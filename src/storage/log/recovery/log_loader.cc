@@ -143,9 +143,8 @@ task<log_result<>> LogLoader::rebuild_producers(Offset end) {
   const bool was_closed_by_kafka = log_.options.had_clean_shutdown && !log_.options.seal;
   auto rebuilt = co_await log_.producers.rebuild(lock_, end, was_closed_by_kafka);
   if (rebuilt || rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
-  report_corruption(
-      fmt::format("cannot rebuild producer state because of corrupt records: {}", rebuilt.error().message),
-      {.truncation_offset = log_.producers.end_offset()});
+  judge({.finding = Finding::wrong_crc, .is_flushed = true}, log_.producers.end_offset(),
+        fmt::format("cannot rebuild producer state because of corrupt records: {}", rebuilt.error().message));
   log_.producers.set_end_offset(end);
   co_return log_result<>{};
 }
@@ -172,7 +171,7 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
 }
 
 task<log_result<>> LogLoader::read_metadata_files() {
-  const std::string epochs_path = fmt::format("{}/{}", log_.directory(), leader_epoch_file);
+  const std::string epochs_path = path(leader_epoch_file);
   if (has_file(leader_epoch_file)) {
     MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), epochs_path));
     auto epochs = decode_leader_epochs(text);
@@ -186,7 +185,7 @@ task<log_result<>> LogLoader::read_metadata_files() {
     MOLDAU_CO_TRY(const FilePtr file, co_await log_.open_file(epochs_path, runtime::OpenMode::create));
   }
 
-  const std::string metadata_path = fmt::format("{}/{}", log_.directory(), partition_metadata_file);
+  const std::string metadata_path = path(partition_metadata_file);
   std::optional<Uuid>& topic_id = log_.options.topic_id;
   if (!has_file(partition_metadata_file)) {
     if (topic_id)
@@ -210,7 +209,6 @@ task<log_result<>> LogLoader::read_metadata_files() {
 }
 
 task<log_result<>> LogLoader::open_segments() {
-  std::vector<SegmentPtr> without_index;
   for (const SegmentFileName& name : files_) {
     if (name.kind == FileKind::producer_snapshot) {
       log_.producers.register_snapshot(name.base_offset);
@@ -218,40 +216,29 @@ task<log_result<>> LogLoader::open_segments() {
       SegmentPtr segment = log_.make_segment(name.base_offset, has_file(name.base_offset, FileKind::transaction_index));
       MOLDAU_CO_CHECK(co_await segment->open_existing());
       segment->layout().is_dense = log_.options.is_dense;
-      if (!has_file(name.base_offset, FileKind::offset_index)) without_index.push_back(segment);
       log_.segments.emplace(name.base_offset, std::move(segment));
     } else if (!has_file(name.base_offset, FileKind::log)) {
       log_warning("{}: deleting orphaned index file with no log segment", path(name));
       MOLDAU_CO_CHECK(co_await log_.files().remove(path(name)));
     }
   }
-  for (const SegmentPtr& segment : without_index) {
-    const bool is_last = segment == log_.segments.rbegin()->second;
-    const bool will_be_recovered = !log_.options.had_clean_shutdown &&
-                                   (is_last || (!log_.options.crashed_without_reboot &&
-                                                higher_segment(log_.segments, segment->base_offset())->base_offset() >
-                                                    log_.options.recovery_point));
-    // A segment rolled just before shutdown has no index yet.
-    if (will_be_recovered || segment->size_bytes() == 0) continue;
-    log_error("{} has no offset index; rebuilding it", segment->path(FileKind::log));
-    MOLDAU_CO_TRY(const bool is_complete, co_await segment->rebuild_indexes(log_.config()));
-    if (!is_complete) MOLDAU_CO_CHECK(co_await split(segment));
-  }
-  co_return co_await split_overflowed_segments();
-}
-
-// Segments are not scanned after a clean shutdown, so an index offset overflow would go unnoticed and later make
-// compaction fail. Scan the segments that could overflow: those for which the next segment's base offset is beyond the
-// range of a 32-bit relative offset.
-task<log_result<>> LogLoader::split_overflowed_segments() {
   for (const SegmentPtr& segment : all_segments(log_.segments)) {
     const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
-    if (!log_.options.had_clean_shutdown || next == nullptr || !segment->overflows_index(next->base_offset() - 1))
-      continue;
-    MOLDAU_CO_TRY(const std::vector<SplitRange> ranges, co_await find_split_ranges(segment));
-    const bool has_overflow =
-        ranges.size() > 1 || (!ranges.empty() && ranges.front().base_offset != segment->base_offset());
-    if (has_overflow) MOLDAU_CO_CHECK(co_await split(segment));
+    const bool will_be_recovered = next == nullptr
+                                       ? !log_.options.had_clean_shutdown
+                                       : !all_writes_survived() && next->base_offset() > log_.options.recovery_point;
+    if (will_be_recovered || segment->size_bytes() == 0) continue;  // an empty segment need not have an index
+    if (!has_file(segment->base_offset(), FileKind::offset_index)) {
+      log_error("{} has no offset index; rebuilding it", segment->path(FileKind::log));
+      MOLDAU_CO_TRY(const bool is_complete, co_await segment->rebuild_indexes(log_.config()));
+      if (!is_complete) MOLDAU_CO_CHECK(co_await split(segment));
+    } else if (log_.options.had_clean_shutdown && next != nullptr &&
+               segment->overflows_index(next->base_offset() - 1)) {
+      // Nothing else scans this segment, so an index offset overflow would go unnoticed, and make compaction fail.
+      MOLDAU_CO_TRY(const std::vector<SplitRange> ranges, co_await find_split_ranges(segment));
+      if (!ranges.empty() && ranges.back().base_offset != segment->base_offset())
+        MOLDAU_CO_CHECK(co_await split(segment));
+    }
   }
   co_return log_result<>{};
 }

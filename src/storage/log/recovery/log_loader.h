@@ -94,11 +94,11 @@ class LogLoader {
     uint32_t end = 0;
   };
   runtime::task<log_result<>> split(SegmentPtr segment);
-  runtime::task<log_result<>> split_overflowed_segments();
   runtime::task<log_result<std::vector<SplitRange>>> find_split_ranges(SegmentPtr segment);
   [[nodiscard]] std::string path(const SegmentFileName& name) const {
     return file_path(log_.directory(), name.base_offset, name.kind, name.stage);
   }
+  [[nodiscard]] std::string path(std::string_view name) const { return fmt::format("{}/{}", log_.directory(), name); }
   [[nodiscard]] bool has_file(Offset base_offset, FileKind kind) const;
   [[nodiscard]] bool has_file(std::string_view name) const { return std::ranges::count(other_files_, name) > 0; }
   void report_corruption(std::string message, LogCorruption corruption = {});

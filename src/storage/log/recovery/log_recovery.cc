@@ -48,13 +48,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   bool is_dense = segment->layout().is_dense;
   std::string reason = "the file ends inside a batch";
   while (true) {
-    const ScanStep step = scanner.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-      // Yield so that a long recovery does not starve other work on the shard.
-      if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
-      continue;
-    }
+    MOLDAU_CO_TRY(const ScanStep step, co_await scanner.read_next());
     if (step == ScanStep::corrupt) {
       reason = scanner.corruption();
       const NewerBatch* newer = scanner.newer_batch(next);

@@ -27,7 +27,7 @@ task<log_result<>> LogLoader::read_manifest() {
     manifest_state_ = is_first_roll ? Manifest::unwritten : Manifest::missing;
     co_return log_result<>{};
   }
-  const std::string name = fmt::format("{}/{}", log_.directory(), manifest_file);
+  const std::string name = path(manifest_file);
   MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), name));
   auto decoded = decode_manifest(as_text(text));
   if (decoded) manifest_ = std::move(*decoded);
@@ -46,8 +46,7 @@ task<log_result<>> LogLoader::read_end_offset_file() {
   if (!has_file(end_offset_file)) co_return log_result<>{};
   LogOptions& options = log_.options;
   if (options.seal && !options.had_clean_shutdown) {
-    MOLDAU_CO_TRY(const Bytes text,
-                  co_await runtime::read_file(log_.files(), fmt::format("{}/{}", log_.directory(), end_offset_file)));
+    MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), path(end_offset_file)));
     log_.recorded = decode_offsets(as_text(text)).value_or(RecordedOffsets{});
     options.log_start_offset = std::max(options.log_start_offset, log_.recorded.log_start);
   }
@@ -177,13 +176,13 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   // the seal reveals this.
   const bool is_seal_final = seal && log_.options.had_clean_shutdown && seal->active_segment.layout.end_offset == end;
   if (is_seal_final && can_match_seal && seal->epochs_crc != log_.epochs_crc(end))
-    report_corruption("the leader epochs of the record batches have changed since the last shutdown",
-                      {.truncation_offset = log_.local_start});
+    judge({.finding = Finding::epoch_mismatch, .listing = Listing::same}, log_.local_start,
+          "the leader epochs of the record batches have changed since the last shutdown");
   for (const EpochEntry& entry : log_.epochs.entries())
     if (entry.epoch > log_.options.leader_epoch)
-      report_corruption(fmt::format("offset {} has leader epoch {}, but the partition's current leader epoch is {}",
-                                    entry.start_offset, entry.epoch, log_.options.leader_epoch),
-                        {.truncation_offset = entry.start_offset});
+      judge(evidence_of(Finding::future_epoch, entry.start_offset), entry.start_offset,
+            fmt::format("offset {} has leader epoch {}, but the partition's current leader epoch is {}",
+                        entry.start_offset, entry.epoch, log_.options.leader_epoch));
   co_return log_result<>{};
 }
 
@@ -212,11 +211,10 @@ task<log_result<>> LogLoader::rebuild_epochs_below(Offset offset) {
   for (const SegmentPtr& segment : segments_between(log_.segments, log_.local_start, offset)) {
     MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
     BatchScanner headers(std::move(file), 0, segment->size_bytes());
-    for (ScanStep step = headers.next(); step == ScanStep::batch || step == ScanStep::need_bytes;
-         step = headers.next()) {
-      if (step == ScanStep::need_bytes)
-        MOLDAU_CO_CHECK(co_await headers.fill());
-      else if (segment->can_index_offset(headers.header().base_offset) && headers.header().base_offset < offset)
+    while (true) {
+      MOLDAU_CO_TRY(const ScanStep step, co_await headers.read_next());
+      if (step != ScanStep::batch) break;
+      if (segment->can_index_offset(headers.header().base_offset) && headers.header().base_offset < offset)
         record_epoch(headers.header());
     }
   }
@@ -254,8 +252,7 @@ task<log_result<>> LogLoader::refresh_manifest() {
   if (log_.corruption.needs_truncation()) {
     // The next seal would make an unsealed manifest look current. Empty the file, so that it explains no offset gap.
     if (is_present && !log_.options.seal)
-      MOLDAU_CO_CHECK(
-          co_await log_.open_file(fmt::format("{}/{}", log_.directory(), manifest_file), runtime::OpenMode::truncate));
+      MOLDAU_CO_CHECK(co_await log_.open_file(path(manifest_file), runtime::OpenMode::truncate));
     co_return log_result<>{};
   }
   const bool is_needed = is_present || log_.segments.size() > 1 || log_.manifest_aborted_digest.count > 0;

@@ -10,7 +10,6 @@
 
 #include "base/log.h"
 #include "protocol/legacy_batch.h"
-#include "runtime/shard.h"
 #include "storage/log/recovery/log_loader.h"
 
 namespace moldau::storage {
@@ -23,12 +22,7 @@ task<log_result<std::vector<LogLoader::SplitRange>>> LogLoader::find_split_range
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   BatchScanner scanner(file, 0, segment->size_bytes(), ScanDepth::whole_batches);
   while (true) {
-    const ScanStep step = scanner.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-      if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
-      continue;
-    }
+    MOLDAU_CO_TRY(const ScanStep step, co_await scanner.read_next());
     if (step != ScanStep::batch) break;
     const Offset last = scanner.header().last_offset();
     if (ranges.empty() && segment->can_index_offset(last)) {

@@ -74,11 +74,7 @@ task<log_result<Segment::ResumePoint>> LogLoader::scan_headers(SegmentPtr last, 
   Bytes control;
   while (true) {
     const auto position = static_cast<uint32_t>(headers.next_position());
-    const ScanStep step = headers.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await headers.fill());
-      continue;
-    }
+    MOLDAU_CO_TRY(const ScanStep step, co_await headers.read_next());
     const protocol::RecordBatchHeader& batch = headers.header();
     if (step != ScanStep::batch || headers.next_position() + verified_tail_bytes > last->size_bytes() ||
         batch.base_offset < next || (last->layout().is_dense && batch.base_offset != next) ||
@@ -87,8 +83,7 @@ task<log_result<Segment::ResumePoint>> LogLoader::scan_headers(SegmentPtr last, 
     if (batch.has_producer_id() && batch.base_offset >= producer_state_end) {
       control.resize(batch.is_control() ? batch.size_bytes() : 0);
       MOLDAU_CO_TRY(const size_t bytes_read, co_await file->read_at(position, control));
-      if (bytes_read < control.size()) co_return Segment::ResumePoint{next, position};
-      if (batch.is_control() && !protocol::is_crc_valid_any_magic(control))
+      if (batch.is_control() && (bytes_read < control.size() || !protocol::is_crc_valid_any_magic(control)))
         co_return Segment::ResumePoint{next, position};
       MOLDAU_CO_CHECK(co_await replay_recovered_batch(last, batch, control));
     }

@@ -35,6 +35,7 @@ task<log_result<>> LogLoader::remove_temp_files() {
   std::ranges::partition(temporary, [](const SegmentFileName& name) { return name.stage != FileStage::cleaned; });
   std::vector<SegmentFileName> complete_swaps;
   for (const SegmentFileName& name : temporary) {
+    MOLDAU_ASSERT(name.stage != FileStage::live);
     if (name.stage == FileStage::swap && name.base_offset < min_cleaned_offset)
       complete_swaps.push_back(name);
     else
@@ -58,34 +59,28 @@ task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& s
     MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
     BatchScanner scanner(file, 0, size_bytes);
     Offset next = name.base_offset;
-    ScanStep step = scanner.next();
-    for (; step == ScanStep::batch || step == ScanStep::need_bytes; step = scanner.next()) {
-      if (step == ScanStep::need_bytes)
-        MOLDAU_CO_CHECK(co_await scanner.fill());
-      else
-        next = scanner.header().next_offset();
+    ScanStep step = ScanStep::batch;
+    while (step == ScanStep::batch) {
+      MOLDAU_CO_TRY(step, co_await scanner.read_next());
+      if (step == ScanStep::batch) next = scanner.header().next_offset();
     }
     // A batch in a newer format hides the `.swap` segment's end offset, so we cannot tell which segments to replace.
     if (const NewerBatch* newer = step == ScanStep::corrupt ? scanner.newer_batch(next) : nullptr)
       co_return fail(newer_format_error(path(name), *newer));
     last = std::max(last, next);
   }
-  std::vector<SegmentFileName> kept;
-  for (const SegmentFileName& name : files_) {
-    if (name.base_offset >= first && name.base_offset < last)
-      MOLDAU_CO_CHECK(co_await files.remove(path(name)));
-    else
-      kept.push_back(name);
-  }
+  const auto is_replaced = [=](const auto& name) { return name.base_offset >= first && name.base_offset < last; };
+  for (const SegmentFileName& name : files_)
+    if (is_replaced(name)) MOLDAU_CO_CHECK(co_await files.remove(path(name)));
+  std::erase_if(files_, is_replaced);
   for (SegmentFileName name : swaps) {
     const std::string from = path(name);
     name.stage = FileStage::live;
     log_info("{}: completing an interrupted compaction from swap file {}", log_.directory(), from);
     MOLDAU_CO_CHECK(co_await files.rename(from, path(name)));
-    kept.push_back(name);
+    files_.push_back(name);
   }
   MOLDAU_CO_CHECK(co_await files.sync_directory(log_.directory()));
-  files_ = std::move(kept);
   co_return log_result<>{};
 }
 

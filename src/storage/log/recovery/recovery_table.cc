@@ -39,6 +39,7 @@ static constexpr Case cases[] = {
   {"replaced batches",        epoch_mismatch,    corrupt,    [](E e) { return e.listing == Listing::same; }},
   {"unverifiable epochs",     epoch_mismatch,    corrupt,    [](E e) { return e.listing == Listing::changed && e.shutdown != Shutdown::clean; }},
   {"corrupt epoch file",      epoch_mismatch,    rebuild},
+  {"foreign epoch",           future_epoch,      corrupt},
   {"missing last segments",   ends_before_start, incomplete, [](E e) { return e.is_flushed; }},
   {"deleted tail",            ends_before_start, truncate},
   {"lost tail",               short_log,         lost_tail,  may_be_lost},

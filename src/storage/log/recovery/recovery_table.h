@@ -15,6 +15,7 @@ enum class Finding : uint8_t {
   unreadable_bytes,   // no batch with the expected offset starts here
   wrong_crc,          // a complete batch fails its checksum
   epoch_mismatch,     // the batches contradict the leader epoch checkpoint
+  future_epoch,       // a leader epoch that the partition has not reached
   ends_before_start,  // the log end offset is below the log start offset
   short_log,          // the log end offset is below an offset that it once reached
 };

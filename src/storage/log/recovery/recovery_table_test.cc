@@ -57,6 +57,7 @@ constexpr Example examples[] = {
     {"replaced batches", corrupt, {.finding = epoch_mismatch, .listing = Listing::same}},
     {"unverifiable epochs", corrupt, {.finding = epoch_mismatch, .shutdown = power_loss, .listing = Listing::changed}},
     {"corrupt epoch file", rebuild, {.finding = epoch_mismatch, .listing = Listing::changed}},
+    {"foreign epoch", corrupt, {.finding = future_epoch}},
     {"missing last segments", incomplete, {.finding = ends_before_start, .is_flushed = true}},
     {"deleted tail", truncate, {.finding = ends_before_start}},
     {"lost tail", lost_tail, {.finding = short_log, .shutdown = power_loss}},
