@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "coordinators/record_batches.h"
+#include "coordinators/surviving_ends.h"
 #include "protocol/topic_name.h"
 #include "replicas/partition.h"
 
@@ -57,11 +58,61 @@ GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVe
       share_coordinators_(share_coordinators),
       hosts_(replicas, protocol::offsets_topic),
       operations_(replicas.environment.shards(),
-                  [](const runtime::Shard&) { return std::make_unique<ShareStateOperations>(); }) {}
+                  [](const runtime::Shard&) { return std::make_unique<ShareStateOperations>(); }),
+      leaderless_(replicas.environment.shards(),
+                  [](const runtime::Shard&) { return std::make_unique<LeaderlessSince>(); }) {}
 
 // --- leadership changes ---
 
-task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition) {
+GroupCoordinators::Hosts::Host* GroupCoordinators::find_host(int32_t partition, LeaderEpoch epoch) const {
+  Hosts::Host* const host = hosts_.find(partition);
+  return host != nullptr && host->partition().leader_epoch() == epoch.value() ? host : nullptr;
+}
+
+task<void> GroupCoordinators::opened(ReplicaShard& shard, Partition& partition,
+                                     const metadata::Partition& registration) {
+  if (partition.topic() == protocol::offsets_topic && registration.leader == metadata::no_leader &&
+      (partition.log().had_power_loss() || partition.log().corruption().has_lost_tail()))
+    leaderless_.of(shard.shard)[partition.index()] = shard.image;
+  return runtime::ready();
+}
+
+task<void> GroupCoordinators::became_follower(ReplicaShard& shard, Partition& partition) {
+  if (partition.topic() == protocol::offsets_topic && partition.leader_id() != metadata::no_leader)
+    leaderless_.of(shard.shard).erase(partition.index());
+  return runtime::ready();
+}
+
+task<void> GroupCoordinators::check_offsets(ReplicaShard& shard, int32_t partition, LeaderEpoch epoch,
+                                            metadata::MetadataImagePtr before) {
+  // A partition that stays without a leader must not keep a group from the others.
+  constexpr int64_t max_withheld_ms = 30'000;
+  constexpr int64_t max_backoff_ms = 1000;
+  hosts_.find(partition)->handle([](groups::CoordinatorShard& coordinator, int64_t now_ms) {
+    coordinator.suspect_offsets(now_ms + max_withheld_ms);
+    return groups::Output{};
+  });
+  bool has_rewound = false;
+  for (int64_t backoff_ms = 5; Hosts::Host* host = find_host(partition, epoch);
+       backoff_ms = std::min(2 * backoff_ms, max_backoff_ms)) {
+    if (std::optional<groups::SurvivingEnds> suspects = host->machine().suspect_partitions()) {
+      // After another power loss, nothing would show that an unflushed correction is missing.
+      const std::shared_ptr<storage::Log> log = host->partition().shared_log();
+      if (has_rewound && log->recovery_point() < log->log_end_offset()) (void)co_await log->flush();
+      if (suspects->empty()) co_return;
+      const groups::SurvivingEnds ends = co_await find_surviving_ends(shard, *before, std::move(*suspects));
+      if (host = find_host(partition, epoch); host == nullptr) co_return;
+      host->handle([&](groups::CoordinatorShard& coordinator, int64_t now_ms) {  // runs now: the host has loaded
+        groups::Output output = coordinator.on_surviving_ends(ends, now_ms);
+        has_rewound = has_rewound || !output.appends.empty();
+        return output;
+      });
+    }
+    co_await runtime::sleep_ms(backoff_ms);
+  }
+}
+
+task<void> GroupCoordinators::became_leader(ReplicaShard& shard, Partition& partition) {
   if (partition.topic() != protocol::offsets_topic || is_stopped_) return runtime::ready();
   const auto factory = [this] {
     return groups::CoordinatorShard(
@@ -80,6 +131,9 @@ task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition)
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
                                              replicas_.config.groups.offsets_commit_timeout_ms, encode, factory,
                                              on_side_effects));
+  if (const auto entry = leaderless_.of(shard.shard).extract(partition.index()))
+    operations_.of(shard.shard)
+        .tasks.spawn(check_offsets(shard, partition.index(), LeaderEpoch(partition.leader_epoch()), entry.mapped()));
   return runtime::ready();
 }
 
@@ -132,14 +186,10 @@ task<void> GroupCoordinators::initialize_share_state(int32_t partition, LeaderEp
   ShareStateOperations& operations = operations_.of(runtime::Shard::current());
   const auto [entry, is_first] = operations.initializing_groups.emplace(command.group, epoch);
   if (!is_first) co_return;  // an initialization is already in progress; the group coordinator retries later
-  const auto find_host = [&] {
-    Hosts::Host* const host = hosts_.find(partition);
-    return host != nullptr && host->partition().leader_epoch() == epoch.value() ? host : nullptr;
-  };
   groups::Partitions initialized;
   // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   const auto initialize_one = [&](share::SharePartitionKey key) -> task<void> {
-    if (find_host() == nullptr) co_return;
+    if (find_host(partition, epoch) == nullptr) co_return;
     const share::InitializeState request{key, 0,
                                          command.known_topics.contains(key.topic_id) ? 0 : share::no_start_offset};
     share::StateResult response = co_await share_coordinators_.send(request);
@@ -155,7 +205,7 @@ task<void> GroupCoordinators::initialize_share_state(int32_t partition, LeaderEp
   };
   co_await for_each_share_partition(command.group, command.partitions, initialize_one);
   operations.initializing_groups.erase(entry);
-  Hosts::Host* const host = find_host();
+  Hosts::Host* const host = find_host(partition, epoch);
   if (host == nullptr) co_return;
   for (auto& [topic_id, indexes] : initialized) std::ranges::sort(indexes);
   host->handle([group = command.group, initialized](groups::CoordinatorShard& coordinator, int64_t now_ms) {

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -23,6 +24,9 @@ class GroupCoordinators final : public replicas::Subscriber {
   // All arguments must outlive this object.
   GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier, ShareCoordinators& share_coordinators);
 
+  runtime::task<void> opened(replicas::ReplicaShard& shard, replicas::Partition& partition,
+                             const metadata::Partition& registration) override;
+  runtime::task<void> became_follower(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
@@ -67,6 +71,12 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<Hosts::Result> verify_and_submit(int32_t partition, groups::Call call,
                                                                groups::TransactionalCommit commit);
 
+  // Null unless this node coordinates the partition in that leader epoch.
+  [[nodiscard]] Hosts::Host* find_host(int32_t partition, LeaderEpoch epoch) const;
+  // Moves the offsets back that point into a lost tail (groups/offsets/lost_tails.h).
+  runtime::task<void> check_offsets(replicas::ReplicaShard& shard, int32_t partition, LeaderEpoch epoch,
+                                    metadata::MetadataImagePtr before);
+
   // Adds topics to a share group. First waits for any pending state deletion of a former group with the same id,
   // because that deletion would otherwise also remove the new offsets.
   [[nodiscard]] runtime::task<Hosts::Result> add_share_topics(groups::Call call,
@@ -95,6 +105,10 @@ class GroupCoordinators final : public replicas::Subscriber {
     runtime::Signal deletion_completed;
   };
   runtime::PerShard<ShareStateOperations> operations_;
+  // The partitions that have had no leader since a power loss, each with metadata from that time. All of their commits
+  // are older, so they refer to no later leader epoch than it has.
+  using LeaderlessSince = std::map<int32_t, metadata::MetadataImagePtr>;
+  runtime::PerShard<LeaderlessSince> leaderless_;
   std::atomic<bool> is_stopped_{false};
 };
 

@@ -13,6 +13,7 @@
 #include "groups/error_responses.h"
 #include "groups/group_kinds.h"
 #include "groups/growth.h"
+#include "groups/offsets/lost_tails.h"
 #include "groups/operations.h"
 #include "groups/shard_state.h"
 
@@ -219,6 +220,21 @@ Output CoordinatorShard::on_initialized(const std::string& group, const Partitio
 Output CoordinatorShard::on_topics_deleted(std::span<const DeletedTopic> topics, int64_t now_ms) {
   EventContext context{*state_, now_ms};
   if (state_->phase == Phase::running) delete_topics(context, topics);
+  return std::move(context.output);
+}
+
+void CoordinatorShard::suspect_offsets(int64_t withheld_until_ms) {
+  state_->suspects = {.last_sequence = state_->applied_records, .withheld_until_ms = withheld_until_ms, .ends = {}};
+}
+
+std::optional<SurvivingEnds> CoordinatorShard::suspect_partitions() const {
+  if (state_->phase == Phase::loading) return std::nullopt;
+  return find_suspect_partitions(*state_);
+}
+
+Output CoordinatorShard::on_surviving_ends(const SurvivingEnds& ends, int64_t now_ms) {
+  EventContext context{*state_, now_ms};
+  if (state_->phase == Phase::running) rewind_offsets(context, ends);
   return std::move(context.output);
 }
 

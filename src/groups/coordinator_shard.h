@@ -74,6 +74,14 @@ class CoordinatorShard {
   // Returns tombstones for the offsets of deleted topics.
   Output on_topics_deleted(std::span<const DeletedTopic> topics, int64_t now_ms);
 
+  // Call right after loading if a power loss may have shortened the logs that the offsets point into. OffsetFetch gets
+  // COORDINATOR_LOAD_IN_PROGRESS for a loaded offset until on_surviving_ends() has settled it, or `withheld_until_ms`.
+  void suspect_offsets(int64_t withheld_until_ms);
+  // The partitions with such an offset; all ends are INT64_MAX. Null while loading.
+  [[nodiscard]] std::optional<SurvivingEnds> suspect_partitions() const;
+  // Returns commits that move those offsets back to the ends, where they are beyond.
+  Output on_surviving_ends(const SurvivingEnds& ends, int64_t now_ms);
+
   // Reports that the share coordinator has initialized the group's state for these partitions, as requested by an
   // InitializeShareState in the Output. Empty `partitions` means that initialization failed, and the next heartbeat
   // retries it.

@@ -252,6 +252,9 @@ struct CommittedOffset {
   friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
 };
 
+// For each topic name and partition, the offset after the last record that has survived a power loss.
+using SurvivingEnds = std::map<std::pair<std::string, int32_t>, int64_t>;
+
 enum class GroupType : uint8_t { classic, consumer, share, streams };
 enum class ClassicState : uint8_t { empty, preparing_rebalance, completing_rebalance, stable, dead };
 

@@ -81,6 +81,13 @@ struct Cleanup {
   std::optional<std::string> expiry_cursor;  // next group to scan, if an expiration pass is in progress
 };
 
+// The offsets that were loaded after a power loss, which may point into a lost tail; see offsets/lost_tails.h.
+struct SuspectOffsets {
+  uint64_t last_sequence = 0;
+  int64_t withheld_until_ms = INT64_MIN;
+  SurvivingEnds ends;  // of the partitions checked so far
+};
+
 enum class Phase : uint8_t { loading, running, unloaded };
 
 struct ShardState {
@@ -93,6 +100,7 @@ struct ShardState {
   OffsetStore offsets;
   Deadlines deadlines;
   Cleanup cleanup;
+  SuspectOffsets suspects;
   std::deque<InFlightAppend> in_flight;
   AppendId last_append_id = 0;
   // The append id that represents the records loaded above the high watermark, or 0 once they are committed. The

@@ -4,6 +4,7 @@
 #include "groups/cleanup.h"
 #include "groups/consumer/consumer_commits.h"
 #include "groups/error_responses.h"
+#include "groups/offsets/lost_tails.h"
 #include "groups/operations.h"
 #include "groups/streams/streams_commits.h"
 
@@ -114,6 +115,9 @@ ErrorCode validate(const Group& group, const OffsetFetchGroup& request) {
 }  // namespace
 
 void offset_fetch(EventContext& context, const Call& call, const OffsetFetchGroup& request) {
+  if (must_withhold(context, request))
+    return reply(context, call.token,
+                 offset_fetch_error(request.group, call.version, ErrorCode::coordinator_load_in_progress));
   const Group* group = find_group(context.shard, request.group.group_id);
   // Offsets survive a change of group type, so return them even while the group is being recreated for another
   // protocol.

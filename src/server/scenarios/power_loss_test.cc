@@ -1,6 +1,7 @@
 // All machines lose power under load, with default settings, so that each log keeps a different part of its tail.
 #include "client/admin/features.h"
 #include "client/admin/reassignments.h"
+#include "client/groups/groups.h"
 #include "protocol/legacy_batch.h"
 #include "server/orders_for_test.h"
 
@@ -95,6 +96,44 @@ TEST_P(PowerLoss, an_unclean_election_keeps_what_the_running_replicas_have) {
                                                  std::vector<client::TopicPartition>{{topic, 0}}));
     });
     world.expect_to_continue_after(absent == 3 ? 20 : 30, 2);
+  }
+}
+
+// The commits have no leader epoch, and the log has outgrown them before anybody asks.
+TEST_P(PowerLoss, a_group_does_not_skip_new_records_at_lost_offsets) {
+  const auto commit = [](Cluster& client, std::string group, int64_t offset) -> task<void> {
+    EXPECT_TRUE(co_await client::commit_offsets(client, group, {{.partition = {topic, 0}, .offset = offset}}));
+  };
+  const auto committed = [](Cluster& client, std::string group) -> task<int64_t> {
+    co_return (co_await client::committed_offsets(client, group)).value().at(0).offset;
+  };
+  for (const auto controllers : {TestCluster::Controllers::dedicated, TestCluster::Controllers::every_broker}) {
+    PowerLossWorld world(1, GetParam(), controllers);
+    world.cluster.run_client([&](Cluster& client) -> task<void> {
+      for (const char* group : {"a", "b", "c", "d"}) co_await commit(client, group, 90);
+      co_await commit(client, "behind", 30);
+    });
+    for (const int id : {1, 2, 3}) {
+      for (const auto& file : world.cluster.machine(id).disk.all_files()) runtime::simulated::Disk::sync(*file);
+      world.cluster.machine(id).disk.sync_all_directories();
+    }
+    world.cut_power({20, 40, 10});
+    for (const int id : {1, 2, 3}) world.cluster.start(id);
+    ASSERT_TRUE(world.cluster.run_until_ready());
+    world.cluster.run_client([&](Cluster& client) -> task<void> {
+      co_await produce(client, 1000, 100, world.sent);
+      for (const char* group : {"a", "b", "c", "d"}) EXPECT_EQ(co_await committed(client, group), 40);
+      EXPECT_EQ(co_await committed(client, "behind"), 30);
+      co_await commit(client, "a", 120);
+      co_await runtime::sleep_ms(5000);
+      EXPECT_EQ(co_await committed(client, "a"), 120);
+    });
+    world.cut_power({140, 140, 140});
+    for (const int id : {1, 2, 3}) world.cluster.start(id);
+    ASSERT_TRUE(world.cluster.run_until_ready());
+    world.cluster.run_client([&](Cluster& client) -> task<void> {
+      for (const char* group : {"b", "c", "d"}) EXPECT_EQ(co_await committed(client, group), 40);
+    });
   }
 }
 

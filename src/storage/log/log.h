@@ -198,6 +198,10 @@ class Log {
   void expect_lost_tail() { state_.corruption.lost_tail_end = std::max(corruption().lost_tail_end, Offset(0)); }
   // Call when no replica has more of the records that a power loss has taken. Logs how many are lost.
   void accept_lost_tail();
+  // Whether the shutdown before this log was opened may have taken unflushed records.
+  [[nodiscard]] bool had_power_loss() const {
+    return !state_.options.had_clean_shutdown && !state_.options.crashed_without_reboot;
+  }
   // Call when the replica has caught up with a leader or won an unclean leader election.
   void mark_complete() {
     state_.corruption.lost_tail_end = no_offset;
