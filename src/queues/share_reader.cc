@@ -48,20 +48,12 @@ task<result<int64_t, ErrorCode>> ShareReader::initial_start_offset(const std::st
 // A power loss or an unclean leader election can take records that the state remembers. New records reuse their
 // offsets, and must not count as complete. Resets the state as an operator would, because a state write cannot lower
 // the start offset, and then restores the part that is still true.
-task<share::StateResult> ShareReader::forget_lost_records(share::StateResult stored) {
-  const std::shared_ptr<storage::Log> log = partition_->shared_log();
+task<share::StateResult> ShareReader::forget_lost_records(share::StateResult stored, int64_t end) {
   share::StoredState& state = stored.state;
   const int64_t state_end =
       std::max(state.start_offset, state.batches.empty() ? 0 : state.batches.back().last_offset + 1);
-  int64_t end = log->log_end_offset().value();
   if (state_end <= end || is_stopped_) co_return stored;
   if (!partition_->may_serve_as_leader()) co_return share::StateResult{.error = ErrorCode::fenced_leader_epoch};
-  // If an earlier leader wrote the state, the records of our epoch already stand in the place of lost ones. An
-  // operator's reset, which leaves the count unset, says nothing about them.
-  const auto previous_epoch = log->end_offset_for_epoch(LeaderEpoch(leader_epoch_ - 1));
-  share::StateResult response = co_await coordinators_.send(share::ReadStateSummary{key()});
-  if (response.error != ErrorCode::none) co_return response;
-  if (previous_epoch && response.state.delivery_complete_count >= 0) end = previous_epoch->end_offset.value();
 
   ++state.state_epoch;
   state.start_offset = std::min(state.start_offset, end);
@@ -70,10 +62,11 @@ task<share::StateResult> ShareReader::forget_lost_records(share::StateResult sto
   int64_t complete_count = 0;
   for (const share::StateBatch& batch : state.batches)
     if (is_final(batch.state)) complete_count += batch.last_offset - batch.first_offset + 1;
-  response = co_await coordinators_.send(share::InitializeState{key(), state.state_epoch, state.start_offset});
+  share::StateResult response =
+      co_await coordinators_.send(share::InitializeState{key(), state.state_epoch, state.start_offset});
   if (response.error != ErrorCode::none) co_return response;
   log_warning(
-      "share group {}: its state for {}-{} reaches offset {}, beyond the log end offset, as after a power loss or "
+      "share group {}: its state for {}-{} reaches offset {}, beyond the records it had, as after a power loss or "
       "an unclean leader election. Delivering the records from offset {} on as new ones",
       group_, partition_->topic(), partition_->index(), state_end, end);
   response = co_await coordinators_.send(share::WriteState{
@@ -87,6 +80,24 @@ task<share::StateResult> ShareReader::forget_lost_records(share::StateResult sto
   co_return stored;
 }
 
+// A state cannot reach beyond the end of the leader epoch in which it was written, however far the log has grown since.
+// This must precede our own ReadState, which replaces that epoch.
+task<share::StateResult> ShareReader::check_earlier_state() {
+  const share::StateResult summary = co_await coordinators_.send(share::ReadStateSummary{key()});
+  const share::SharePartitionState& state = summary.state;
+  const auto end = partition_->log().end_offset_for_epoch(LeaderEpoch(state.leader_epoch));
+  // An operator's reset belongs to no epoch. Here it leaves the count unset.
+  if (summary.error != ErrorCode::none || !end || state.leader_epoch >= leader_epoch_ ||
+      state.delivery_complete_count < 0)
+    co_return summary;
+  // Apache Kafka's coordinator instead sets both to 0.
+  const bool may_be_reset = state.leader_epoch == 0 && state.delivery_complete_count == 0 && state.state_epoch > 0;
+  if (may_be_reset && !partition_->log().had_power_loss()) co_return summary;
+  share::StateResult stored = co_await coordinators_.send(share::ReadState{key(), state.leader_epoch});
+  if (stored.error != ErrorCode::none || stored.state.state_epoch != state.state_epoch) co_return stored;
+  co_return co_await forget_lost_records(std::move(stored), end->end_offset.value());
+}
+
 task<ShareError> ShareReader::load() {
   const runtime::Mutex::Guard lock = co_await load_mutex_.lock();
   if (is_stopped_) co_return ShareError{ErrorCode::not_leader_or_follower, {}};
@@ -94,7 +105,9 @@ task<ShareError> ShareReader::load() {
   const AlarmLevel alarm = partition_->log().environment().memory_alarm();
   if (alarm == AlarmLevel::no_growth && load_count_ == 0)
     co_return ShareError{ErrorCode::coordinator_not_available, {}};
-  share::StateResult response = co_await coordinators_.send(share::ReadState{key(), leader_epoch_});
+  share::StateResult response;
+  if (leader_epoch_ > 0 && load_count_ == 0) response = co_await check_earlier_state();
+  if (response.error == ErrorCode::none) response = co_await coordinators_.send(share::ReadState{key(), leader_epoch_});
   if (response.error == ErrorCode::invalid_request) {
     // The state is uninitialized. The group coordinator should have initialized it before assigning the partition, so
     // do that here instead.
@@ -103,7 +116,8 @@ task<ShareError> ShareReader::load() {
     if (response.error == ErrorCode::none)
       response = co_await coordinators_.send(share::ReadState{key(), leader_epoch_});
   }
-  if (response.error == ErrorCode::none) response = co_await forget_lost_records(std::move(response));
+  if (response.error == ErrorCode::none)
+    response = co_await forget_lost_records(std::move(response), partition_->log().log_end_offset().value());
   share::StoredState state = std::move(response.state);
   if (response.error == ErrorCode::none && state.start_offset < 0) {
     const auto first = co_await initial_start_offset(settings_().auto_offset_reset);

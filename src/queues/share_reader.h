@@ -75,7 +75,8 @@ class ShareReader {
   [[nodiscard]] runtime::task<share::ShareError> load();
   [[nodiscard]] runtime::task<result<int64_t, protocol::ErrorCode>> initial_start_offset(
       const std::string& auto_offset_reset);
-  [[nodiscard]] runtime::task<share::StateResult> forget_lost_records(share::StateResult stored);
+  [[nodiscard]] runtime::task<share::StateResult> forget_lost_records(share::StateResult stored, int64_t end);
+  [[nodiscard]] runtime::task<share::StateResult> check_earlier_state();
   void schedule_persist();
   runtime::task<void> persist_changes();
   runtime::task<void> send_dead_letters();

@@ -537,28 +537,28 @@ task<void> reset_start_offset(TestBroker& broker, Member& only_member, int64_t o
   EXPECT_EQ((co_await broker.send<AlterShareGroupOffsetsResponse>(alter)).error_code, ErrorCode::none);
 }
 
-// The log loses offsets 10 to 29, but the group's state survives. Five new records reuse offsets before a member
-// fetches.
+// The log loses offsets 10 to 29, but the group's state survives.
+task<void> lose_accepted_records(TestBroker& broker, int64_t first_accepted) {
+  co_await replicas::create(broker, "t", 1);
+  co_await configure_from_earliest(broker);
+  co_await write(broker, 10);
+  co_await write(broker, 20);
+  Member member{broker};
+  co_await member.join();
+  EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 29, 1)));
+  EXPECT_EQ(co_await member.acknowledge(first_accepted, 29, accept), ErrorCode::none);
+  replicas::Partition& partition = *replicas::find(broker, "t", 0);
+  replicas::ReplicaShard& owner = broker.broker().replicas.shard_of(partition.topic_id(), 0);
+  EXPECT_TRUE(co_await runtime::call_on(owner.shard, [&] { return partition.log().truncate_to(Offset(10)); }));
+}
+
+// Five new records reuse offsets before a member fetches.
 TEST(ShareReaders, deliver_new_records_at_the_offsets_of_lost_ones) {
   using Ranges = std::vector<std::vector<int64_t>>;
   for (const auto& [first_accepted, expected] :
        {std::pair(0, Ranges{{10, 14, 1}}), std::pair(4, Ranges{{0, 3, 1}, {10, 14, 1}})}) {
     Machine machine;
-    machine.run(
-        [&](TestBroker& broker) -> task<void> {
-          co_await replicas::create(broker, "t", 1);
-          co_await configure_from_earliest(broker);
-          co_await write(broker, 10);
-          co_await write(broker, 20);
-          Member member{broker};
-          co_await member.join();
-          EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 29, 1)));
-          EXPECT_EQ(co_await member.acknowledge(first_accepted, 29, accept), ErrorCode::none);
-          replicas::Partition& partition = *replicas::find(broker, "t", 0);
-          replicas::ReplicaShard& owner = broker.broker().replicas.shard_of(partition.topic_id(), 0);
-          EXPECT_TRUE(co_await runtime::call_on(owner.shard, [&] { return partition.log().truncate_to(Offset(10)); }));
-        },
-        share_test_configs);
+    machine.run([&](TestBroker& broker) { return lose_accepted_records(broker, first_accepted); }, share_test_configs);
     machine.run(
         [&](TestBroker& broker) -> task<void> {
           co_await write(broker, 5);
@@ -574,6 +574,29 @@ TEST(ShareReaders, deliver_new_records_at_the_offsets_of_lost_ones) {
           Member member{broker, "o"};
           co_await member.join();
           EXPECT_THAT(co_await member.fetch(10'000), testing::Contains(ElementsAre(15, 34, 1))) << "the rewind lasts";
+        },
+        share_test_configs);
+  }
+}
+
+TEST(ShareReaders, notice_a_loss_that_the_log_has_outgrown_but_respect_a_later_reset) {
+  for (const bool is_reset : {false, true}) {
+    Machine machine;
+    machine.run([&](TestBroker& broker) { return lose_accepted_records(broker, 0); }, share_test_configs);
+    machine.run(
+        [&](TestBroker& broker) -> task<void> {
+          co_await write(broker, 25);
+          co_await write(broker, 25);
+          Member earlier{broker};
+          if (is_reset) co_await reset_start_offset(broker, earlier, 35);
+        },
+        share_test_configs);
+    machine.run(
+        [&](TestBroker& broker) -> task<void> {
+          Member member{broker, "n"};
+          co_await member.join();
+          const auto acquired = co_await member.fetch(10'000);
+          EXPECT_EQ(acquired.at(0).at(0), is_reset ? 35 : 10);
         },
         share_test_configs);
   }
