@@ -155,8 +155,11 @@ def test_directory_drain(world):
     restart(log_dirs="first,third")
 
     output = moldau("directory", "drain", first, "--broker", "1")  # although cordoned.log.dirs still names the removed one
-    check(f"metadata.log.dir={first}" in output, f"the output: {output}")
+    check(f"mv -T {first} NEW_DIRECTORY" in output, f"the output: {output}")
     check("no other log directory" in moldau("directory", "drain", third, code=1), "the last directory is accepted")
-    restart(log_dirs="third", metadata_log_dir=first)
+    node.stop()
+    os.rename(first, node.directory / "metadata")
+    node.properties.update({"log.dirs": "third", "metadata.log.dir": "metadata"})
+    node.start()
     moldau(*output.split("remove its cordon: moldau ")[1].split())
     equal(sorted(map(int, moldau("consume", "orders", "--from-beginning", "-e", "-f", "%v").split())), list(range(100)), "the records")

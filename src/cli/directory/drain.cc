@@ -256,8 +256,10 @@ class DirectoryDrain {
                                             {"metadata_log", has_metadata_log}});
     print(fmt::format("{} no longer holds any replicas. It can now be removed from log.dirs.\n", name()));
     if (has_metadata_log)
-      print(fmt::format("The metadata log stays there, so keep the disk, and set metadata.log.dir={} when you do.\n",
-                        options_.path));
+      print(fmt::format(
+          "It still holds the metadata log. While the broker is stopped, move it to a new directory on another disk:\n"
+          "  mv -T {} NEW_DIRECTORY\nand set metadata.log.dir=NEW_DIRECTORY.\n",
+          options_.path));
     const std::vector<std::string> others = other_cordoned_paths();
     if (is_cordoned)
       print(fmt::format("After the restart, remove its cordon: moldau cluster config --broker {} {}\n", broker_id_,

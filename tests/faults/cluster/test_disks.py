@@ -114,3 +114,15 @@ def test_the_metadata_disk_is_replaced_alone(world):
     node.kill()
     site.disks[1, "a"].replace()
     site.check_recovered()
+
+
+def test_the_metadata_disk_is_drained_and_removed(world):
+    site = TwoDisks(world)
+    node = site.cluster.broker(1)
+    command = next(line for line in site.moldau("directory", "drain", site.log_dir(node, "a")).splitlines() if "mv " in line)
+    node.stop()
+    target = str(site.disks[1, "b"].path / "metadata")
+    subprocess.run(command.replace("NEW_DIRECTORY", target).split(), check=True)
+    site.disks[1, "a"].close()
+    node.properties |= {"log.dirs": site.log_dir(node, "b"), "metadata.log.dir": target}
+    site.check_recovered()
