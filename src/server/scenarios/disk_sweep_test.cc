@@ -183,8 +183,7 @@ class DiskSweep : public testing::TestWithParam<SweepCase> {
 TEST_P(DiskSweep, takes_no_more_out_of_service_than_the_fault) {
   const auto& [state, controllers, directory, victims] = GetParam();
   for (const int id : victims) begin_fault(id);
-  // The loss of a metadata log ends a session, and may need an election first.
-  cluster.world.run_for(directory == "/a" ? 2 * session_timeout_us : session_timeout_us);
+  cluster.world.run_for(session_timeout_us);
 
   for (const char* name : {"on-a", "on-b", "sole-on-a", "sole-on-b"}) {
     for (const int32_t index : {0, 1, 2}) {

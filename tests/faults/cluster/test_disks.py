@@ -91,16 +91,36 @@ def test_only_the_replicas_on_the_disk_are_affected(world, state):
     site.check_recovered()
 
 
-def test_a_shutdown_names_the_hung_disk_that_it_waits_for(world):
+def test_a_node_restarts_while_its_disk_hangs(world):
+    """The kernel keeps the old process until the disk responds. The new one gets its ports and its other disk."""
     site = TwoDisks(world)
     node = site.cluster.broker(1)
-    with contextlib.ExitStack() as after_repair, site.disks[1, "b"].frozen():
-        after_repair.enter_context(site.writing("b"))
-        eventually(lambda: "is hung" in node.health(), "the node finds its disk hung")
-        node.process.terminate()
-        eventually(lambda: f"the shutdown waits for log directory {site.log_dir(node, 'b')}" in node.output(200), "the log names it")
+    with site.disks[1, "b"].frozen():
+        site.write("b")
+        check(" hung " in site.moldau("directory", "list", at=node), "directory list does not show the state")
+        old, node.process = node.process, None
+        old.terminate()
+        eventually(lambda: f"because the disk of {site.log_dir(node, 'b')} is not responding" in node.output(200), "the node gives up")
+        node.start()
+        eventually(lambda: all(len(partition.isr) == 3 for partition in site.states("a")), "the other disk is in service")
+        check("was hung at startup" in node.health(), f"/health says {node.health()}")
+        site.write("a")
+        site.write("b")
+    equal(old.wait(TIMEOUT), 1, "the exit code of the old process")
+    eventually(lambda: "is responding again" in node.output(200), "the node notices the repair")
+    node.stop()
+    site.check_recovered()
+
+
+def test_topics_come_and_go_while_a_disk_hangs(world):
+    site = TwoDisks(world)
+    node = site.cluster.broker(1)
+    with site.disks[1, "b"].frozen():
+        site.moldau("topic", "delete", "b", "-y")
+        site.cluster.create_topic("b", replicas_on(site.cluster.brokers, PARTITIONS), {"min.insync.replicas": "3"})
+        site.written["b"] = 0
+        site.write("b")
         check("is hung" in node.health(), f"/health says {node.health()}")
-    equal(node.end(0, TIMEOUT), 0, "the exit code")  # signal 0 only waits
     site.check_recovered()
 
 
