@@ -250,6 +250,10 @@ void DirectorySet::mark_incomplete_if_lost(Log& created) const {
 task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, LogSpec spec) {
   const std::string name = storage::partition_directory_name(spec.topic, spec.partition);
   MOLDAU_CO_TRY(LogPtr log, co_await open_existing_log(shard, spec, name));
+  // A creation that was given up can leave an empty log, which must not stand in for one in an offline directory.
+  if (log && log->log_end_offset() == Offset(0) && any_offline() && !spec.directory.is_reserved_directory() &&
+      find(log->log_dir())->id != spec.directory)
+    co_await delete_log(shard, std::exchange(log, nullptr));
   LogPtr future = co_await open_future_log(shard, spec, name);
   if (log && future && log->log_dir() == future->log_dir()) {
     co_await delete_log(shard, std::shared_ptr<Log>(std::move(future)));

@@ -86,6 +86,13 @@ TEST_F(HungDisk, new_replicas_go_to_the_other_disk) {
   }
 }
 
+TEST_F(HungDisk, an_unfinished_creation_does_not_hide_the_log_on_it) {
+  ASSERT_EQ(cluster.machine(1).disk.create_directory("/a/other-0"), 0);
+  hang();
+  restart();
+  cluster.run_client([](Cluster& client) -> task<void> { EXPECT_FALSE(co_await write(client, "other")); });
+}
+
 TEST_F(HungDisk, a_topic_is_deleted_and_created_again) {
   hang();
   cluster.run_client([](Cluster& client) -> task<void> {
