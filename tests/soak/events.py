@@ -6,6 +6,7 @@ import contextlib
 import functools
 import itertools
 import os
+import shutil
 import ssl
 import time
 
@@ -150,6 +151,30 @@ def hung_disk(soak):
     machine = soak.choose(soak.site.brokers)
     with soak.choose_disk(machine).frozen():
         soak.expect_failover()
+
+
+@event
+def restart_with_hung_disk(soak):
+    """While a data disk hangs, a topic is deleted and created again, and the node restarts: docs/operations.md."""
+    machine = soak.choose(soak.site.brokers)
+    create, delete = "moldau topic create passing --partitions 6", "moldau topic delete passing -y"
+    soak.site.run(create)
+    soak.expect_replicas()
+    with machine.disks[1].frozen():
+        for command in (delete, create):
+            soak.site.run(command)
+        soak.expect_failover()
+        old, machine.process = machine.process, None
+        old.terminate()
+        eventually(lambda: machine.get("/health")[0] == 0, f"{machine} gives up its ports")
+        machine.start()
+        soak.expect_service()
+    old.wait(TIMEOUT)
+    machine.end_service()
+    machine.start()
+    soak.site.run(delete)
+    for stray in machine.disks[1].path.glob("moldau/passing-*-stray"):  # of the first topic; the node's log says so
+        shutil.rmtree(stray)
 
 
 def move_replicas(soak, machine, names, disk):
