@@ -8,9 +8,9 @@ MEMORY, DESCRIPTORS, STRAY_FILES = "memory growth", "descriptor growth", "stray 
 
 # What a log directory holds when nothing is being written, moved or deleted. A crash can leave the temporary copy
 # of a file with a fixed name, which the next write reuses.
-DIRECTORY_FILES = re.compile(r"(\.lock|\.moldau_(clock|kept|run|seal|voter)|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint)(\.tmp)?")
+DIRECTORY_FILES = re.compile(r"(\.lock|\.moldau_(run|seal|state|voter)|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint)(\.tmp)?")
 LOG_FILES = re.compile(r"\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)|(leader-epoch-checkpoint"
-                       r"|partition\.metadata|quorum-state|moldau\.(blank|cluster|end|manifest))(\.tmp)?")
+                       r"|partition\.metadata|quorum-state|\.moldau_state|moldau\.(end|manifest))(\.tmp)?")
 
 # (anomaly, field of Usage, how much it may rise in a third of a calm period)
 RESOURCES = ((MEMORY, "megabytes", 5), (DESCRIPTORS, "descriptors", 20))
