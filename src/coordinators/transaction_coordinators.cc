@@ -49,8 +49,11 @@ TransactionCoordinators::~TransactionCoordinators() = default;
 task<void> TransactionCoordinators::became_leader(ReplicaShard& shard, Partition& partition) {
   if (partition.topic() != protocol::transaction_state_topic || is_stopped_) return runtime::ready();
   const auto transaction_version = [&shard] { return shard.image->feature_level("transaction.version"); };
-  const auto factory = [this, transaction_version] {
-    return transactions::Coordinator(to_coordinator_config(replicas_.config.transactions), transaction_version);
+  const bool may_have_lost_tail =
+      partition.log().had_power_loss() && !partition.has_group_commit() && partition.log().config().flush_messages > 1;
+  const auto factory = [this, transaction_version, may_have_lost_tail] {
+    return transactions::Coordinator(to_coordinator_config(replicas_.config.transactions), transaction_version,
+                                     may_have_lost_tail);
   };
   const auto on_side_effects = [this, index = partition.index(),
                                 epoch = LeaderEpoch(partition.leader_epoch())](transactions::Output& output) {

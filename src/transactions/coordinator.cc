@@ -63,8 +63,8 @@ struct Coordinator::StepContext {
 
 static constexpr Call no_call{};
 
-Coordinator::Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level)
-    : config_(config), feature_level_(std::move(feature_level)) {}
+Coordinator::Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level, bool may_have_lost_tail)
+    : config_(config), feature_level_(std::move(feature_level)), may_have_lost_tail_(may_have_lost_tail) {}
 
 Coordinator::Entry* Coordinator::find(const std::string& transactional_id) {
   const auto it = entries_.find(transactional_id);
@@ -85,6 +85,7 @@ bool Coordinator::replay(ByteView key, std::optional<ByteView> value, int64_t) {
   }
   if (!*parsed) return true;
   auto& [id, transaction] = **parsed;
+  if (transaction) transaction->may_be_outdated = may_have_lost_tail_;
   if (uncommitted_load_id_ != 0) {
     entries_[id].pending = PendingTransition{.id = uncommitted_load_id_, .next = std::move(transaction)};
     std::vector<std::string>& ids = in_flight_[uncommitted_load_id_];
@@ -153,7 +154,7 @@ void Coordinator::handle(StepContext& context, const InitProducer& request) {
                              ErrorCode::concurrent_transactions);
   }
   const ProducerId new_producer_id = context.call.new_producer_id;
-  if (new_producer_id == no_producer_id && (entry == nullptr || entry->current.is_epoch_exhausted()))
+  if (new_producer_id == no_producer_id && (entry == nullptr || entry->current.needs_new_producer_id()))
     return context.respond(TransactionResult{.needs_producer_id = true});
   const Transaction before = entry == nullptr ? Transaction{.producer = {.id = new_producer_id}} : entry->current;
   Transition next = init_producer(before, request.params, new_producer_id, context.now_ms);

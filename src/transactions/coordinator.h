@@ -128,8 +128,9 @@ class Coordinator {
   using Output = transactions::Output;
   using Append = transactions::Append;
 
-  // `feature_level` returns the finalized level of transaction.version.
-  Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level);
+  // `feature_level` returns the finalized level of transaction.version. `may_have_lost_tail` means that a power loss
+  // may have taken committed records from the log.
+  Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level, bool may_have_lost_tail = false);
 
   bool replay(ByteView key, std::optional<ByteView> value, int64_t producer_id = -1);
   void replay_transaction_marker(int64_t, bool) {}  // this topic has no transaction markers
@@ -199,6 +200,7 @@ class Coordinator {
 
   TransactionsConfig config_;
   std::function<int16_t()> feature_level_;
+  bool may_have_lost_tail_;
   Status status_ = Status::loading;
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<AppendId, std::vector<std::string>> in_flight_;  // the transactional ids of each append

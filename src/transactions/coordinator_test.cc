@@ -25,10 +25,10 @@ struct World {
   int64_t now_ms = 1'000'000;
   ReplyToken last_token = 0;
 
-  void restart() {
+  void restart(bool may_have_lost_tail = false) {
     in_flight.clear();
     markers.clear();
-    coordinator = std::make_unique<Coordinator>(config, [] { return int16_t{2}; });
+    coordinator = std::make_unique<Coordinator>(config, [] { return int16_t{2}; }, may_have_lost_tail);
     for (const TransactionRecord& record : log)
       EXPECT_TRUE(
           coordinator->replay(record.key, record.value ? std::optional<ByteView>(*record.value) : std::nullopt));
@@ -100,6 +100,26 @@ TEST(Coordinator, runs_a_transaction_to_completion) {
   world.write_markers();
   EXPECT_EQ(world.state(), TransactionState::complete_commit);
   EXPECT_THAT(world.log, SizeIs(4));
+}
+
+TEST(Coordinator, replaces_a_producer_id_once_after_a_power_loss) {
+  for (const bool is_recovering_client : {false, true}) {
+    World world;
+    const ProducerIdAndEpoch old = world.init();
+    if (!is_recovering_client) world.add(old);
+    world.restart(true);
+    InitProducer request{"id", {.timeout_ms = 60'000}};
+    if (is_recovering_client)
+      request.params.expected = old;
+    else
+      EXPECT_EQ(world.submit(request).error, ErrorCode::concurrent_transactions);
+    world.write_markers();
+    EXPECT_TRUE(world.submit(request).needs_producer_id);
+    EXPECT_EQ(world.submit(request, ProducerId(8)).producer, (ProducerIdAndEpoch{ProducerId(8), ProducerEpoch(0)}));
+    EXPECT_EQ(world.submit(request).producer,
+              (ProducerIdAndEpoch{ProducerId(8), ProducerEpoch(is_recovering_client ? 0 : 1)}));
+    EXPECT_EQ(world.add(old), ErrorCode::invalid_producer_id_mapping);
+  }
 }
 
 TEST(Coordinator, completes_only_after_the_last_marker) {

@@ -71,7 +71,8 @@ Transition init_producer(const Transaction& current, const InitProducerParams& r
     // last_producer_epoch.
     const ProducerIdAndEpoch& expected = *request.expected;
     const bool is_same_id = expected.id == current.producer.id ||
-                            (expected.id == current.previous_producer_id && expected.epoch >= max_client_epoch);
+                            (expected.id == current.previous_producer_id &&
+                             (expected.epoch >= max_client_epoch || current.producer.epoch == ProducerEpoch(0)));
     if (!is_same_id || expected.epoch != current.last_producer_epoch ||
         current.last_producer_epoch == no_producer_epoch)
       return fail(ErrorCode::producer_fenced);
@@ -80,7 +81,7 @@ Transition init_producer(const Transaction& current, const InitProducerParams& r
     return next;
   }
   if (request.expected) next.last_producer_epoch = current.producer.epoch;
-  if (current.is_epoch_exhausted()) {
+  if (current.needs_new_producer_id()) {
     MOLDAU_ASSERT(new_producer_id != no_producer_id);
     next.producer = {new_producer_id, ProducerEpoch(0)};
   } else {

@@ -60,12 +60,17 @@ struct Transaction {
   int64_t start_ms = -1;  // -1 if no transaction has started
   int64_t updated_ms = -1;
   int8_t version = 0;  // the client's transaction.version
+  // A power loss may have taken later states, so that partitions already know the next epochs. Not persisted.
+  bool may_be_outdated = false;
 
   [[nodiscard]] bool is_prepared() const {
     return state == TransactionState::prepare_commit || state == TransactionState::prepare_abort;
   }
   // Whether the next epoch bump must rotate the producer id instead. The highest epoch is reserved for fencing.
   [[nodiscard]] bool is_epoch_exhausted() const;
+  // Whether InitProducerId must rotate the producer id. With a reused epoch, new records would count as duplicates, or
+  // join a forgotten transaction.
+  [[nodiscard]] bool needs_new_producer_id() const { return may_be_outdated || is_epoch_exhausted(); }
   friend bool operator==(const Transaction&, const Transaction&) = default;
 };
 
@@ -76,7 +81,7 @@ struct InitProducerParams {
   std::optional<ProducerIdAndEpoch>
       expected;  // the current id and epoch of a client recovering from an error (KIP-360)
 };
-// Handles InitProducerId when no transaction is ongoing. `new_producer_id` is used if the epoch is exhausted. A new
+// Handles InitProducerId when no transaction is ongoing. `new_producer_id` is used if `current` needs one. A new
 // transactional id starts from a Transaction with `new_producer_id` and no epoch.
 [[nodiscard]] Transition init_producer(const Transaction& current, const InitProducerParams& request,
                                        ProducerId new_producer_id, int64_t now_ms);

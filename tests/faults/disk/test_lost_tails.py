@@ -1,0 +1,30 @@
+"""A power loss takes the tail of one log, while another log that refers to it survives."""
+import os
+
+from confluent_kafka import Producer
+
+from tests.harness.checks import TIMEOUT, check
+
+
+def test_a_new_transactional_producer_does_not_reuse_a_forgotten_epoch(world):
+    node = world.node = world.start_node(transaction_state_log_num_partitions=1)
+    world.create("orders", 1)
+
+    def commit_with_new_producer():
+        offsets = []
+        producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "billing", "log_level": 0})
+        producer.init_transactions(TIMEOUT)
+        producer.begin_transaction()
+        producer.produce("orders", b"value", on_delivery=lambda error, message: offsets.append(message.offset()))
+        producer.commit_transaction(TIMEOUT)
+        return offsets[0]
+
+    commit_with_new_producer()
+    segment = node.data / "__transaction_state-0" / f"{0:020}.log"
+    surviving_bytes = segment.stat().st_size
+    forgotten = commit_with_new_producer()
+    node.kill()
+    os.truncate(segment, surviving_bytes)
+    (node.data / ".moldau_run").unlink()  # as if the machine had rebooted
+    node.start()
+    check(commit_with_new_producer() > forgotten, "the record was acknowledged as a duplicate of an earlier producer's")
