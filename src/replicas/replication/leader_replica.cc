@@ -165,7 +165,8 @@ std::optional<Offset> LeaderReplica::high_watermark(Offset leader_end, int32_t m
 Offset LeaderReplica::low_watermark(Offset leader_log_start, const Brokers& brokers) const {
   Offset lowest = leader_log_start;
   for (const Follower& follower : followers_) {
-    if (follower.log_start >= lowest || follower.is_lost) continue;
+    // A withdrawn follower may not be able to delete. It counts only while it could be elected without another fetch.
+    if (follower.log_start >= lowest || (follower.is_lost && !follower.is_in_isr && !may_have_elr_)) continue;
     const auto registration = brokers.find(follower.broker);
     if (registration && !registration->is_fenced) lowest = follower.log_start;
   }

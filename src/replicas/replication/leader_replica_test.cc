@@ -304,6 +304,18 @@ TEST_F(LeaderReplicaTest, adding_replicas_raise_min_isr_only_if_there_may_be_an_
   EXPECT_EQ(high_watermark(leader, 10, 2), 10);
 }
 
+TEST_F(LeaderReplicaTest, low_watermark_includes_a_withdrawn_follower_that_may_be_elected) {
+  const Ids replicas{1, 2}, isr{1}, lost{2};
+  for (const bool is_eligible : {false, true}) {
+    PartitionState withdrawn = state(replicas, isr, 20);
+    withdrawn.lost_replicas = lost;
+    withdrawn.has_eligible_leader_replicas = is_eligible;
+    LeaderReplica leader({.broker = 1}, withdrawn, Offset(10), now_ms_);
+    fetch(leader, 2, 10);
+    EXPECT_EQ(leader.low_watermark(Offset(6), brokers_), Offset(is_eligible ? 0 : 6));
+  }
+}
+
 TEST_F(LeaderReplicaTest, finds_the_low_watermark_among_live_replicas) {
   auto leader = make_leader({1, 2, 3}, {1, 2, 3});
   EXPECT_EQ(leader.on_fetch({2, 70, Offset(10), Offset(4)}, now_ms_, brokers_), ErrorCode::none);
