@@ -14,19 +14,22 @@ namespace moldau::replicas {
 
 using runtime::task;
 
-// An unwritable replica is still good to read from and to elect, so it leaves only where that helps: as the leader if
-// another can take over, and as a follower if the rest of the ISR can then commit records.
-static bool makes_way(const metadata::Partition& partition, int32_t broker, int32_t min_insync_replicas) {
+// An unwritable replica is still good to elect, so it leaves only where that helps: if the rest of the ISR can then
+// commit records, or can take over the readers of a hung leader.
+static bool makes_way(const metadata::Partition& partition, int32_t broker, bool is_hung, int32_t min_insync_replicas) {
   const auto others =
       std::ranges::count_if(partition.isr, [&](int32_t other) { return other != broker && !partition.is_lost(other); });
   if (partition.leader == metadata::no_leader || others == 0) return false;
-  return partition.leader == broker || others >= min_insync_replicas || std::ranges::count(partition.isr, broker) == 0;
+  return (is_hung && partition.leader == broker) || others >= min_insync_replicas ||
+         std::ranges::count(partition.isr, broker) == 0;
 }
 
 bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition,
                    int32_t min_insync_replicas) {
   if (partition.replicas.size() == 1) return false;
-  if (condition.is_unwritable && makes_way(partition, broker, min_insync_replicas)) return true;
+  if ((condition.is_hung || condition.lacks_space) &&
+      makes_way(partition, broker, condition.is_hung, min_insync_replicas))
+    return true;
   const bool is_eligible_or_withdrawn = partition.is_eligible(broker) || partition.is_lost(broker);
   // A replica that has lost committed records must not lead, even if no other replica can. Only an unclean leader
   // election may accept that loss.
@@ -99,8 +102,8 @@ class HealthCheck {
                                            partition.index(), partition.leader_id(), stall->second.reason));
     const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();
     const bool is_hung = log.health()->is_hung();
-    const bool is_unwritable = is_hung || partition.lacks_space();
-    const bool is_intact = !is_corrupt && !is_unwritable && !log.corruption().has_lost_tail();
+    const bool lacks_space = partition.lacks_space();
+    const bool is_intact = !is_corrupt && !is_hung && !lacks_space && !log.corruption().has_lost_tail();
     has_corruption = has_corruption || is_corrupt;
     if ((partition.has_directory() && is_intact) || log.is_offline()) return;
     const metadata::Partition* registration = find(key);
@@ -121,7 +124,8 @@ class HealthCheck {
                        .has_lost_tail = log.corruption().has_lost_tail(),
                        .needs_truncation = log.corruption().needs_truncation(),
                        .has_quarantined_records = log.has_corruption() && !partition.is_beyond_repair(),
-                       .is_unwritable = is_unwritable},
+                       .is_hung = is_hung,
+                       .lacks_space = lacks_space},
                       partition.min_insync_replicas());
     MOLDAU_ASSERT_MSG(should_withdraw || !registration->is_lost(self_) || !log.corruption().is_incomplete,
                       "only a complete replica may be reinstated");

@@ -27,7 +27,8 @@ struct ReplicaCondition {
   bool has_lost_tail = false;            // a power loss may have taken records that another replica still has
   bool needs_truncation = false;         // must be truncated and replicated again
   bool has_quarantined_records = false;  // has quarantined records that another replica may supply
-  bool is_unwritable = false;            // its disk is hung, or has no room for its next records
+  bool is_hung = false;                  // its disk does not respond
+  bool lacks_space = false;              // its disk has no room for its next records
 };
 
 // Whether the replica on `broker` should be withdrawn.

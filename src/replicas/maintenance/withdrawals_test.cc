@@ -43,7 +43,7 @@ TEST(Withdrawals, replica_with_a_lost_tail_is_withdrawn_if_it_could_be_elected) 
 
 TEST(Withdrawals, unwritable_replica_is_withdrawn_only_where_that_helps) {
   const auto withdraws = [](const metadata::Partition& partition) {
-    return must_withdraw(partition, 1, {.is_unwritable = true}, 2);
+    return must_withdraw(partition, 1, {.is_hung = true}, 2);
   };
   EXPECT_TRUE(withdraws(three_replicas(1, {1, 2})));
   EXPECT_TRUE(withdraws(three_replicas(2, {1, 2, 3})));
@@ -51,6 +51,8 @@ TEST(Withdrawals, unwritable_replica_is_withdrawn_only_where_that_helps) {
   EXPECT_FALSE(withdraws(three_replicas(1, {1}, {2})));
   EXPECT_FALSE(withdraws(three_replicas(2, {1, 2})));
   EXPECT_FALSE(withdraws(three_replicas(-1, {}, {1, 2})));
+  EXPECT_TRUE(must_withdraw(three_replicas(1, {1, 2, 3}), 1, {.lacks_space = true}, 2));
+  EXPECT_FALSE(must_withdraw(three_replicas(1, {1, 2}), 1, {.lacks_space = true}, 2));
 }
 
 TEST(Withdrawals, ineligible_replica_is_withdrawn_only_for_truncation) {

@@ -70,7 +70,7 @@ class TwoDisks:
 
 @pytest.mark.parametrize("state", ["hung", "full"])
 def test_only_the_replicas_on_the_disk_are_affected(world, state):
-    """The second disks of two nodes hang or fill up. The topic there is led by the third, and the other topic notices nothing."""
+    """The second disks of two nodes hang or fill up. The topic there stays readable, and the other topic notices nothing."""
     site = TwoDisks(world)
     victims = site.cluster.brokers[:2]
     with contextlib.ExitStack() as after_repair, contextlib.ExitStack() as faults:
@@ -83,7 +83,11 @@ def test_only_the_replicas_on_the_disk_are_affected(world, state):
                 faults.callback(disk.free_up_space)
                 eventually(lambda node=node: node.metric("moldau_log_directory_state", state="full"), "the node finds its disk full")
         after_repair.enter_context(site.writing("b"))
-        eventually(lambda: all(partition.leader == 3 for partition in site.states("b")), "node 3 leads topic b")
+        if state == "hung":
+            eventually(lambda: all(partition.leader == 3 for partition in site.states("b")), "node 3 leads topic b")
+        else:
+            eventually(lambda: all(len(partition.isr) < 3 for partition in site.states("b")), "a replica of each partition makes way")
+        equal(len(site.moldau("consume", "b", "--from-beginning", "-n", "1").splitlines()), 1, "records read from topic b")
         site.write("a")
         equal([len(partition.isr) for partition in site.states("a")], [3] * PARTITIONS, "the sizes of the ISRs of topic a")
         for node in victims:
