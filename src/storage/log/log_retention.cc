@@ -134,7 +134,10 @@ task<log_result<int>> Log::delete_below_log_start(const LockGuard& lock) {
   size_t count = 0;
   for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_be_deleted(it); ++it, ++count) {
     const auto next = std::next(it);
-    if (next == state_.segments.cend() || next->first > state_.local_start) break;
+    // As in Kafka, the active segment stays, unless that would keep a full disk full.
+    const bool is_active = next == state_.segments.cend();
+    if (is_active && health()->has_free_space()) break;
+    if ((is_active ? log_end_.offset : next->first) > state_.local_start) break;
   }
   if (count > 0) log_info("{}: deleting {} segments below log start offset {}", directory(), count, state_.local_start);
   co_return co_await delete_oldest_segments(lock, count);

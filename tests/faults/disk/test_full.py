@@ -1,7 +1,10 @@
 """A disk that fills up under load."""
 
+from confluent_kafka import OFFSET_END, TopicPartition
+from confluent_kafka.admin import AdminClient
+
 from tests.faults.disk.node_on_volumes import NodeOnVolumes
-from tests.harness.checks import check, equal, eventually
+from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.ledger import Ledger
 from tests.harness.load import Load
 from tests.harness.reading import compare, offset_violations
@@ -142,3 +145,16 @@ def test_starts_after_other_files_have_taken_the_last_byte(world):
         node.await_rejection()
         node.free_up_space()
         node.finish()
+
+
+def test_deleting_all_records_frees_the_active_segment(world):
+    properties = {"log.segment.bytes": str(1 << 30), "log.retention.check.interval.ms": "500", "log.segment.delete.delay.ms": "0"}
+    with NodeOnVolumes(world, "trimmed", properties=properties) as node:
+        node.create(TOPIC, 1)
+        node.volumes[0].fill(leave_bytes=4 << 20)
+        eventually(lambda: node.produce_once(TOPIC, 0, b"x" * 900_000)[1], "the topic fills the disk")
+        node.volumes[0].fill(leave_bytes=500_000)
+        admin = AdminClient({"bootstrap.servers": node.node.bootstrap})
+        for deletion in admin.delete_records([TopicPartition(TOPIC, 0, OFFSET_END)]).values():
+            deletion.result(TIMEOUT)
+        eventually(lambda: node.produce_once(TOPIC, 0, b"x" * 900_000)[1] is None, "there is room again")
