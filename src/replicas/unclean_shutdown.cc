@@ -100,7 +100,8 @@ class LogComparison {
   }
 
   [[nodiscard]] bool should_keep_waiting(int64_t waited_us) const {
-    if (has_lost_tail()) return is_leaderless() && waited_us < any_replica_timeout_us;
+    if (has_lost_tail())
+      return is_leaderless() && waited_us < any_replica_timeout_us && !log_->is_offline() && !partition_->lacks_space();
     const auto is_eligible = [this](int32_t broker) {
       return registration()->is_eligible(broker) && !registration()->is_lost(broker);
     };
@@ -124,6 +125,7 @@ class LogComparison {
       log_info(
           "{}-{}: the log ended at offset {} after an unclean shutdown, and now ends at offset {}, matching node {}",
           partition_->topic(), partition_->index(), before, log_->log_end_offset(), broker);
+    if (!outcome) partition_->on_append_error(outcome.error());
     if (!outcome) co_return outcome.error().code != ErrorCode::network_exception;
     compared_brokers_.insert(broker);
     const metadata::Partition* state = registration();

@@ -120,8 +120,11 @@ class DirectoryDrain {
     const size_t position = model.position_of(broker_id_);
     std::vector<balancer::Disk>& disks = model.brokers[position].disks;
     disks[disk_index_].is_cordoned = true;
-    const std::string advice = fmt::format(
-        "Add a disk to log.dirs, free some space, or empty the whole broker: moldau cluster drain {}", broker_id_);
+    const std::string advice =
+        !broker().failed_disks.empty()
+            ? fmt::format("Repair {} first, which has failed or hangs", broker().failed_disks.front())
+            : fmt::format("Add a disk to log.dirs, free some space, or empty the whole broker: moldau cluster drain {}",
+                          broker_id_);
     if (!model.brokers[position].accepts_replicas())
       return refuse_drain(
           fmt::format("broker {} has no other log directory that is online and not cordoned", broker_id_), advice);

@@ -13,14 +13,17 @@ namespace {
 constexpr std::string_view unavailable_brokers = "unavailable brokers";
 
 void add_partition_finding(Findings& findings, std::string_view problem, std::string_view consequence,
-                           const std::vector<std::string>& partitions) {
+                           const std::vector<std::string>& partitions, bool is_broker_missing = true) {
   if (partitions.empty()) return;
   findings.push_back(
       {.severity = Severity::critical,
        .pitfall = unavailable_brokers,
        .summary = fmt::format("{} {}: {}", pluralize(partitions.size(), "partition"), problem, consequence),
        .evidence = {format_list(partitions)},
-       .remedies = {"Start the missing brokers; moldau cluster status lists them"}});
+       .remedies = {
+           is_broker_missing
+               ? "Start the missing brokers; moldau cluster status lists them"
+               : "Their brokers are running: see the findings about disks and replicas, and each broker's /health"}});
 }
 
 void add_lost_partition_finding(Findings& findings, const std::vector<client::TopicPartition>& partitions) {
@@ -38,7 +41,8 @@ void add_lost_partition_finding(Findings& findings, const std::vector<client::To
                        pluralize(partitions.size(), "partition")),
        .evidence = {format_list(names)},
        .remedies = {
-           "If a failed or replaced disk can be restored, restart its broker with that disk",
+           "If a failed or replaced disk can be restored, restart its broker with that disk; if one is full, free up "
+           "space",
            "Otherwise, accept data loss with an unclean leader election: moldau cluster elect --unclean" + scope}});
 }
 
@@ -72,6 +76,7 @@ Findings find_unavailable_brokers(const ClusterSnapshot& snapshot) {
   std::vector<std::string> leaderless;
   std::vector<client::TopicPartition> lost;
   std::vector<std::string> under_min_isr;
+  bool is_broker_missing = false;
   const auto is_running = [&snapshot](int32_t broker) { return snapshot.is_running(broker); };
   for (const auto& [name, topic] : snapshot.topics) {
     const auto min_isr =
@@ -85,8 +90,10 @@ Findings find_unavailable_brokers(const ClusterSnapshot& snapshot) {
         lost.push_back({name, static_cast<int32_t>(index)});
       else if (partition.leader_id < 0)
         leaderless.push_back(partition_name);
-      else if (partition.isr.size() < min_isr && partition.isr.size() + adding_count < partition.replicas.size())
+      else if (partition.isr.size() < min_isr && partition.isr.size() + adding_count < partition.replicas.size()) {
         under_min_isr.push_back(partition_name);
+        is_broker_missing = is_broker_missing || !std::ranges::all_of(partition.replicas, is_running);
+      }
     }
   }
   Findings findings;
@@ -101,7 +108,7 @@ Findings find_unavailable_brokers(const ClusterSnapshot& snapshot) {
   add_partition_finding(findings, "without a leader", "produce and fetch requests fail", leaderless);
   add_lost_partition_finding(findings, lost);
   add_partition_finding(findings, "with an ISR smaller than min.insync.replicas",
-                        "writes with acks=all fail with NOT_ENOUGH_REPLICAS", under_min_isr);
+                        "writes with acks=all fail with NOT_ENOUGH_REPLICAS", under_min_isr, is_broker_missing);
   return findings;
 }
 

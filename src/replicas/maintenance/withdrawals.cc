@@ -115,9 +115,10 @@ class HealthCheck {
     else if (log.corruption().has_lost_tail() && registration->leader == metadata::no_leader)
       stall_messages.push_back(fmt::format(
           "replica {}-{} may have lost records in a power loss, and has no leader until it has been compared with the "
-          "other replicas: start the brokers that host them, or accept the data loss with moldau cluster elect "
-          "--unclean",
-          partition.topic(), partition.index()));
+          "other replicas: {}, or accept the data loss with moldau cluster elect --unclean",
+          partition.topic(), partition.index(),
+          lacks_space ? "free up space on this disk for their records"
+                      : "start the brokers that host them, repair their disks"));
     const bool should_withdraw =
         must_withdraw(*registration, self_,
                       {.is_incomplete = log.corruption().is_incomplete,
