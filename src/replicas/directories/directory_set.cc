@@ -198,14 +198,14 @@ task<std::string> DirectorySet::rename_to_stray(LogDir& directory, std::string n
 // As in Kafka, logs unknown to the metadata are renamed to NAME.ID-stray. Pending deletions are completed.
 task<void> DirectorySet::finish_loading() {
   loading_.store(false, std::memory_order_release);
-  for (const auto& directory : directories_) {
-    if (directory->is_offline()) continue;
+  for (LogDir* directory : online_directories()) {
     for (const storage::DiscoveredPartition& found : directory->files->discovered_partitions()) {
       const auto& [topic, partition, kind] = found.partition;
       if (kind == PartitionDirectoryKind::deleted)
         pending_deletions_.push_back(
-            {.due_ms = environment_.wall_clock_ms(), .directory = directory.get(), .name = found.name});
+            {.due_ms = environment_.wall_clock_ms(), .directory = directory, .name = found.name});
       if (kind == PartitionDirectoryKind::deleted || kind == PartitionDirectoryKind::stray) continue;
+      if (directory == dedicated_metadata_dir_.get()) continue;  // it may have been in log.dirs, and may return there
       if (directory->load_states.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
       --directory->partition_count;
       const auto stray =

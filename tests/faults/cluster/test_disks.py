@@ -1,5 +1,6 @@
 """Samples of the simulator's sweep over the states of a log directory, on real file systems."""
 import contextlib
+import glob
 import subprocess
 
 import pytest
@@ -150,3 +151,4 @@ def test_the_metadata_disk_is_drained_and_removed(world):
     site.disks[1, "a"].close()
     node.properties |= {"log.dirs": site.log_dir(node, "b"), "metadata.log.dir": target}
     site.check_recovered()
+    eventually(lambda: not glob.glob(f"{target}/*-delete"), "the drained copies are deleted")
