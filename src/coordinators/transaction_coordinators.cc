@@ -1,11 +1,15 @@
 #include "coordinators/transaction_coordinators.h"
 
+#include <algorithm>
 #include <map>
 
 #include "base/log.h"
+#include "base/token_reader.h"
 #include "coordinators/record_batches.h"
 #include "protocol/topic_name.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
+#include "storage/state_file.h"
 
 namespace moldau::coordinators {
 
@@ -44,16 +48,32 @@ TransactionCoordinators::TransactionCoordinators(replicas::Replicas& replicas, T
                      [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
 TransactionCoordinators::~TransactionCoordinators() = default;
 
+task<void> TransactionCoordinators::recall_power_loss() {
+  constexpr StateKey key{"power.loss.ms", {}};
+  runtime::FileSystem& files = replicas_.environment.files();
+  const std::string& path = replicas_.directories->metadata_directory().path();
+  const bool had_power_loss = std::ranges::any_of(replicas_.directories->directories(), [](const auto& directory) {
+    const std::string_view shutdown = directory->files->last_shutdown();
+    return shutdown != "clean" && shutdown != "killed" && !directory->files->discovered_partitions().empty();
+  });
+  if (had_power_loss) {
+    power_loss_ms_ = INT64_MAX;  // the clock may be wrong after a boot
+    const auto written = co_await storage::write_state(files, path, key, std::to_string(replicas_.wall_clock_ms()));
+    if (!written) log_warning("{}", written.error().message());
+  } else if (const auto saved = co_await storage::read_state(files, path, key); saved && *saved) {
+    power_loss_ms_ = TokenReader(**saved).number();
+  }
+}
+
 // --- leadership changes ---
 
 task<void> TransactionCoordinators::became_leader(ReplicaShard& shard, Partition& partition) {
   if (partition.topic() != protocol::transaction_state_topic || is_stopped_) return runtime::ready();
   const auto transaction_version = [&shard] { return shard.image->feature_level("transaction.version"); };
-  const bool may_have_lost_tail =
-      partition.log().had_power_loss() && !partition.has_group_commit() && partition.log().config().flush_messages > 1;
-  const auto factory = [this, transaction_version, may_have_lost_tail] {
+  const bool is_durable = partition.has_group_commit() || partition.log().config().flush_messages == 1;
+  const auto factory = [this, transaction_version, is_durable] {
     return transactions::Coordinator(to_coordinator_config(replicas_.config.transactions), transaction_version,
-                                     may_have_lost_tail);
+                                     is_durable ? INT64_MIN : power_loss_ms_);
   };
   const auto on_side_effects = [this, index = partition.index(),
                                 epoch = LeaderEpoch(partition.leader_epoch())](transactions::Output& output) {

@@ -35,6 +35,10 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
                           client::ConnectionOptions options);
   ~TransactionCoordinators() override;
 
+  // Finds out when this node last lost power, and saves that for later runs, because a producer may return much later.
+  // Call on shard 0 after the registration, before any log is opened.
+  [[nodiscard]] runtime::task<void> recall_power_loss();
+
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   [[nodiscard]] runtime::task<void> stop();
@@ -66,6 +70,7 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   replicas::Replicas& replicas_;
   TransactionVerifier& remote_verifier_;
   Services services_;
+  int64_t power_loss_ms_ = INT64_MIN;
   Hosts hosts_;
   PeerConnections peers_;
   runtime::PerShard<runtime::Scope> marker_writes_;  // each shard's marker writes in progress

@@ -19,7 +19,10 @@ static task<FileOrNull> read_if_present(runtime::FileSystem& files, std::string 
 
 // A file of version 0 takes precedence: write_state() removes it, so an older release has run since.
 task<FileOrNull> read_state(runtime::FileSystem& files, std::string directory, StateKey key) {
-  MOLDAU_CO_TRY(const auto old, co_await read_if_present(files, fmt::format("{}/{}", directory, key.old_file)));
+  std::optional<std::string> old;
+  if (!key.old_file.empty()) {
+    MOLDAU_CO_TRY(old, co_await read_if_present(files, fmt::format("{}/{}", directory, key.old_file)));
+  }
   if (old) {
     std::string value(decode_sidecar("", *old).value_or(""));
     if (value.ends_with('\n')) value.pop_back();
@@ -36,6 +39,7 @@ task<runtime::io_result<>> write_state(runtime::FileSystem& files, std::string d
   MOLDAU_CO_TRY(const auto file, co_await read_if_present(files, path));
   MOLDAU_CO_CHECK(
       co_await runtime::write_file_atomically(files, path, to_bytes(with_state(file.value_or(""), key, value))));
+  if (key.old_file.empty()) co_return runtime::io_result<>{};
   const auto removed = co_await files.remove(fmt::format("{}/{}", directory, key.old_file));
   if (removed) co_return co_await files.sync_directory(directory);
   co_return removed.error().error_number == ENOENT ? runtime::io_result<>{} : removed;

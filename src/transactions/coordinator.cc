@@ -63,8 +63,8 @@ struct Coordinator::StepContext {
 
 static constexpr Call no_call{};
 
-Coordinator::Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level, bool may_have_lost_tail)
-    : config_(config), feature_level_(std::move(feature_level)), may_have_lost_tail_(may_have_lost_tail) {}
+Coordinator::Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level, int64_t power_loss_ms)
+    : config_(config), feature_level_(std::move(feature_level)), power_loss_ms_(power_loss_ms) {}
 
 Coordinator::Entry* Coordinator::find(const std::string& transactional_id) {
   const auto it = entries_.find(transactional_id);
@@ -85,7 +85,7 @@ bool Coordinator::replay(ByteView key, std::optional<ByteView> value, int64_t) {
   }
   if (!*parsed) return true;
   auto& [id, transaction] = **parsed;
-  if (transaction) transaction->may_be_outdated = may_have_lost_tail_;
+  if (transaction) transaction->may_be_outdated = transaction->updated_ms <= power_loss_ms_;
   if (uncommitted_load_id_ != 0) {
     entries_[id].pending = PendingTransition{.id = uncommitted_load_id_, .next = std::move(transaction)};
     std::vector<std::string>& ids = in_flight_[uncommitted_load_id_];

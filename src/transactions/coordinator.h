@@ -128,9 +128,9 @@ class Coordinator {
   using Output = transactions::Output;
   using Append = transactions::Append;
 
-  // `feature_level` returns the finalized level of transaction.version. `may_have_lost_tail` means that a power loss
-  // may have taken committed records from the log.
-  Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level, bool may_have_lost_tail = false);
+  // `feature_level` returns the finalized level of transaction.version. A loaded state that is not newer than
+  // `power_loss_ms` may have had successors, which a power loss has taken.
+  Coordinator(TransactionsConfig config, std::function<int16_t()> feature_level, int64_t power_loss_ms = INT64_MIN);
 
   bool replay(ByteView key, std::optional<ByteView> value, int64_t producer_id = -1);
   void replay_transaction_marker(int64_t, bool) {}  // this topic has no transaction markers
@@ -200,7 +200,7 @@ class Coordinator {
 
   TransactionsConfig config_;
   std::function<int16_t()> feature_level_;
-  bool may_have_lost_tail_;
+  int64_t power_loss_ms_;
   Status status_ = Status::loading;
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<AppendId, std::vector<std::string>> in_flight_;  // the transactional ids of each append

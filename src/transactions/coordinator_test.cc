@@ -28,7 +28,7 @@ struct World {
   void restart(bool may_have_lost_tail = false) {
     in_flight.clear();
     markers.clear();
-    coordinator = std::make_unique<Coordinator>(config, [] { return int16_t{2}; }, may_have_lost_tail);
+    coordinator = std::make_unique<Coordinator>(config, [] { return int16_t{2}; }, may_have_lost_tail ? now_ms : 0);
     for (const TransactionRecord& record : log)
       EXPECT_TRUE(
           coordinator->replay(record.key, record.value ? std::optional<ByteView>(*record.value) : std::nullopt));

@@ -287,6 +287,10 @@ def blackout(soak):
     if may_lose_records:
         soak.expect_replicas()
         soak.applications.start(kinds=("producer", "transactions"))
+        soak.expect_service()
+        time.sleep(FAULT_SECONDS)
+        for hanging in soak.site.query(f"transaction find-hanging --older-than {FAULT_SECONDS}s") or []:  # as the doctor advises
+            soak.note(soak.site.run("moldau transaction abort {topic} {partition} {start_offset} -y".format(**hanging)).strip())
 
 
 # ---- maintenance

@@ -1,12 +1,14 @@
 """A power loss takes the tail of one log, while another log that refers to it survives."""
 import os
 
+import pytest
 from confluent_kafka import Producer
 
 from tests.harness.checks import TIMEOUT, check
 
 
-def test_a_new_transactional_producer_does_not_reuse_a_forgotten_epoch(world):
+@pytest.mark.parametrize("restarts_again", [False, True])
+def test_a_new_transactional_producer_does_not_reuse_a_forgotten_epoch(world, restarts_again):
     node = world.node = world.start_node(transaction_state_log_num_partitions=1)
     world.create("orders", 1)
 
@@ -27,4 +29,7 @@ def test_a_new_transactional_producer_does_not_reuse_a_forgotten_epoch(world):
     os.truncate(segment, surviving_bytes)
     (node.data / ".moldau_run").unlink()  # as if the machine had rebooted
     node.start()
+    if restarts_again:
+        node.stop()
+        node.start()
     check(commit_with_new_producer() > forgotten, "the record was acknowledged as a duplicate of an earlier producer's")
