@@ -168,6 +168,9 @@ func (c *trafficClient) poll(reading context.Context, client *kgo.Client, event 
 		}
 	})
 	for _, r := range fetches.Records() {
+		if r.Attrs.IsControl() {
+			continue
+		}
 		content := strings.SplitN(string(r.Value), ":", 3)
 		c.emit(event, r.Partition, r.Offset, content[0], content[1])
 	}
@@ -185,6 +188,7 @@ func (c *trafficClient) OnFetchBatchRead(broker kgo.BrokerMetadata, topic string
 func (c *trafficClient) read(reading context.Context) {
 	client := c.connect(kgo.ConsumeTopics(c.Topic), kgo.ConsumeResetOffset(kgo.NoResetOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.Rack(c.Rack), kgo.WithHooks(c),
+		kgo.KeepControlRecords(),                            // findings/franz-go-marker-looks-like-data-loss.sh
 		kgo.RecheckPreferredReplicaInterval(15*time.Second)) // or it stays with a dead follower for 30 minutes
 	defer client.Close()
 	c.reader.Store(client)
