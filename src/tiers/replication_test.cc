@@ -59,6 +59,7 @@ TEST(NewReplicas, copy_only_the_tail_and_take_epochs_and_producers_from_the_stor
 TEST(NewReplicas, can_skip_everything_that_is_uploaded) {
   TieredCluster cluster(2, 1, {{"local.retention.bytes", "9000"}}, "follower.fetch.last.tiered.offset.enable=true\n");
   cluster.write(200);
+  cluster.world.run_for(5 * a_second_us);  // local retention does not wait for the upload of the segments that it keeps
   ASSERT_TRUE(cluster.eventually([&] { return cluster.local_segments(1).size() == 3; }));
   cluster.assign({1, 2});
   EXPECT_THAT(cluster.local_segments(2), ElementsAre(cluster.local_segments(1).back()));

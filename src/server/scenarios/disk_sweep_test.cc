@@ -113,6 +113,8 @@ class DiskSweep : public testing::TestWithParam<SweepCase> {
   void expect_available(const TopicPartition& partition, bool is_writable, bool is_readable) {
     SCOPED_TRACE(fmt::format("{}-{}", partition.topic, partition.partition));
     cluster.run_client([&](Cluster& client) -> task<void> {
+      // Each other lookup would wait until all of the topic's partitions have a leader.
+      if (is_readable) EXPECT_TRUE(co_await client.topic(partition.topic, false, false));
       if (is_writable) EXPECT_TRUE(co_await write(client, partition, 2000));
       if (is_readable) EXPECT_FALSE((co_await read(client, partition)).empty());
     });

@@ -16,6 +16,7 @@ task<void> create_input_topic(Cluster& cluster) {
   const auto created =
       co_await client::create_topic(cluster, {.name = input_topic, .partitions = 1, .replication_factor = 3});
   EXPECT_TRUE(created) << created.error().to_string();
+  co_await runtime::sleep_ms(500);  // brokers learn of the topic after the controller responds
 }
 
 task<void> commit(Cluster& cluster, int64_t offset) {
