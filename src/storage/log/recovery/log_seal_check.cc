@@ -170,6 +170,11 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
             fmt::format("{} does not match the record batches starting at offset {}; rebuilding it", leader_epoch_file,
                         *mismatch));
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(end));
+      // The rebuilt history omits impossible epochs, so a batch that still contradicts it is itself corrupt.
+      MOLDAU_CO_TRY(const std::optional<Offset> remaining, co_await find_epoch_mismatch(end));
+      if (seal && remaining)
+        judge(evidence_of(Finding::future_epoch, *remaining), *remaining,
+              fmt::format("a record batch at or after offset {} has an impossible leader epoch", *remaining));
     }
   }
   // A stale segment and an equally stale epoch history agree with each other, and even the segment size may match. Only
