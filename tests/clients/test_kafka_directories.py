@@ -21,6 +21,21 @@ def at_time(milliseconds):
     return {"LD_PRELOAD": FAKETIME, "FAKETIME": f"@{started}", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "DONT_FAKE_MONOTONIC": "1"}
 
 
+def expect_rewound_offsets(captured):
+    """Unlike Kafka, Moldau moves back the committed offsets that point into a lost tail. Adjusts `captured`, and returns
+    the prefixes of the differences that the new commits cause in the offsets topic.
+    """
+    surviving_ends = {("codecs", 2): 16, ("codecs", 4): 0}
+    groups = {group["groupId"]: group for group in captured["groups"]}
+    for group in "consumer-live", "static-live":
+        for commit in groups[group]["offsets"]:
+            if (end := surviving_ends.get((commit["topic"], commit["partition"]))) is not None:
+                commit.update(offset=end, leaderEpoch=-1)
+    fields = "highWatermark", "lastStableOffset", "committedOffsets", "maxTimestamp"
+    return tuple(f"/topics/__consumer_offsets/partitions/{partition}/{field}" for partition, end in ((1, 21), (3, 31))
+                 for field in (*fields, f"records/{end}: new", f"records/{end + 1}: new"))
+
+
 @pytest.mark.parametrize("name", ["clean", "killed", "damaged"])
 def test_served(world, name):
     """Clients see the same data as from Apache Kafka after a clean shutdown, after SIGKILL, and after recovery of a
@@ -40,5 +55,6 @@ def test_served(world, name):
     environment = at_time(captured["capturedAtMs"]) if world.target == "moldau" else None
     with Node(world.target, directory, world.port, properties, world.shards, environment) as node:
         node.start()
-        found = unexpected(captured, capture(world, node))
+        new_commits = expect_rewound_offsets(captured) if (world.target, name) == ("moldau", "damaged") else ()
+        found = [difference for difference in unexpected(captured, capture(world, node)) if not difference.startswith(new_commits)]
         check(not found, f"{len(found)} differences from what Apache Kafka showed:\n" + "\n".join(found[:40]))

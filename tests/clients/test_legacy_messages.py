@@ -54,7 +54,9 @@ def test_a_coordinator_loads_committed_offsets(world):
         return "errorCode" not in response and [partition["committedOffset"] for partition in response["topics"][0]["partitions"]]
 
     world.node = world.start_node(offsets_topic_num_partitions=1)
-    world.create("t", 3)
+    world.create("t", 3, retention_ms=-1)
+    for partition in list(range(3)) * 42:  # recovery moves back a committed offset that is beyond the log end offset
+        equal(raw.produce(world.node.port, "t", raw.batch(), partition).error, 0, "the error")
     messages.call(world.node.port, "FindCoordinator", 0, {"key": "g"})
     eventually(fetch_offsets, "the coordinator is loaded")
     commits = [(partition, struct.pack(">hhshsi", 1, 1, b"g", 1, b"t", partition), struct.pack(">hqhq", 0, 40 + partition, 0, int(time.time() * 1000)))
