@@ -14,6 +14,8 @@ import subprocess
 
 import pytest
 
+from tests.harness.checks import eventually
+
 CLONE_NEWNS = 0x20000
 EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH = 0x8004587D, 2
 
@@ -66,6 +68,12 @@ class Volume:
                         file.flush()
                     except OSError:
                         break
+
+    def take_node_ballast(self):
+        """On a full file system, also fills the space that the running node releases."""
+        lock, = self.path.rglob(".lock")
+        eventually(lambda: lock.stat().st_blocks == 0, "the node releases its ballast")
+        self.fill()
 
     def free_up_space(self):
         self.ballast.unlink(missing_ok=True)

@@ -61,9 +61,7 @@ class NodeUnderLoad(NodeOnVolumes):
         """Fills the disk and waits until the node accepts no more records."""
         self.volumes[0].fill(leave_bytes)
         if leave_bytes == 0:
-            lock, = self.volumes[0].path.rglob(".lock")
-            eventually(lambda: lock.stat().st_blocks == 0, "the node releases its ballast")
-            self.volumes[0].fill()
+            self.volumes[0].take_node_ballast()
         self.await_rejection()
 
     def await_rejection(self):

@@ -153,9 +153,7 @@ def fail_disk_while_metadata_disk_is_full(node):
     """Fails the partition's disk while the metadata log's disk is full."""
     node.prepare(1)
     node.volumes[0].fill()
-    lock, = node.volumes[0].path.rglob(".lock")
-    eventually(lambda: lock.stat().st_blocks == 0, "the node releases its ballast")
-    node.volumes[0].fill()
+    node.volumes[0].take_node_ballast()
     with pytest.raises(KafkaException):
         for number in range(4000):
             node.set_rate(1_000_000 + number)
