@@ -12,7 +12,7 @@ from google.protobuf import descriptor_pb2, descriptor_pool, json_format, messag
 
 from tests.clients.schemas.samples import AVRO_SAMPLES, FILES, SCHEMAS
 from tests.harness.registry_client import RegistryClient
-from tests.harness.checks import check
+from tests.harness.checks import TIMEOUT, check
 from tests.harness.clients import b64, unb64
 
 
@@ -74,7 +74,7 @@ class Program:
             self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8",
                                             env=self.environment)
         request = {"registry": url, "topic": topic, "format": format, "type": type, "is_key": is_key, "directory": str(SCHEMAS),
-                   "descriptors": str(self.descriptors), "settings": settings or {}, **fields}
+                   "descriptors": str(self.descriptors), "settings": settings or {}, "timeout": TIMEOUT, **fields}
         print(json.dumps(request), file=self.process.stdin, flush=True)
         response = json.loads(self.process.stdout.readline())
         check("error" not in response, f"the request {request} failed:\n{response.get('error')}")

@@ -25,6 +25,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.apache.avro.Conversions;
 import org.apache.avro.Schema;
 import org.apache.avro.data.TimeConversions;
@@ -42,6 +47,7 @@ import org.apache.kafka.connect.json.JsonConverter;
 /** Handles one request with Apicurio's serializers or Kafka Connect's JsonConverter. README.md describes the requests. */
 public final class Serializers {
     private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ExecutorService HANDLERS = Executors.newCachedThreadPool();
     private static final Instant PLACED = Instant.parse("2026-12-26T12:30:00.123Z");
 
     private final JsonNode request;
@@ -132,6 +138,22 @@ public final class Serializers {
             .map(Map.Entry::getKey).findAny().orElse(value);
     }
 
+    /** Always returns, although the registry client has no timeout, and its threads would outlive an Error in main. */
+    private Map<String, Object> respond() throws InterruptedException {
+        try {
+            return HANDLERS.submit(() -> request.has("data") ? serialize() : Map.of("data", deserialize()))
+                .get(request.get("timeout").asLong(), TimeUnit.SECONDS);
+        } catch (ExecutionException e) {
+            StringWriter trace = new StringWriter();
+            e.getCause().printStackTrace(new PrintWriter(trace));
+            return Map.of("error", trace.toString());
+        } catch (TimeoutException e) {
+            StringBuilder stacks = new StringBuilder("timed out");
+            Thread.getAllStackTraces().forEach((thread, frames) -> stacks.append("\n" + thread.getName() + ": " + List.of(frames)));
+            return Map.of("error", stacks.toString());
+        }
+    }
+
     public static void main(String[] unused) throws Exception {
         List.of(new Conversions.DecimalConversion(), new Conversions.UUIDConversion(), new TimeConversions.DateConversion(),
                 new TimeConversions.TimeMillisConversion(), new TimeConversions.TimestampMillisConversion(),
@@ -140,16 +162,7 @@ public final class Serializers {
         PrintStream responses = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         System.setOut(System.err);
         for (String line = requests.readLine(); line != null; line = requests.readLine()) {
-            Map<String, Object> response;
-            try {
-                Serializers handler = new Serializers(JSON.readTree(line));
-                response = handler.request.has("data") ? handler.serialize() : Map.of("data", handler.deserialize());
-            } catch (Exception e) {
-                StringWriter trace = new StringWriter();
-                e.printStackTrace(new PrintWriter(trace));
-                response = Map.of("error", trace.toString());
-            }
-            responses.println(JSON.writeValueAsString(response));
+            responses.println(JSON.writeValueAsString(new Serializers(JSON.readTree(line)).respond()));
         }
         System.exit(0);  // the registry clients have threads
     }
