@@ -74,7 +74,7 @@ def running_registry(directory):
 
 class SharedRegistry(contextlib.ExitStack):
     """One registry for all processes that pass the same directory. The first process that needs it starts it, and stops
-    it on exit, once no other is using it.
+    it on exit. They take turns, because the registry rejects one of two concurrent registrations of the same import.
     """
 
     def __init__(self, directory):
@@ -82,22 +82,21 @@ class SharedRegistry(contextlib.ExitStack):
         self.directory, self.url_file = directory, directory / "registry.url"
 
     @contextlib.contextmanager
-    def locked(self, name, mode):
-        with open(self.directory / f"registry.{name}.lock", "w") as file:
-            fcntl.flock(file, mode)
+    def locked(self):
+        with open(self.directory / "registry.lock", "w") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
             yield
 
     @contextlib.contextmanager
     def use(self):
-        with self.locked("use", fcntl.LOCK_SH):
-            with self.locked("start", fcntl.LOCK_EX):
-                if not self.url_file.exists():
-                    self.url_file.write_text(self.enter_context(running_registry(self.directory / "registry")).url)
-                    self.callback(self.withdraw)
+        with self.locked():
+            if not self.url_file.exists():
+                self.url_file.write_text(self.enter_context(running_registry(self.directory / "registry")).url)
+                self.callback(self.withdraw)
             yield Registry(self.url_file.read_text())
 
     def withdraw(self):
-        with self.locked("use", fcntl.LOCK_EX):
+        with self.locked():
             self.url_file.unlink()
 
 
