@@ -68,6 +68,7 @@ def running_registry(directory):
         with Application(directory, "Apicurio", command, environment) as server:
             registry = Registry(f"http://127.0.0.1:{port}/apis/ccompat/v7")
             server.start()
+            (server.directory / "pid").write_text(str(server.process.pid))
             server.expect(registry.is_ready, "the registry responds", 2 * TIMEOUT)
             yield registry
 
@@ -94,6 +95,12 @@ class SharedRegistry(contextlib.ExitStack):
                 self.url_file.write_text(self.enter_context(running_registry(self.directory / "registry")).url)
                 self.callback(self.withdraw)
             yield Registry(self.url_file.read_text())
+
+    def diagnose(self):
+        """Returns the end of the registry's log, and the innermost frames of each thread that is handling a request."""
+        log, pid = ((self.directory / "registry" / name).read_text(errors="replace") for name in ("output.log", "pid"))
+        stacks = subprocess.run(["jstack", pid], stdout=subprocess.PIPE, text=True, timeout=TIMEOUT).stdout.split("\n\n")
+        return "\n".join([*log.splitlines()[-5:], *(line for stack in stacks if "io.undertow" in stack for line in stack.splitlines()[:25])])
 
     def withdraw(self):
         with self.locked():

@@ -17,9 +17,12 @@ def shared_registry(tmp_path_factory, worker_id):
 
 
 @pytest.fixture(autouse=True)  # so that it precedes `world`, which would kill the registry with the test's processes
-def registry(shared_registry):
+def registry(shared_registry, request):
+    failures = request.session.testsfailed
     with shared_registry.use() as instance:
         yield instance
+        if request.session.testsfailed > failures:
+            print(shared_registry.diagnose())
 
 
 @pytest.fixture(scope="session")
