@@ -23,7 +23,7 @@ def at_time(milliseconds):
 
 def expect_rewound_offsets(captured):
     """Unlike Kafka, Moldau moves back the committed offsets that point into a lost tail. Adjusts `captured`, and returns
-    the prefixes of the differences that the new commits cause in the offsets topic.
+    the prefixes of the differences that depend on the time of the new commits.
     """
     surviving_ends = {("codecs", 2): 16, ("codecs", 4): 0}
     groups = {group["groupId"]: group for group in captured["groups"]}
@@ -31,9 +31,12 @@ def expect_rewound_offsets(captured):
         for commit in groups[group]["offsets"]:
             if (end := surviving_ends.get((commit["topic"], commit["partition"]))) is not None:
                 commit.update(offset=end, leaderEpoch=-1)
-    fields = "highWatermark", "lastStableOffset", "committedOffsets", "maxTimestamp"
+    partitions = next(topic for topic in captured["topics"] if topic["name"] == "__consumer_offsets")["partitions"]
+    partitions[1].update(highWatermark=23, maxTimestampOffset=21)  # an open transaction holds its last stable offset
+    partitions[3].update(highWatermark=33, maxTimestampOffset=31, lastStableOffset=33)
+    partitions[3]["committedOffsets"] += [31, 32]
     return tuple(f"/topics/__consumer_offsets/partitions/{partition}/{field}" for partition, end in ((1, 21), (3, 31))
-                 for field in (*fields, f"records/{end}: new", f"records/{end + 1}: new"))
+                 for field in ("maxTimestamp:", f"records/{end}: new", f"records/{end + 1}: new"))
 
 
 @pytest.mark.parametrize("name", ["clean", "killed", "damaged"])
