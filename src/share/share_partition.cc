@@ -318,6 +318,8 @@ result<WriteId, ShareError> SharePartition::acknowledge(std::string_view member,
     }
   };
   for (const Acknowledgement& batch : batches) {
+    // A power loss can undo a deletion by retention, so only a persisted start offset completes deleted records.
+    if (batch.first_offset < start_offset_) must_persist = has_changed_ = true;
     if (batch.last_offset < start_offset_) continue;
     if (batch.types.size() == 1) {
       apply_type(batch.first_offset, batch.last_offset, batch.types.front());

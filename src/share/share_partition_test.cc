@@ -268,6 +268,18 @@ TEST(SharePartition, drops_records_below_the_log_start_offset) {
   EXPECT_EQ(world.partition.next_offset(world.limits), 100);
 }
 
+TEST(SharePartition, acknowledging_deleted_records_waits_for_a_persisted_start_offset) {
+  World world;
+  (void)world.fetch(member("a"), 10);
+  world.partition.advance_log_start(10);
+  world.persist(false);
+  const Acknowledgement batch{0, 9, {&accept, 1}};
+  const WriteId awaited = world.partition.acknowledge("a", {&batch, 1}, world.limits, world.now_ms).value();
+  world.persist();
+  EXPECT_EQ(world.last_write.id, awaited);
+  EXPECT_EQ(world.last_write.start_offset, 10);
+}
+
 TEST(SharePartition, skips_aborted_transactions) {
   World world;
   const std::vector<ReadBatch> batches{{0, 9}, {10, 19, true}, {20, 29}};
