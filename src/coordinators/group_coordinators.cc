@@ -59,8 +59,8 @@ GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVe
       hosts_(replicas, protocol::offsets_topic),
       operations_(replicas.environment.shards(),
                   [](const runtime::Shard&) { return std::make_unique<ShareStateOperations>(); }),
-      leaderless_(replicas.environment.shards(),
-                  [](const runtime::Shard&) { return std::make_unique<LeaderlessSince>(); }) {}
+      unchecked_(replicas.environment.shards(),
+                 [](const runtime::Shard&) { return std::make_unique<UncheckedPartitions>(); }) {}
 
 // --- leadership changes ---
 
@@ -71,15 +71,31 @@ GroupCoordinators::Hosts::Host* GroupCoordinators::find_host(int32_t partition, 
 
 task<void> GroupCoordinators::opened(ReplicaShard& shard, Partition& partition,
                                      const metadata::Partition& registration) {
-  if (partition.topic() == protocol::offsets_topic && registration.leader == metadata::no_leader &&
-      (partition.log().had_power_loss() || partition.log().corruption().has_lost_tail()))
-    leaderless_.of(shard.shard)[partition.index()] = shard.image;
+  const storage::Log& log = partition.log();
+  if (partition.topic() != protocol::offsets_topic || !(log.had_power_loss() || log.corruption().has_lost_tail()))
+    return runtime::ready();
+  // Brokers that were back sooner may have begun new epochs. No commit is newer than the fencing of a replica that is
+  // still eligible.
+  const bool was_fenced_in_sync = image_when_fenced_ && registration.may_be_elected(replicas_.config.node_id.value());
+  unchecked_.of(shard.shard)[partition.index()] = {.image = was_fenced_in_sync ? image_when_fenced_ : shard.image};
   return runtime::ready();
 }
 
+GroupCoordinators::Unchecked* GroupCoordinators::find_unchecked(ReplicaShard& shard, Partition& partition) {
+  UncheckedPartitions& all = unchecked_.of(shard.shard);
+  const auto found = partition.topic() == protocol::offsets_topic ? all.find(partition.index()) : all.end();
+  if (found == all.end()) return nullptr;
+  const Offset end = partition.log().log_end_offset();
+  if (found->second.followed_from.value_or(end) == end) return &found->second;
+  all.erase(found);
+  return nullptr;
+}
+
 task<void> GroupCoordinators::became_follower(ReplicaShard& shard, Partition& partition) {
-  if (partition.topic() == protocol::offsets_topic && partition.leader_id() != metadata::no_leader)
-    leaderless_.of(shard.shard).erase(partition.index());
+  if (Unchecked* unchecked = find_unchecked(shard, partition)) {
+    const bool has_leader = partition.leader_id() != metadata::no_leader;
+    unchecked->followed_from = has_leader ? std::optional(partition.log().log_end_offset()) : std::nullopt;
+  }
   return runtime::ready();
 }
 
@@ -131,9 +147,10 @@ task<void> GroupCoordinators::became_leader(ReplicaShard& shard, Partition& part
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
                                              replicas_.config.groups.offsets_commit_timeout_ms, encode, factory,
                                              on_side_effects));
-  if (const auto entry = leaderless_.of(shard.shard).extract(partition.index()))
+  if (const Unchecked* unchecked = find_unchecked(shard, partition))
     operations_.of(shard.shard)
-        .tasks.spawn(check_offsets(shard, partition.index(), LeaderEpoch(partition.leader_epoch()), entry.mapped()));
+        .tasks.spawn(check_offsets(shard, partition.index(), LeaderEpoch(partition.leader_epoch()), unchecked->image));
+  unchecked_.of(shard.shard).erase(partition.index());
   return runtime::ready();
 }
 

@@ -24,6 +24,9 @@ class GroupCoordinators final : public replicas::Subscriber {
   // All arguments must outlive this object.
   GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier, ShareCoordinators& share_coordinators);
 
+  // Supplies the metadata from the end of the broker's last run, or null. Call it before any log is opened.
+  void set_image_when_fenced(metadata::MetadataImagePtr image) { image_when_fenced_ = std::move(image); }
+
   runtime::task<void> opened(replicas::ReplicaShard& shard, replicas::Partition& partition,
                              const metadata::Partition& registration) override;
   runtime::task<void> became_follower(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
@@ -73,6 +76,9 @@ class GroupCoordinators final : public replicas::Subscriber {
 
   // Null unless this node coordinates the partition in that leader epoch.
   [[nodiscard]] Hosts::Host* find_host(int32_t partition, LeaderEpoch epoch) const;
+  struct Unchecked;
+  // Null if the partition had no power loss, or a leader has written to it since.
+  [[nodiscard]] Unchecked* find_unchecked(replicas::ReplicaShard& shard, replicas::Partition& partition);
   // Moves the offsets back that point into a lost tail (groups/offsets/lost_tails.h).
   runtime::task<void> check_offsets(replicas::ReplicaShard& shard, int32_t partition, LeaderEpoch epoch,
                                     metadata::MetadataImagePtr before);
@@ -105,10 +111,14 @@ class GroupCoordinators final : public replicas::Subscriber {
     runtime::Signal deletion_completed;
   };
   runtime::PerShard<ShareStateOperations> operations_;
-  // The partitions that have had no leader since a power loss, each with metadata from that time. All of their commits
-  // are older, so they refer to no later leader epoch than it has.
-  using LeaderlessSince = std::map<int32_t, metadata::MetadataImagePtr>;
-  runtime::PerShard<LeaderlessSince> leaderless_;
+  // A partition that no leader has written to since a power loss.
+  struct Unchecked {
+    metadata::MetadataImagePtr image;     // its commits are older, so they refer to no later leader epoch than this has
+    std::optional<Offset> followed_from;  // the log end offset when it got its leader, which may not have returned
+  };
+  using UncheckedPartitions = std::map<int32_t, Unchecked>;
+  runtime::PerShard<UncheckedPartitions> unchecked_;
+  metadata::MetadataImagePtr image_when_fenced_;
   std::atomic<bool> is_stopped_{false};
 };
 

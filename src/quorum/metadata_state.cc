@@ -206,6 +206,11 @@ Status MetadataState::replay_all() {
   return {};
 }
 
+static bool is_unfenced(const metadata::MetadataImage& image, int32_t id) {
+  const metadata::Broker* broker = image.find_broker(id);
+  return broker != nullptr && !broker->fenced;
+}
+
 Status MetadataState::commit(Offset high_watermark) {
   size_t applied_count = 0;
   for (size_t i = 0; i < pending_.size(); ++i) {
@@ -215,6 +220,10 @@ Status MetadataState::commit(Offset high_watermark) {
     committed_end_ = std::max(committed_end_, pending.batch.next_offset());
     if (pending.is_complete) applied_count = i + 1;
     if (!pending.published) continue;
+    if (is_unfenced(*image_, options_.node_id)) {
+      const bool is_fenced = !is_unfenced(*pending.published->image, options_.node_id);
+      image_when_fenced_ = is_fenced ? pending.published->image : nullptr;
+    }
     image_ = pending.published->image;
     publisher_.publish(std::move(*pending.published));
   }
@@ -297,6 +306,7 @@ task<Status> MetadataState::load_snapshot(LoadedSnapshot loaded, Bytes bytes) {
   committed_end_ = id.end_offset;
   metadata::PublishedMetadata published{image, metadata::changes_between(*image_, *image)};
   image_ = std::move(image);
+  image_when_fenced_ = nullptr;
   reset_loader();
   publisher_.publish(std::move(published));
   advanced_.notify_all();

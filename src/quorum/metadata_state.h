@@ -21,6 +21,7 @@
 namespace moldau::quorum {
 
 struct MetadataStateOptions {
+  int32_t node_id = -1;
   storage::LogOptions log;  // for __cluster_metadata-0; `open_files` is left unset
   MetadataRetention retention;
   raft::SnapshotPolicy snapshots;
@@ -67,6 +68,8 @@ class MetadataState {
   [[nodiscard]] controller::Controller& controller() { return *controller_; }
   // The image of all records known to be committed.
   [[nodiscard]] const metadata::MetadataImagePtr& image() const { return image_; }
+  // The first image after this broker was last fenced; null if a snapshot has taken the place of that record.
+  [[nodiscard]] const metadata::MetadataImagePtr& image_when_fenced() const { return image_when_fenced_; }
   [[nodiscard]] Offset committed_end() const { return committed_end_; }
 
   // Appends batches from the leader of `epoch`. Voters must set `flush`, because records must be durable before they
@@ -123,6 +126,7 @@ class MetadataState {
   std::unique_ptr<controller::Controller> controller_;  // if null, `loader_` is used instead
   metadata::MetadataLoader loader_;
   metadata::MetadataImagePtr image_;  // reflects only committed records
+  metadata::MetadataImagePtr image_when_fenced_;
   MetadataPublisher publisher_;
   metadata::MetadataRecords bootstrap_records_;
   std::optional<raft::QuorumState> quorum_state_;

@@ -172,6 +172,7 @@ task<Outcome> Node::start_broker() {
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
   MOLDAU_CO_CHECK(co_await register_broker(broker_, quorum_, lifecycle_, unclean_shutdown_, status_, is_in_cluster));
   co_await transactions_.recall_power_loss();
+  groups_.set_image_when_fenced(co_await quorum_.image_when_fenced());
   status_.set("the node is opening its logs");
   co_await quorum_.publish_to_shards();
   co_await listeners_.wait_for_updates();  // close dynamically removed static listeners before serving clients

@@ -200,6 +200,7 @@ task<Status> NodeQuorum::read(std::string cluster_id) {
 
 task<Status> NodeQuorum::read_on_shard(std::string cluster_id) {
   quorum::MetadataStateOptions options;
+  options.node_id = config_.node.node_id.value();
   options.log = log_options();
   options.retention = retention_of(config_.node.quorum);
   options.snapshots = snapshot_policy(config_.node.quorum);
@@ -495,6 +496,10 @@ task<Status> NodeQuorum::catch_up() {
 
 task<metadata::MetadataImagePtr> NodeQuorum::image() {
   return runtime::call_on(environment_.quorum_shard(), [this] { return runtime::ready(state_->image()); });
+}
+
+task<metadata::MetadataImagePtr> NodeQuorum::image_when_fenced() {
+  return runtime::call_on(environment_.quorum_shard(), [this] { return runtime::ready(state_->image_when_fenced()); });
 }
 
 task<bool> NodeQuorum::wait_for_offset(Offset offset) {

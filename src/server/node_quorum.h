@@ -55,6 +55,8 @@ class NodeQuorum {
 
   // The latest committed metadata image.
   [[nodiscard]] runtime::task<metadata::MetadataImagePtr> image();
+  // See MetadataState::image_when_fenced().
+  [[nodiscard]] runtime::task<metadata::MetadataImagePtr> image_when_fenced();
   // The latest image that was published to the shards; null before publish_to_shards(). Thread-safe.
   [[nodiscard]] metadata::MetadataImagePtr published_image() const { return published_image_.load(); }
   // Waits until the image contains the record at `offset`. Returns false on shutdown or after
