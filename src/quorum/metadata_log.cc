@@ -18,8 +18,17 @@ namespace moldau::quorum {
 using runtime::task;
 using Status = result<void, std::string>;
 
-task<result<std::unique_ptr<MetadataLog>, std::string>> MetadataLog::open(storage::LogOptions options,
-                                                                          bool verify_epochs) {
+LoadFailure::LoadFailure(const storage::Error& error)
+    : message("metadata log: " + error.message), is_corruption(false) {
+  if (error.io_error_number == EACCES || error.io_error_number == EPERM)
+    message += ": give this user permission to read and write it";
+  else if (error.io_error_number == EMFILE)
+    message += ": raise the open file limit (`ulimit -n`)";
+  else
+    is_corruption = !error.is_transient();
+}
+
+task<load_result<std::unique_ptr<MetadataLog>>> MetadataLog::open(storage::LogOptions options, bool verify_epochs) {
   std::unique_ptr<MetadataLog> opened(new MetadataLog(std::move(options)));
   LeaderEpochs epochs;
   if (verify_epochs) {
@@ -27,8 +36,7 @@ task<result<std::unique_ptr<MetadataLog>, std::string>> MetadataLog::open(storag
         opened->files_, fmt::format("{}/{}", opened->directory(), storage::leader_epoch_file));
     if (text) epochs = storage::decode_leader_epochs(*text).value_or(LeaderEpochs());
   }
-  const auto checked = co_await storage::check_for_corruption(opened->files_, opened->directory(), std::move(epochs));
-  if (!checked) co_return fail(fmt::format("metadata log: {}", checked.error().message));
+  MOLDAU_CO_CHECK(co_await storage::check_for_corruption(opened->files_, opened->directory(), std::move(epochs)));
   co_return opened;
 }
 
@@ -53,7 +61,9 @@ task<Status> MetadataLog::open_for_writing(Offset end) {
   if (log_->log_end_offset() != end)
     co_return fail(fmt::format("the metadata log ends at offset {}, but was replayed up to offset {}: restart the node",
                                log_->log_end_offset(), end));
-  MOLDAU_CO_TRY(snapshot_ids_, co_await list_snapshots());
+  auto ids = co_await list_snapshots();
+  if (!ids) co_return fail(ids.error().message());
+  snapshot_ids_ = std::move(*ids);
   co_return Status{};
 }
 
@@ -61,10 +71,10 @@ task<Status> MetadataLog::open_for_writing(Offset end) {
 
 std::string MetadataLog::path_of(raft::SnapshotId id) const { return directory() + "/" + raft::snapshot_file_name(id); }
 
-task<result<std::vector<raft::SnapshotId>, std::string>> MetadataLog::list_snapshots() const {
+task<runtime::io_result<std::vector<raft::SnapshotId>>> MetadataLog::list_snapshots() const {
   const auto entries = co_await files_.list(directory());
   if (!entries && entries.error().error_number == ENOENT) co_return std::vector<raft::SnapshotId>{};
-  if (!entries) co_return fail(entries.error().message());
+  if (!entries) co_return fail(entries.error());
   std::vector<raft::SnapshotId> ids;
   for (const runtime::DirectoryEntry& entry : *entries)
     if (const auto id = raft::parse_snapshot_file_name(entry.name)) ids.push_back(*id);
@@ -72,13 +82,12 @@ task<result<std::vector<raft::SnapshotId>, std::string>> MetadataLog::list_snaps
   co_return ids;
 }
 
-task<result<LoadedSnapshot, std::string>> MetadataLog::latest_snapshot() const {
+task<load_result<LoadedSnapshot>> MetadataLog::latest_snapshot() const {
   MOLDAU_CO_TRY(const std::vector<raft::SnapshotId> ids, co_await list_snapshots());
   if (ids.empty()) co_return LoadedSnapshot{};
   const std::string path = path_of(ids.back());
-  const auto bytes = co_await runtime::read_file(files_, path);
-  if (!bytes) co_return fail(bytes.error().message());
-  auto snapshot = raft::read_snapshot(*bytes);
+  MOLDAU_CO_TRY(const Bytes bytes, co_await runtime::read_file(files_, path));
+  auto snapshot = raft::read_snapshot(bytes);
   if (!snapshot)
     co_return fail(
         fmt::format("cannot read the latest metadata snapshot {}: {}. Nothing was changed. Restore the file from a "
@@ -125,9 +134,10 @@ task<result<raft::SnapshotInfo, std::string>> MetadataLog::describe_snapshot(raf
 }
 
 task<Status> MetadataLog::apply_retention(MetadataRetention retention, int64_t now_ms) {
-  MOLDAU_CO_TRY(const std::vector<raft::SnapshotId> ids, co_await list_snapshots());
+  const auto ids = co_await list_snapshots();
+  if (!ids) co_return fail(ids.error().message());
   std::vector<raft::SnapshotInfo> infos;
-  for (const raft::SnapshotId id : ids) {
+  for (const raft::SnapshotId id : *ids) {
     MOLDAU_CO_TRY(raft::SnapshotInfo info, co_await describe_snapshot(id));
     infos.push_back(info);
   }
@@ -153,11 +163,11 @@ task<Status> MetadataLog::apply_retention(MetadataRetention retention, int64_t n
 
 // --- quorum-state ---
 
-task<result<std::optional<raft::QuorumState>, std::string>> MetadataLog::read_quorum_state_file() const {
+task<load_result<std::optional<raft::QuorumState>>> MetadataLog::read_quorum_state_file() const {
   const std::string path = directory() + "/" + std::string(raft::quorum_state_file_name);
   const auto bytes = co_await runtime::read_file(files_, path);
   if (!bytes && bytes.error().error_number == ENOENT) co_return std::optional<raft::QuorumState>();
-  if (!bytes) co_return fail(bytes.error().message());
+  if (!bytes) co_return fail(bytes.error());
   auto state = raft::read_quorum_state(as_text(*bytes));
   if (!state)
     co_return fail(
@@ -175,10 +185,9 @@ task<Status> MetadataLog::write_quorum_state_file(std::string text) {
   co_return fail(written.error().message());
 }
 
-task<result<bool, std::string>> MetadataLog::has_marker(StateKey key) const {
-  const auto value = co_await storage::read_state(files_, directory(), key);
-  if (!value) co_return fail(value.error().message());
-  co_return value->has_value();
+task<runtime::io_result<bool>> MetadataLog::has_marker(StateKey key) const {
+  MOLDAU_CO_TRY(const auto value, co_await storage::read_state(files_, directory(), key));
+  co_return value.has_value();
 }
 
 task<Status> MetadataLog::set_marker(StateKey key, bool is_set) {
@@ -190,20 +199,18 @@ task<Status> MetadataLog::set_marker(StateKey key, bool is_set) {
 
 // --- log ---
 
-task<result<bool, std::string>> MetadataLog::replay_segment(std::string path, Offset from, Offset& next,
-                                                            const BatchCallback& apply) {
-  const auto file = co_await files_.open(std::move(path), runtime::OpenMode::read);
-  if (!file) co_return fail(file.error().message());
-  const auto size_bytes = co_await (*file)->size();
-  if (!size_bytes) co_return fail(size_bytes.error().message());
-  storage::BatchScanner scanner(*file, 0, *size_bytes, storage::ScanDepth::whole_batches);
+task<load_result<bool>> MetadataLog::replay_segment(std::string path, Offset from, Offset& next,
+                                                    const BatchCallback& apply) {
+  MOLDAU_CO_TRY(const runtime::FilePtr file, co_await files_.open(std::move(path), runtime::OpenMode::read));
+  MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
+  storage::BatchScanner scanner(file, 0, size_bytes, storage::ScanDepth::whole_batches);
   while (true) {
     const storage::ScanStep step = scanner.next();
     if (step == storage::ScanStep::need_bytes) {
-      if (const auto filled = co_await scanner.fill(); !filled) co_return fail(filled.error().message);
+      MOLDAU_CO_CHECK(co_await scanner.fill());
       continue;
     }
-    if (step != storage::ScanStep::batch) co_return scanner.next_position() == *size_bytes;
+    if (step != storage::ScanStep::batch) co_return scanner.next_position() == size_bytes;
     if (scanner.header().base_offset != next || !protocol::is_crc_valid_any_magic(scanner.bytes())) co_return false;
     next = scanner.header().next_offset();
     if (next <= from) continue;
@@ -212,10 +219,10 @@ task<result<bool, std::string>> MetadataLog::replay_segment(std::string path, Of
   }
 }
 
-task<Status> MetadataLog::replay(Offset from, const BatchCallback& apply) {
+task<load_result<>> MetadataLog::replay(Offset from, const BatchCallback& apply) {
   const auto entries = co_await files_.list(directory());
-  if (!entries && entries.error().error_number == ENOENT) co_return Status{};
-  if (!entries) co_return fail(entries.error().message());
+  if (!entries && entries.error().error_number == ENOENT) co_return load_result<>{};
+  if (!entries) co_return fail(entries.error());
   std::vector<Offset> segments;
   for (const runtime::DirectoryEntry& entry : *entries)
     if (const auto name = storage::parse_file_name(entry.name);
@@ -232,7 +239,7 @@ task<Status> MetadataLog::replay(Offset from, const BatchCallback& apply) {
     MOLDAU_CO_TRY(const bool is_intact, co_await replay_segment(path, from, replayed_end_, apply));
     if (!is_intact) break;
   }
-  co_return Status{};
+  co_return load_result<>{};
 }
 
 task<result<void, AppendFailure>> MetadataLog::append(ByteView batches, LeaderEpoch epoch) {

@@ -34,6 +34,20 @@ struct SnapshotFile {
   uint64_t size_bytes = 0;
 };
 
+// Why the log cannot be loaded. The constructors are implicit, so that MOLDAU_CO_TRY converts errors.
+struct LoadFailure {
+  // NOLINTBEGIN(google-explicit-constructor)
+  LoadFailure(std::string text, bool is_corrupt = true) : message(std::move(text)), is_corruption(is_corrupt) {}
+  LoadFailure(const storage::Error& error);
+  LoadFailure(const runtime::IoError& error) : LoadFailure(storage::Error(error)) {}
+  // NOLINTEND(google-explicit-constructor)
+
+  std::string message;  // includes advice for the operator
+  bool is_corruption;   // false if the files may be sound, so that they must not be replaced
+};
+template <class T = void>
+using load_result = result<T, LoadFailure>;
+
 struct AppendFailure {
   std::string message;
   bool is_retriable = false;  // the log is unchanged and still writable
@@ -47,19 +61,18 @@ struct MetadataRetention {
 
 class MetadataLog {
  public:
-  // Opens the log read-only and checks it for corruption. The caller must set all of `options` except `open_files`. The
-  // error includes advice for the operator.
-  [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataLog>, std::string>> open(
-      storage::LogOptions options, bool verify_epochs = false);
+  // Opens the log read-only and checks it for corruption. The caller must set all of `options` except `open_files`.
+  [[nodiscard]] static runtime::task<load_result<std::unique_ptr<MetadataLog>>> open(storage::LogOptions options,
+                                                                                     bool verify_epochs = false);
 
   // Called with an error message when corruption is found while serving another node.
   std::function<void(const std::string&)> on_corruption;
 
-  [[nodiscard]] runtime::task<result<LoadedSnapshot, std::string>> latest_snapshot() const;
-  [[nodiscard]] runtime::task<result<std::optional<raft::QuorumState>, std::string>> read_quorum_state_file() const;
+  [[nodiscard]] runtime::task<load_result<LoadedSnapshot>> latest_snapshot() const;
+  [[nodiscard]] runtime::task<load_result<std::optional<raft::QuorumState>>> read_quorum_state_file() const;
   // Calls `apply` with each batch that ends after `from`, in order. Skips a torn final batch left by a crash.
   using BatchCallback = std::function<result<void, std::string>(const raft::MetadataBatch&)>;
-  [[nodiscard]] runtime::task<result<void, std::string>> replay(Offset from, const BatchCallback& apply);
+  [[nodiscard]] runtime::task<load_result<>> replay(Offset from, const BatchCallback& apply);
 
   // Opens the log for writing, creating it if needed. The log end offset must equal `end`, the offset at which the
   // replay ended; if the latest snapshot is ahead of the log, the log restarts at the snapshot's end offset. Call this
@@ -70,7 +83,7 @@ class MetadataLog {
   [[nodiscard]] runtime::task<result<void, std::string>> write_quorum_state_file(std::string text);
 
   // Markers flag a property of the log in its state file: raft::sole_voter_key and raft::blank_log_key.
-  [[nodiscard]] runtime::task<result<bool, std::string>> has_marker(StateKey key) const;
+  [[nodiscard]] runtime::task<runtime::io_result<bool>> has_marker(StateKey key) const;
   [[nodiscard]] runtime::task<result<void, std::string>> set_marker(StateKey key, bool is_set);
 
   // Appends batches and flushes them.
@@ -121,10 +134,10 @@ class MetadataLog {
   [[nodiscard]] const std::string& directory() const { return options_.directory; }
   // Replays one segment and advances `next`, the next expected offset. Returns false if the segment has an invalid
   // tail.
-  [[nodiscard]] runtime::task<result<bool, std::string>> replay_segment(std::string path, Offset from, Offset& next,
-                                                                        const BatchCallback& apply);
+  [[nodiscard]] runtime::task<load_result<bool>> replay_segment(std::string path, Offset from, Offset& next,
+                                                                const BatchCallback& apply);
   [[nodiscard]] runtime::task<result<raft::SnapshotInfo, std::string>> describe_snapshot(raft::SnapshotId id) const;
-  [[nodiscard]] runtime::task<result<std::vector<raft::SnapshotId>, std::string>> list_snapshots() const;
+  [[nodiscard]] runtime::task<runtime::io_result<std::vector<raft::SnapshotId>>> list_snapshots() const;
   [[nodiscard]] std::string path_of(raft::SnapshotId id) const;
 
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append_and_flush(ByteView batches, LeaderEpoch epoch);

@@ -32,15 +32,17 @@ MetadataState::MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOpti
 
 // --- startup ---
 
-task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(MetadataStateOptions options,
-                                                                              bool was_log_replaced) {
+task<load_result<std::unique_ptr<MetadataState>>> MetadataState::open(MetadataStateOptions options,
+                                                                      bool was_log_replaced) {
   MOLDAU_CO_TRY(std::unique_ptr<MetadataLog> log, co_await MetadataLog::open(options.log, options.has_peers));
   MOLDAU_CO_TRY(const LoadedSnapshot newest, co_await log->latest_snapshot());
   MOLDAU_CO_TRY(raft::LogHistory history,
                 raft::LogHistory::open(options.snapshots, newest.snapshot ? &*newest.snapshot : nullptr, newest.id));
-  MOLDAU_CO_TRY(metadata::MetadataImagePtr image, image_of_snapshot(newest));
+  // The checksums match, so these records are as they were written, for example by a newer release.
+  auto image = image_of_snapshot(newest);
+  if (!image) co_return fail(LoadFailure(std::move(image.error()), false));
   std::unique_ptr<MetadataState> opened(
-      new MetadataState(std::move(log), std::move(options), std::move(history), std::move(image)));
+      new MetadataState(std::move(log), std::move(options), std::move(history), std::move(*image)));
   MOLDAU_CO_CHECK(co_await opened->check_cluster_id());
   MOLDAU_CO_CHECK(co_await opened->read_quorum_state());
   if (newest.snapshot && newest.id.end_offset == Offset(0)) {
@@ -69,7 +71,7 @@ task<Status> MetadataState::check_cluster_id() {
                   options_.log.directory, state_file));
 }
 
-task<Status> MetadataState::read_quorum_state() {
+task<load_result<>> MetadataState::read_quorum_state() {
   if (controller_)
     seal_file_ = co_await VoterSealFile::read(options_.log.environment->files(), options_.log.health->path());
   const std::optional<raft::QuorumState> sealed_state = seal_file_ ? seal_file_->seal().state : std::nullopt;
@@ -78,11 +80,11 @@ task<Status> MetadataState::read_quorum_state() {
   if (!file_state) log_warning("quorum-state cannot be read: using its copy in {}", seal_file_->path());
   state_in_file_ = file_state.value_or(std::nullopt);
   quorum_state_ = raft::newer_state(sealed_state, state_in_file_);
-  co_return Status{};
+  co_return load_result<>{};
 }
 
-task<Status> MetadataState::check_against_seal(bool was_log_replaced) {
-  if (!seal_file_) co_return Status{};
+task<load_result<>> MetadataState::check_against_seal(bool was_log_replaced) {
+  if (!seal_file_) co_return load_result<>{};
   if (options_.has_peers && quorum_state_ && history_.last_epoch().value() > quorum_state_->leader_epoch)
     co_return fail(
         fmt::format("the metadata log in {} has leader epoch {}, but this node has never been in an epoch above {}",
@@ -110,7 +112,7 @@ task<Status> MetadataState::check_against_seal(bool was_log_replaced) {
   MOLDAU_CO_TRY(const bool has_blank_marker, co_await log_->has_marker(raft::blank_log_key));
   is_blank_ =
       has_blank_marker || (options_.has_peers && (was_log_replaced || has_lost_state || seal_file_->was_copied()));
-  co_return Status{};
+  co_return load_result<>{};
 }
 
 task<Status> MetadataState::save_quorum_state(raft::QuorumState state) {

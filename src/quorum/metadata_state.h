@@ -36,11 +36,10 @@ class MetadataState {
  public:
   using Status = result<void, std::string>;
 
-  // Reads the latest snapshot and the log after it, without writing anything. The error includes advice for the
-  // operator. Set `was_log_replaced` if a corrupt log has just been moved aside, so that records are known to be
-  // missing.
-  [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataState>, std::string>> open(
-      MetadataStateOptions options, bool was_log_replaced = false);
+  // Reads the latest snapshot and the log after it, without writing anything. Set `was_log_replaced` if a corrupt log
+  // has just been moved aside, so that records are known to be missing.
+  [[nodiscard]] static runtime::task<load_result<std::unique_ptr<MetadataState>>> open(MetadataStateOptions options,
+                                                                                       bool was_log_replaced = false);
   // Opens the log for writing.
   [[nodiscard]] runtime::task<Status> open_for_writing();
 
@@ -107,8 +106,8 @@ class MetadataState {
   };
 
   [[nodiscard]] runtime::task<Status> check_cluster_id();
-  [[nodiscard]] runtime::task<Status> read_quorum_state();
-  [[nodiscard]] runtime::task<Status> check_against_seal(bool was_log_replaced);
+  [[nodiscard]] runtime::task<load_result<>> read_quorum_state();
+  [[nodiscard]] runtime::task<load_result<>> check_against_seal(bool was_log_replaced);
   [[nodiscard]] result<void, AppendFailure> validate_offsets_and_epochs(const std::vector<raft::MetadataBatch>& batches,
                                                                         LeaderEpoch epoch) const;
   [[nodiscard]] result<void, AppendFailure> check_truncation(Offset end, LeaderEpoch epoch) const;

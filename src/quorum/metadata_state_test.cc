@@ -31,7 +31,7 @@ MetadataStateOptions make_options(runtime::Environment& environment) {
 task<std::unique_ptr<MetadataState>> open(runtime::Environment& environment) {
   EXPECT_TRUE(co_await environment.files().create_directory("/data"));
   auto opened = co_await MetadataState::open(make_options(environment));
-  MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().c_str());
+  MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().message.c_str());
   EXPECT_TRUE(co_await (*opened)->open_for_writing());
   co_return std::move(*opened);
 }
@@ -99,7 +99,8 @@ task<void> change_file(runtime::Environment& environment, std::string path, std:
 task<void> lose_a_whole_batch(runtime::Environment& environment, bool& done) {
   const size_t batch_bytes = co_await write_three_batches(environment);
   co_await change_file(environment, first_metadata_segment, [=](Bytes& bytes) { bytes.resize(2 * batch_bytes); });
-  EXPECT_FALSE(co_await MetadataState::open(make_options(environment)));
+  const auto opened = co_await MetadataState::open(make_options(environment));
+  EXPECT_TRUE(!opened && opened.error().is_corruption);
   done = true;
 }
 
@@ -107,7 +108,29 @@ task<void> corrupt_batch_epoch(runtime::Environment& environment, bool& done) {
   const size_t batch_bytes = co_await write_three_batches(environment);
   co_await change_file(environment, first_metadata_segment,
                        [=](Bytes& bytes) { bytes.at(batch_bytes + 15) = std::byte{2}; });
-  EXPECT_FALSE(co_await MetadataState::open(make_options(environment)));
+  const auto opened = co_await MetadataState::open(make_options(environment));
+  EXPECT_TRUE(!opened && opened.error().is_corruption);
+  done = true;
+}
+
+task<void> run_out_of_descriptors(runtime::Environment& environment, bool& done) {
+  co_await write_three_batches(environment);
+  static_cast<runtime::simulated::SimulatedEnvironment&>(environment).node().disk_faults.emfile_error = 1;
+  const auto opened = co_await MetadataState::open(make_options(environment));
+  EXPECT_TRUE(!opened && !opened.error().is_corruption && opened.error().message.contains("ulimit"));
+  done = true;
+}
+
+task<void> read_newer_snapshot(runtime::Environment& environment, bool& done) {
+  const raft::SnapshotId id{Offset(3), LeaderEpoch(3)};
+  co_await write_three_batches(environment);
+  raft::Snapshot snapshot;
+  snapshot.records.push_back({std::byte{1}, std::byte{120}, std::byte{0}, std::byte{0}});  // record type 120
+  EXPECT_TRUE(co_await runtime::write_file_atomically(environment.files(),
+                                                      "/data/__cluster_metadata-0/" + raft::snapshot_file_name(id),
+                                                      raft::write_snapshot(snapshot, id, 0)));
+  const auto opened = co_await MetadataState::open(make_options(environment));
+  EXPECT_TRUE(!opened && !opened.error().is_corruption && opened.error().message.contains("newer"));
   done = true;
 }
 
@@ -169,6 +192,8 @@ TEST(MetadataState, truncation_discards_replayed_records) { run(truncate_replaye
 TEST(MetadataState, fetches_are_not_served_before_leader_begins_epoch) { run(fetch_from_leader_elect); }
 TEST(MetadataState, detects_loss_of_whole_batch) { run(lose_a_whole_batch); }
 TEST(MetadataState, detects_corrupt_batch_epoch) { run(corrupt_batch_epoch); }
+TEST(MetadataState, a_lack_of_descriptors_is_not_corruption) { run(run_out_of_descriptors); }
+TEST(MetadataState, a_newer_record_is_not_corruption) { run(read_newer_snapshot); }
 TEST(MetadataState, recovers_vote_missing_from_quorum_state) { run(roll_back_quorum_state); }
 TEST(MetadataState, rejects_truncation_of_committed_records_and_survives_corrupt_leader) { run(follow_corrupt_leader); }
 

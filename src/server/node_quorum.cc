@@ -210,11 +210,12 @@ task<Status> NodeQuorum::read_on_shard(std::string cluster_id) {
   options.cluster_id = cluster_id;
   options.has_partitions = !replicas_.directories->any_partition_path().empty();
   auto opened = co_await quorum::MetadataState::open(options);
-  if (!opened && options.has_peers) {
-    MOLDAU_CO_CHECK(co_await move_corrupt_log_aside(cluster_id, opened.error()));
+  if (!opened && opened.error().is_corruption && options.has_peers) {
+    MOLDAU_CO_CHECK(co_await move_corrupt_log_aside(cluster_id, opened.error().message));
     opened = co_await quorum::MetadataState::open(options, true);
   }
-  MOLDAU_CO_TRY(state_, std::move(opened));
+  if (!opened) co_return fail(std::move(opened.error().message));
+  state_ = std::move(*opened);
   set_problem("");
   state_->log().on_corruption = [this](const std::string& detail) {
     if (quorum_ == nullptr || quorum_->is_only_voter()) return;
@@ -443,8 +444,9 @@ task<Status> NodeQuorum::start_on_shard() {
 
 // Makes this node the sole voter if `moldau storage take-over` left its marker.
 task<Status> NodeQuorum::take_over_if_requested() {
-  MOLDAU_CO_TRY(const bool is_requested, co_await state_->log().has_marker(raft::sole_voter_key));
-  if (!is_requested) co_return Status{};
+  const auto is_requested = co_await state_->log().has_marker(raft::sole_voter_key);
+  if (!is_requested) co_return fail(is_requested.error().message());
+  if (!*is_requested) co_return Status{};
   if (quorum_->kraft_version() == 0)
     co_return fail(
         std::string("this node was asked to take over the metadata quorum, but the voter set is fixed by "
