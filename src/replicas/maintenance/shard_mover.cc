@@ -221,16 +221,36 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
   }
 }
 
+// Runs `work`, for which the caller has locked the current log. Calls `unlock` if the future log's disk hangs, because
+// the replica must not wait for a disk that it is not on.
+template <class T, class Unlock>
+static task<T> unlock_if_hung(const Log& future, task<T> work, Unlock unlock) {
+  const auto store = [](task<T> from, T& to) -> task<void> { to = co_await std::move(from); };
+  T outcome;
+  runtime::Scope scope;
+  if (!co_await wait_unless_hung(scope, future.health(), store(std::move(work), outcome))) unlock();
+  co_await scope.join();
+  co_return outcome;
+}
+
+task<storage::log_result<uint64_t>> ShardMover::copy_chunk(Partition& partition, Log& future, Move& move) {
+  std::optional lock(co_await partition.lock_truncations());
+  const uint64_t truncation_count = partition.truncation_count();
+  auto copied = co_await unlock_if_hung(future, align_and_copy(partition, future, move), [&lock] { lock.reset(); });
+  if (partition.truncation_count() == truncation_count) co_return copied;
+  move.needs_reset = true;  // the chunk may have been read during the truncation
+  co_return uint64_t{0};
+}
+
 // Copies the next chunk and returns its size in bytes. If the log was truncated, first truncates the future log to
 // match.
-task<storage::log_result<uint64_t>> ShardMover::copy_chunk(Partition& partition, Log& future, Move& move) {
-  const runtime::Mutex::Guard lock = co_await partition.lock_truncations();
+task<storage::log_result<uint64_t>> ShardMover::align_and_copy(Partition& partition, Log& future, Move& move) {
   Log& current = partition.log();
+  const bool was_truncated =
+      std::exchange(move.seen_truncation_count, partition.truncation_count()) != partition.truncation_count();
   if (std::exchange(move.needs_reset, false))
     MOLDAU_CO_CHECK(co_await future.truncate_fully_and_start_at(current.log_start_offset()));
-  if (move.seen_truncation_count != partition.truncation_count())
-    MOLDAU_CO_CHECK(co_await storage::align_future(current, future));
-  move.seen_truncation_count = partition.truncation_count();
+  if (was_truncated) MOLDAU_CO_CHECK(co_await storage::align_future(current, future));
   // Copy at most 100 ms worth of quota, because a large chunk would temporarily exceed a low rate.
   const auto max_bytes =
       static_cast<uint32_t>(std::clamp<double>(throttle_.bytes_per_second() / 10, min_copy_bytes, max_copy_bytes));
@@ -243,11 +263,22 @@ task<storage::log_result<uint64_t>> ShardMover::copy_chunk(Partition& partition,
 task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared_ptr<Log> future, Move& move) {
   const std::shared_ptr<Log> current = partition->shared_log();
   if (const auto flushed = co_await future->flush(); !flushed) co_return fail_move(move, *future, flushed.error());
-  const auto lock = co_await partition->lock_appends();
+  std::optional append_lock(co_await partition->lock_appends());
   if (move.seen_truncation_count != partition->truncation_count()) co_return;
-  const auto promoted = co_await storage::promote_future(*current, *future, [&] {
+  std::optional write_lock(co_await current->block_writes());
+  std::optional<storage::DirectoryHealth::FlushWaiter> waiter(*future->health());
+  const std::function<void()> swap = [&] {
     partition->replace_log(future, partition->has_group_commit() ? &shard_.group_commit_for(*future) : nullptr);
-  });
+  };
+  const auto promoted =
+      co_await unlock_if_hung(*future, storage::promote_future(*current, *future, write_lock, swap), [&] {
+        write_lock.reset();
+        append_lock.reset();
+      });
+  write_lock.reset();
+  waiter.reset();
+  move.needs_reset = !append_lock && move.seen_truncation_count != partition->truncation_count();
+  if (move.needs_reset) co_return;
   if (!promoted) co_return fail_move(move, *future, promoted.error());
   if (!*promoted) co_return;
   const PartitionKey key{partition->topic_id(), partition->index()};
@@ -255,6 +286,7 @@ task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared
   if (!partition->is_leader() && shard_.partitions.contains(key))
     for (Subscriber* subscriber : shard_.replicas.subscribers())
       co_await subscriber->became_follower(shard_, *partition);
+  append_lock.reset();  // the rest may wait for the old disk
   co_await finish(key, current, take_future_log(key));
 }
 

@@ -82,6 +82,7 @@ class ShardMover {
   runtime::task<void> take_turn(PartitionKey key, Move& move);
   runtime::task<void> step(PartitionKey key, Move& move);
   runtime::task<storage::log_result<uint64_t>> copy_chunk(Partition& partition, storage::Log& future, Move& move);
+  runtime::task<storage::log_result<uint64_t>> align_and_copy(Partition& partition, storage::Log& future, Move& move);
   runtime::task<void> promote(std::shared_ptr<Partition> partition, std::shared_ptr<storage::Log> future, Move& move);
   runtime::task<void> finish(PartitionKey key, std::shared_ptr<storage::Log> replaced,
                              std::shared_ptr<storage::Log> promoted);

@@ -135,25 +135,32 @@ task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t ma
   co_return uint64_t{info.size_bytes};
 }
 
-task<log_result<bool>> promote_future(Log& current, Log& future, const std::function<void()>& swap) {
-  // Flush most of the data before blocking appends.
-  MOLDAU_CO_CHECK(co_await future.flush());
-  const auto lock = co_await current.block_writes();
+task<log_result<bool>> promote_future(Log& current, Log& future, const std::optional<runtime::Mutex::Guard>& write_lock,
+                                      const std::function<void()>& swap) {
   if (current.is_closed()) co_return false;
   Bytes buffer;
   uint64_t copied_bytes = 0;
   while (future.log_end_offset() < current.log_end_offset()) {
     if (copied_bytes > max_final_copy_bytes) co_return false;
     MOLDAU_CO_TRY(const uint64_t bytes, co_await copy_to_future(current, future, copy_chunk_bytes, buffer));
+    if (!write_lock) co_return false;
     copied_bytes += bytes;
     // The current log was truncated mid-batch, so there is a gap between its last record and its log end offset.
     if (bytes == 0) MOLDAU_CO_CHECK(co_await future.advance_end_offset(current.log_end_offset()));
   }
   MOLDAU_CO_CHECK(co_await sync_offsets(current, future));
+  if (!write_lock) co_return false;
   MOLDAU_CO_CHECK(co_await future.copy_producer_state(current));
   MOLDAU_CO_CHECK(co_await future.flush());
+  if (!write_lock) co_return false;
+  const std::string future_name = future.directory().substr(future.directory().rfind('/') + 1);
   MOLDAU_CO_CHECK(co_await future.rename_directory(partition_directory_name(current.topic(), current.partition())));
   MOLDAU_CO_CHECK(co_await future.sync_parent_directory());
+  if (!write_lock) {
+    MOLDAU_CO_CHECK(co_await future.rename_directory(future_name));
+    MOLDAU_CO_CHECK(co_await future.sync_parent_directory());
+    co_return false;
+  }
   future.update_config(current.config());
   future.adopt_verifications(current);
   current.close_for_writes();
@@ -165,6 +172,7 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::func
 
 task<log_result<>> Log::copy_producer_state(const Log& current) {
   const CheckedLockGuard lock(*this, co_await mutex_.lock());
+  if (current.log_end_offset() > log_end_.offset) co_return log_result<>{};  // the promotion was called off meanwhile
   auto outcome = co_await state_.producers.copy_from(lock, current.producers(), log_end_.offset);
   state_.corruption = current.corruption();
   state_.corruption_reason = current.corruption_reason();

@@ -2,11 +2,12 @@
 // current log, which serves clients; copy the records; and promote the future log.
 //
 // These are free functions over two logs of the same partition and shard; the broker schedules and throttles them. Only
-// promote_future affects the current log: it blocks writes while it copies the last bytes.
+// promote_future affects the current log: writes are blocked while it copies the last bytes.
 // docs/internals/directories.md describes the state after a crash at each step.
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "storage/log/log.h"
 
@@ -24,11 +25,14 @@ runtime::task<log_result<>> align_future(Log& current, Log& future);
 // reusable scratch space.
 runtime::task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t max_bytes, Bytes& buffer);
 
-// Replaces the current log with the future log: blocks appends, copies the remaining batches, flushes the future log,
-// renames its directory to TOPIC-PARTITION, closes the current log for writes, and calls `swap` before the blocked
-// appends resume. The caller must rename the current log's directory. Returns false if the future log lags too far
-// behind and needs more copying first. On error, the current log is unchanged.
-runtime::task<log_result<bool>> promote_future(Log& current, Log& future, const std::function<void()>& swap);
+// Replaces the current log with the future log: copies the remaining batches, flushes the future log, renames its
+// directory to TOPIC-PARTITION, closes the current log for writes, and calls `swap`. The caller must rename the current
+// log's directory. Returns false if the future log needs more copying first. On error, the current log is unchanged.
+//
+// `write_lock` is from current.block_writes(). The caller may release it at any time, which calls the promotion off.
+runtime::task<log_result<bool>> promote_future(Log& current, Log& future,
+                                               const std::optional<runtime::Mutex::Guard>& write_lock,
+                                               const std::function<void()>& swap);
 
 // Whether `log` contains all of `other`, judging by offsets and leader epochs (KIP-101). Ignores log start offsets.
 [[nodiscard]] bool contains_all_of(const Log& log, const Log& other);

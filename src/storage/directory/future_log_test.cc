@@ -106,7 +106,9 @@ struct Directories {
         if (*copied == 0) break;
       }
       const std::shared_ptr<Log> old_log = current;
-      const auto promoted = co_await promote_future(*old_log, *future, [this] { current = future; });
+      std::optional write_lock(co_await old_log->block_writes());
+      const auto promoted = co_await promote_future(*old_log, *future, write_lock, [this] { current = future; });
+      write_lock.reset();
       EXPECT_TRUE(promoted) << promoted.error().message;
       if (!promoted) co_return;
       if (!*promoted) continue;

@@ -242,10 +242,12 @@ task<void> LogScenario::promote() {
   if (!future_log_) co_return;
   trace("promote");
   const std::shared_ptr<Log> old_log = log_;
-  const auto promoted = co_await promote_future(*log_, *future_log_, [this] {
+  std::optional write_lock(co_await log_->block_writes());
+  const auto promoted = co_await promote_future(*log_, *future_log_, write_lock, [this] {
     log_ = std::move(future_log_);
     current_dir_ = 1 - current_dir_;
   });
+  write_lock.reset();
   EXPECT_TRUE(promoted && *promoted) << (promoted ? "the future log has not caught up" : promoted.error().message);
   if (!promoted || !*promoted) co_return;
   co_await discard(old_log);
