@@ -9,6 +9,7 @@
 #include "metadata/config/topic_defaults.h"
 #include "protocol/legacy_batch.h"
 #include "replicas/directories/directory_set.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/peer_replica.h"
 #include "replicas/replication/follower_replica.h"
 #include "runtime/periodic_work.h"
@@ -55,7 +56,7 @@ bool are_logs_durable_and_present(const Replicas& replicas, const metadata::Meta
 }
 
 // Compares one log with those of other replicas.
-class LogComparison {
+class LogComparison : public std::enable_shared_from_this<LogComparison> {
  public:
   LogComparison(ReplicaShard& shard, std::shared_ptr<Partition> partition)
       : shard_(&shard), partition_(std::move(partition)), log_(partition_->shared_log()) {}
@@ -116,7 +117,15 @@ class LogComparison {
   }
 
   // Returns false if the connection failed.
+  task<bool> compare_unless_hung(int32_t broker, PeerReplica peer) {
+    co_return (
+        co_await unless_hung(shard_->held_up_work, partition_->log().health(), compare_with(broker, std::move(peer))))
+        .value_or(true);
+  }
+
+ private:
   task<bool> compare_with(int32_t broker, PeerReplica peer) {
+    const auto keep_alive = shared_from_this();
     const runtime::Mutex::Guard lock = co_await partition_->lock_appends();  // keeps a move from swapping the log
     log_ = partition_->shared_log();
     const Offset before = log_->log_end_offset();
@@ -133,7 +142,6 @@ class LogComparison {
     co_return true;
   }
 
- private:
   [[nodiscard]] int32_t self() const { return shard_->replicas.config.node_id.value(); }
 
   [[nodiscard]] bool is_hosted() const {
@@ -229,14 +237,16 @@ class LogComparison {
   bool is_complete_ = false;  // the log has been compared with an eligible replica
 };
 
+using ComparisonPtr = std::shared_ptr<LogComparison>;
+
 // Compares the pending logs with the replicas on `broker`, over a single connection.
-task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<LogComparison>& pending) {
+task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<ComparisonPtr>& pending) {
   runtime::Scope scope;
   const auto peer = co_await PeerReplica::connect(shard, scope, broker);
   if (peer) {
-    for (LogComparison& comparison : pending) {
-      if (std::ranges::count(comparison.brokers_to_query(), broker) == 0) continue;
-      const bool can_continue = co_await comparison.compare_with(broker, *peer);
+    for (const ComparisonPtr& comparison : pending) {
+      if (std::ranges::count(comparison->brokers_to_query(), broker) == 0) continue;
+      const bool can_continue = co_await comparison->compare_unless_hung(broker, *peer);
       if (!can_continue) break;
     }
     peer->close();
@@ -244,12 +254,12 @@ task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<
   co_await scope.join();
 }
 
-task<void> compare_once(ReplicaShard& shard, std::vector<LogComparison>& pending, int64_t start_us) {
+task<void> compare_once(ReplicaShard& shard, std::vector<ComparisonPtr>& pending, int64_t start_us) {
   std::set<int32_t> brokers;
-  for (const LogComparison& comparison : pending)
-    for (const int32_t broker : comparison.brokers_to_query()) brokers.insert(broker);
+  for (const ComparisonPtr& comparison : pending)
+    for (const int32_t broker : comparison->brokers_to_query()) brokers.insert(broker);
   for (const int32_t broker : brokers) co_await compare_with_broker(shard, broker, pending);
-  for (LogComparison& comparison : pending) comparison.settle_lost_tail(shard.shard.now_us() - start_us);
+  for (const ComparisonPtr& comparison : pending) comparison->settle_lost_tail(shard.shard.now_us() - start_us);
 }
 
 }  // namespace
@@ -257,8 +267,8 @@ task<void> compare_once(ReplicaShard& shard, std::vector<LogComparison>& pending
 struct UncleanShutdown::ShardState {
   ReplicaShard& shard;
   int64_t start_us = 0;
-  std::vector<LogComparison> pending;         // compared before the broker is unfenced
-  std::vector<LogComparison> with_lost_tail;  // compared afterwards
+  std::vector<ComparisonPtr> pending;         // compared before the broker is unfenced
+  std::vector<ComparisonPtr> with_lost_tail;  // compared afterwards
   runtime::PeriodicWork work;
 
   // Returns whether a log was newly marked as having a lost tail.
@@ -266,14 +276,14 @@ struct UncleanShutdown::ShardState {
     start_us = shard.shard.now_us();
     bool has_marked = false;
     for (const auto& [key, partition] : shard.partitions) {
-      const LogComparison comparison(shard, partition);
-      if (may_have_lost_records && comparison.is_candidate() && comparison.is_leaderless()) {
-        comparison.expect_lost_tail();
+      const auto comparison = std::make_shared<LogComparison>(shard, partition);
+      if (may_have_lost_records && comparison->is_candidate() && comparison->is_leaderless()) {
+        comparison->expect_lost_tail();
         has_marked = true;
       }
-      if (comparison.is_candidate() && (are_unverified || comparison.has_lost_tail()))
+      if (comparison->is_candidate() && (are_unverified || comparison->has_lost_tail()))
         pending.push_back(comparison);
-      else if (comparison.has_lost_tail())
+      else if (comparison->has_lost_tail())
         with_lost_tail.push_back(comparison);
     }
     return has_marked;
@@ -282,9 +292,9 @@ struct UncleanShutdown::ShardState {
   task<void> compare_pending() {
     while (!shard.replicas.is_stopping) {
       co_await compare_once(shard, pending, start_us);
-      std::erase_if(pending, [this](const LogComparison& comparison) {
-        if (comparison.should_keep_waiting(shard.shard.now_us() - start_us)) return false;
-        if (comparison.has_lost_tail()) with_lost_tail.push_back(comparison);
+      std::erase_if(pending, [this](const ComparisonPtr& comparison) {
+        if (comparison->should_keep_waiting(shard.shard.now_us() - start_us)) return false;
+        if (comparison->has_lost_tail()) with_lost_tail.push_back(comparison);
         return true;
       });
       if (pending.empty()) break;
@@ -293,7 +303,7 @@ struct UncleanShutdown::ShardState {
   }
 
   task<void> compare_lost_tails() {
-    std::erase_if(with_lost_tail, [](const LogComparison& comparison) { return !comparison.has_lost_tail(); });
+    std::erase_if(with_lost_tail, [](const ComparisonPtr& comparison) { return !comparison->has_lost_tail(); });
     return compare_once(shard, with_lost_tail, start_us);
   }
 };

@@ -19,7 +19,7 @@ task<storage::log_result<std::unique_ptr<LogDir>>> DirectorySet::open_directory(
                                                                                 bool may_be_offline) {
   auto directory = std::make_unique<LogDir>();
   const storage::DirectoryHealthPtr& health = disks_->health_of(path);
-  if (!health->is_offline()) co_await track_created_path(path + "/.lock");
+  co_await track_created_path(path, path + "/.lock");
   auto opened = (co_await startup_step(path, storage::LogDirectory::open(environment_, health)))
                     .value_or(fail(health->offline_error()));
   if (!opened && !health->is_given_up() &&
@@ -296,16 +296,21 @@ task<Outcome> DirectorySet::identify_directories() {
   co_return Outcome{};
 }
 
+static task<runtime::io_result<>> create_file(runtime::FileSystem& files, std::string path, Bytes content) {
+  MOLDAU_CO_CHECK(co_await runtime::make_directories(files, path.substr(0, path.rfind('/'))));
+  co_return co_await runtime::write_file_atomically(files, path, std::move(content));
+}
+
 task<Outcome> DirectorySet::format() {
-  runtime::FileSystem& files = environment_.files();
   for (raft::FileToWrite& file : pending_format_files_) {
     const std::string path = file.directory + "/" + file.path;
-    co_await track_created_path(path);
-    auto done = co_await runtime::make_directories(files, path.substr(0, path.rfind('/')));
-    if (done) done = co_await runtime::write_file_atomically(files, path, std::move(file.content));
-    if (!done) {
+    co_await track_created_path(file.directory, path);
+    const auto done =
+        co_await startup_step(file.directory, create_file(environment_.files(), path, std::move(file.content)));
+    if (!done) continue;
+    if (!*done) {
       co_await roll_back();
-      co_return startup_error("log.dirs", storage::Error(done.error()));
+      co_return startup_error("log.dirs", storage::Error(done->error()));
     }
     if (file.path == raft::meta_properties_file_name)
       log_info("formatted {} for cluster {}", file.directory, cluster_id_);
@@ -317,10 +322,11 @@ task<Outcome> DirectorySet::format() {
 
 // --- rolling back a failed startup ---
 
-task<void> DirectorySet::track_created_path(std::string path) {
+task<void> DirectorySet::track_created_path(std::string directory, std::string path) {
   std::vector<std::string> missing;
   while (!path.empty()) {
-    if (co_await environment_.files().status(path)) break;
+    const auto status = co_await startup_step(directory, environment_.files().status(path));
+    if (!status || *status) break;
     missing.push_back(path);
     const size_t parent = path.rfind('/');
     path.resize(parent == std::string::npos ? 0 : parent);

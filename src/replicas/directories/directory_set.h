@@ -222,7 +222,7 @@ class DirectorySet {
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<LogDir>>> open_directory(const std::string& path,
                                                                                            bool may_be_offline);
   [[nodiscard]] runtime::task<result<void, std::string>> identify_directories();
-  [[nodiscard]] runtime::task<void> track_created_path(std::string path);
+  [[nodiscard]] runtime::task<void> track_created_path(std::string directory, std::string path);
 
   // Defined in directory_logs.cc.
   [[nodiscard]] runtime::task<std::vector<LogDir*>> directories_containing(ReplicaShard& shard,

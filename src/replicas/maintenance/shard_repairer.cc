@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "protocol/legacy_batch.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/maintenance/cleaner.h"
 #include "replicas/maintenance/shard_cleaner.h"
 #include "replicas/partition.h"
@@ -52,7 +53,8 @@ task<void> ShardRepairer::run() {
       return std::ranges::find(corrupt_partitions, retry_state.first) == corrupt_partitions.end();
     });
     for (const PartitionKey& key : corrupt_partitions)
-      if (!stopping_ && shard_.shard.now_us() >= retry_states_[key].not_before_us) co_await repair(key);
+      if (!stopping_ && shard_.shard.now_us() >= retry_states_[key].not_before_us)
+        co_await wait_unless_hung(work_, shard_.disks_of(key), repair(key));
   }
 }
 

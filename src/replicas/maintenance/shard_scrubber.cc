@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
 #include "storage/segment/segment_verification.h"
@@ -78,26 +79,28 @@ task<bool> ShardScrubber::run_pass() {
 
 task<std::optional<Offset>> ShardScrubber::scrub_next_segment(PartitionKey key, Offset after) {
   const Partition* partition = shard_.find(key.topic_id, key.partition);
-  if (partition == nullptr) co_return std::nullopt;
+  if (partition == nullptr || verifications_.contains(key)) co_return std::nullopt;
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   if (log->is_offline() || log->health()->is_hung()) co_return std::nullopt;
   const auto segments = log->segments_between(std::max(after + 1, Offset(0)), log->log_end_offset());
   const auto next = std::ranges::find_if(
       segments, [after](const storage::SegmentPtr& segment) { return segment->base_offset() > after; });
   if (next == segments.end()) co_return std::nullopt;
-  const storage::SegmentPtr segment = *next;
+  co_await wait_unless_hung(work_, log->health(), verify(key, log, *next));
+  co_return (*next)->base_offset();
+}
+
+task<void> ShardScrubber::verify(PartitionKey key, std::shared_ptr<storage::Log> log, storage::SegmentPtr segment) {
   storage::SegmentVerificationOptions options;
   options.block_bytes = block_bytes;
   options.drops_page_cache = true;
-  options.should_stop = [this] { return should_abort(); };
-  options.throttle = [this](uint64_t bytes) { return wait_for_throttle(bytes); };
-  current_partition_ = key;
+  options.should_stop = [this, key] { return should_abort(key); };
+  options.throttle = [this, key](uint64_t bytes) { return wait_for_throttle(key, bytes); };
+  verifications_[key] = {};
   const auto verified = co_await log->verify_segment(segment, options);
-  const bool was_released = release_requested_;
-  current_partition_.reset();
-  release_requested_ = false;
+  const bool was_released = verifications_.extract(key).mapped().is_released;
   changed_.notify_all();
-  if (was_released) co_return std::nullopt;
+  if (was_released) co_return;
   if (!verified) {
     log_error("cannot verify the segment of {}-{} at offset {}: {}", log->topic(), log->partition(),
               segment->base_offset(), verified.error().message);
@@ -105,18 +108,17 @@ task<std::optional<Offset>> ShardScrubber::scrub_next_segment(PartitionKey key, 
     verified_bytes_->add(segment->size_bytes());
     verified_segments_->add();
   }
-  co_return segment->base_offset();
 }
 
-task<void> ShardScrubber::wait_for_throttle(uint64_t bytes) {
+task<void> ShardScrubber::wait_for_throttle(PartitionKey key, uint64_t bytes) {
   const IoThrottle::Delay delay = throttle_.delay_for(bytes, shard_.shard.now_us());
-  while (!should_abort() && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
+  while (!should_abort(key) && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
     (void)co_await changed_.wait_until(delay.until_us);
 }
 
 task<void> ShardScrubber::release(PartitionKey key) {
-  while (current_partition_ && *current_partition_ == key) {
-    release_requested_ = true;
+  while (verifications_.contains(key)) {
+    verifications_.at(key).is_released = true;
     changed_.notify_all();
     (void)co_await changed_.wait();
   }

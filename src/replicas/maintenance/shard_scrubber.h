@@ -41,16 +41,21 @@ class ShardScrubber {
   runtime::task<bool> run_pass();
   // Verifies the first segment with a base offset above `after`. Returns that base offset, or null if there is none.
   runtime::task<std::optional<Offset>> scrub_next_segment(PartitionKey key, Offset after);
-  [[nodiscard]] bool should_abort() const { return stopping_ || settings_.bytes_per_second <= 0 || release_requested_; }
-  runtime::task<void> wait_for_throttle(uint64_t bytes);
+  runtime::task<void> verify(PartitionKey key, std::shared_ptr<storage::Log> log, storage::SegmentPtr segment);
+  [[nodiscard]] bool should_abort(PartitionKey key) const {
+    return stopping_ || settings_.bytes_per_second <= 0 || verifications_.at(key).is_released;
+  }
+  runtime::task<void> wait_for_throttle(PartitionKey key, uint64_t bytes);
 
   ReplicaShard& shard_;
   IoThrottle& throttle_;
   ScrubSettings settings_;
   int64_t last_pass_ms_;
   bool stopping_ = false;
-  std::optional<PartitionKey> current_partition_;  // the partition whose segment is being verified
-  bool release_requested_ = false;                 // release() is waiting for the current segment
+  struct Verification {
+    bool is_released = false;  // release() is waiting for it
+  };
+  std::unordered_map<PartitionKey, Verification, PartitionKeyHash> verifications_;  // all but one wait for a hung disk
   runtime::Signal changed_;
   runtime::Scope work_;
   Counter* verified_bytes_;

@@ -188,6 +188,9 @@ io_result<size_t> SimulatedFile::read_now(uint64_t position, MutableByteView buf
 }
 
 task<io_result<size_t>> SimulatedFile::read_at(uint64_t position, MutableByteView buffer) {
+  if (SimulatedFiles& files = files_of(environment_);
+      environment_.node().disk_faults.has_cold_cache && files.is_hung(path_))
+    return files.after_fault<size_t>(path_, "read", [=, this] { return read_at(position, buffer); });
   const int64_t delay_us = choose_delay(environment_);
   if (delay_us == 0) return ready(read_now(position, buffer));
   return read_later(position, buffer, delay_us);

@@ -25,13 +25,13 @@ class SimulatedFiles final : public FileSystem {
 
   // Whether changes to `path` must wait or fail, because of a DirectoryFault.
   [[nodiscard]] bool is_faulty(std::string_view path) const;
+  [[nodiscard]] bool is_hung(std::string_view path) const;
   // Waits while the disk is hung. Then fails if the disk has failed, and otherwise runs `retry`.
   template <class T, class Retry>
   task<io_result<T>> after_fault(std::string path, const char* operation, Retry retry);
 
  private:
   [[nodiscard]] const std::pair<const std::string, DirectoryFault>* find_fault(std::string_view path) const;
-  [[nodiscard]] bool is_hung(std::string_view path) const;
 
   SimulatedEnvironment& environment_;
   std::multimap<std::string, int64_t> waiting_since_us_;  // by hung directory

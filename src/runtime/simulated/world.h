@@ -46,6 +46,7 @@ struct DiskFaults {
   double sync_error = 0;       // a sync fails with EIO; the dirty data never reaches stable storage
   int fail_next_syncs = 0;     // number of syncs that will fail, starting now
   std::map<std::string, DirectoryFault> directories;
+  bool has_cold_cache = false;  // reads in a hung directory wait too
 };
 
 // A simulated machine: the state that survives process restarts.

@@ -1,5 +1,7 @@
 // What a broker does besides serving records while its second disk hangs. In each test, that work is the first to find
 // the disk hung.
+#include <ranges>
+
 #include "client/admin/configs.h"
 #include "client/admin/log_directories.h"
 #include "client/admin/reassignments.h"
@@ -46,7 +48,15 @@ struct HungDisk : testing::Test {
   void hang(const std::string& directory = "/b") {
     cluster.machine(1).disk_faults.directories[directory] = runtime::simulated::DirectoryFault::hung;
   }
+  // Lets `count` more operations on /b succeed.
+  void hang_after(int count) {
+    cluster.world.set_trace_sink([this, count](const std::string& event) mutable {
+      if (event.contains(" /b") && count-- == 0) hang();
+    });
+  }
+  [[nodiscard]] bool is_hanging() { return !cluster.machine(1).disk_faults.directories.empty(); }
   void repair() {
+    cluster.world.set_trace_sink(nullptr);
     cluster.machine(1).disk_faults.directories.clear();
     cluster.world.run_for(80 * second_us);
   }
@@ -59,6 +69,18 @@ struct HungDisk : testing::Test {
   [[nodiscard]] bool has_files(const std::string& prefix) {
     return std::ranges::any_of(cluster.machine(1).disk.files(prefix.substr(0, 2)),
                                [&](const auto& path) { return path.starts_with(prefix); });
+  }
+  void assign(const std::string& name, std::vector<int32_t> brokers) {
+    cluster.run_client(
+        [&](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::reassign(client, {{{name, 0}, brokers}})); });
+    cluster.world.run_for(15 * second_us);
+  }
+  // Null if the broker has no such log.
+  [[nodiscard]] runtime::simulated::InodePtr first_segment(int broker, const std::string& name) {
+    runtime::simulated::InodePtr file;
+    for (const std::string& path : cluster.machine(broker).disk.files())
+      if (path.ends_with(name + "-0/00000000000000000000.log")) (void)cluster.machine(broker).disk.find(path, file);
+    return file;
   }
   void restart() {
     cluster.kill(1);
@@ -109,24 +131,18 @@ TEST_F(HungDisk, a_topic_is_deleted_and_created_again) {
 }
 
 TEST_F(HungDisk, a_replica_leaves_and_returns) {
-  const auto assign = [this](std::vector<int32_t> brokers) {
-    cluster.run_client([&](Cluster& client) -> task<void> {
-      EXPECT_TRUE(co_await client::reassign(client, {{{"other", 0}, brokers}}));
-    });
-    cluster.world.run_for(15 * second_us);
-  };
-  assign({2});
-  assign({2, 1});
+  assign("other", {2});
+  assign("other", {2, 1});
   ASSERT_TRUE(has_files("/b/other-0/"));
   hang();
   cluster.spawn_client([](Cluster& client) -> task<void> { (void)co_await write(client, "other"); });
   cluster.world.run_for(second_us);
-  assign({2});
-  assign({2, 1});
+  assign("other", {2});
+  assign("other", {2, 1});
   expect_writable(topic);
   expect_writable("other");
   repair();
-  assign({1});
+  assign("other", {1});
   cluster.kill(2);
   expect_writable("other");
   EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
@@ -150,6 +166,91 @@ TEST_F(HungDisk, a_topic_is_deleted_while_it_moves_there) {
   expect_writable(topic);
   repair();
   EXPECT_FALSE(has_files("/a/moving") || has_files("/b/moving"));
+}
+
+TEST_F(HungDisk, a_replica_stays_writable_at_whichever_step_its_move_there_hangs) {
+  ProduceResults sent;
+  const auto move_to = [this](std::string directory) {
+    cluster.spawn_client([directory](Cluster& client) -> task<void> {
+      (void)co_await client::move_replica(client, topic, 0, directory, 1);
+    });
+    cluster.world.run_for(9 * second_us);
+  };
+  for (int step = 0; !HasFailure(); ++step) {
+    SCOPED_TRACE(step);
+    hang_after(step);
+    move_to("/b");
+    if (has_files("/b/orders-0/") && !has_files("/a/orders-0/")) break;
+    ASSERT_TRUE(is_hanging());
+    cluster.run_client([&](Cluster& client) { return produce(client, step, 1, sent); }, 2 * second_us);
+    repair();
+    move_to("/b");
+    EXPECT_TRUE(has_files("/b/orders-0/") && !has_files("/a/orders-0/"));
+    move_to("/a");
+    cluster.world.run_for(70 * second_us);
+  }
+  repair();
+  restart();
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    EXPECT_TRUE(std::ranges::includes(co_await read_all(client, sent.acknowledged.size() + 1), sent.acknowledged));
+  });
+}
+
+TEST_F(HungDisk, a_follower_truncates_while_it_moves_there) {
+  assign(topic, {1, 2});
+  ProduceResults sent;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await produce(client, 0, 200, sent);
+    EXPECT_TRUE(co_await client::alter_broker_configs(
+        client, 1, {{"replica.alter.log.dirs.io.max.bytes.per.second", "4000"}}, false));
+    co_await runtime::sleep_ms(500);
+  });
+  for (const int peer : {2, TestCluster::controller_id})
+    cluster.world.wire().block_both(cluster.machine(1).host, cluster.machine(peer).host);
+  cluster.run_client([](Cluster& client) -> task<void> {
+    client::Producer producer(client, {.acks = 1, .idempotent = false, .linger_ms = 0});
+    EXPECT_TRUE(
+        co_await producer.send({.topic = topic, .partition = 0, .value = to_bytes("lost")}, [](const auto&) {}));
+    co_await producer.flush();
+    co_await producer.close();
+    EXPECT_TRUE(co_await client::move_replica(client, topic, 0, "/b", 1));
+  });
+  cluster.world.run_for(second_us / 2);  // the first chunk has been copied
+  hang();
+  cluster.world.run_for(15 * second_us);
+  cluster.world.wire().heal();
+  cluster.world.run_for(15 * second_us);
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await wait_for_isr(client, 2);
+    co_await produce(client, 200, 5, sent);
+  });
+  repair();
+  EXPECT_TRUE(has_files("/b/orders-0/") && !has_files("/a/orders-0/"));
+  EXPECT_EQ(first_segment(1, topic)->cached, first_segment(2, topic)->cached);
+}
+
+// With a cold cache, the scrubbers of both shards reach the hung disk first. Otherwise the repairs do.
+TEST_F(HungDisk, logs_on_the_other_disk_are_scrubbed_and_repaired) {
+  const std::vector<std::string> others{"other", "other1", "other2", "other3"};
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    for (const std::string& name : others | std::views::drop(1)) co_await create_on_broker_1(client, name, "/b");
+    EXPECT_TRUE(co_await client::alter_broker_configs(client, 1, {{"moldau.scrub.interval.ms", "1000"}}, false));
+  });
+  assign(topic, {1, 2});
+  for (const std::string& name : others) assign(name, {1, 2});
+  for (const bool has_cold_cache : {true, false}) {
+    SCOPED_TRACE(has_cold_cache);
+    cluster.world.run_for(70 * second_us);
+    cluster.machine(1).disk_faults.has_cold_cache = has_cold_cache;
+    for (const std::string& name : others) first_segment(1, name)->cached.back() ^= std::byte{1};
+    hang();
+    cluster.world.run_for(10 * second_us);
+    first_segment(1, topic)->cached.back() ^= std::byte{1};
+    cluster.world.run_for(20 * second_us);
+    EXPECT_EQ(first_segment(1, topic)->cached, first_segment(2, topic)->cached);
+    repair();
+    EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
+  }
 }
 
 TEST_F(HungDisk, logs_on_the_other_disk_are_compacted) {
@@ -212,6 +313,42 @@ TEST_F(HungDisk, the_node_starts_without_it_whenever_the_hang_begins) {
     expect_writable("other");
     EXPECT_FALSE(has_files("/a/other-0/"));
   }
+}
+
+TEST_F(HungDisk, the_node_starts_at_whichever_step_a_new_disk_hangs) {
+  runtime::simulated::Disk& disk = cluster.machine(1).disk;
+  for (int step = 0; !HasFailure(); ++step) {
+    SCOPED_TRACE(step);
+    cluster.kill(1);
+    cluster.machine(1).disk_faults.directories.clear();
+    for (const std::string& path : disk.files("/b")) {
+      ASSERT_EQ(disk.remove(path), 0);
+      (void)disk.remove(path.substr(0, path.rfind('/')));
+    }
+    hang_after(step);
+    cluster.start(1);
+    ASSERT_TRUE(cluster.run_until_ready(30 * second_us));
+    if (!is_hanging()) break;
+    expect_writable(topic);
+  }
+}
+
+TEST_F(HungDisk, the_node_starts_although_it_cannot_copy_a_lost_tail_there) {
+  assign("other", {1, 2});
+  cluster.run_client([](Cluster& client) -> task<void> { EXPECT_TRUE(co_await write(client, "other")); });
+  cluster.world.run_for(10 * second_us);
+  cluster.kill(2);
+  cluster.world.run_for(15 * second_us);
+  cluster.world.crash(cluster.machine(1));
+  const auto segment = first_segment(1, "other");
+  segment->cached = segment->durable = {};
+  segment->min_size_bytes = 0;
+  cluster.start(1);
+  cluster.world.run_for(20 * second_us);
+  ASSERT_FALSE(cluster.is_ready(1));  // it waits for the other replica
+  hang();
+  cluster.start(2);
+  ASSERT_TRUE(cluster.run_until_ready(30 * second_us));
 }
 
 TEST_F(HungDisk, a_startup_outlasts_a_short_hang) {
