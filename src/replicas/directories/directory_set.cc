@@ -267,12 +267,13 @@ std::vector<std::string> DirectorySet::problems() const {
   std::vector<std::string> all;
   const auto check = [&all](const LogDir& directory) {
     if (const DirectoryState state = directory.state(); state >= DirectoryState::full)
-      all.push_back(fmt::format("log directory {} {}", directory.path(),
-                                state == DirectoryState::full   ? "is full: free up space, or reduce retention"
-                                : state == DirectoryState::hung ? "is hung: check its disk, which is not responding"
-                                : directory.files->health()->is_given_up()
-                                    ? "was hung at startup: check its disk, and restart the node"
-                                    : "has failed: replace its disk, and restart the node"));
+      all.push_back(fmt::format(
+          "log directory {} {}", directory.path(),
+          state == DirectoryState::full   ? "is full: free up space, or reduce retention"
+          : state == DirectoryState::hung ? "is hung: check its disk, which is not responding"
+          : directory.files->health()->is_given_up()
+              ? "was hung at startup: check its disk, and restart the node"
+              : "has failed: fix the cause that the server log names or replace its disk, and restart the node"));
   };
   for (const auto& directory : directories_) check(*directory);
   if (dedicated_metadata_dir_) check(*dedicated_metadata_dir_);

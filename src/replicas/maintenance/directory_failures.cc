@@ -44,8 +44,10 @@ task<void> DirectoryFailures::notify_partitions(ReplicaShard& shard, const LogDi
     if (partition->log().log_dir() == directory.path()) affected.push_back(partition);
   for (const auto& partition : affected) partition->directory_failed();
   if (!affected.empty())
-    log_warning("log directory {} has failed: {} partitions are offline until it is repaired and the node is restarted",
-                directory.path(), affected.size());
+    log_warning(
+        "log directory {} has failed: {} partitions of shard {} are offline until it is repaired and the node is "
+        "restarted",
+        directory.path(), affected.size(), shard.shard.index());
 }
 
 task<void> DirectoryFailures::handle_failure(LogDir& directory) {

@@ -197,7 +197,7 @@ task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t curre
   MOLDAU_CO_CHECK(co_await environment_.files().sync_directory(path()));
   if (had_clean_shutdown_) co_return log_result<>{};
   if (last_run_.had_failed_flush)
-    log_warning("{}: a flush failed in the last run; verifying and rewriting unflushed data", path());
+    log_warning("{}: a write or flush failed in the last run; verifying and rewriting unflushed data", path());
   else if (crashed_without_reboot_)
     log_info("{}: unclean shutdown without a reboot; checking only the log tails", path());
   else if (!was_empty_ && previous_epoch >= 0)  // not the first startup

@@ -40,7 +40,10 @@ task<log_result<std::unique_ptr<Log>>> Log::open(LogOptions options, LoadReport*
   auto opened = co_await log->load(*report);
   if (opened) opened = co_await log->verify_replayed_batches();
   if (!opened) {
-    log->state_.options.health->handle_error(opened.error());
+    if (opened.error().io_error_number == EACCES)  // concerns only this log
+      opened.error().message += ". Give this user permission to read and write it, and restart the node";
+    else
+      log->state_.options.health->handle_error(opened.error());
     co_await log->abandon();
     co_return fail(std::move(opened.error()));
   }

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.directories import node_with_directories
 
 # Permissions do not stop root, but read-only mounts do. These mounts disappear when the process exits.
@@ -169,3 +169,20 @@ def check_port_conflicts(world):
 def test_port_in_use(world):
     """Startup fails without modifying any files if a listener port is in use."""
     expect_start(check_port_conflicts(world))
+
+
+def test_inaccessible_log(world):
+    """A file that the node may not open takes only its own partition offline."""
+    node = stopped_node(world, "inaccessible")
+    segment = next(node.directories[0].glob("t-*/*.log"))
+    segment.chmod(0)
+    command = node.command()
+    if os.geteuid() == 0:
+        node.command = lambda: ["setpriv", "--bounding-set=-dac_override,-dac_read_search", *command]
+    with node:
+        node.start()
+        health = eventually(lambda: "cannot be opened" in (text := node.http("/health")) and text, "the health check names the log")
+        check(segment.parent.name in health and "has failed" not in health, health)
+        check("Give this user permission" in node.output(200), node.output(200))
+        equal(node.metric("moldau_damaged_replicas"), 1, "offline replicas")
+        node.stop()
