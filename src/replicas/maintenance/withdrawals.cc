@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <unordered_map>
 #include <utility>
 
 #include "base/assert.h"
@@ -71,18 +72,23 @@ std::string describe_corruption(const Partition& partition, const storage::Log& 
   return fmt::format("{} is corrupt ({}) and is being repaired from another replica", name, reason);
 }
 
+using Assignments = std::unordered_map<PartitionKey, Uuid, PartitionKeyHash>;  // to directories
+
 // One health check of a shard's replicas.
 class HealthCheck {
  public:
-  explicit HealthCheck(ReplicaShard& shard) : shard_(shard), self_(shard.replicas.config.node_id.value()) {
+  // `logged` has the assignments of the previous check, which the metadata may not show yet.
+  HealthCheck(ReplicaShard& shard, const Assignments& logged)
+      : shard_(shard), logged_(logged), self_(shard.replicas.config.node_id.value()) {
     for (const auto& [key, partition] : shard.partitions)
       if (shard.dropping.empty() || !shard.dropping.contains(key)) check(key, *partition);
     for (const auto& [key, is_disk_full] : shard.unopened_logs) check_unopened(key);
   }
 
-  std::vector<std::pair<PartitionKey, Uuid>> assignments;
+  Assignments assignments;
   std::vector<std::string> corruption_messages;
   std::vector<std::string> stall_messages;
+  std::vector<std::string> leaderless_messages;  // unless another message gives the reason
   bool has_corruption = false;
   bool has_reinstated_replica = false;  // `assignments` brings a withdrawn replica back online
 
@@ -105,6 +111,11 @@ class HealthCheck {
     const bool lacks_space = partition.lacks_space();
     const bool is_intact = !is_corrupt && !is_hung && !lacks_space && !log.corruption().has_lost_tail();
     has_corruption = has_corruption || is_corrupt;
+    if (is_intact && !log.is_offline() && partition.leader_id() == metadata::no_leader)
+      leaderless_messages.push_back(fmt::format(
+          "partition {}-{} has no leader, and this replica may lack records: start the brokers that host the others, "
+          "repair their disks, or accept the data loss with moldau cluster elect --unclean",
+          partition.topic(), partition.index()));
     if ((partition.has_directory() && is_intact) || log.is_offline()) return;
     const metadata::Partition* registration = find(key);
     if (registration == nullptr || (registration->leader_epoch != partition.leader_epoch() && !is_hung))
@@ -153,18 +164,19 @@ class HealthCheck {
   void assign(PartitionKey key, const metadata::Partition& registration, Uuid directory) {
     if (!shard_.image->metadata_version().has_directory_assignment() || registration.directory_of(self_) == directory)
       return;
-    assignments.emplace_back(key, directory);
+    assignments.emplace(key, directory);
+    has_reinstated_replica = has_reinstated_replica || registration.is_lost(self_);
+    if (const auto logged = logged_.find(key); logged != logged_.end() && logged->second == directory) return;
     const std::string& topic = shard_.image->find_topic(key.topic_id)->name;
-    if (directory == metadata::lost_directory) {
+    if (directory == metadata::lost_directory)
       log_warning("{}-{}: withdrawing this replica from the ISR and from elections until it has recovered", topic,
                   key.partition);
-    } else if (registration.is_lost(self_)) {
+    else if (registration.is_lost(self_))
       log_info("{}-{}: this replica may join the ISR again", topic, key.partition);
-      has_reinstated_replica = true;
-    }
   }
 
   ReplicaShard& shard_;
+  const Assignments& logged_;
   int32_t self_;
 };
 
@@ -183,6 +195,8 @@ struct Withdrawals::ShardState {
   Gauge& corrupt_replicas;
   Gauge& stalled_replicas;
   std::string logged_stall;
+  Assignments logged_assignments;
+  std::optional<int64_t> leaderless_since_ms;
   std::atomic<std::shared_ptr<const std::vector<std::string>>> problems;
   runtime::PeriodicWork work;
 };
@@ -196,7 +210,8 @@ Withdrawals::Withdrawals(Replicas& replicas, DirectoryAssignments& assignments)
 Withdrawals::~Withdrawals() = default;
 
 task<void> Withdrawals::check_replicas(ShardState& state) {
-  HealthCheck health_check(state.shard);
+  HealthCheck health_check(state.shard, state.logged_assignments);
+  state.logged_assignments = health_check.assignments;
   if (health_check.has_corruption) state.shard.corruption_found.notify_all();
   state.corrupt_replicas.set(static_cast<int64_t>(health_check.corruption_messages.size()));
   state.stalled_replicas.set(static_cast<int64_t>(health_check.stall_messages.size()));
@@ -205,9 +220,16 @@ task<void> Withdrawals::check_replicas(ShardState& state) {
 
   std::vector<std::string> problems = std::move(health_check.corruption_messages);
   problems.insert(problems.end(), health_check.stall_messages.begin(), health_check.stall_messages.end());
+  const std::vector<std::string>& leaderless = health_check.leaderless_messages;
+  const int64_t now_ms = state.shard.shard.now_ms();
+  state.leaderless_since_ms =
+      leaderless.empty() ? std::nullopt : std::optional(state.leaderless_since_ms.value_or(now_ms));
+  if (now_ms - state.leaderless_since_ms.value_or(now_ms) >= stall_threshold_ms)
+    problems.insert(problems.end(), leaderless.begin(), leaderless.end());
   if (const size_t count = problems.size(); count > max_listed_problems) {
     problems.resize(max_listed_problems);
-    problems.push_back(fmt::format("{} more replicas are corrupt or cannot catch up", count - max_listed_problems));
+    problems.push_back(
+        fmt::format("{} more replicas are corrupt, cannot catch up or have no leader", count - max_listed_problems));
   }
   state.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
 
