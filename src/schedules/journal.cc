@@ -250,11 +250,13 @@ AsyncResult<int64_t> Journal::roll_back(std::function<bool(const TargetProgress&
   MOLDAU_CO_CHECK(co_await commit());
   OffsetSet lost;
   TargetProgress previous;
+  delivery::ProducerPosition position;  // after the last delivery that has survived
   int64_t scan_start_offset = 0;
   const auto on_entry = [&](int64_t, std::optional<JournalValue> value, int32_t) {
     if (!value || value->target.topic_id != head_.target.topic_id) return;
     if (!is_lost(value->target)) {
       lost = {};
+      position = value->target.position;
       scan_start_offset = value->target.delivered_end_offset;
     } else if (previous.position_after_intent() == value->target.position) {
       lost.add(source_.untruncated_offsets(previous.intent_offsets, previous.intent_leader_epoch));
@@ -263,7 +265,8 @@ AsyncResult<int64_t> Journal::roll_back(std::function<bool(const TargetProgress&
   };
   MOLDAU_CO_CHECK(co_await read(on_entry));
   done_offsets_ = done_offsets_.without(lost);
-  mutable_target_progress() = {.topic_id = head_.target.topic_id, .scan_start_offset = scan_start_offset};
+  mutable_target_progress() = {
+      .topic_id = head_.target.topic_id, .position = position, .scan_start_offset = scan_start_offset};
   needs_snapshot_ = true;
   co_return lost.count();
 }
