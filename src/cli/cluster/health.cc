@@ -113,7 +113,8 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
   text += fmt::format("  {:<18}{}\n", "controller",
                       report.controller_id ? std::to_string(*report.controller_id)
                                            : "none responding: cannot fence brokers, elect leaders or create topics");
-  if (!report.controller_id) text += fmt::format("  {:<18}Start controllers until a majority is running\n", "");
+  if (!report.controller_id)
+    text += fmt::format("  {:<18}Start controllers until a majority is running, or see their /health\n", "");
   if (!report.unresponsive_voters.empty())
     text += fmt::format("  {:<18}{}: start or replace them; run moldau doctor for instructions\n", "silent voters",
                         fmt::join(report.unresponsive_voters, ", "));

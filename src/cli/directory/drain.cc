@@ -109,7 +109,8 @@ class DirectoryDrain {
     const auto found = std::ranges::find(broker().disks, options_.path, &balancer::Disk::path);
     if (found == broker().disks.end())
       co_return refuse_drain(name() + " has failed or hangs, so its replicas cannot be copied",
-                             "Replace its disk: docs/runbooks/disk.md");
+                             "If it recovers, run this command again; the moves that have started go on by themselves. "
+                             "Otherwise replace its disk: docs/runbooks/disk.md");
     disk_index_ = static_cast<size_t>(found - broker().disks.begin());
     co_return client_result<>{};
   }

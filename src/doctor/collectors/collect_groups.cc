@@ -17,8 +17,18 @@ void record_progress(ConsumerPosition& position, int64_t now_ms) {
     position.commits.push_back({now_ms, position.committed});
 }
 
+// A broker that is asked for a share group's offsets waits for the share coordinator.
+bool lacks_share_coordinator(const ClusterSnapshot& snapshot) {
+  const auto topic = snapshot.topics.find(std::string(protocol::share_group_state_topic));
+  return topic != snapshot.topics.end() &&
+         std::ranges::any_of(topic->second.metadata.partitions, [](const auto& state) { return state.leader_id < 0; });
+}
+
 task<void> fetch_groups(CollectorContext& context, int32_t broker) {
   auto groups = co_await client::groups_coordinated_by(context.cluster, broker);
+  if (!groups && groups.error().kind == client::Error::Kind::timed_out && lacks_share_coordinator(context.snapshot))
+    co_return context.record_skipped("its groups, while share group state has no leader",
+                                     fmt::format("broker {}", broker));
   if (!groups) co_return context.record_failure(broker, groups.error());
   for (client::GroupWithOffsets& group : *groups) {
     const std::string& id = group.description.id;

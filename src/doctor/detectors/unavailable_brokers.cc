@@ -103,7 +103,8 @@ Findings find_unavailable_brokers(const ClusterSnapshot& snapshot) {
          .pitfall = unavailable_brokers,
          .summary = "No active controller is responding: leaders cannot be elected and topics cannot be created",
          .evidence = {"The remaining findings may be out of date"},
-         .remedies = {"Start controllers until a majority is running"}});
+         .remedies = {"Start controllers until a majority is running",
+                      "If a majority is running, see /health on each: it names a metadata disk that hangs"}});
   for (const client::BrokerDescription& broker : snapshot.brokers) add_broker_finding(findings, snapshot, broker);
   add_partition_finding(findings, "without a leader", "produce and fetch requests fail", leaderless);
   add_lost_partition_finding(findings, lost);
