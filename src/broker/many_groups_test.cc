@@ -61,6 +61,7 @@ TEST(ManyGroups, are_described_and_deleted_together) {
   replicas::Machine machine;
   int writes = 0;
   machine.world.set_trace_sink([&writes](const std::string& line) {
+    if (line.contains("partial write")) return;  // the first part of a write that is traced again when it completes
     if (line.contains(" write /") && line.contains("__consumer_offsets") && line.contains(".log")) ++writes;
   });
   machine.run([&writes](TestBroker& broker) -> task<void> {
