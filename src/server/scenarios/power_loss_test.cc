@@ -23,11 +23,22 @@ struct PowerLossWorld {
     });
   }
 
+  void flush_disks() {
+    for (const int id : {1, 2, 3}) {
+      for (const auto& file : cluster.machine(id).disk.all_files()) runtime::simulated::Disk::sync(*file);
+      cluster.machine(id).disk.sync_all_directories();
+    }
+  }
+
   // Node `id` keeps the first `kept[id - 1]` records.
   void cut_power(std::array<size_t, 3> kept) {
     for (const int id : {1, 2, 3}) {
       runtime::simulated::InodePtr file;
-      ASSERT_EQ(cluster.machine(id).disk.find("/data/orders-0/00000000000000000000.log", file), 0);
+      const bool has_replica = cluster.machine(id).disk.find("/data/orders-0/00000000000000000000.log", file) == 0;
+      if (!has_replica) {
+        cluster.world.crash(cluster.machine(id));
+        continue;
+      }
       protocol::BatchCursor cursor(file->cached);
       for (size_t i = 0; i < kept.at(static_cast<size_t>(id - 1)); ++i) ASSERT_TRUE(cursor.next().value());
       const Bytes surviving(file->cached.begin(), file->cached.begin() + static_cast<ptrdiff_t>(cursor.position()));
@@ -51,6 +62,14 @@ struct PowerLossWorld {
   TestCluster cluster;
   ProduceResults sent;
 };
+
+task<void> commit(Cluster& client, std::string group, int64_t offset) {
+  EXPECT_TRUE(co_await client::commit_offsets(client, group, {{.partition = {topic, 0}, .offset = offset}}));
+}
+
+task<int64_t> committed(Cluster& client, std::string group) {
+  co_return (co_await client::committed_offsets(client, group)).value().at(0).offset;
+}
 
 class PowerLoss : public testing::TestWithParam<bool> {};
 
@@ -101,22 +120,13 @@ TEST_P(PowerLoss, an_unclean_election_keeps_what_the_running_replicas_have) {
 
 // The commits have no leader epoch, and the log has outgrown them before anybody asks.
 TEST_P(PowerLoss, a_group_does_not_skip_new_records_at_lost_offsets) {
-  const auto commit = [](Cluster& client, std::string group, int64_t offset) -> task<void> {
-    EXPECT_TRUE(co_await client::commit_offsets(client, group, {{.partition = {topic, 0}, .offset = offset}}));
-  };
-  const auto committed = [](Cluster& client, std::string group) -> task<int64_t> {
-    co_return (co_await client::committed_offsets(client, group)).value().at(0).offset;
-  };
   for (const auto controllers : {TestCluster::Controllers::dedicated, TestCluster::Controllers::every_broker}) {
     PowerLossWorld world(1, GetParam(), controllers);
     world.cluster.run_client([&](Cluster& client) -> task<void> {
       for (const char* group : {"a", "b", "c", "d"}) co_await commit(client, group, 90);
       co_await commit(client, "behind", 30);
     });
-    for (const int id : {1, 2, 3}) {
-      for (const auto& file : world.cluster.machine(id).disk.all_files()) runtime::simulated::Disk::sync(*file);
-      world.cluster.machine(id).disk.sync_all_directories();
-    }
+    world.flush_disks();
     world.cut_power({20, 40, 10});
     for (const int id : {1, 2, 3}) world.cluster.start(id);
     ASSERT_TRUE(world.cluster.run_until_ready());
@@ -135,6 +145,77 @@ TEST_P(PowerLoss, a_group_does_not_skip_new_records_at_lost_offsets) {
       for (const char* group : {"b", "c", "d"}) EXPECT_EQ(co_await committed(client, group), 40);
     });
   }
+}
+
+TEST_P(PowerLoss, a_group_does_not_skip_them_if_its_coordinator_returns_last) {
+  PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+  world.cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await commit(client, "a", 90);
+    for (const int32_t index : {0, 1, 2, 3})
+      EXPECT_TRUE(co_await client::reassign(client, {{{"__consumer_offsets", index}, std::vector{3}}}));
+    EXPECT_TRUE(co_await client::reassign(client, {{{topic, 0}, std::vector{1, 2}}}));
+    co_await runtime::sleep_ms(10'000);
+  });
+  world.flush_disks();
+  world.cut_power({20, 40, 0});
+  for (const int id : {1, 2}) world.cluster.start(id);
+  ASSERT_TRUE(world.cluster.run_until_ready());
+  world.cluster.run_client([&](Cluster& client) { return produce(client, 1000, 100, world.sent); });
+  world.cluster.start(3);
+  ASSERT_TRUE(world.cluster.run_until_ready());
+  world.cluster.run_client([](Cluster& client) -> task<void> { EXPECT_EQ(co_await committed(client, "a"), 40); });
+}
+
+// The others are back before the absent broker has been fenced.
+TEST_P(PowerLoss, a_group_does_not_skip_them_if_its_coordinator_stays_away) {
+  const std::vector<std::string> groups{"a", "b", "c", "d"};
+  std::vector<client::TopicPartition> partitions{{topic, 0}};
+  for (const int32_t index : {0, 1, 2, 3}) partitions.push_back({"__consumer_offsets", index});
+  PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+  world.cluster.run_client([&](Cluster& client) -> task<void> {
+    for (const std::string& group : groups) co_await commit(client, group, 90);
+    for (const client::TopicPartition& partition : partitions) {
+      EXPECT_TRUE(co_await client::reassign(client, {{partition, std::vector{3, 1, 2}}}));
+      EXPECT_TRUE(co_await client::elect_leaders(client, client::ElectionType::preferred, {partition}));
+    }
+    co_await runtime::sleep_ms(10'000);
+  });
+  world.flush_disks();
+  world.cut_power({20, 40, 10});
+  for (const int id : {1, 2}) world.cluster.start(id);
+  world.cluster.world.run_for(60 * world.second_us);
+  if (!GetParam())  // with ELR, the last known leader is one that has returned
+    EXPECT_THAT(world.cluster.problems(1), testing::Contains(testing::HasSubstr("__consumer_offsets-0 has no leader")));
+  world.cluster.run_client([&](Cluster& client) -> task<void> {
+    EXPECT_TRUE(co_await client::elect_leaders(client, client::ElectionType::unclean, partitions));
+    co_await produce(client, 1000, 100, world.sent);
+    for (const std::string& group : groups) EXPECT_EQ(co_await committed(client, group), 40);
+  });
+}
+
+TEST_P(PowerLoss, a_schedule_repeats_a_lost_delivery_at_once) {
+  PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+  world.cluster.run_client([](Cluster& client) -> task<void> {
+    EXPECT_TRUE(co_await client::create_topic(client, {"later", 1, 3, {{"moldau.schedule.target", topic}}}));
+    client::Producer producer(client, {.linger_ms = 0});
+    for (const char* value : {"kept", "lost"}) {
+      EXPECT_TRUE(
+          co_await producer.send({.topic = "later", .partition = 0, .value = to_bytes(value)}, [](const auto&) {}));
+      co_await runtime::sleep_ms(5000);
+    }
+    co_await producer.close();
+  });
+  world.flush_disks();
+  world.cut_power({101, 101, 101});
+  for (const int id : {1, 2, 3}) world.cluster.start(id);
+  ASSERT_TRUE(world.cluster.run_until_ready());
+  world.cluster.run_client(
+      [](Cluster& client) -> task<void> {
+        auto records = co_await read_all(client, 102);
+        EXPECT_EQ(records[101], "lost");
+        EXPECT_EQ(records.size(), 102U);
+      },
+      30 * world.second_us);
 }
 
 INSTANTIATE_TEST_SUITE_P(EligibleLeaderReplicas, PowerLoss, testing::Bool());
