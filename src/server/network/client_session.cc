@@ -336,6 +336,9 @@ task<void> ClientSession::write_responses() {
   std::vector<runtime::OutputPart> parts;
   while (true) {
     while (!closed_ && (slots_.empty() || !slots_.front().finished)) co_await response_ready_.wait();
+    // Pipelined appends to one log end in consecutive rounds of the event loop. Their responses share a system call.
+    for (auto before = in_flight_ + 1; in_flight_ > 0 && in_flight_ < before; co_await runtime::yield())
+      before = in_flight_;
     if (closed_) break;
     parts.clear();
     size_t sent = 0;
