@@ -3,6 +3,7 @@
 
 README.md describes the options, the commands on standard input, and the output events.
 """
+import collections
 import itertools
 import json
 import random
@@ -14,6 +15,7 @@ import time
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 RECORDS_PER_TRANSACTION = 8
+STALL_MS = 60_000
 
 
 def now_ms():
@@ -35,9 +37,19 @@ class WrongBrokerDetector:
 
     def __init__(self):
         self.since_ms, self.is_stuck = {}, False
+        self.lines, self.progress_ms = collections.deque(maxlen=5000), now_ms()
+
+    def show_stall(self, has_progress):
+        """Prints the library's last log lines once per stall, since the brokers' logs cannot explain it."""
+        if has_progress:
+            self.progress_ms = now_ms()
+        elif self.progress_ms and now_ms() - self.progress_ms > STALL_MS:
+            self.progress_ms = None
+            sys.stderr.write("".join(self.lines))
 
     def log(self, _level, text, *arguments):
         line = text % arguments
+        self.lines.append(f"{now_ms()} {line}\n")
         if match := re.search(r"\[(\d+)\]: leader (\d+) unchanged, not migrating away from preferred replica \2$", line):
             self.is_stuck |= now_ms() - self.since_ms.setdefault(match[1], now_ms()) > 3000
         elif match := re.search(r"\[(\d+)\]: joining broker", line):  # so it was only on its way
@@ -144,13 +156,14 @@ class Client:
         positions = dict.fromkeys(range(self.partitions), 0)
         while self.reading.is_set():
             detector = WrongBrokerDetector()
-            debugging = {"debug": "topic", "logger": detector} if "client.rack" in self.settings else {}
+            debugging = {"debug": "topic,broker,metadata", "logger": detector} if "client.rack" in self.settings else {}
             consumer = Consumer({"group.id": "none", "enable.auto.commit": False, "auto.offset.reset": "error",
                                  "fetch.wait.max.ms": 200, **self.settings, **debugging})
             consumer.assign([TopicPartition(self.topic, *position) for position in positions.items()])
             while self.reading.is_set() and not detector.is_stuck:
                 messages = consumer.consume(500, timeout=0.2)
                 self.emit_records("read", messages)
+                detector.show_stall(bool(messages))
                 positions |= {m.partition(): m.offset() + 1 for m in messages if not m.error()}
             if detector.is_stuck:
                 self.emit("retries", "with a new consumer, because librdkafka fetches from the wrong broker")
