@@ -196,6 +196,8 @@ task<ErrorCode> ActiveController::change(int16_t version, WaitUntil until, const
     epoch = quorum_.epoch();
     error = co_await upgrade_kraft_version(records);
     if (error == ErrorCode::none && !records.empty()) error = co_await append(epoch, records);
+    // Another voter takes over, so the sender should repeat its request there.
+    if (has_failed_ && quorum_.voters().size() > 1) co_return ErrorCode::not_controller;
     required_end = quorum_.history().end();
   }
   // The lock is released, so the next operation can run while this one commits.

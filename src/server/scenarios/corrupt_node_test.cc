@@ -332,6 +332,24 @@ TEST(CorruptNode, final_seal_covers_shutdown_producer_snapshot) {
             (storage::SnapshotDigest{Offset(10), crc32c(volume.at("/data/orders-0/00000000000000000010.snapshot"))}));
 }
 
+TEST(CorruptNode, a_starting_broker_outlasts_the_failure_of_the_active_controllers_disk) {
+  for (const std::string_view status : {"registering", "opening its logs"}) {
+    SCOPED_TRACE(status);
+    ThreeNodeWorld world(TestCluster::Controllers::every_broker);
+    const int active = world.active_controller(), starting = active % 3 + 1;
+    world.stop({starting});
+    world.cluster.start(starting);
+    ASSERT_TRUE(world.cluster.world.run_until(
+        [&] {
+          Node* node = world.cluster.starting_node(starting);
+          return node != nullptr && node->not_ready_reason().contains(status);
+        },
+        30 * world.second_us));
+    world.cluster.machine(active).disk_faults.directories["/data"] = runtime::simulated::DirectoryFault::failed;
+    EXPECT_TRUE(world.cluster.world.run_until([&] { return world.cluster.is_ready(starting); }, 60 * world.second_us));
+  }
+}
+
 TEST(CorruptNode, controller_with_slow_disk_resigns_and_reports_it) {
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   const int slow = world.active_controller();
