@@ -88,7 +88,7 @@ std::vector<Case> list_tiered_cases(const Files& files, const Files& older, cons
   std::vector<std::string> segments;  // the keys without a suffix, by base offset
   for (const auto& [key, bytes] : objects) {
     if (key.starts_with("moldau/owners/")) add_object("owner", key);
-    if (key.starts_with(transactional_topic) && key.ends_with(".log"))
+    if (key.starts_with(transactional_topic) && key.ends_with(".rsm-manifest"))  // an upload ends with it
       segments.push_back(key.substr(0, key.rfind('.')));
   }
   for (const std::string suffix : {".log", ".indexes", ".rsm-manifest"}) {

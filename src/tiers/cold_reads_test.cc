@@ -1,4 +1,6 @@
 // Reads and lookups in remote segments, on simulated nodes.
+#include <ranges>
+
 #include "client/transactional_producer.h"
 #include "tiers/cluster_for_test.h"
 
@@ -102,7 +104,12 @@ TEST(ColdReads, never_return_what_was_damaged_in_transit) {
   cluster.write(200);
   ASSERT_TRUE(cluster.offload());
   cluster.bucket.faults = {.fail_before = 0.1, .fail_after = 0.1, .short_body = 0.15, .damaged_body = 0.15};
-  EXPECT_EQ(cluster.consume(0, 110'000).records, cluster.acknowledged);
+  // Each corrupt download is remembered for ten seconds, so how far the consumer gets is a matter of chance.
+  const auto records = cluster.consume(0, 110'000).records;
+  ASSERT_FALSE(records.empty());
+  EXPECT_TRUE(std::ranges::equal(records, cluster.acknowledged | std::views::take(records.size())));
+  cluster.bucket.faults = {};
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
 }
 
 TEST(ColdReads, download_a_short_body_again) {
