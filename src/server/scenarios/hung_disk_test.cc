@@ -243,7 +243,10 @@ TEST_F(HungDisk, logs_on_the_other_disk_are_scrubbed_and_repaired) {
     cluster.world.run_for(70 * second_us);
     cluster.machine(1).disk_faults.has_cold_cache = has_cold_cache;
     for (const std::string& name : others) first_segment(1, name)->cached.back() ^= std::byte{1};
-    hang();
+    if (has_cold_cache) hang();
+    cluster.world.set_trace_sink([this](const std::string& event) {
+      if (event.contains(" write /b/other")) hang();
+    });
     cluster.world.run_for(10 * second_us);
     first_segment(1, topic)->cached.back() ^= std::byte{1};
     cluster.world.run_for(20 * second_us);
