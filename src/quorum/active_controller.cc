@@ -94,11 +94,13 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make_batch
     const Offset end = quorum_.history().end();
     if (const auto appended = co_await state_.append(*batch, epoch, true); !appended) {
       has_failed_ = !appended.error().is_retriable;
-      if (has_failed_)
+      if (has_failed_) {
         log_error("the metadata log is read-only until the node is restarted: {}", appended.error().message);
-      else
+      } else {
         log_warning("cannot append to the metadata log: {}", appended.error().message);
-      if (!has_failed_) quorum_.discard_unflushed();
+        quorum_.discard_unflushed();
+        full_epoch_ = epoch;
+      }
       co_return ErrorCode::kafka_storage_error;
     }
     const Status replayed = state_.replay_all();
@@ -197,7 +199,8 @@ task<ErrorCode> ActiveController::change(int16_t version, WaitUntil until, const
     error = co_await upgrade_kraft_version(records);
     if (error == ErrorCode::none && !records.empty()) error = co_await append(epoch, records);
     // Another voter takes over, so the sender should repeat its request there.
-    if (has_failed_ && quorum_.voters().size() > 1) co_return ErrorCode::not_controller;
+    if (error != ErrorCode::none && (should_hand_over() || (has_failed_ && quorum_.voters().size() > 1)))
+      co_return ErrorCode::not_controller;
     required_end = quorum_.history().end();
   }
   // The lock is released, so the next operation can run while this one commits.

@@ -77,6 +77,8 @@ class ActiveController {
   void monitor_brokers(const metadata::MetadataImage& image) { broker_monitor_.update(image); }
   // Whether the disk has failed, in which case this node must no longer lead or vote.
   [[nodiscard]] bool has_failed() const { return has_failed_; }
+  // Whether the disk had no room for a change in this epoch, and the other voters can go on without this one.
+  [[nodiscard]] bool should_hand_over() const { return full_epoch_ == quorum_.epoch() && quorum_.voters().size() >= 3; }
   [[nodiscard]] runtime::task<void> stop();
 
  private:
@@ -119,6 +121,7 @@ class ActiveController {
   std::atomic<std::shared_ptr<const std::vector<int32_t>>> missing_voters_{std::make_shared<std::vector<int32_t>>()};
   std::atomic<bool> is_active_ = false;
   bool has_failed_ = false;
+  std::optional<LeaderEpoch> full_epoch_;
 };
 
 }  // namespace moldau::quorum

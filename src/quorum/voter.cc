@@ -69,7 +69,7 @@ task<void> Voter::run() {
     // 4.2.2).
     const bool is_removed =
         is_leader() && !elections().is_voter() && quorum_.high_watermark() > quorum_.history().quorum_change_offset();
-    if (is_removed || (is_leader() && should_resign_for_slow_disk()))
+    if (is_removed || (is_leader() && should_resign_for_disk()))
       co_await transfer_leadership();
     else if (is_leader())
       check_quorum();
@@ -79,9 +79,14 @@ task<void> Voter::run() {
   }
 }
 
-// Every commit waits for the leader's disk, so a leader with a stalled or slow disk should resign. A slow write counts
-// only if the followers then replicated it quickly: if all disks are slow, an election would only make things worse.
-bool Voter::should_resign_for_slow_disk() const {
+// Every commit waits for the leader's disk, so a leader with a full, hung or slow disk should resign. A slow write
+// counts only if the followers then replicated it quickly: if all disks are slow, an election would only make things
+// worse.
+bool Voter::should_resign_for_disk() const {
+  if (controller_.should_hand_over()) {
+    log_warning("resigning as the metadata quorum leader: it cannot append to the metadata log");
+    return true;
+  }
   const MetadataLog::AppendLatency latency = state_.log().append_latency();
   const std::vector<raft::ReplicaKey>& voters = quorum_.elections().voters();
   const Offset followers_end = quorum_.followers().majority_end_offset(voters, quorum_.elections().self(), Offset(0));
@@ -125,9 +130,11 @@ task<bool> Voter::persist_election_state() {
   const raft::QuorumState current = elections().quorum_state(quorum_.kraft_version());
   if (current != persisted_state_) {
     if (const Status written = co_await state_.save_quorum_state(current); !written) {
-      log_warning("cannot participate in metadata quorum elections: {}", written.error());
+      if (!std::exchange(is_state_unwritable_, true))
+        log_warning("cannot participate in metadata quorum elections: {}", written.error());
       co_return false;
     }
+    is_state_unwritable_ = false;
     if (current.voted_id >= 0 &&
         (current.voted_id != persisted_state_.voted_id || current.leader_epoch != persisted_state_.leader_epoch)) {
       fetch_start_ms_ = 0;  // a vote cast since startup, as in a new cluster, ends the blank voter's fetch delay
@@ -205,7 +212,10 @@ task<bool> Voter::observe_epoch(LeaderEpoch epoch, int32_t leader) {
               elections().quorum_state(0).leader_id, epoch);
     co_return false;
   }
-  if (!co_await persist_and_apply()) co_return false;
+  if (!co_await persist_and_apply()) {
+    co_await back_off(options_.fetch_timeout_ms / 4);  // the leader would respond to the next fetch at once
+    co_return false;
+  }
   co_return elections().epoch() == epoch&& elections().role() == Role::follower;
 }
 

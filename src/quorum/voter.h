@@ -88,7 +88,7 @@ class Voter final : public FetchListener {
   [[nodiscard]] std::optional<raft::Server> server_of(int32_t voter) const;
 
   runtime::task<void> run();
-  [[nodiscard]] bool should_resign_for_slow_disk() const;
+  [[nodiscard]] bool should_resign_for_disk() const;
   void check_quorum();
   void update_candidacy();
   [[nodiscard]] runtime::task<bool> persist_and_apply();
@@ -117,6 +117,7 @@ class Voter final : public FetchListener {
   Membership membership_;
 
   raft::QuorumState persisted_state_;  // the contents of quorum-state
+  bool is_state_unwritable_ = false;   // avoids duplicate log messages
   runtime::Mutex state_mutex_;
   bool has_blank_marker_ = false;
   int64_t fetch_start_ms_ = 0;  // fetching is delayed until this time

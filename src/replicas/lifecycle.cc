@@ -27,14 +27,17 @@ static bool is_past_deadline(int64_t deadline_us) { return runtime::Shard::curre
 
 // --- heartbeats ---
 
-bool Lifecycle::is_stalled_by_hung_disk() const {
+bool Lifecycle::is_stalled_by_disk() const {
   const DirectorySet& directories = *replicas_.directories;
   const auto is_hung = [](const auto& directory) { return directory->state() == DirectoryState::hung; };
-  const bool is_change_overdue =
-      replicas_.applying_since_us <= deadline_in(-replicas_.config.quorum.broker_session_timeout_ms);
-  if (!is_hung(&directories.metadata_directory()) &&
-      !(is_change_overdue && std::ranges::any_of(directories.directories(), is_hung)))
-    return false;
+  const int64_t session_ms = replicas_.config.quorum.broker_session_timeout_ms;
+  const bool is_change_overdue = replicas_.applying_since_us <= deadline_in(-session_ms);
+  // A full disk usually has its reserve left. It has not if the metadata stays behind although the controller responds.
+  const bool is_behind = last_response_us_ - replicas_.metadata_caught_up_us > session_ms * 1000 / 2;
+  const DirectoryState state = directories.metadata_directory().state();
+  const bool is_stalled = state == DirectoryState::hung || (state == DirectoryState::full && is_behind) ||
+                          (is_change_overdue && std::ranges::any_of(directories.directories(), is_hung));
+  if (!is_stalled) return false;
   const metadata::MetadataImage& image = *replicas_.first_shard().image;
   return std::ranges::any_of(image.brokers, [&](const auto& entry) {
     return entry.first != replicas_.config.node_id.value() && image.is_active(entry.first);
@@ -55,7 +58,7 @@ BrokerHeartbeatRequest Lifecycle::heartbeat() const {
   std::vector<Uuid> cordoned;
   for (const auto& directory : replicas_.directories->directories())
     if (directory->is_cordoned && !directory->id.is_reserved_directory()) cordoned.push_back(directory->id);
-  request.want_fence |= is_stalled_by_hung_disk();
+  request.want_fence |= is_stalled_by_disk();
   const metadata::Broker* self = replicas_.own_registration();
   if (self != nullptr && image->metadata_version().has_cordoned_log_dirs() &&
       cordoned != self->cordoned_log_dirs.value_or(std::vector<Uuid>{}))

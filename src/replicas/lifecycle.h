@@ -49,7 +49,7 @@ class Lifecycle {
   [[nodiscard]] runtime::task<protocol::BrokerHeartbeatResponse> send(protocol::BrokerHeartbeatRequest heartbeat);
   [[nodiscard]] LifecycleResult registration_result(protocol::ErrorCode error) const;
   runtime::task<void> send_periodic_heartbeat();
-  [[nodiscard]] bool is_stalled_by_hung_disk() const;
+  [[nodiscard]] bool is_stalled_by_disk() const;
 
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;

@@ -350,6 +350,31 @@ TEST(CorruptNode, a_starting_broker_outlasts_the_failure_of_the_active_controlle
   }
 }
 
+TEST(CorruptNode, node_without_room_for_its_metadata_log_hands_over_its_roles) {
+  ThreeNodeWorld world(TestCluster::Controllers::every_broker);
+  const int full = world.active_controller();
+  world.cluster.machine(full).disk.capacity_bytes = 0;  // another program has taken the reserve and the ballast
+  int attempts = 0;
+  world.cluster.world.set_trace_sink([&](const std::string& event) { attempts += event.contains("quorum-state"); });
+  world.cluster.run_client([](Cluster& client) -> task<void> {
+    EXPECT_TRUE(co_await client::create_topic(client, {.name = "new", .partitions = 3, .replication_factor = 3}));
+  });
+  const auto expect_isr_after_session = [&](auto matcher) {
+    world.cluster.world.run_for(9 * world.second_us);
+    world.cluster.run_client([&](Cluster& client) -> task<void> {
+      const auto metadata = co_await client.metadata(std::vector<std::string>{"new"});
+      for (const auto& partition : metadata.value().topics.at(0).partitions) EXPECT_THAT(partition.isr_nodes, matcher);
+    });
+  };
+  expect_isr_after_session(testing::UnorderedElementsAre(full % 3 + 1, (full + 1) % 3 + 1));
+  world.cluster.world.set_trace_sink(nullptr);
+  EXPECT_LT(attempts, 200) << "it retries without a pause";
+  EXPECT_TRUE(world.reports_problem(full, "is full"));
+  world.cluster.machine(full).disk.capacity_bytes = UINT64_MAX;
+  expect_isr_after_session(testing::SizeIs(3));
+  EXPECT_THAT(world.cluster.problems(full), testing::IsEmpty());
+}
+
 TEST(CorruptNode, controller_with_slow_disk_resigns_and_reports_it) {
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   const int slow = world.active_controller();
