@@ -43,8 +43,11 @@ task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica
   request.max_bytes = 1 << 20;
   request.session_epoch = -1;  // no fetch session
   // Use read_committed: compaction removes the records of aborted transactions, so replicas may legitimately differ in
-  // those records.
-  constexpr auto isolation = client::Isolation::read_committed;
+  // those records. Other logs are compared beyond a hanging transaction, where the replicas need not stop alike: one
+  // that restarts forgets a transaction whose records retention has deleted.
+  const auto isolation = replica.may_have_hanging_transaction && !protocol::is_internal_topic(target.partition.topic)
+                             ? client::Isolation::read_uncommitted
+                             : client::Isolation::read_committed;
   request.isolation_level = static_cast<int8_t>(isolation);
   auto& topic = request.topics.emplace_back();
   topic.topic = target.partition.topic;
