@@ -199,7 +199,7 @@ task<ErrorCode> ActiveController::change(int16_t version, WaitUntil until, const
     error = co_await upgrade_kraft_version(records);
     if (error == ErrorCode::none && !records.empty()) error = co_await append(epoch, records);
     // Another voter takes over, so the sender should repeat its request there.
-    if (error != ErrorCode::none && (should_hand_over() || (has_failed_ && quorum_.voters().size() > 1)))
+    if (error != ErrorCode::none && quorum_.voters().size() > 1 && (should_hand_over() || !is_leader_in(epoch)))
       co_return ErrorCode::not_controller;
     required_end = quorum_.history().end();
   }

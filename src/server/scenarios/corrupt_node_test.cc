@@ -375,6 +375,17 @@ TEST(CorruptNode, node_without_room_for_its_metadata_log_hands_over_its_roles) {
   EXPECT_THAT(world.cluster.problems(full), testing::IsEmpty());
 }
 
+TEST(CorruptNode, append_that_finds_no_room_after_the_next_election_is_repeated_there) {
+  ThreeNodeWorld world(TestCluster::Controllers::every_broker);
+  auto& machine = world.cluster.machine(world.active_controller());
+  machine.disk.capacity_bytes = 0;
+  machine.disk_faults.deferred = 1;
+  machine.disk_faults.max_latency_us = 1'000'000;
+  world.cluster.run_client([](Cluster& client) -> task<void> {
+    EXPECT_TRUE(co_await client::create_topic(client, {.name = "new", .partitions = 1, .replication_factor = 1}));
+  });
+}
+
 TEST(CorruptNode, controller_with_slow_disk_resigns_and_reports_it) {
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   const int slow = world.active_controller();
