@@ -96,6 +96,21 @@ def test_only_the_replicas_on_the_disk_are_affected(world, state):
     site.check_recovered()
 
 
+def test_another_program_leaves_no_room_for_the_active_controller(world):
+    site = TwoDisks(world)
+    other, _, full = sorted(site.cluster.brokers, key=lambda node: node.metric("moldau_active_controller"))
+    disk = site.disks[full.number, "a"]
+    disk.fill()
+    disk.take_node_ballast()
+    site.moldau("topic", "create", "new", "-p", "100", at=other)  # more than fits into the log's last block
+    eventually(lambda: full.number not in site.cluster.metadata(other).brokers, "its broker is fenced")
+    site.moldau("produce", "new", stdin="record\n", at=other)
+    site.written["new"] = 1
+    check("is full" in full.health(), f"/health says {full.health()}")
+    disk.free_up_space()
+    site.check_recovered()
+
+
 def test_a_node_restarts_while_its_disk_hangs(world):
     """The kernel keeps the old process until the disk responds. The new one gets its ports and its other disk."""
     site = TwoDisks(world)
