@@ -9,6 +9,7 @@ import urllib.request
 from tests.harness.checks import TIMEOUT, check, equal, eventually, settle
 from tests.harness.cluster import replicas_on
 from tests.harness.node import PROGRAMS, ROOT, moldau_binary
+from tests.harness.share_groups import deliveries, start_from_earliest
 
 PITFALL_PROGRAMS = ROOT / "examples" / "pitfalls"
 HAS_FINDINGS = 10  # the exit code
@@ -116,3 +117,21 @@ def test_frozen_broker(world):
     check(any("replication.factor=1" in s for s in summaries), f"the topic is checked: {summaries}")
     safe = [f["evidence"] for f in findings if f["summary"] == "Topic safe is written with acks=1"]
     check(safe and safe[0][0].endswith("client ids: moldau-cli"), f"the acks=1 producer is reported: {findings}")
+
+
+def test_missing_share_coordinator(world):
+    """A broker that waits for a stopped share coordinator is not blamed."""
+    cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=2)
+    first, second = cluster.brokers
+    for broker in cluster.brokers:
+        broker.properties |= {"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1"}
+    cluster.start()
+    for topic, broker in {"jobs": 1, "__consumer_offsets": 1, "__share_group_state": 2}.items():
+        cluster.create_topic(topic, [[broker]])
+    subprocess.run([moldau_binary(), "-b", first.bootstrap, "produce", "jobs"], check=True, text=True, input="accept 1\n")
+    start_from_earliest(first, "workers")
+    deliveries(first, "jobs", "workers", 1)
+    second.stop()
+    report = run_doctor(first.bootstrap)
+    equal([f["summary"] for f in report["findings"] if f["summary"].startswith("Broker 1")], [], "findings about the running broker")
+    check("share group state has no leader" in json.dumps(report), f"the report says what was not examined: {report}")
