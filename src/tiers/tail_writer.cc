@@ -151,8 +151,7 @@ task<log_result<TailWriter::Records>> TailWriter::read_log(Partition& partition,
     const auto found = co_await log->read(next, step_bytes, true, storage::ReadIsolation::high_watermark);
     if (!found && found.error().code == protocol::ErrorCode::offset_out_of_range) co_return fail(interrupted_error());
     if (!found) co_return fail(storage::Error(found.error()));
-    // Either compaction has just replaced the segment, or the log ends with a gap.
-    if (found->size_bytes == 0) break;
+    if (found->size_bytes == 0) break;  // the log ends with a gap
     const size_t begin = records.batches.size();
     records.batches.resize(begin + found->size_bytes);
     const MutableByteView bytes = MutableByteView(records.batches).subspan(begin);

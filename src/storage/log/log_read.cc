@@ -118,13 +118,11 @@ log_result<std::optional<ReadInfo>> Log::handle_read_error(const SegmentPtr& seg
                                                            const ReadInfo& info, Error error) const {
   if (!is_removed(segment)) return fail(handle_error(std::move(error)));
   if (request.from < state_.local_start)
-    return fail(Error(ErrorCode::offset_out_of_range,
-                      fmt::format("offset {} of {}-{} was deleted during the read; the log start offset is {}",
-                                  request.from, topic(), partition(), state_.local_start)));
-  ReadInfo empty_read = info;  // the segment was replaced; the next read finds its replacement
-  empty_read.file = nullptr;
-  empty_read.size_bytes = 0;
-  return empty_read;
+    return fail(
+        Error(ErrorCode::offset_out_of_range,
+              fmt::format("offset {} of {}-{} was deleted during the read; the log start offset moved from {} to {}",
+                          request.from, topic(), partition(), info.log_start_offset, state_.local_start)));
+  return std::nullopt;  // an empty result would mean that compaction has left no records from here on
 }
 
 // Fills `info` with the range that starts at `batch` and ends no later than `end`. Returns false if the segment

@@ -6,6 +6,7 @@
 #include "storage/directory/group_commit.h"
 #include "storage/directory/log_directory.h"
 #include "storage/log/log_for_test.h"
+#include "storage/log/log_repair.h"
 #include "storage/run_file.h"
 #include "storage/simulated_world_for_test.h"
 
@@ -328,6 +329,40 @@ TEST(SimulatedLog, retention_fails_concurrent_reads_only_for_deleted_offsets) {
       EXPECT_FALSE(log.is_offline());
     });
   }
+}
+
+// A coordinator or a schedule would take an empty result for the end of a compacted log, and skip the rest.
+task<void> read_until_repaired(Log& log, Offset from) {
+  while (true) {
+    if (const auto read = co_await log.read(from, 1000, true, ReadIsolation::log_end)) {
+      EXPECT_GT(read->size_bytes, 0U);
+      co_return;
+    }
+    co_await runtime::yield();
+  }
+}
+
+TEST(SimulatedLog, corrupt_records_never_look_compacted_while_they_are_replaced) {
+  SimulatedLogWorld world(1);
+  world.node.disk_faults.deferred = 1;
+  world.options.config.segment_bytes = 100;  // one batch per segment
+  world.run([](Log& log) -> task<void> {
+    for (int i = 0; i < 3; ++i) co_await append_at(log, first_ms + i);
+  });
+  runtime::simulated::InodePtr file;
+  ASSERT_EQ(world.node.disk.find(file_path(world.options.directory, Offset(0), FileKind::log), file), 0);
+  const ReplicaRecords intact{.batches = file->cached, .aborted = {}, .end = Offset(3)};
+  file->cached.back() ^= std::byte{1};
+  world.options.recovery_point = Offset(3);
+  world.run([&](Log& log) -> task<void> {
+    log.update_high_watermark(Offset(3));
+    EXPECT_FALSE(co_await log.read(Offset(0), 1000, true, ReadIsolation::log_end));
+    runtime::Scope readers;
+    readers.spawn(read_until_repaired(log, Offset(0)));
+    const RepairOptions options{.read = [&](Offset) { return runtime::ready(log_result<ReplicaRecords>(intact)); }};
+    EXPECT_TRUE(co_await repair_log(log, options));
+    co_await readers.join();
+  });
 }
 
 // A single-record transaction followed by its abort marker.
