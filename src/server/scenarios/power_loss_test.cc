@@ -1,4 +1,5 @@
 // All machines lose power under load, with default settings, so that each log keeps a different part of its tail.
+#include "client/admin/configs.h"
 #include "client/admin/features.h"
 #include "client/admin/reassignments.h"
 #include "client/groups/groups.h"
@@ -30,12 +31,12 @@ struct PowerLossWorld {
     }
   }
 
-  // Node `id` keeps the first `kept[id - 1]` records.
+  // Node `id` keeps the first `kept[id - 1]` records, or with SIZE_MAX whatever was flushed.
   void cut_power(std::array<size_t, 3> kept) {
     for (const int id : {1, 2, 3}) {
       runtime::simulated::InodePtr file;
       const bool has_replica = cluster.machine(id).disk.find("/data/orders-0/00000000000000000000.log", file) == 0;
-      if (!has_replica) {
+      if (!has_replica || kept.at(static_cast<size_t>(id - 1)) == SIZE_MAX) {
         cluster.world.crash(cluster.machine(id));
         continue;
       }
@@ -84,6 +85,30 @@ TEST_P(PowerLoss, the_most_complete_replica_prevails) {
       ASSERT_TRUE(world.cluster.run_until_ready());
       world.expect_to_continue_after(40, 3);
     }
+  }
+}
+
+TEST_P(PowerLoss, the_most_complete_replica_prevails_if_only_it_was_compacted) {
+  for (const int compacted : {1, 2, 3}) {
+    SCOPED_TRACE(compacted);
+    PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+    world.cluster.run_client([&](Cluster& client) -> task<void> {
+      EXPECT_TRUE(co_await client::alter_broker_configs(client, compacted, {{"log.roll.ms", "100"}}, false));
+      co_await produce(client, 100, 5, world.sent, 500);
+      EXPECT_TRUE(co_await client::alter_topic_configs(client, topic, {{"cleanup.policy", "compact"}}, false));
+    });
+    world.cluster.world.run_for(40 * world.second_us);  // the cleaner removes the records, which have no keys
+    world.flush_disks();
+    std::array<size_t, 3> kept{10, 10, 10};
+    kept.at(static_cast<size_t>(compacted - 1)) = SIZE_MAX;
+    world.cut_power(kept);
+    for (const int id : {1, 2, 3}) world.cluster.start(id);
+    ASSERT_TRUE(world.cluster.run_until_ready());
+    world.cluster.world.run_for(20 * world.second_us);
+    world.cluster.run_client([](Cluster& client) -> task<void> {
+      co_await wait_for_isr(client, 3);
+      EXPECT_THAT(co_await read_all(client, 1), testing::ElementsAre(testing::Pair(104, "value-104")));
+    });
   }
 }
 
