@@ -277,11 +277,17 @@ task<> Log::dismiss_suspicion() {
 
 void Log::accept_lost_tail() {
   const Offset committed_end = std::exchange(state_.corruption.lost_tail_end, no_offset);
-  if (committed_end != no_offset && first_unstable_offset_)
+  if (committed_end == no_offset) return;
+  // Not the last stable offset: the high watermark is still behind, so that also counts transactions that have ended.
+  Offset first_open(INT64_MAX);
+  for (const auto& [id, producer] : state_.producers.producers())
+    if (producer.transaction_first_offset != no_offset)
+      first_open = std::min(first_open, producer.transaction_first_offset);
+  if (first_open < log_end_.offset)
     log_warning(
         "{}-{}: the transaction at offset {} is open after a power loss. If its end was lost, read_committed consumers "
         "wait there until you abort it: see moldau transaction find-hanging",
-        topic(), partition(), *first_unstable_offset_);
+        topic(), partition(), first_open);
   if (committed_end <= log_end_.offset) return;
   log_error(
       "{}-{}: a power loss has taken offsets {} to {} ({} committed records), and any later ones, from every replica "

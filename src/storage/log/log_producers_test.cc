@@ -2,6 +2,7 @@
 // compacted or truncated.
 #include <gtest/gtest.h>
 
+#include "base/log.h"
 #include "storage/compaction/cleanable_log.h"
 #include "storage/log/log_for_test.h"
 
@@ -56,6 +57,21 @@ TEST(LogProducers, transaction_started_below_log_start_offset_stays_open_after_c
     ASSERT_TRUE(retry) << retry.error().message;
     EXPECT_TRUE(retry->is_duplicate);
   }
+}
+
+TEST(LogProducers, lost_tail_warns_only_of_a_transaction_without_a_marker) {
+  LogWorld world;
+  world.open();
+  int warnings = 0;
+  set_log_sink([&](LogLevel, std::string_view line) { warnings += line.contains("is open after a power loss"); });
+  EXPECT_TRUE(append(world, test_producer_batch(1, 0, true)));
+  for (const bool has_ended : {false, true}) {
+    if (has_ended) end_transaction(world, true, 1);
+    world.log->expect_lost_tail();
+    world.log->accept_lost_tail();
+    EXPECT_EQ(warnings, 1);
+  }
+  set_log_sink(nullptr);
 }
 
 TEST(LogProducers, producer_with_all_records_deleted_survives_restart) {
