@@ -181,6 +181,8 @@ task<log_result<bool>> Log::verify_segment(SegmentPtr segment, const SegmentVeri
   MOLDAU_CO_TRY(
       const SegmentVerificationResult verification,
       co_await verify_full_segment(*state_.options.environment, segment, limit, is_active, options_with_epochs));
+  // A truncation that began earlier may have shortened the file, and is counted again only when it ends.
+  if (!verification.corrupt_ranges.empty()) (void)co_await mutex_.lock();
   if (!verification.is_finished || truncation_count != truncation_count_ || is_removed(segment)) co_return false;
   apply_verification_result(segment, verification);
   if (!is_active) MOLDAU_CO_CHECK(co_await repair_indexes(segment, verification));

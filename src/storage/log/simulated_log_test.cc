@@ -140,6 +140,29 @@ TEST(SimulatedLog, timestamp_lookup_succeeds_with_concurrent_reads) {
   }
 }
 
+TEST(SimulatedLog, lookups_during_a_truncation_find_neither_disk_failure_nor_corruption) {
+  for (uint64_t seed = 0; seed < rounds_for_test(40); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.node.disk_faults = {.deferred = 1, .max_latency_us = 3000, .slow = 0};
+    world.options.config.index_interval_bytes = 1;
+    world.run([](Log& log) -> task<void> {
+      for (int i = 0; i < 20; ++i) co_await append_at(log, first_ms + i);
+      EXPECT_TRUE(co_await log.roll());
+      EXPECT_TRUE(co_await log.flush());
+      const auto look_up = [&log](int64_t delay_ms) -> task<void> {
+        co_await runtime::sleep_ms(delay_ms);
+        (void)co_await log.offset_for_timestamp(first_ms + 10);
+      };
+      runtime::Scope lookups;
+      for (int64_t delay_ms = 0; delay_ms < 30; ++delay_ms) lookups.spawn(look_up(delay_ms));
+      EXPECT_TRUE(co_await log.truncate_to(Offset(0)));
+      co_await lookups.join();
+      EXPECT_FALSE(log.is_offline() || log.has_corruption());
+    });
+  }
+}
+
 // An append that is queued when another append's flush fails must not flush again, because a second fsync would succeed
 // without persisting anything.
 TEST(SimulatedLog, nothing_is_acknowledged_after_failed_flush) {

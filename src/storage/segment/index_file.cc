@@ -72,6 +72,7 @@ task<io_result<>> IndexFile::read(std::string path, uint32_t from, uint32_t coun
   MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::read_write));
   MOLDAU_CO_TRY(const size_t bytes_read,
                 co_await handle->read_at(uint64_t{from} * entry_size_, into.first(file_bytes)));
+  if (from + entries_in_file > written_entries_) co_return fail(runtime::IoError{EAGAIN, "read", std::move(name)});
   if (bytes_read != file_bytes) co_return fail(runtime::IoError{EIO, "read", std::move(name)});
   co_return io_result<>{};
 }
