@@ -255,11 +255,29 @@ task<GroupResult> GroupCoordinators::add_share_topics(groups::Call call, groups:
 
 // --- requests ---
 
+// A deposed coordinator does not know the offsets that its successor has committed. An exactly-once processor that
+// resumed from older ones would process records twice, and nothing would fence it.
+task<GroupResult> GroupCoordinators::fetch_stable_offsets(std::string_view group, groups::Call call,
+                                                          groups::Request request) {
+  const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
+  const int32_t index = coordinator_partition_of(*image, protocol::offsets_topic, group);
+  // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
+  co_return co_await hosts_.on_owning_shard(*image, index, [&]() -> task<GroupResult> {
+    if (Hosts::Host* const host = hosts_.find(index); host != nullptr && host->partition().may_serve_as_leader()) {
+      const bool is_confirmed = co_await host->partition().confirm_leadership(Partition::Proof::metadata_or_isr);
+      if (!is_confirmed) co_return fail(ErrorCode::not_coordinator);
+    }
+    co_return co_await hosts_.submit_local(index, std::move(call), std::move(request));
+  });
+}
+
 task<GroupResult> GroupCoordinators::submit(security::Authorized access, groups::Call call, groups::Request request) {
   MOLDAU_ASSERT(access.resource() == security::ResourceType::group);
   if (auto* share_request = std::get_if<groups::ShareGroupTopicsRequest>(&request);
       share_request != nullptr && !share_request->add.empty())
     return add_share_topics(std::move(call), std::move(*share_request));
+  if (const auto* fetch = std::get_if<groups::OffsetFetchGroup>(&request); fetch != nullptr && fetch->require_stable)
+    return fetch_stable_offsets(access.name(), std::move(call), std::move(request));
   return hosts_.submit(access.name(), std::move(call), std::move(request));
 }
 

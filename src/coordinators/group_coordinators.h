@@ -74,6 +74,10 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<Hosts::Result> verify_and_submit(int32_t partition, groups::Call call,
                                                                groups::TransactionalCommit commit);
 
+  // Serves an OffsetFetch with require_stable.
+  [[nodiscard]] runtime::task<Hosts::Result> fetch_stable_offsets(std::string_view group, groups::Call call,
+                                                                  groups::Request request);
+
   // Null unless this node coordinates the partition in that leader epoch.
   [[nodiscard]] Hosts::Host* find_host(int32_t partition, LeaderEpoch epoch) const;
   struct Unchecked;

@@ -414,15 +414,39 @@ bool Partition::should_throttle(int32_t follower) const {
   });
 }
 
-task<bool> Partition::confirm_leadership() {
-  constexpr int64_t poll_interval_ms = 20;
+// Under min ISR, eligible leader replicas outside the ISR may also be elected (KIP-966).
+bool Partition::is_confirmed_by_isr(int64_t since_ms) const {
+  return !is_under_min_isr() &&
+         std::ranges::all_of(leader_state_->followers(), [since_ms](const replication::Follower& follower) {
+           return !(follower.is_in_isr || follower.is_proposed) || follower.leadership_confirmed_time_ms >= since_ms;
+         });
+}
+
+bool Partition::awaits_confirmation_from(int32_t follower) const {
+  return std::ranges::any_of(leader_state_->followers(), [&](const replication::Follower& replica) {
+    return replica.broker == follower && replica.leadership_confirmed_time_ms < confirmation_since_ms_;
+  });
+}
+
+task<bool> Partition::confirm_leadership(Proof proof) {
+  constexpr int64_t poll_interval_us = 20'000;
   if (context_.metadata_caught_up_us == nullptr) co_return true;
-  const int64_t start_us = Shard::current().now_us();
-  while (leader_state_ && *context_.metadata_caught_up_us < start_us) {
-    if (Shard::current().now_us() - start_us > context_.session_timeout_ms * 1000) co_return false;
-    co_await runtime::sleep_ms(poll_interval_ms);
+  const auto self = shared_from_this();
+  const Shard& shard = Shard::current();
+  const int64_t start_us = shard.now_us();
+  // A fetch that was read earlier in this millisecond may be parked. Reading it again would prove nothing.
+  const int64_t since_ms = shard.now_ms() + 1;
+  if (proof == Proof::metadata_or_isr) {
+    confirmation_since_ms_ = since_ms;
+    follower_watches_.fire();
   }
-  co_return leader_state_.has_value();
+  for (const LeaderEpoch epoch(leader_epoch_); is_leader_in(epoch);) {
+    if (*context_.metadata_caught_up_us >= start_us) co_return true;
+    if (proof == Proof::metadata_or_isr && is_confirmed_by_isr(since_ms)) co_return true;
+    if (shard.now_us() - start_us > context_.session_timeout_ms * 1000) break;
+    (void)co_await follower_confirmed_.wait_until(shard.now_us() + poll_interval_us);
+  }
+  co_return false;
 }
 
 task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
@@ -495,8 +519,9 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
     if (!is_leader_in(LeaderEpoch(epoch))) co_return ReadResult{.error = ErrorCode::not_leader_or_follower};
     if (const ErrorCode error = update_follower_fetch_state(*options.follower, offset); error != ErrorCode::none)
       co_return ReadResult{.error = error};
+    outcome.completes_fetch = awaits_confirmation_from(options.follower->broker);
   }
-  outcome.is_idle = outcome.size_bytes == 0 && is_idle_at(offset, options);
+  outcome.is_idle = outcome.size_bytes == 0 && !outcome.completes_fetch && is_idle_at(offset, options);
   outcome.high_watermark = log->high_watermark().value();
   outcome.last_stable_offset = log->last_stable_offset().value();
   outcome.log_start_offset = log->log_start_offset().value();
@@ -515,6 +540,7 @@ ErrorCode Partition::update_follower_fetch_state(const FollowerIdentity& followe
   if (leader_state_->is_fetch_regression(fetch)) follower_watches_.fire(follower.watch);
   const ErrorCode error = leader_state_->on_fetch(fetch, Shard::current().now_ms(), *context_.brokers);
   if (error == ErrorCode::none) check_isr();
+  follower_confirmed_.notify_all();
   return error;
 }
 

@@ -94,7 +94,8 @@ struct ReadResult {
   // True if no records were read, and repeating the read would give the same result with no side effects until the
   // partition fires its watches.
   bool is_idle = false;
-  bool is_remote = false;  // the offset is only in remote storage, so no replica would give another result
+  bool is_remote = false;        // the offset is only in remote storage, so no replica would give another result
+  bool completes_fetch = false;  // respond at once, because confirm_leadership() waits for this follower's next fetch
 };
 
 class Partition final : public storage::CommitMember, public std::enable_shared_from_this<Partition> {
@@ -140,10 +141,17 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // Whether this leader may serve clients. False if it has had no contact with the controller or any in-sync follower
   // for broker.session.timeout.ms: the process was paused or is isolated, so another leader may have been elected.
   [[nodiscard]] bool may_serve_as_leader() const;
-  // Whether this broker is still the leader according to metadata requested after this call began. Waits up to
-  // broker.session.timeout.ms for that metadata, and returns false on timeout. Call this before sending a response,
-  // such as OFFSET_OUT_OF_RANGE, that would harm the client if a new leader had already been elected.
-  [[nodiscard]] runtime::task<bool> confirm_leadership();
+  // What confirm_leadership() accepts as proof. It must have been requested after that call began.
+  enum class Proof : uint8_t {
+    metadata,  // can take a second
+    // Also a fetch from every in-sync follower (ReadIndex: Raft dissertation, section 6.4). That takes a round trip and
+    // no controller, but does not rule out an unclean election.
+    metadata_or_isr,
+  };
+  // Whether this broker is still the leader in the same epoch. Waits up to broker.session.timeout.ms for the proof, and
+  // returns false on timeout. Call this before sending a response, such as OFFSET_OUT_OF_RANGE, that would harm the
+  // client if a new leader had already been elected.
+  [[nodiscard]] runtime::task<bool> confirm_leadership(Proof proof = Proof::metadata);
   // The error to return when this replica cannot serve a client: KAFKA_STORAGE_ERROR or NOT_LEADER_OR_FOLLOWER.
   [[nodiscard]] protocol::ErrorCode unavailable_error() const;
   [[nodiscard]] int32_t leader_id() const { return leader_id_; }
@@ -298,6 +306,8 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
 
   void become_leader(const replication::PartitionState& state);
   void end_leadership();
+  [[nodiscard]] bool is_confirmed_by_isr(int64_t since_ms) const;
+  [[nodiscard]] bool awaits_confirmation_from(int32_t follower) const;
   void on_append(const storage::AppendInfo& info, size_t size_bytes);
   // Advances the high watermark to cover the records that may be acknowledged.
   void maybe_advance_high_watermark();
@@ -324,6 +334,8 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   int32_t partition_epoch_ = -1;
   std::optional<replication::LeaderReplica> leader_state_;
   int64_t leader_since_ms_ = 0;
+  int64_t confirmation_since_ms_ = replication::Follower::never;  // followers must confirm the leadership as of then
+  runtime::Signal follower_confirmed_;
   int64_t resignation_count_ = 0;  // number of times this broker has lost leadership
   int32_t min_insync_replicas_ = 1;
   Offset completed_end_offset_{0};                // end offset of completed appends, including any flush.messages flush

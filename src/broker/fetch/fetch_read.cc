@@ -89,6 +89,7 @@ void set_read_result(FetchedPartition& result, replicas::ReadResult read, bool r
   result.position = read.position;
   result.bytes = std::move(read.bytes);
   result.size_bytes = read.size_bytes;
+  result.completes_fetch |= read.completes_fetch;
 }
 
 void drop_records(FetchedPartition& result) {

@@ -1,12 +1,15 @@
 // Groups whose coordinator moves from broker to broker.
 #include "client/admin/topics.h"
 #include "client/groups/groups.h"
+#include "protocol/messages/offset_fetch_request.h"
+#include "protocol/messages/offset_fetch_response.h"
 #include "server/cluster_for_test.h"
 
 namespace moldau::server {
 namespace {
 
 using client::Cluster;
+using protocol::ErrorCode;
 using runtime::task;
 
 constexpr auto input_topic = "orders";
@@ -38,6 +41,50 @@ task<int> coordinator(Cluster& cluster) {
   if (!broker) co_return 1;
   const std::string& address = (*broker)->address();
   co_return address.at(address.find(':') - 1) - '0';
+}
+
+// Sends one OffsetFetch to this broker, and returns the group's error.
+task<ErrorCode> fetch_offsets(client::BrokerPtr broker, bool require_stable) {
+  protocol::OffsetFetchRequest request;
+  request.groups.emplace_back().group_id = group;
+  request.groups.back().topics.reset();
+  request.require_stable = require_stable;
+  const auto response = co_await broker->call<protocol::OffsetFetchResponse>(std::move(request));
+  co_return response ? response->message.groups.at(0).error_code : ErrorCode::network_exception;
+}
+
+// Its followers fetch from it until they learn of the election, so it goes on as if it were the coordinator.
+TEST(GroupsInCluster, get_no_stable_offsets_from_a_deposed_coordinator) {
+  TestCluster cluster(3, 1, "offsets.topic.replication.factor=3\n");
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client(create_input_topic);
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await commit(client, 1);
+    const int deposed = co_await coordinator(client);
+    const client::BrokerPtr broker = (co_await client.group_coordinator(group)).value();
+    cluster.world.wire().block_both(cluster.machine(deposed).host, cluster.machine(TestCluster::controller_id).host);
+    co_await runtime::sleep_ms(12'000);  // the controller fences it after 9 s
+    EXPECT_EQ(co_await fetch_offsets(broker, false), ErrorCode::none);
+    EXPECT_EQ(co_await fetch_offsets(broker, true), ErrorCode::not_coordinator);
+  });
+}
+
+// Kafka's consumer asks for stable offsets after every rebalance.
+TEST(GroupsInCluster, get_stable_offsets_at_once_and_without_the_controller) {
+  TestCluster cluster(3, 1, "offsets.topic.replication.factor=3\n");
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client(create_input_topic);
+  cluster.run_client([](Cluster& client) { return commit(client, 1); });
+  cluster.kill(TestCluster::controller_id);
+  cluster.run_client([](Cluster& client) -> task<void> {
+    const client::BrokerPtr broker = (co_await client.group_coordinator(group)).value();
+    for (int i = 0; i < 20; ++i) {
+      co_await runtime::sleep_ms(730);  // the followers' fetches are parked again
+      const int64_t start_ms = runtime::Shard::current().now_ms();
+      EXPECT_EQ(co_await fetch_offsets(broker, true), ErrorCode::none);
+      EXPECT_LT(runtime::Shard::current().now_ms() - start_ms, 100);
+    }
+  });
 }
 
 TEST(GroupsInCluster, are_listed_although_a_dead_broker_is_not_fenced_yet) {
