@@ -81,6 +81,7 @@ Outcome run_server(metadata::LoadedConfig config, RunOptions options) {
   const auto environment = runtime::make_real_environment({.shards = shards,
                                                            .shares_threads = moldau_config.shards_share_threads,
                                                            .memory_limit_bytes = memory_bytes,
+                                                           .heap_trim_interval_ms = 60'000,
                                                            .on_signal = on_signal,
                                                            .is_private = raft::may_hold_secrets});
   runtime::ExitDeadline exit_deadline;

@@ -155,6 +155,7 @@ task<void> ShardMover::stop() {
 task<void> ShardMover::run() {
   while (!stopping_) {
     if (queue_.empty()) {
+      spare_buffer_ = Bytes();
       co_await changed_.wait();
       continue;
     }

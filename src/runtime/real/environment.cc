@@ -1,6 +1,5 @@
 #include "runtime/real/environment.h"
 
-#include <malloc.h>
 #include <pthread.h>
 #include <sched.h>
 #include <sys/random.h>
@@ -15,6 +14,7 @@
 
 #include "runtime/real/disk_file_system.h"
 #include "runtime/real/event_shard.h"
+#include "runtime/real/heap_trimmer.h"
 #include "runtime/real/io_pool.h"
 #include "runtime/real/loop_threads.h"
 #include "runtime/real/memory_alarm.h"
@@ -72,14 +72,6 @@ int compute_threads(const RealOptions& options) {
   return std::max({options.shards, 2, static_cast<int>(std::min<size_t>(max_by_memory, 8))});
 }
 
-// By default, glibc gives each thread a malloc arena and eventually retains freed blocks of up to 32 MiB there for
-// reuse (mallopt(3)). A node with little memory cannot afford such blocks in every thread that has ever processed a
-// large batch.
-void return_large_blocks_to_the_kernel() {
-  mallopt(M_MMAP_THRESHOLD, 2 << 20);
-  mallopt(M_TRIM_THRESHOLD, 4 << 20);
-}
-
 class LinuxEnvironment final : public RealEnvironment {
  public:
   explicit LinuxEnvironment(RealOptions options)
@@ -88,10 +80,10 @@ class LinuxEnvironment final : public RealEnvironment {
         compute_pool_(compute_threads(options_)),
         files_(disk_threads_, options_.is_private, options_.io_threads),
         network_(event_shards_),
-        memory_alarm_(MemoryPlan::of(options_.memory_limit_bytes, 1).alarm_bytes) {
+        memory_alarm_(MemoryPlan::of(options_.memory_limit_bytes, 1).alarm_bytes),
+        heap_trimmer_(*this) {
     MOLDAU_ASSERT(options_.shards >= 1);
     std::signal(SIGPIPE, SIG_IGN);
-    if (options_.memory_limit_bytes < size_t{4} << 30) return_large_blocks_to_the_kernel();
     if (options_.on_signal) block_shutdown_signals();
     for (int i = 0; i < options_.shards; ++i) {
       event_shards_.push_back(std::make_unique<EventShard>(i));
@@ -178,7 +170,9 @@ class LinuxEnvironment final : public RealEnvironment {
 
  private:
   task<void> run_main(std::move_only_function<task<void>()>& main, ShardThreads& shard_threads) {
+    if (options_.heap_trim_interval_ms > 0) heap_trimmer_.start(options_.heap_trim_interval_ms);
     co_await main();
+    co_await heap_trimmer_.stop();
     shard_threads.stop();
     quorum_shard_->stop();
   }
@@ -195,6 +189,7 @@ class LinuxEnvironment final : public RealEnvironment {
   WebClient web_;
   TransferThreads transfers_;
   MemoryAlarm memory_alarm_;
+  HeapTrimmer heap_trimmer_;
 };
 
 }  // namespace

@@ -19,6 +19,7 @@ struct RealOptions {
   bool pin_threads = false;     // bind shard i to the i-th CPU available to this process
   int io_threads = 8;           // per disk: max threads for flushes, and as many for other I/O; started on demand
   size_t memory_limit_bytes = size_t{16} << 30;
+  int64_t heap_trim_interval_ms = 0;  // how often free memory returns to the kernel; 0 for never
   // Called on shard 0 for each SIGTERM, SIGINT and SIGHUP. If empty, the signals keep their default effect.
   std::function<void(int signal)> on_signal;
   // Selects files that may contain secrets and must be readable only by their owner. Other files follow the umask.

@@ -1,5 +1,7 @@
 #include "runtime/real/loop_threads.h"
 
+#include "runtime/real/heap_trimmer.h"
+
 namespace moldau::runtime::real {
 
 void LoopThreads::add(EventLoop& loop, std::function<bool()> main) {
@@ -19,6 +21,7 @@ void LoopThreads::run() {
 void LoopThreads::work(Loop* loop) {
   while (true) {
     const bool has_ended = loop != nullptr && loop->main();
+    trim_end_of_own_arena();
     std::unique_lock lock(mutex_);
     if (has_ended && ++ended_count_ == loops_.size()) changed_.notify_all();
     ++spare_count_;

@@ -1,25 +1,15 @@
 #include "runtime/real/memory_alarm.h"
 
 #include <malloc.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
 #include <utility>
 
 #include "base/log.h"
 #include "runtime/real/event_shard.h"
+#include "runtime/real/heap_trimmer.h"
 
 namespace moldau::runtime::real {
-
-// Resident set size excluding mapped files (proc(5)); SIZE_MAX if unknown.
-static size_t resident_bytes() {
-  size_t total_pages = 0;
-  size_t resident_pages = 0;
-  size_t shared_pages = 0;
-  if (!(std::ifstream("/proc/self/statm") >> total_pages >> resident_pages >> shared_pages)) return SIZE_MAX;
-  return (resident_pages - shared_pages) * static_cast<size_t>(sysconf(_SC_PAGESIZE));
-}
 
 // Allocated bytes, excluding free blocks. Slow, because it walks the free lists.
 static size_t heap_bytes() {

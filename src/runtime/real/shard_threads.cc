@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "runtime/real/heap_trimmer.h"
 
 namespace moldau::runtime::real {
 
@@ -88,6 +89,11 @@ uint64_t ShardThreads::apply_assignment(size_t index) {
     has_released = true;
   }
   if (has_released) notify_threads();
+  if (assigned_[index] != index) {
+    lock.unlock();
+    trim_end_of_own_arena();
+    lock.lock();
+  }
   const auto can_acquire = [&](size_t shard) { return assigned_[shard] == index && running_[shard] == no_thread; };
   changed_.wait(lock, [&] { return running_[index] == index || can_acquire(index); });
   for (size_t shard = 0; shard < shards_.size(); ++shard) {
