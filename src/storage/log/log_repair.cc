@@ -192,10 +192,12 @@ class LogRepairer {
     if (quarantined.back().first_offset >= log_.active_base_offset()) MOLDAU_CO_CHECK(co_await log_.roll());
     const Offset end = log_.active_base_offset();
     const std::vector<SegmentPtr> segments = log_.segments_between(Offset(0), end);
+    const auto is_corrupt = [](const SegmentPtr& segment) { return segment->integrity().has_corruption(); };
+    // The roll may have waited for a truncation that removed the corrupt records.
+    if (std::ranges::none_of(segments, is_corrupt)) co_return std::move(outcome_);
     outcome_.replaced_all_segments = log_.config().is_compacted;
     for (const SegmentPtr& segment : segments)
-      if (!outcome_.replaced_all_segments && segment->integrity().has_corruption())
-        MOLDAU_CO_CHECK(co_await replace({segment}, end));
+      if (!outcome_.replaced_all_segments && is_corrupt(segment)) MOLDAU_CO_CHECK(co_await replace({segment}, end));
     if (outcome_.replaced_all_segments) MOLDAU_CO_CHECK(co_await replace(segments, end));
     const std::vector<QuarantinedRange> remaining = log_.quarantined_ranges();
     for (const QuarantinedRange& range : quarantined)

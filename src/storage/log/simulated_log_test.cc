@@ -388,6 +388,28 @@ TEST(SimulatedLog, corrupt_records_never_look_compacted_while_they_are_replaced)
   });
 }
 
+TEST(SimulatedLog, repair_finds_nothing_to_do_after_waiting_for_a_truncation) {
+  SimulatedLogWorld world(1);
+  world.node.disk_faults.deferred = 1;
+  world.run([](Log& log) -> task<void> { co_await append_at(log, first_ms); });
+  world.options.config.is_compacted = true;
+  runtime::simulated::InodePtr file;
+  ASSERT_EQ(world.node.disk.find(file_path(world.options.directory, Offset(0), FileKind::log), file), 0);
+  world.options.recovery_point = Offset(1);
+  world.run([&](Log& log) -> task<void> {
+    file->cached.back() ^= std::byte{1};
+    EXPECT_TRUE(co_await log.verify_segment(log.segments_between(Offset(0), Offset(1)).at(0), {}));
+    EXPECT_TRUE(log.has_corruption());
+    runtime::Scope truncation;
+    truncation.spawn([](Log& truncated) -> task<void> {
+      EXPECT_TRUE(co_await truncated.truncate_to(Offset(0), LeaderEpoch(1)));
+    }(log));
+    const auto outcome = co_await repair_log(log, {});
+    EXPECT_TRUE(outcome && outcome->repaired.empty());
+    co_await truncation.join();
+  });
+}
+
 // A single-record transaction followed by its abort marker.
 Bytes aborted_transaction(Offset at) {
   protocol::BatchOptions options{.base_offset = at,
