@@ -18,8 +18,8 @@ inline constexpr int32_t debugging_consumer_id = -2;
 
 class PeerReplica {
  public:
-  // Connects to `broker` over the inter-broker listener. Fails if that broker is not registered, or after three
-  // seconds.
+  // Connects to `broker` over the inter-broker listener. Fails if that broker is not registered, if another node
+  // responds at its address, or after three seconds.
   static runtime::task<client::client_result<PeerReplica>> connect(ReplicaShard& shard, runtime::Scope& scope,
                                                                    int32_t broker);
 

@@ -128,6 +128,32 @@ TEST_P(PowerLoss, a_partition_waits_for_a_late_replica_that_may_have_more) {
   }
 }
 
+// As with stale DNS, when restarted pods have traded addresses.
+TEST_P(PowerLoss, a_node_at_the_address_of_a_late_replica_is_not_taken_for_it) {
+  for (const int late : {1, 2, 3}) {
+    SCOPED_TRACE(late);
+    PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+    std::array<size_t, 3> kept{10, 10, 10};
+    kept.at(static_cast<size_t>(late - 1)) = 100;
+    world.cut_power(kept);
+    for (const int id : {late % 3 + 1, (late + 1) % 3 + 1}) world.cluster.start(id);
+    world.cluster.world.run_for(20 * world.second_us);
+    runtime::simulated::Wire& wire = world.cluster.world.wire();
+    const auto listener = wire.listener_at({world.cluster.machine(late % 3 + 1).host, 9092});
+    ASSERT_NE(listener, nullptr);
+    for (const int owner : {late, late % 3 + 1}) {
+      wire.unlisten(*listener);
+      listener->address.host = world.cluster.machine(owner).host;
+      listener->closed = false;
+      ASSERT_EQ(wire.listen(listener), 0);
+      world.cluster.world.run_for(20 * world.second_us);
+    }
+    world.cluster.start(late);
+    ASSERT_TRUE(world.cluster.run_until_ready());
+    world.expect_to_continue_after(100, 3);
+  }
+}
+
 TEST_P(PowerLoss, an_unclean_election_keeps_what_the_running_replicas_have) {
   for (const int absent : {1, 2, 3}) {
     SCOPED_TRACE(absent);
