@@ -14,6 +14,7 @@ constexpr size_t burst_bytes = 24 << 20;
 
 // Returns the resident size while the buffer exists.
 task<size_t> use_large_buffer() {
+  (void)resident_bytes();  // caches the small blocks that it needs, so that the buffer is the last one in the arena
   std::vector<char> buffer(burst_bytes, 1);
   asm volatile("" : : "r"(buffer.data()) : "memory");  // keeps the compiler from removing it
   co_return resident_bytes();
