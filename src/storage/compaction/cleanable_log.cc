@@ -48,6 +48,7 @@ task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset>
     cleanable.is_checkpoint_invalid = true;
   }
   cleanable.range.first_dirty_offset = first_dirty;
+  cleanable.range.truncation_count = log.truncation_count();
   const LogConfig config = log.config();
   // Never clean past the last stable offset: a record there may still be aborted or truncated, so it must not supersede
   // an older value.

@@ -111,7 +111,8 @@ class CleaningRound {
   }
 
   [[nodiscard]] bool should_stop() const {
-    return log_.is_offline() || (options_.should_stop && options_.should_stop());
+    return log_.is_offline() || log_.truncation_count() != range_.truncation_count ||
+           (options_.should_stop && options_.should_stop());
   }
   task<void> throttle(uint64_t bytes) {
     if (options_.throttle && bytes > 0) co_await options_.throttle(bytes);

@@ -29,6 +29,9 @@ struct CleaningOptions {
 struct CleaningRange {
   Offset first_dirty_offset;
   Offset first_uncleanable_offset;  // a segment base offset
+  // The log's count when the range was measured. A truncation voids the range: after a restart, a transaction counts as
+  // ended even if its marker is uncommitted. Without that marker, its aborted records would supersede older values.
+  uint64_t truncation_count = 0;
 };
 
 struct CleaningResult {

@@ -140,6 +140,34 @@ TEST(LogCleaning, concurrent_flush_failure_aborts_the_round_without_changes) {
   EXPECT_EQ(world.contents(), before);
 }
 
+TEST(LogCleaning, aborted_record_supersedes_nothing_if_its_marker_is_truncated_meanwhile) {
+  CompactedWorld world;
+  world.open();
+  world.put("a", "committed");
+  protocol::BatchOptions options{
+      .producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = 0, .is_transactional = true};
+  protocol::BatchBuilder aborted(options);
+  aborted.append(start_ms, as_bytes(std::string_view("a")), as_bytes(std::string_view("aborted")));
+  ASSERT_TRUE(append(world, aborted.finish()));
+  world.roll();
+  options.base_offset = Offset(2);
+  options.leader_epoch = LeaderEpoch(0);
+  options.base_sequence = -1;
+  options.is_control = true;
+  protocol::BatchBuilder marker(options);
+  marker.append(start_ms, from_hex("00000000"), from_hex("000000000001"));
+  ASSERT_TRUE(now(world.log->append_as_follower(marker.finish(), LeaderEpoch(0))));
+  ASSERT_TRUE(now(world.log->close()));
+  world.log.reset();
+  world.reopen(true, Offset(3), Offset(0), Offset(2));  // the marker is not committed
+  const CleaningRange range = world.measure().range;
+  ASSERT_EQ(range.first_uncleanable_offset, Offset(2));
+  ASSERT_TRUE(now(world.log->truncate_to(Offset(2), LeaderEpoch(1))));
+  ASSERT_TRUE(now(clean_log(*world.log, range, {})));
+  const auto read = now(world.log->read(Offset(0), 1000, true, ReadIsolation::log_end));
+  EXPECT_TRUE(as_text(bytes_of(read.value())).contains("committed"));
+}
+
 // A fetch may still hold a segment or its file after the cleaner has replaced the segment and even deleted the file.
 TEST(LogCleaning, readers_of_a_replaced_segment_can_continue) {
   for (const size_t open_files : {4U, 64U}) {

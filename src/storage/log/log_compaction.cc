@@ -63,9 +63,10 @@ task<log_result<bool>> Log::replace_segments(SegmentPtr cleaned, std::vector<Seg
     co_return fail(handle_error(std::move(finished.error())));
   }
   const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  const bool is_unchanged = !is_closed_ && std::ranges::all_of(replaced, [this](const SegmentPtr& segment) {
-    return contains_segment(state_.segments, segment) && segment.get() != &active();
-  });
+  const bool is_unchanged =
+      !is_closed_ && !is_truncation_unfinished_ && std::ranges::all_of(replaced, [this](const SegmentPtr& segment) {
+        return contains_segment(state_.segments, segment) && segment.get() != &active();
+      });
   if (!is_unchanged) {
     co_await discard_cleaned_segment(std::move(cleaned));
     co_return false;

@@ -45,6 +45,7 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
           Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is beyond the log end offset of {}-{} ({})",
                                                             from, topic(), partition(), log_end_.offset)));
     const uint64_t swap_count = swap_count_;
+    const uint64_t truncation_count = truncation_count_;
     auto read = co_await read_once(request);
     // The directory of a deleted or moved replica is renamed without waiting for readers. Its transaction indexes then
     // look empty or corrupt.
@@ -54,6 +55,11 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
     // Compaction may have replaced a segment that we read, possibly merging several, so retry.
     if (swap_count_ != swap_count) continue;
     if (!read) co_return fail(std::move(read.error()));
+    // A truncation removes abort markers before it moves the last stable offset back below their records.
+    if (isolation == ReadIsolation::committed && is_truncation_unfinished_ && mutex_.is_locked())
+      co_return fail(Error(ErrorCode::not_leader_or_follower,
+                           fmt::format("this replica of {}-{} is being truncated", topic(), partition())));
+    if (isolation == ReadIsolation::committed && truncation_count_ != truncation_count) continue;
     if (*read) co_return std::move(**read);
     // Let the concurrent segment change finish.
     if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();

@@ -56,18 +56,24 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(lock));
   MOLDAU_CO_CHECK(co_await state_.clear_recorded_offsets(lock, offset));
   const std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.upper_bound(offset));
-  MOLDAU_CO_CHECK(co_await state_.remove_segments(lock, removed));
-  if (!removed.empty()) MOLDAU_CO_CHECK(co_await sync_directory());
-  MOLDAU_CO_TRY(const uint32_t truncated_bytes, co_await active().truncate_to(offset, now_ms()));
-  MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
-  log_info("{}: truncation removed {} segments and {} bytes", directory(), removed.size(), truncated_bytes);
-  MOLDAU_CO_TRY(Offset records_end, co_await active().read_next_offset());
+  // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
+  const auto truncate_files = [&]() -> task<log_result<Offset>> {
+    MOLDAU_CO_CHECK(co_await state_.remove_segments(lock, removed));
+    if (!removed.empty()) MOLDAU_CO_CHECK(co_await sync_directory());
+    MOLDAU_CO_TRY(const uint32_t truncated_bytes, co_await active().truncate_to(offset, now_ms()));
+    MOLDAU_CO_CHECK(co_await sync_active_segment(lock));
+    log_info("{}: truncation removed {} segments and {} bytes", directory(), removed.size(), truncated_bytes);
+    co_return co_await active().read_next_offset();
+  };
+  is_truncation_unfinished_ = true;
+  auto next_offset = co_await truncate_files();
+  is_truncation_unfinished_ = next_offset.has_value();  // after a failure, the whole truncation must be repeated
+  MOLDAU_CO_TRY(Offset records_end, std::move(next_offset));
   // The last remaining batch may be corrupt, in which case the end offset in its header cannot be trusted.
   const bool is_suspect = records_end > offset || active().integrity().corrupt_range_at(offset - 1) != nullptr;
   if (is_suspect) records_end = offset;
   rewind_offsets(offset, records_end);
   active().layout().end_offset = records_end;
-  is_truncation_unfinished_ = true;
   MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(lock, removed));
   MOLDAU_CO_CHECK(co_await finish_truncation(lock));
   co_return true;
@@ -101,6 +107,7 @@ task<log_result<>> Log::finish_truncation(const LockGuard& lock) {
   // Make the snapshot deletions durable. A stale snapshot would look valid once the log reaches its offset again.
   MOLDAU_CO_CHECK(co_await sync_directory());
   is_truncation_unfinished_ = false;
+  ++truncation_count_;  // invalidates operations that saw the old last stable offset
   // Replayed transactions whose markers are already replicated must not hold back the last stable offset.
   state_.producers.on_high_watermark_updated(high_watermark_.offset);
   update_first_unstable_offset();

@@ -400,13 +400,17 @@ TEST(SimulatedLog, repair_finds_nothing_to_do_after_waiting_for_a_truncation) {
     file->cached.back() ^= std::byte{1};
     EXPECT_TRUE(co_await log.verify_segment(log.segments_between(Offset(0), Offset(1)).at(0), {}));
     EXPECT_TRUE(log.has_corruption());
-    runtime::Scope truncation;
-    truncation.spawn([](Log& truncated) -> task<void> {
+    std::optional lock(co_await log.block_writes());
+    runtime::Scope queued;
+    queued.spawn([](Log& truncated) -> task<void> {
       EXPECT_TRUE(co_await truncated.truncate_to(Offset(0), LeaderEpoch(1)));
     }(log));
-    const auto outcome = co_await repair_log(log, {});
-    EXPECT_TRUE(outcome && outcome->repaired.empty());
-    co_await truncation.join();
+    queued.spawn([](Log& repaired) -> task<void> {
+      const auto outcome = co_await repair_log(repaired, {});
+      EXPECT_TRUE(outcome && outcome->repaired.empty());
+    }(log));
+    lock.reset();
+    co_await queued.join();
   });
 }
 
@@ -467,6 +471,15 @@ void read_aborted_during(task<void> (*remove_files)(Log&)) {
 
 TEST(SimulatedLog, retention_does_not_expose_aborted_records) {
   read_aborted_during([](Log& log) -> task<void> { EXPECT_TRUE(co_await log.delete_old_segments()); });
+}
+
+TEST(SimulatedLog, truncating_a_marker_does_not_expose_aborted_records) {
+  read_aborted_during([](Log& log) -> task<void> {
+    runtime::Scope readers;
+    for (int64_t later_ms = 0; later_ms < 40; ++later_ms) readers.spawn(read_aborted(log, Offset(10), later_ms));
+    EXPECT_TRUE(co_await log.truncate_to(Offset(11), LeaderEpoch(1)));
+    co_await readers.join();
+  });
 }
 
 TEST(SimulatedLog, moving_a_replica_does_not_expose_aborted_records) {
