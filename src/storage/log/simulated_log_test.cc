@@ -473,6 +473,32 @@ TEST(SimulatedLog, retention_does_not_expose_aborted_records) {
   read_aborted_during([](Log& log) -> task<void> { EXPECT_TRUE(co_await log.delete_old_segments()); });
 }
 
+TEST(SimulatedLog, power_loss_does_not_hide_a_corrupt_transaction_index) {
+  for (uint64_t seed = 0; seed < 10; ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.options.keeps_manifest = true;
+    world.options.seal.emplace();
+    world.run_until_idle([](Log& log) -> task<void> {
+      for (int i = 0; i < 6; i += 2) {
+        EXPECT_TRUE(co_await log.append_as_follower(aborted_transaction(Offset(i)), LeaderEpoch(0)));
+        EXPECT_TRUE(co_await log.roll());
+      }
+      EXPECT_TRUE(co_await log.flush());
+    });
+    world.simulate_power_loss();
+    runtime::simulated::InodePtr file;
+    const std::string path = file_path(world.options.directory, Offset(0), FileKind::transaction_index);
+    ASSERT_EQ(world.node.disk.find(path, file), 0);
+    file->cached.at(9) ^= std::byte{1};  // the producer id
+    world.options.recovery_point = world.options.high_watermark = Offset(6);
+    world.run([](Log& log) -> task<void> {
+      const auto read = co_await log.read(Offset(0), 1000, true, ReadIsolation::committed);
+      EXPECT_EQ(read.value().aborted, (std::vector<AbortedRange>{{ProducerId(7), Offset(0)}}));
+    });
+  }
+}
+
 TEST(SimulatedLog, truncating_a_marker_does_not_expose_aborted_records) {
   read_aborted_during([](Log& log) -> task<void> {
     runtime::Scope readers;
