@@ -75,6 +75,8 @@ endfunction()
 set(simulate simulate --jobs 1 --all-checks --seeds SEEDS)
 moldau_seeds(simulation.node 0..39 40..69 70..199 ${simulate})
 moldau_seeds(simulation.cluster 0..39 40..69 70..299 ${simulate} --cluster)
+# In this seed, a follower's backoff ends before its idle partition has left the fetch session.
+moldau_test(default simulation.cluster.short_backoff simulate --jobs 1 --cluster --seeds 9754081..9754081)
 moldau_seeds(simulation.tiered_node 18..23 0..17 24..49 ${simulate} --tiered)
 moldau_seeds(simulation.tiered_cluster 12..17 0..11 18..49 ${simulate} --tiered --cluster)
 moldau_test(default simulation.balancer.0-4 simulate --jobs 1 --balancer --seeds 0..4)

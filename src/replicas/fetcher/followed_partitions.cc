@@ -20,6 +20,7 @@ namespace {
 
 constexpr int64_t throttle_backoff_ms = 100;
 constexpr int64_t remote_prefix_poll_ms = 50;
+constexpr int64_t session_poll_ms = 10;
 
 replication::LogView view_of(const storage::Log& log) {
   return {.start = log.log_start_offset(),
@@ -104,6 +105,8 @@ void FollowedPartitions::back_off_until(Follower& follower, int64_t until_ms) {
   if (follower.backoff_timer != runtime::no_timer) shard_.shard.cancel(follower.backoff_timer);
   follower.backoff_timer = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
     follower.backoff_timer = runtime::no_timer;
+    // If the partition has not left the session yet, an idle leader would send no response to try again with.
+    if (follower.session_position) back_off_until(follower, shard_.shard.now_ms() + session_poll_ms);
     mark_changed(follower);
   });
 }
