@@ -1,12 +1,13 @@
 #include "runtime/real/heap_trimmer.h"
 
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <vector>
 
 #include "runtime/real/environment.h"
 
+// The sanitizers replace glibc's allocator.
+#if !__has_feature(address_sanitizer) && !__has_feature(thread_sanitizer)
 namespace moldau::runtime::real {
 namespace {
 
@@ -21,7 +22,6 @@ task<size_t> use_large_buffer() {
 }
 
 void expect_burst_to_be_returned(RealOptions options) {
-  if (mallinfo2().arena == 0) GTEST_SKIP() << "the allocator is not glibc's";
   const auto environment = make_real_environment(std::move(options));
   environment->run([&]() -> task<void> {
     const size_t peak_bytes = co_await call_on(*environment->shards()[1], use_large_buffer);
@@ -43,3 +43,4 @@ TEST(HeapTrimmer, returns_a_burst_of_a_thread_that_has_been_parked_since) {
 
 }  // namespace
 }  // namespace moldau::runtime::real
+#endif
