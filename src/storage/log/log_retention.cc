@@ -178,6 +178,11 @@ task<log_result<size_t>> Log::count_expired(int64_t retention_ms) {
   for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_expire(it); ++it, ++count) {
     const SegmentPtr segment = it->second;
     MOLDAU_CO_TRY(int64_t largest_ms, co_await segment->largest_timestamp_ms());
+    // For local retention, no timestamp keeps a segment beyond the time of its last write, or closes the active one.
+    if (config().is_tiered) {
+      MOLDAU_CO_TRY(const int64_t written_ms, co_await segment->modified_ms());
+      largest_ms = segment.get() == &active() ? written_ms : std::min(largest_ms, written_ms);
+    }
     if (now - largest_ms <= retention_ms) break;
   }
   co_return count;

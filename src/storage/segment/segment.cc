@@ -114,7 +114,11 @@ task<log_result<bool>> Segment::should_roll(RollParams params, const LogConfig& 
                                      : params.now_ms - created_ms_;
   const bool exceeds_segment_bytes = int64_t{size_bytes_} > int64_t{config.segment_bytes} - int64_t{params.size_bytes};
   if (size_bytes_ > 0 && exceeds_segment_bytes) co_return true;
-  if (size_bytes_ > 0 && segment_age_ms > config.max_segment_ms() - roll_jitter_ms_) co_return true;
+  // Each segment of a tiered log costs three objects, so a backfill that spans years must not roll for each segment.ms.
+  constexpr int64_t min_tiered_lifetime_ms = 300'000;
+  const int64_t max_age_ms = config.max_segment_ms() - roll_jitter_ms_;
+  const bool is_young = config.is_tiered && params.now_ms - created_ms_ < std::min(max_age_ms, min_tiered_lifetime_ms);
+  if (size_bytes_ > 0 && segment_age_ms > max_age_ms && !is_young) co_return true;
   MOLDAU_CO_CHECK(co_await ensure_offset_index());
   if (offset_index_.is_full(config.segment_index_bytes)) co_return true;
   MOLDAU_CO_CHECK(co_await ensure_time_index());
