@@ -45,7 +45,7 @@ TransactionCoordinators::TransactionCoordinators(replicas::Replicas& replicas, T
       hosts_(replicas, protocol::transaction_state_topic),
       peers_(replicas, std::move(options)),
       marker_writes_(replicas.environment.shards(),
-                     [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
+                     [](const runtime::Shard&) { return std::make_unique<MarkerWrites>(); }) {}
 TransactionCoordinators::~TransactionCoordinators() = default;
 
 task<void> TransactionCoordinators::recall_power_loss() {
@@ -78,7 +78,7 @@ task<void> TransactionCoordinators::became_leader(ReplicaShard& shard, Partition
   const auto on_side_effects = [this, index = partition.index(),
                                 epoch = LeaderEpoch(partition.leader_epoch())](transactions::Output& output) {
     for (Markers& markers : output.markers)
-      marker_writes_.of(runtime::Shard::current()).spawn(write_all_markers(index, epoch, std::move(markers)));
+      marker_writes_.of(runtime::Shard::current()).tasks.spawn(write_all_markers(index, epoch, std::move(markers)));
   };
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
                                              replicas_.config.network.request_timeout_ms, encode_transactions, factory,
@@ -94,7 +94,7 @@ task<void> TransactionCoordinators::stop() {
   is_stopped_ = true;  // Set first, so that a concurrent metadata update cannot start another coordinator.
   co_await hosts_.stop_all();
   co_await peers_.stop();
-  co_await marker_writes_.on_all([](runtime::Scope& marker_writes) { return marker_writes.join(); });
+  co_await marker_writes_.on_all([](MarkerWrites& writes) { return writes.tasks.join(); });
 }
 
 // --- requests ---
@@ -203,11 +203,39 @@ static bool is_marker_done(ErrorCode error) {
   }
 }
 
+TransactionCoordinators::Decisions TransactionCoordinators::hold_commits(int64_t duration_ms) {
+  const runtime::Shard& shard = runtime::Shard::current();
+  marker_writes_.of(shard).held_until_us = shard.now_us() + duration_ms * 1000;
+  Decisions decisions;
+  for (const auto& [index, host] : hosts_.of(shard)) {
+    const auto producers = host->machine().committing_producers();
+    if (!producers) continue;
+    decisions.coordinators.emplace_back(index, LeaderEpoch(host->partition().leader_epoch()));
+    decisions.committing_producers.insert(decisions.committing_producers.end(), producers->begin(), producers->end());
+  }
+  return decisions;
+}
+
+bool TransactionCoordinators::release_commits() {
+  const runtime::Shard& shard = runtime::Shard::current();
+  MarkerWrites& writes = marker_writes_.of(shard);
+  writes.released.notify_all();
+  return std::exchange(writes.held_until_us, 0) > shard.now_us();
+}
+
+task<void> TransactionCoordinators::wait_for_release(const Markers& markers) {
+  const runtime::Shard& shard = runtime::Shard::current();
+  MarkerWrites& writes = marker_writes_.of(shard);
+  while (markers.is_commit && shard.now_us() < writes.held_until_us)
+    (void)co_await writes.released.wait_until(writes.held_until_us);
+}
+
 // Retries until all markers are written or another coordinator takes over. `partition` is the __transaction_state
 // partition.
 task<void> TransactionCoordinators::write_all_markers(int32_t partition, LeaderEpoch epoch, Markers markers) {
   const int64_t start_us = runtime::Shard::current().now_us();
   bool has_warned = false;
+  co_await wait_for_release(markers);
   while (!markers.partitions.empty() && !is_stopped_) {
     const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
     std::map<int32_t, Partitions> by_leader;
@@ -224,6 +252,7 @@ task<void> TransactionCoordinators::write_all_markers(int32_t partition, LeaderE
     for (const auto& [leader, partitions] : by_leader)
       leaders.spawn(write_markers_to(leader, make_markers_request(markers, partitions, epoch), written));
     co_await leaders.join();
+    co_await wait_for_release(markers);
 
     Hosts::Host* const host = hosts_.find(partition);
     if (host == nullptr || host->partition().leader_epoch() != epoch.value()) co_return;

@@ -55,9 +55,26 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   // The coordinators on one shard, by partition of __transaction_state.
   [[nodiscard]] const Hosts::HostsByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
+  // What the coordinators of one shard have decided.
+  struct Decisions {
+    std::vector<std::pair<int32_t, LeaderEpoch>> coordinators;  // the partitions whose decisions are known
+    std::vector<ProducerId> committing_producers;
+  };
+  // For the cut of a restore point, on the calling shard. Until release_commits(), or for at most `duration_ms`, later
+  // commits get no markers, and the returned ones are not completed. EndTxn is answered as usual.
+  [[nodiscard]] Decisions hold_commits(int64_t duration_ms);
+  // Returns false if the hold had already ended.
+  bool release_commits();
+
  private:
   using CompletedPartitions = transactions::Partitions;
+  struct MarkerWrites {
+    runtime::Scope tasks;
+    int64_t held_until_us = 0;
+    runtime::Signal released;
+  };
 
+  runtime::task<void> wait_for_release(const transactions::Markers& markers);
   [[nodiscard]] runtime::task<Hosts::Result> submit_local(int32_t index, transactions::Call call,
                                                           transactions::Request request);
   [[nodiscard]] runtime::task<Hosts::Result> route(std::string transactional_id, transactions::Request request);
@@ -73,7 +90,7 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   int64_t power_loss_ms_ = INT64_MIN;
   Hosts hosts_;
   PeerConnections peers_;
-  runtime::PerShard<runtime::Scope> marker_writes_;  // each shard's marker writes in progress
+  runtime::PerShard<MarkerWrites> marker_writes_;
   std::atomic<bool> is_stopped_{false};
 };
 

@@ -114,6 +114,15 @@ Output Coordinator::finish_loading(int64_t now_ms) {
   return std::move(context.output);
 }
 
+std::optional<std::vector<ProducerId>> Coordinator::committing_producers() const {
+  if (status_ != Status::running || uncommitted_load_id_ != 0) return std::nullopt;
+  std::vector<ProducerId> producers;
+  for (const auto& [id, entry] : entries_)
+    if (entry.current.state == TransactionState::prepare_commit && !entry.pending_markers.empty())
+      producers.push_back(entry.current.producer.id);
+  return producers;
+}
+
 Output Coordinator::unload() {
   status_ = Status::unloaded;
   StepContext context{no_call, 0};

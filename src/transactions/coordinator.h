@@ -152,6 +152,9 @@ class Coordinator {
 
   // Visits the committed state of every transactional id.
   void for_each(const std::function<void(const std::string& transactional_id, const Transaction&)>& visit) const;
+  // The producers whose transaction is decided to commit, and still needs markers. Null while that is not known, which
+  // is until all loaded records are committed.
+  [[nodiscard]] std::optional<std::vector<ProducerId>> committing_producers() const;
 
  private:
   enum class Status : uint8_t { loading, running, unloaded };
