@@ -218,6 +218,11 @@ scenario brokers plain
   UnregisterBroker
   UnregisterController
 
+scenario backup plain
+  BackupRound
+  ManageBackup
+  RestoreRecords
+
 scenario quorum __cluster_metadata
   DescribeQuorum
   Fetch listener=CONTROLLER topicId=AAAAAAAAAAAAAAAAAAAAAQ replicaState.replicaId=2 currentLeaderEpoch=1

@@ -41,11 +41,13 @@ task<ExitCode> show_api_versions(const Context& context, bool only_differences, 
     rows.push_back({api.api_key,
                     info != nullptr ? std::string(info->name) : "(unknown)",
                     {api.min_version, api.max_version},
-                    info != nullptr ? info->broker_versions : protocol::VersionRange{}});
+                    info != nullptr && api.api_key < protocol::first_own_api_key ? info->broker_versions
+                                                                                 : protocol::VersionRange{}});
   }
   for (const protocol::ApiInfo& api : protocol::api_table()) {
     const auto key = static_cast<int16_t>(api.key);
-    if (api.broker_versions.is_empty() || std::ranges::any_of(rows, [key](const Row& row) { return row.key == key; }))
+    if (api.broker_versions.is_empty() || key >= protocol::first_own_api_key ||
+        std::ranges::any_of(rows, [key](const Row& row) { return row.key == key; }))
       continue;
     rows.push_back({key, std::string(api.name), {}, api.broker_versions});
   }

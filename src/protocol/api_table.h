@@ -33,8 +33,20 @@ struct ApiInfo {
 
 // Returns all APIs, sorted by API key.
 [[nodiscard]] std::span<const ApiInfo> api_table();
-// Null if Kafka 4 has no API with this key.
-[[nodiscard]] const ApiInfo* find_api(int16_t key);
+
+// Moldau's own APIs have keys from this one on.
+inline constexpr int16_t first_own_api_key = 1000;
+// For tables with an entry for each API. Keys that no API can have share the last index.
+inline constexpr size_t api_index_count = 128;
+[[nodiscard]] constexpr size_t api_index(int16_t key) {
+  constexpr int first_own_index = 120;
+  constexpr int unused_index = api_index_count - 1;
+  if (key >= 0 && key < first_own_index) return static_cast<size_t>(key);
+  const int index = key - first_own_api_key + first_own_index;
+  return static_cast<size_t>(key >= first_own_api_key && index < unused_index ? index : unused_index);
+}
+
+[[nodiscard]] const ApiInfo* find_api(int16_t key);  // null if no API has this key
 [[nodiscard]] const ApiInfo& api_info(ApiKey key);
 
 }  // namespace moldau::protocol

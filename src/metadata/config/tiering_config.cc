@@ -171,6 +171,7 @@ result<TieringConfig, std::vector<std::string>> tiering_config(const ConfigMap& 
   tiering.is_read_only = node_boolean(static_config, "moldau.remote.read.only");
   tiering.cache_bytes = node_integer(static_config, "moldau.remote.cache.bytes");
   tiering.backup_interval_ms = node_integer(static_config, "moldau.remote.backup.interval.ms");
+  tiering.backup_retention_ms = node_integer(static_config, "moldau.remote.backup.retention.ms");
   tiering.task_interval_ms = node_integer(static_config, "remote.log.manager.task.interval.ms");
   if (is_tiering_enabled(static_config)) {
     read_metadata_topic(static_config, tiering, errors);

@@ -12,6 +12,10 @@
 
 namespace moldau::metadata {
 
+// Brokers that may write to a store register with this feature, which is never finalized. Its highest level is 2 if
+// they make backups, and otherwise 1.
+inline constexpr std::string_view store_feature = "moldau.store";
+
 // Where the objects are: in `directory` if it is set, and otherwise in an S3 bucket.
 struct RemoteStoreConfig {
   std::string directory;
@@ -27,11 +31,12 @@ struct RemoteStoreConfig {
 };
 
 struct TieringConfig {
-  std::optional<RemoteStoreConfig> store;  // null: tiered storage is off
-  bool is_read_only = false;               // moldau.remote.read.only: never write to the store
-  int64_t cache_bytes = 2LL << 30;         // moldau.remote.cache.bytes
-  int64_t backup_interval_ms = 300'000;    // moldau.remote.backup.interval.ms; 0: off
-  int64_t task_interval_ms = 30'000;       // remote.log.manager.task.interval.ms
+  std::optional<RemoteStoreConfig> store;     // null: tiered storage is off
+  bool is_read_only = false;                  // moldau.remote.read.only: never write to the store
+  int64_t cache_bytes = 2LL << 30;            // moldau.remote.cache.bytes
+  int64_t backup_interval_ms = 60'000;        // moldau.remote.backup.interval.ms; 0: off
+  int64_t backup_retention_ms = 604'800'000;  // moldau.remote.backup.retention.ms
+  int64_t task_interval_ms = 30'000;          // remote.log.manager.task.interval.ms
   // rlmm.config.remote.log.metadata.topic.*; null: 3 and 2, or less in a smaller cluster
   int32_t metadata_partitions = 50;
   std::optional<int16_t> metadata_replication_factor;

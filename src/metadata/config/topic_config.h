@@ -69,6 +69,8 @@ struct TopicConfig {
   int64_t segment_ms = 604800000;
   bool unclean_leader_election_enable = false;
   bool durable_acks = false;  // moldau.durable.acks
+  bool backup_enable = true;  // moldau.backup.enable
+  std::string restore_point;  // moldau.restore.point
   ScheduleConfig schedule;
   std::vector<std::string> leader_replication_throttled_replicas;
   std::vector<std::string> follower_replication_throttled_replicas;

@@ -70,7 +70,7 @@ std::string check_advertised(const json::object& listener, bool is_broker, bool 
   }
   for (const ApiInfo& api : protocol::api_table())
     if (!(is_broker ? api.broker_versions : api.controller_versions).is_empty() &&
-        !seen.contains(static_cast<int64_t>(api.key)))
+        static_cast<int16_t>(api.key) < protocol::first_own_api_key && !seen.contains(static_cast<int64_t>(api.key)))
       return fmt::format("unexpected API {}", api.name);
   return {};
 }
