@@ -4,6 +4,9 @@
 #include "protocol/legacy_batch.h"
 #include "tiers/catalog/block_checker.h"
 #include "tiers/catalog/catalog.h"
+#include "tiers/points/encoding.h"
+#include "tiers/points/metadata_snapshot.h"
+#include "tiers/points/table.h"
 
 namespace moldau::tiers {
 namespace {
@@ -29,6 +32,20 @@ void fuzz_metadata(ByteView input) {
   log.change_state(segment->id, SegmentState::copied);
   const OffsetRange range{Offset(0), segment->end_offset};
   (void)log.gaps(range, {log.infer_epochs(range, segment->last_epoch()), range.to});
+}
+
+// The input is the contents of the envelope, because few mutations would survive its decompression.
+void fuzz_restore_point(ByteView input) {
+  (void)PointName::parse(as_text(input));
+  (void)parse_backup_object_key(as_text(input));
+  const Bytes object = wrap_object(input);
+  (void)decode_point({}, object);
+  (void)decode_metadata_snapshot(object);
+  Table table;
+  if (!apply_table_changes(object, table)) return;
+  Table copy;
+  MOLDAU_ASSERT(apply_table_changes(encode_table_changes({}, table), copy).has_value());
+  (void)apply_table_changes(object, table);
 }
 
 void check_runs(const BlockContents& contents, ByteView block) {
@@ -79,6 +96,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const moldau::ByteView input(reinterpret_cast<const std::byte*>(data), size);
   moldau::tiers::fuzz_manifest(input);
   moldau::tiers::fuzz_metadata(input);
+  moldau::tiers::fuzz_restore_point(input);
   moldau::tiers::fuzz_segment(input);
   return 0;
 }
