@@ -1,5 +1,7 @@
 #include "tiers/bucket/patient_store.h"
 
+#include <atomic>
+
 #include "runtime/shard.h"
 #include "runtime/signal.h"
 
@@ -31,24 +33,30 @@ class PatientStore final : public objects::ObjectStore {
     MOLDAU_ASSERT(access_ == StoreAccess::read_write);
     return repeat([this, key] { return store_->remove(key); });
   }
-  void stop() override { store_->stop(); }
+  void stop() override {
+    is_stopped_ = true;
+    store_->stop();
+  }
   [[nodiscard]] objects::RequestCounts request_counts() const override { return store_->request_counts(); }
   [[nodiscard]] std::string location() const override { return store_->location(); }
 
  private:
   template <class Operation>
-  static std::invoke_result_t<Operation> repeat(Operation operation) {
+  std::invoke_result_t<Operation> repeat(Operation operation) const {
+    constexpr int64_t min_backoff_ms = 50;
     constexpr int64_t max_backoff_ms = 5'000;
-    for (int64_t backoff_ms = 50;; backoff_ms *= 2) {
+    for (int64_t backoff_ms = min_backoff_ms;; backoff_ms *= 2) {
       auto outcome = co_await operation();
       if (outcome || outcome.error().kind != objects::ErrorKind::unavailable || backoff_ms > max_backoff_ms)
         co_return outcome;
-      co_await runtime::sleep_ms(backoff_ms);
+      for (int64_t slept_ms = 0; slept_ms < backoff_ms && !is_stopped_; slept_ms += min_backoff_ms)
+        co_await runtime::sleep_ms(min_backoff_ms);
     }
   }
 
   objects::StorePtr store_;
   StoreAccess access_;
+  std::atomic<bool> is_stopped_{false};
 };
 
 }  // namespace

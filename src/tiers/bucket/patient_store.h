@@ -1,4 +1,4 @@
-// An ObjectStore for commands, which have no next round in which to try again.
+// An ObjectStore for commands and for the backup, where one failed request would waste many others.
 #pragma once
 
 #include "objects/object_store.h"

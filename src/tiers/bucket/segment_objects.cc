@@ -4,6 +4,7 @@
 #include "runtime/scope.h"
 #include "storage/checkpoints.h"
 #include "storage/producers/producer_snapshot.h"
+#include "tiers/catalog/block_checker.h"
 
 namespace moldau::tiers {
 
@@ -64,43 +65,70 @@ task<log_result<Manifest>> get_manifest(ObjectStore& store, std::string key) {
   return get_decoded<Manifest>(store, key, max_manifest_bytes, decode);
 }
 
-task<log_result<>> check_objects(ObjectStore& store, const RemoteSegment& segment) {
-  MOLDAU_CO_TRY(const Manifest manifest, co_await get_manifest(store, object_key(segment, ObjectKind::manifest)));
-  for (const ObjectKind kind : {ObjectKind::indexes, ObjectKind::log}) {
-    const uint64_t size_bytes = kind == ObjectKind::log ? segment.size_bytes : manifest.indexes_size_bytes();
-    MOLDAU_CO_TRY(const objects::ObjectInfo found, to_log_result(co_await store.head(object_key(segment, kind))));
-    if (found.size_bytes != size_bytes)
-      co_return fail(
-          corrupt_object_error(store, found.key, fmt::format("{} bytes instead of {}", found.size_bytes, size_bytes)));
+static task<log_result<Bytes>> read_block(runtime::Environment& environment, ObjectStore& store,
+                                          const RemoteSegment& segment, const BlockBounds& bounds, bool is_dense) {
+  const std::string key = object_key(segment, ObjectKind::log);
+  MOLDAU_CO_TRY(Bytes bytes, to_log_result(co_await store.get(key, {bounds.position(), bounds.size_bytes()})));
+  std::string corruption;
+  co_await environment.run_low_priority([&] {
+    BlockChecker checker(segment, bounds, is_dense);
+    checker.consume(bytes);
+    corruption = std::move(checker).finish().corruption;
+  });
+  if (!corruption.empty()) co_return fail(corrupt_object_error(store, key, corruption));
+  co_return bytes;
+}
+
+task<log_result<>> read_segment(runtime::Environment& environment, ObjectStore& store, const RemoteSegment& segment,
+                                BatchSink sink) {
+  constexpr uint32_t block_bytes = 8 << 20;
+  MOLDAU_CO_TRY(const SegmentIndexes indexes, co_await confirm_damage([&] { return get_indexes(store, segment); }));
+  const auto map = SegmentMap::build(indexes.manifest, indexes.files, block_bytes);
+  if (!map) co_return fail(corrupt_object_error(store, object_key(segment, ObjectKind::indexes), map.error()));
+  for (const BlockBounds& bounds : map->blocks) {
+    MOLDAU_CO_TRY(Bytes block, co_await confirm_damage(
+                                   [&] { return read_block(environment, store, segment, bounds, map->is_dense); }));
+    MOLDAU_CO_CHECK(co_await sink(std::move(block)));
   }
   co_return log_result<>{};
 }
 
-static task<void> read_next_manifests(ObjectStore& store, std::vector<std::string>& keys,
-                                      log_result<std::vector<RemoteSegment>>& segments) {
-  while (!keys.empty() && segments) {
-    const std::string key = std::move(keys.back());
-    keys.pop_back();
-    log_result<Manifest> manifest = co_await get_manifest(store, key);
-    if (!segments) co_return;
-    if (manifest)
-      segments->push_back(std::move(manifest->segment));
-    else if (manifest.error().code == protocol::ErrorCode::corrupt_message)
-      log_error("{}", manifest.error().message);
-    else if (!is_not_found(manifest.error()))
-      segments = fail(std::move(manifest.error()));
+static task<void> work_on_next_indexes(size_t& next, size_t count,
+                                       const std::function<task<log_result<>>(size_t)>& work, log_result<>& outcome) {
+  while (next < count && outcome) {
+    log_result<> done = co_await work(next++);
+    if (outcome) outcome = std::move(done);
   }
 }
 
+task<log_result<>> for_each_concurrently(size_t count, std::function<task<log_result<>>(size_t)> work) {
+  constexpr int workers = 8;
+  size_t next = 0;
+  log_result<> outcome;
+  runtime::Scope scope;
+  for (int i = 0; i < workers; ++i) scope.spawn(work_on_next_indexes(next, count, work, outcome));
+  co_await scope.join();
+  co_return outcome;
+}
+
+static task<log_result<>> read_manifest_into(ObjectStore& store, std::string key,
+                                             std::vector<RemoteSegment>& segments) {
+  log_result<Manifest> manifest = co_await confirm_damage([&] { return get_manifest(store, key); });
+  if (manifest)
+    segments.push_back(std::move(manifest->segment));
+  else if (is_damage(manifest.error()))
+    log_error("{}", manifest.error().message);
+  else if (!is_not_found(manifest.error()))
+    co_return fail(std::move(manifest.error()));
+  co_return log_result<>{};
+}
+
 task<log_result<std::vector<RemoteSegment>>> read_manifests(ObjectStore& store, std::vector<std::string> keys) {
-  constexpr int concurrent_requests = 8;
-  log_result<std::vector<RemoteSegment>> segments;
-  runtime::Scope readers;
-  for (int i = 0; i < concurrent_requests; ++i) readers.spawn(read_next_manifests(store, keys, segments));
-  co_await readers.join();
-  if (segments)
-    std::ranges::sort(*segments, {},
-                      [](const RemoteSegment& segment) { return std::pair(segment.base_offset, segment.id); });
+  std::vector<RemoteSegment> segments;
+  MOLDAU_CO_CHECK(co_await for_each_concurrently(
+      keys.size(), [&](size_t i) { return read_manifest_into(store, keys[i], segments); }));
+  std::ranges::sort(segments, {},
+                    [](const RemoteSegment& segment) { return std::pair(segment.base_offset, segment.id); });
   co_return segments;
 }
 

@@ -1,7 +1,10 @@
 // The three objects of a remote segment in a store: uploading, reading and deleting them.
 #pragma once
 
+#include <functional>
+
 #include "objects/object_store.h"
+#include "runtime/environment.h"
 #include "storage/error.h"
 #include "tiers/catalog/manifest.h"
 
@@ -20,9 +23,25 @@ template <class T>
     return std::move(*outcome);
 }
 [[nodiscard]] inline bool is_not_found(const storage::Error& error) { return error.io_error_number == ENOENT; }
+[[nodiscard]] inline bool is_damage(const storage::Error& error) {
+  return error.code == protocol::ErrorCode::corrupt_message;
+}
 // CORRUPT_MESSAGE, with a message that names the object.
 [[nodiscard]] storage::Error corrupt_object_error(const objects::ObjectStore& store, std::string_view key,
                                                   std::string_view reason);
+
+// Repeats a download that seems damaged.
+template <class Download>
+std::invoke_result_t<Download> confirm_damage(Download download) {
+  for (int attempt = 1;; ++attempt) {
+    auto outcome = co_await download();
+    if (outcome || !is_damage(outcome.error()) || attempt == 3) co_return outcome;
+  }
+}
+
+// Runs `work(0)` to `work(count - 1)`, several at a time, and stops at the first error.
+runtime::task<log_result<>> for_each_concurrently(size_t count,
+                                                  std::function<runtime::task<log_result<>>(size_t)> work);
 
 // Writes the manifest last. `upload` must outlive the task.
 runtime::task<objects::store_result<>> put_segment(objects::ObjectStore& store, const RemoteSegment& segment,
@@ -36,8 +55,11 @@ runtime::task<objects::store_result<>> remove_segment(objects::ObjectStore& stor
 // Also checks that the manifest describes the segment that `key` names.
 runtime::task<log_result<Manifest>> get_manifest(objects::ObjectStore& store, std::string key);
 
-// Checks that the manifest is intact, and that the other two objects have the right size. Takes three small requests.
-runtime::task<log_result<>> check_objects(objects::ObjectStore& store, const RemoteSegment& segment);
+// Takes some whole batches.
+using BatchSink = std::function<runtime::task<log_result<>>(Bytes)>;
+// Downloads all three objects, checks every byte, and passes the records to `sink` in blocks.
+runtime::task<log_result<>> read_segment(runtime::Environment& environment, objects::ObjectStore& store,
+                                         const RemoteSegment& segment, BatchSink sink);
 
 // Downloads several at a time, and omits those that are corrupt or have been deleted. Sorted by base offset.
 runtime::task<log_result<std::vector<RemoteSegment>>> read_manifests(objects::ObjectStore& store,
