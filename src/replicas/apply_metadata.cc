@@ -23,6 +23,8 @@ const std::vector<Subscriber*>& subscribers_of(const ReplicaShard& shard) { retu
 void apply_replication_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   const int32_t broker = shard.replicas.config.node_id.value();
   partition.set_min_insync_replicas(config.min_insync_replicas);
+  partition.set_backed_up(config.backup_enable);
+  partition.set_restoring(!config.restore_point.empty());
   const PartitionKey key = partition.key();
   const bool throttles_leader =
       is_throttled_replica(config.leader_replication_throttled_replicas, key.partition, broker);
@@ -61,7 +63,9 @@ task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, meta
   if (was_leader && (change != Partition::RoleChange::none || partition.log().is_offline()))
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, partition);
   if (partition.log().is_offline()) co_return;
-  if (change == Partition::RoleChange::became_leader)
+  if (change == Partition::RoleChange::became_leader && partition.awaits_remote_history())
+    for (Subscriber* subscriber : subscribers_of(shard)) subscriber->awaits_remote_history(shard, partition);
+  else if (change == Partition::RoleChange::became_leader)
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_leader(shard, partition);
   if (change == Partition::RoleChange::became_follower)
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_follower(shard, partition);
@@ -240,6 +244,7 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
 
 task<void> notify_reconfigured(ReplicaShard& shard, std::shared_ptr<Partition> partition) {
   const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
+  if (partition->is_leader() && partition->awaits_remote_history()) co_return;
   for (Subscriber* subscriber : subscribers_of(shard)) {
     if (partition->is_leader())
       co_await subscriber->reconfigured(shard, *partition);
@@ -340,6 +345,12 @@ task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata
 }
 
 }  // namespace
+
+task<void> resume_leader(ReplicaShard& shard, Partition& partition, LeaderEpoch epoch) {
+  const runtime::Mutex::Guard lock = co_await partition.lock_state_changes();
+  if (!partition.resume(epoch)) co_return;
+  for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_leader(shard, partition);
+}
 
 task<void> retry_unopened_logs(ReplicaShard& shard) {
   if (shard.unopened_logs.empty()) co_return;

@@ -17,6 +17,9 @@ runtime::task<void> expose_metadata(Replicas& replicas, std::shared_ptr<const me
 // Returns once every shard has applied the image. Calls must not overlap.
 runtime::task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
 
+// Lets a leader that awaits its remote history serve, if it still leads in `epoch`, and tells the subscribers.
+runtime::task<void> resume_leader(ReplicaShard& shard, Partition& partition, LeaderEpoch epoch);
+
 // Tries again to open the logs that could not be opened because a disk was full or hung. Called periodically on each
 // shard.
 runtime::task<void> retry_unopened_logs(ReplicaShard& shard);

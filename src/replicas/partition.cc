@@ -91,9 +91,7 @@ task<void> Partition::fence_earlier_epochs(const metadata::Partition& registrati
 void Partition::become_leader(const replication::PartitionState& state) {
   log_->begin_leader_epoch(state.leader_epoch);
   log_->assign_epoch_start_in_memory(state.leader_epoch);
-  const bool may_have_lost_log = awaits_remote_history_ || state.is_recovering || !log_->corruption_reason().empty();
-  awaits_remote_history_ = may_have_lost_log && log_->config().is_tiered && context_.remote_tier->has_store() &&
-                           log_->log_start_offset() == log_->log_end_offset();
+  awaits_remote_history_ = may_lack_remote_history(state);
   log_->accept_lost_tail();
   if (state.is_recovering) log_->mark_complete();  // an unclean leader election has accepted the data loss
   leader_state_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
@@ -205,7 +203,7 @@ Offset Partition::local_end_offset() {
 void Partition::maybe_advance_high_watermark() {
   // A removed replica must not expose or acknowledge more records. Group commits also skip the log of a deleted topic,
   // so requesting a group commit here would loop forever.
-  if (is_retired_ || !leader_state_) return;
+  if (is_retired_ || !leader_state_ || awaits_remote_history_) return;
   const auto to = leader_state_->high_watermark(local_end_offset(), min_insync_replicas_, Shard::current().now_ms(),
                                                 *context_.brokers);
   if (to) set_high_watermark(*to);
@@ -305,8 +303,13 @@ task<ErrorCode> Partition::wait_for_low_watermark(Offset offset, int64_t deadlin
 task<AppendResult> Partition::append(MutableByteView records, AppendOptions options) {
   const auto self = shared_from_this();
   AppendResult outcome;
-  if (!leader_state_) {
+  if (!leader_state_ || awaits_remote_history_) {
     outcome.error = unavailable_error();
+    co_return outcome;
+  }
+  if (is_restoring_) {
+    outcome.error = ErrorCode::not_enough_replicas;
+    outcome.message = "moldau restore --topic has not finished with this topic; if it was interrupted, run it again";
     co_return outcome;
   }
   if (options.acks == -1 && is_under_min_isr()) {
@@ -385,7 +388,7 @@ task<AppendResult> Partition::complete_append(const storage::AppendInfo& info, A
 task<result<Offset, ErrorCode>> Partition::append_internal(MutableByteView batch, LeaderEpoch epoch,
                                                            InternalAppendOptions options) {
   const auto self = shared_from_this();
-  if (!is_leader_in(epoch)) co_return fail(unavailable_error());
+  if (!is_leader_in(epoch) || awaits_remote_history_) co_return fail(unavailable_error());
   const auto info = co_await append_to_log({.records = batch,
                                             .leader_epoch = epoch,
                                             .origin = storage::AppendOrigin::coordinator,

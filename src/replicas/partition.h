@@ -252,13 +252,30 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // NOT_LEADER_OR_FOLLOWER.
   runtime::task<protocol::ErrorCode> wait_for_low_watermark(Offset offset, int64_t deadline_us);
 
-  // Whether this leader has lost its tiered log, and serves nobody until resume_after() is called. It would otherwise
-  // reuse the offsets of the records in remote storage, and make them unreadable.
-  [[nodiscard]] bool awaits_remote_history() const { return awaits_remote_history_ && log_->config().is_tiered; }
-  // Continues the log after `prefix`, or leaves it empty if there is none. Aborts the transactions whose markers were
-  // lost.
-  runtime::task<storage::log_result<>> resume_after(const std::optional<storage::RemotePrefix>& prefix,
-                                                    LeaderEpoch epoch);
+  // --- records from the store (partition_restore.cc, docs/internals/backup.md) ---
+  void set_backed_up(bool is_backed_up) { is_backed_up_ = is_backed_up; }
+  [[nodiscard]] bool is_backed_up() const { return is_backed_up_; }
+  // Call at startup with the partition's end offset in the newest restore point.
+  void expect_records_below(Offset end) { expected_end_ = end; }
+  // Whether this leader may have lost records that the store has, and serves nobody until resume() is called. It would
+  // otherwise reuse their offsets.
+  [[nodiscard]] bool awaits_remote_history() const { return awaits_remote_history_; }
+  // Returns false if this broker no longer leads in `epoch`. Use resume_leader(), which tells the subscribers.
+  [[nodiscard]] bool resume(LeaderEpoch epoch);
+  // While moldau.restore.point is set, producers get NOT_ENOUGH_REPLICAS, which they retry.
+  void set_restoring(bool is_restoring) { is_restoring_ = is_restoring; }
+  [[nodiscard]] bool is_restoring() const { return is_restoring_; }
+
+  // These need one of those two states, and fail with NOT_LEADER_OR_FOLLOWER unless this broker leads in `epoch`.
+  // Discards the records at and after `offset`.
+  runtime::task<storage::log_result<>> truncate_for_restore(Offset offset, LeaderEpoch epoch);
+  // Discards all records, and continues the log after `prefix`, which may be empty.
+  runtime::task<storage::log_result<>> restart_after(const storage::RemotePrefix& prefix, LeaderEpoch epoch);
+  // Appends whole batches at their offsets, and skips those that the log has. A batch keeps its leader epoch only if
+  // that can be an earlier one of this partition.
+  runtime::task<storage::log_result<>> append_restored(MutableByteView batches, LeaderEpoch epoch);
+  // Ends all open transactions, for which no coordinator will write a marker again. Commits only those of `committing`.
+  runtime::task<storage::log_result<>> end_restored_transactions(std::vector<ProducerId> committing, LeaderEpoch epoch);
 
   // --- as follower ---
   // Advances the high watermark after a fetch response. `high_watermark` must not exceed the local log end offset.
@@ -305,6 +322,8 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   };
 
   void become_leader(const replication::PartitionState& state);
+  [[nodiscard]] bool may_lack_remote_history(const replication::PartitionState& state) const;
+  void restart_epoch();
   void end_leadership();
   [[nodiscard]] bool is_confirmed_by_isr(int64_t since_ms) const;
   [[nodiscard]] bool awaits_confirmation_from(int32_t follower) const;
@@ -347,7 +366,10 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   CommitWaiters waiters_;
   bool has_directory_ = true;
   bool is_beyond_repair_ = false;
+  bool is_backed_up_ = false;
+  bool is_restoring_ = false;
   bool awaits_remote_history_ = false;
+  Offset expected_end_{0};
   bool is_retired_ = false;
   uint64_t truncation_count_ = 0;
   std::optional<int64_t> space_refused_ms_;  // when an append was last refused for lack of space

@@ -1,5 +1,4 @@
 // A partition's reads and lookups that involve remote storage (KIP-405).
-#include "protocol/transaction_marker.h"
 #include "replicas/partition.h"
 #include "replicas/remote_tier.h"
 
@@ -63,33 +62,6 @@ task<log_result<std::optional<storage::OffsetLookupResult>>> Partition::offset_f
   const auto attempt = [&] { return context_.remote_tier->offset_for_timestamp(*this, timestamp_ms); };
   MOLDAU_CO_TRY(const auto found, co_await await_downloads<storage::OffsetLookupResult>(timeout_ms, attempt));
   co_return found.offset == no_offset ? std::nullopt : std::optional(found);
-}
-
-task<log_result<>> Partition::resume_after(const std::optional<storage::RemotePrefix>& prefix, LeaderEpoch epoch) {
-  const storage::Error resigned(ErrorCode::not_leader_or_follower, "the leader has changed");
-  if (prefix) {
-    const runtime::Mutex::Guard append_lock = co_await lock_appends();
-    const runtime::Mutex::Guard truncation_lock = co_await begin_truncation();
-    if (!is_leader_in(epoch) || !awaits_remote_history_) co_return fail(storage::Error(resigned));
-    MOLDAU_CO_CHECK(co_await shared_log()->start_after(*prefix, epoch));
-    if (!leader_state_) co_return fail(storage::Error(resigned));
-    log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
-    leader_state_->on_append(log_->log_end_offset(), Shard::current().now_ms());
-  }
-  awaits_remote_history_ = false;
-  fire_watches();
-  // Only completed transactions are uploaded, so no coordinator will write these markers again.
-  for (const storage::ActiveProducer& producer :
-       prefix ? log_->active_producers() : std::vector<storage::ActiveProducer>()) {
-    if (producer.transaction_start_offset == no_offset) continue;
-    Bytes marker = protocol::marker_batch({.producer_id = producer.producer_id,
-                                           .producer_epoch = producer.epoch,
-                                           .coordinator_epoch = std::max(producer.coordinator_epoch, 0)},
-                                          log_->environment().wall_clock_ms());
-    const auto appended = co_await append_internal(marker, LeaderEpoch(leader_epoch_), {.transaction_version = 0});
-    if (!appended) co_return fail(storage::Error(appended.error(), "cannot abort a transaction whose marker was lost"));
-  }
-  co_return log_result<>{};
 }
 
 }  // namespace moldau::replicas

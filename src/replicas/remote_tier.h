@@ -34,6 +34,8 @@ class RemoteTier {
 
   // Whether a store is configured. Without one, all other calls fail.
   [[nodiscard]] virtual bool has_store() const = 0;
+  // Whether the cluster writes restore points to it.
+  [[nodiscard]] virtual bool has_backup() const = 0;
 
   // Like storage::Log::read(), for an offset below the local start offset.
   virtual runtime::task<RemoteResult<storage::ReadInfo>> read(Partition& partition, Offset offset,

@@ -27,6 +27,9 @@ class Subscriber {
   // This node is now the leader, in Partition::leader_epoch(). A leader epoch bump triggers resigned() and then
   // became_leader() again.
   virtual runtime::task<void> became_leader(ReplicaShard&, Partition&) { return runtime::ready(); }
+  // Instead of became_leader(), which follows later, if the log may lack records that the store has. See
+  // Partition::awaits_remote_history().
+  virtual void awaits_remote_history(ReplicaShard&, Partition&) {}
   // Another broker is now the leader, or there is no leader. Called for each leader epoch, and when moldau.durable.acks
   // or the log directory changes.
   virtual runtime::task<void> became_follower(ReplicaShard&, Partition&) { return runtime::ready(); }

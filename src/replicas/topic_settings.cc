@@ -11,6 +11,9 @@ metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::Me
   metadata::TopicConfig config =
       metadata::topic_config(shard.topic_defaults, image.find_configs(metadata::ResourceType::topic, topic));
   if (!metadata::is_tierable_topic(topic)) config.remote_storage_enable = false;
+  // A restore starts without transactional ids, and finds the remote segments in the store.
+  if (topic == protocol::transaction_state_topic || topic == protocol::remote_log_metadata_topic)
+    config.backup_enable = false;
   // Only the share coordinator knows which records are obsolete, so the broker's log.retention.bytes must not apply.
   if (topic == protocol::share_group_state_topic) {
     config.retention_bytes = config.retention_ms = -1;

@@ -47,6 +47,10 @@ task<void> ReplicaFetchers::became_leader(ReplicaShard& shard, Partition& partit
   return runtime::ready();
 }
 
+void ReplicaFetchers::awaits_remote_history(ReplicaShard& shard, Partition& partition) {
+  remove_follower(shards_.of(shard.shard), partition.key());
+}
+
 task<void> ReplicaFetchers::became_follower(ReplicaShard& shard, Partition& partition) {
   ShardState& state = shards_.of(shard.shard);
   const PartitionKey key{partition.topic_id(), partition.index()};

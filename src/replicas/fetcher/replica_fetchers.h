@@ -20,6 +20,7 @@ class ReplicaFetchers final : public Subscriber {
   ~ReplicaFetchers() override;
 
   runtime::task<void> became_leader(ReplicaShard& shard, Partition& partition) override;
+  void awaits_remote_history(ReplicaShard& shard, Partition& partition) override;
   runtime::task<void> became_follower(ReplicaShard& shard, Partition& partition) override;
   runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override;
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;

@@ -123,6 +123,8 @@ class LeaderReplica {
   void update(const PartitionState& state, int64_t now_ms);
   // Records the new log end offset after an append.
   void on_append(Offset log_end, int64_t now_ms);
+  // Call if the log was replaced or refilled from a backup before it got a record of this epoch.
+  void restart_epoch_at(Offset log_end) { epoch_start_ = log_end_ = log_end; }
   // Records a follower fetch whose offset and epoch match this log. If an error is returned, fail the fetch with it:
   // unknown_leader_epoch if the broker is not a known replica, or not_leader_or_follower if its broker epoch is stale.
   [[nodiscard]] protocol::ErrorCode on_fetch(const FollowerFetch& fetch, int64_t now_ms, const Brokers& brokers);
