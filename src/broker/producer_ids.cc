@@ -20,8 +20,10 @@ task<result<ProducerId, ErrorCode>> ProducerIds::next_local() {
     request.broker_id = replicas_.config.node_id.value();
     const metadata::Broker* self = replicas_.own_registration();
     request.broker_epoch = self == nullptr ? -1 : self->epoch;
-    const protocol::AllocateProducerIdsResponse block =
-        co_await controller_.send(security::Authorized::as_node(), std::move(request), 0);
+    protocol::AllocateProducerIdsResponse block;
+    do {
+      block = co_await controller_.send(security::Authorized::as_node(), request, 0);
+    } while (block.error_code == ErrorCode::none && block.producer_id_start < min_id_);
     ids_.on_block(block, runtime::Shard::current().now_ms());
   }
   if (available_id) co_return *available_id;

@@ -21,6 +21,8 @@ class ProducerIds {
   // Returns a producer id that is unique in the cluster. Fails with COORDINATOR_LOAD_IN_PROGRESS if no producer id
   // block is available.
   [[nodiscard]] runtime::task<result<ProducerId, protocol::ErrorCode>> next();
+  // Call on shard 0. The backup may hold records of producers that the controller has forgotten, if its disk is older.
+  void skip_ids_below(int64_t id) { min_id_ = id; }
 
  private:
   [[nodiscard]] runtime::task<result<ProducerId, protocol::ErrorCode>> next_local();
@@ -28,6 +30,7 @@ class ProducerIds {
   replicas::Replicas& replicas_;
   quorum::ControllerChannel& controller_;
   transactions::ProducerIds ids_;
+  int64_t min_id_ = 0;
   runtime::Mutex mutex_;
 };
 
