@@ -87,10 +87,14 @@ std::string cluster_properties(const Plan& plan, int id) {
 std::string tiering_properties(const Plan& plan, int id) {
   if (!plan.tiering) return "";
   if (id == controller_id) return "remote.log.storage.system.enable=true\n";
+  // A clock that jumps back keeps restore points, and so their segments, for longer than a run.
+  const bool has_steady_clocks = plan.clock_jump_interval_us == 0 && plan.large_clock_jump_interval_us == 0;
   return fmt::format(
       "moldau.remote.store=s3://simulated/\nremote.log.manager.task.interval.ms={}\n"
+      "moldau.remote.backup.interval.ms={}\nmoldau.remote.backup.retention.ms=5000\n"
       "rlmm.config.remote.log.metadata.topic.num.partitions={}\nfollower.fetch.last.tiered.offset.enable={}\n",
-      plan.tiering->task_interval_ms, remote_log_metadata_partitions, plan.tiering->starts_after_uploaded);
+      plan.tiering->task_interval_ms, has_steady_clocks ? 3000 : 0, remote_log_metadata_partitions,
+      plan.tiering->starts_after_uploaded);
 }
 
 tiers::TieringOptions tiering_options_of(const Plan& plan) {

@@ -58,7 +58,7 @@ class TieredCluster : public server::TestCluster {
   static std::string value_of(size_t number) { return fmt::format("{:-<120}", number); }
 
   // Writes one batch per record, a millisecond apart.
-  void write(int count) {
+  void write(int count, std::optional<int64_t> timestamp_ms = {}) {
     run_client([&](Cluster& client) -> task<void> {
       client::Producer producer(client, {.linger_ms = 0, .allow_auto_create = false});
       for (int i = 0; i < count; ++i) {
@@ -67,7 +67,8 @@ class TieredCluster : public server::TestCluster {
           ASSERT_TRUE(delivery) << delivery.error().to_string();
           acknowledged[delivery->offset] = value;
         };
-        EXPECT_TRUE(co_await producer.send({.topic = topic, .partition = 0, .value = to_bytes(value)}, on_delivery));
+        EXPECT_TRUE(co_await producer.send(
+            {.topic = topic, .partition = 0, .value = to_bytes(value), .timestamp_ms = timestamp_ms}, on_delivery));
         co_await producer.flush();
         co_await runtime::sleep_ms(1);
       }

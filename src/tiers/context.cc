@@ -80,7 +80,8 @@ task<bool> Context::sleep_ms(int64_t duration_ms) {
 
 task<bool> Context::throttle(replicas::IoThrottle& limit, uint64_t bytes) {
   const replicas::IoThrottle::Delay delay = limit.delay_for(bytes, now_us());
-  while (!is_stopping && !limit.has_elapsed(delay, now_us())) (void)co_await interrupted.wait_until(delay.until_us);
+  while (!is_stopping && !is_making_final_point && !limit.has_elapsed(delay, now_us()))
+    (void)co_await interrupted.wait_until(delay.until_us);
   co_return !is_stopping;
 }
 

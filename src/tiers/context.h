@@ -61,11 +61,13 @@ struct Context {
   metadata::TieringConfig config;
   TieringOptions options;
   objects::StorePtr store;              // null if tiered storage is off
+  objects::StorePtr patient_store;      // the same, but it repeats requests that fail
   replicas::IoThrottle copy_throttle;   // remote.log.manager.copy.max.bytes.per.second
   replicas::IoThrottle fetch_throttle;  // remote.log.manager.fetch.max.bytes.per.second
   Problems problems;
   bool is_stopping = false;
-  runtime::Signal interrupted;  // by a shutdown or a new rate
+  bool is_making_final_point = false;  // no throttle applies
+  runtime::Signal interrupted;         // by a shutdown or a new rate
 
   [[nodiscard]] runtime::Environment& environment() const { return replicas.environment; }
   [[nodiscard]] int32_t node_id() const { return replicas.config.node_id.value(); }

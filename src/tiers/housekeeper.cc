@@ -1,5 +1,6 @@
 #include "tiers/housekeeper.h"
 
+#include "base/events.h"
 #include "base/log.h"
 #include "tiers/bucket/segment_objects.h"
 
@@ -17,10 +18,9 @@ task<void> Housekeeper::run() {
       if (!metadata_.is_leader_of(index)) continue;
       if (const log_result<> outcome = co_await trim(index); !outcome) trimmed = outcome;
     }
-    const log_result<> removed = co_await remove_deleted_topics();
+    notice_deleted_topics();
     if (context_.is_stopping) co_return;
     context_.problems.update(fmt::format("trimming {}", remote_log_metadata_topic), trimmed);
-    context_.problems.update("deleting the objects of deleted topics", removed);
   }
 }
 
@@ -52,33 +52,100 @@ task<log_result<>> Housekeeper::trim(int32_t index) {
   co_return log_result<>{};
 }
 
-// Only partitions with records qualify: a prefix without any may belong to another cluster that shares the bucket.
-task<log_result<>> Housekeeper::remove_deleted_topics() {
-  if (!context_.is_image_current()) co_return log_result<>{};
+bool Housekeeper::has_long_been_absent(const PartitionId& partition) const {
+  const auto since_us = absent_since_us_.find(partition);
+  return since_us != absent_since_us_.end() &&
+         context_.now_us() - since_us->second >= context_.options.deleted_topic_delay_ms * 1000;
+}
+
+void Housekeeper::notice_deleted_topics() {
+  if (!context_.is_image_current()) return;
   const metadata::MetadataImagePtr image = context_.image();
   std::map<PartitionId, int64_t> absent;
-  std::vector<std::pair<PartitionId, std::string>> due;
   for (int32_t index = 0; index < metadata_.partition_count(); ++index) {
     Catalog* const catalog = metadata_.catalog(index);
     if (catalog == nullptr) continue;
     std::vector<PartitionId> forgotten;
     for (const auto& [partition, log] : catalog->logs()) {
       if (image->find_topic(partition.topic_id) != nullptr) continue;
-      const auto known = absent_since_us_.find(partition);
-      const int64_t since_us = absent[partition] = known == absent_since_us_.end() ? context_.now_us() : known->second;
-      if (context_.now_us() - since_us < context_.options.deleted_topic_delay_ms * 1000) continue;
-      if (metadata_.is_leader_of(index) && !context_.config.is_read_only)
-        due.emplace_back(partition, log.topic());
-      else
+      absent[partition] = absent_since_us_.try_emplace(partition, context_.now_us()).first->second;
+      // By then the coordinator has deleted the objects that have no record.
+      if (context_.now_us() - absent[partition] >= context_.options.sweep_interval_ms * 1000 &&
+          has_long_been_absent(partition))
         forgotten.push_back(partition);
     }
     for (const PartitionId& partition : forgotten) catalog->forget(partition);
   }
   absent_since_us_ = std::move(absent);
+}
+
+// Only partitions with records qualify: a prefix without any may belong to another cluster that shares the bucket.
+Housekeeper::Removals Housekeeper::plan_removals(const std::function<bool(const RemoteSegment&)>& is_needed,
+                                                 bool is_purge) {
+  Removals removals;
+  const metadata::MetadataImagePtr image = context_.image();
+  for (int32_t index = 0; index < metadata_.partition_count(); ++index) {
+    const Catalog* const catalog = metadata_.catalog(index);
+    if (catalog == nullptr) continue;
+    for (const auto& [partition, log] : catalog->logs()) {
+      const bool is_deleted =
+          image->find_topic(partition.topic_id) == nullptr && (is_purge || has_long_been_absent(partition));
+      std::vector<RemoteSegmentPtr> segments;
+      for (const auto& [id, entry] : log.entries())
+        if ((is_deleted || entry.state == SegmentState::deletion_started) && !is_needed(*entry.segment))
+          segments.push_back(entry.segment);
+      if (is_deleted && segments.size() == log.entries().size())
+        removals.partitions.emplace_back(partition, log.topic());
+      else if (!is_deleted && !segments.empty())
+        removals.segments.push_back(std::move(segments));
+    }
+  }
+  return removals;
+}
+
+task<log_result<>> Housekeeper::remove(Removals removals) {
+  constexpr size_t max_segments_at_once = 16;
   log_result<> outcome;
-  for (auto& [partition, topic] : due)
-    if (const log_result<> removed = co_await remove_partition(partition, std::move(topic)); !removed)
-      outcome = removed;
+  for (std::vector<RemoteSegmentPtr>& segments : removals.segments) {
+    std::ranges::sort(segments, std::greater(), &RemoteSegment::base_offset);
+    while (!segments.empty()) {
+      const size_t remaining = segments.size() - std::min(segments.size(), max_segments_at_once);
+      const std::vector<RemoteSegmentPtr> some(segments.begin() + static_cast<ptrdiff_t>(remaining), segments.end());
+      segments.resize(remaining);
+      MOLDAU_CO_CHECK(co_await ownership_.check_for_deleting());
+      if (const log_result<> removed = co_await remove_marked_segments(context_, metadata_, some); !removed) {
+        outcome = removed;
+        break;
+      }
+      events::emit(events::RemoteSegmentsDeleted{});
+      log_info("{}-{}: deleted {} remote segments, the last of which ended at offset {}", some.front()->topic,
+               some.front()->partition.index, some.size(), some.front()->end_offset - 1);
+    }
+    if (!outcome) break;  // the next points must not wait while every partition meets the same error
+  }
+  for (auto& [partition, topic] : removals.partitions)
+    MOLDAU_CO_CHECK(co_await remove_partition(partition, std::move(topic)));
+  co_return outcome;
+}
+
+static task<void> remove_into(objects::ObjectStore& store, RemoteSegmentPtr segment,
+                              std::vector<RemoteSegmentPtr>& removed, log_result<>& outcome) {
+  if (const auto done = co_await remove_segment(store, *segment); done)
+    removed.push_back(std::move(segment));
+  else
+    outcome = fail(to_storage_error(done.error()));
+}
+
+// A segment stays in the state deletion_started until its objects are gone, so a failure is not forgotten.
+task<log_result<>> remove_marked_segments(Context& context, MetadataTopic& metadata,
+                                          std::vector<RemoteSegmentPtr> segments) {
+  std::vector<RemoteSegmentPtr> removed;
+  log_result<> outcome;
+  runtime::Scope removals;
+  for (const RemoteSegmentPtr& segment : segments)
+    removals.spawn(remove_into(*context.store, segment, removed, outcome));
+  co_await removals.join();
+  MOLDAU_CO_CHECK(co_await metadata.publish(removed, SegmentState::deleted));
   co_return outcome;
 }
 

@@ -14,8 +14,8 @@ namespace {
 
 // A partition's log at one moment. A result that combines remote and local segments is only valid if the boundary
 // between them has not moved in the meantime.
-struct LogSnapshot {
-  explicit LogSnapshot(Partition& partition)
+struct ReadState {
+  explicit ReadState(Partition& partition)
       : log(partition.shared_log()),
         cold{partition.topic(),
              {partition.topic_id(), partition.index()},
@@ -32,7 +32,7 @@ struct LogSnapshot {
 };
 
 // Adds what the local segments hold. Null if the search must be repeated.
-task<RemoteResult<std::vector<AbortedTransaction>>> complete_search(const LogSnapshot& snapshot, AbortedSearch search) {
+task<RemoteResult<std::vector<AbortedTransaction>>> complete_search(const ReadState& snapshot, AbortedSearch search) {
   if (search.is_complete) co_return std::move(search.found);
   const auto local = co_await snapshot.log->aborted_transactions_between(search.range.from, search.range.to);
   if (!snapshot.is_current()) co_return std::nullopt;
@@ -57,7 +57,7 @@ auto RemoteReads::on_first_shard(Work work) -> std::invoke_result_t<Work&> {
 task<RemoteResult<storage::ReadInfo>> RemoteReads::read(Partition& partition, Offset offset,
                                                         replicas::RemoteReadOptions options) {
   if (options.max_bytes == 0 && !options.min_one_batch) co_return storage::ReadInfo{};
-  const LogSnapshot snapshot(partition);
+  const ReadState snapshot(partition);
   storage::Log& log = *snapshot.log;
   // A new follower may not have the markers of the remote transactions yet.
   Offset limit = snapshot.cold.offsets.to;
@@ -87,7 +87,7 @@ task<RemoteResult<storage::ReadInfo>> RemoteReads::read(Partition& partition, Of
 
 task<RemoteResult<std::vector<AbortedTransaction>>> RemoteReads::aborted_transactions_between(Partition& partition,
                                                                                               Offset from, Offset to) {
-  const LogSnapshot snapshot(partition);
+  const ReadState snapshot(partition);
   std::optional search = AbortedSearch{.range = {std::max(from, snapshot.cold.offsets.from), to}};
   if (const OffsetRange range = search->range; range.from < snapshot.cold.offsets.to) {
     MOLDAU_CO_TRY(search,
@@ -108,7 +108,7 @@ task<RemoteResult<OffsetLookupResult>> RemoteReads::find_upload_offset(const Col
 }
 
 task<RemoteResult<OffsetLookupResult>> RemoteReads::offset_for_timestamp(Partition& partition, int64_t timestamp_ms) {
-  const LogSnapshot snapshot(partition);
+  const ReadState snapshot(partition);
   const ColdLog& cold = snapshot.cold;
   if (timestamp_ms < storage::max_timestamp)
     co_return co_await on_first_shard([&] { return find_upload_offset(cold, timestamp_ms); });
@@ -128,7 +128,7 @@ task<RemoteResult<OffsetLookupResult>> RemoteReads::offset_for_timestamp(Partiti
 }
 
 task<int64_t> RemoteReads::segment_timestamp_ms(Partition& partition, Offset offset) {
-  LogSnapshot snapshot(partition);
+  ReadState snapshot(partition);
   snapshot.cold.offsets = {offset, offset + 1};
   const auto found = co_await on_first_shard([&] { return runtime::ready(reader_.max_timestamp_ms(snapshot.cold)); });
   co_return found.value_or(-1);

@@ -17,6 +17,7 @@ class RemoteReads final : public replicas::RemoteTier {
         leaders_(context.replicas, peer_options) {}
 
   [[nodiscard]] bool has_store() const override { return context_.store != nullptr; }
+  [[nodiscard]] bool has_backup() const override { return has_store() && context_.config.backup_interval_ms > 0; }
   runtime::task<RemoteResult<storage::ReadInfo>> read(replicas::Partition& partition, Offset offset,
                                                       replicas::RemoteReadOptions options) override;
   runtime::task<RemoteResult<std::vector<storage::AbortedTransaction>>> aborted_transactions_between(

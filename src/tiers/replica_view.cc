@@ -23,13 +23,13 @@ TieringPolicy policy_of(const metadata::TopicConfig& topic, const storage::LogCo
 
 task<log_result<ReplicaView>> take_view(replicas::ReplicaShard& shard, replicas::Partition& partition) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
-  // The leader epochs of a corrupt log may be wrong.
-  if (log->corruption().needs_truncation()) co_return fail(interrupted_error());
+  // The leader epochs of a corrupt log may be wrong, and a lost log is about to change.
+  if (log->corruption().needs_truncation() || (partition.is_leader() && partition.awaits_remote_history()))
+    co_return fail(interrupted_error());
   ReplicaView view{.topic = partition.topic(),
                    .partition = {partition.topic_id(), partition.index()},
                    .policy = policy_of(replicas::topic_config(shard, *shard.image, partition.topic()), log->config()),
                    .is_leader = partition.may_serve_as_leader(),
-                   .has_lost_log = partition.is_leader() && partition.awaits_remote_history(),
                    .leader_epoch = LeaderEpoch(partition.leader_epoch()),
                    .history = history_of(*log),
                    .log_start = log->log_start_offset(),
@@ -46,10 +46,13 @@ task<log_result<ReplicaView>> take_view(replicas::ReplicaShard& shard, replicas:
     log_result<uint32_t> committed_bytes = segment.size_bytes();
     if (end > high_watermark) committed_bytes = co_await segment.scan_start_position(high_watermark);
     const log_result<int64_t> max_timestamp_ms = co_await segment.largest_timestamp_ms();
+    log_result<int64_t> written_ms = INT64_MAX;
+    if (view.policy.copy_lag_ms > 0) written_ms = co_await segment.modified_ms();
     if (segment.is_deleted() || truncation_count != log->truncation_count()) co_return fail(interrupted_error());
+    if (!written_ms) co_return fail(written_ms.error());
     if (!committed_bytes || !max_timestamp_ms)
       co_return fail(committed_bytes ? max_timestamp_ms.error() : committed_bytes.error());
-    view.segments.push_back({{segment.base_offset(), end}, *committed_bytes, *max_timestamp_ms});
+    view.segments.push_back({{segment.base_offset(), end}, *committed_bytes, *max_timestamp_ms, *written_ms});
   }
   co_return view;
 }

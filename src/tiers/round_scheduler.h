@@ -12,8 +12,7 @@ namespace moldau::tiers {
 
 class RoundScheduler {
  public:
-  RoundScheduler(Context& context, MetadataTopic& metadata, Ownership& ownership)
-      : services_{context, metadata, ownership} {}
+  explicit RoundScheduler(TieringServices& services) : services_(services) {}
 
   // Starts the rounds that are due. Call every second.
   [[nodiscard]] runtime::task<void> tick();
@@ -36,7 +35,7 @@ class RoundScheduler {
   void add_formerly_tiered(std::map<PartitionId, Fingerprint>& partitions);
   runtime::task<void> run_rounds(Entry& entry);
 
-  TieringServices services_;
+  TieringServices& services_;
   std::map<PartitionId, Entry> entries_;
   runtime::Scope rounds_;
 };

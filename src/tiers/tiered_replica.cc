@@ -54,10 +54,6 @@ task<TieredReplica::Outcome> TieredReplica::run_round() {
       partition_, [](ReplicaShard&, Partition& partition) { return partition.log().find_local_retention_start(); });
   local_retention_start_ = retention_start.value_or(Offset(0));
   if (!co_await run_step("loading the remote segments of", &TieredReplica::refresh)) co_return Outcome::failed;
-  if (view_.has_lost_log) {
-    const bool has_resumed = co_await run_step("recovering the lost log of", &TieredReplica::resume_lost_log);
-    co_return has_resumed ? Outcome::has_more_work : Outcome::failed;
-  }
   update_status();
   // Retention must not mistake a gap that can be repaired for deleted records.
   bool has_succeeded = co_await run_step("repairing the remote segments of", &TieredReplica::repair_gaps);

@@ -17,7 +17,16 @@ struct TieringServices {
   Ownership& ownership;
   Slots upload_slots{8};
   Slots request_slots{16};  // for rounds of small requests
+  Slots verification_slots{4};
 };
+
+// The complete segments in the store that end after `from` and are not recorded as copied, by base offset.
+runtime::task<log_result<std::vector<RemoteSegment>>> find_unrecorded_segments(TieringServices& services,
+                                                                               std::string topic, PartitionId partition,
+                                                                               Offset from);
+// Writes the records that put such segments of one partition into `state`.
+runtime::task<log_result<>> record_segments(MetadataTopic& metadata, std::vector<RemoteSegment> segments,
+                                            SegmentState state);
 
 // The state of a partition that this broker leads, as of the last round.
 struct TieringStatus {
@@ -61,18 +70,15 @@ class TieredReplica {
   // tiered_replica_deletions.cc
   runtime::task<log_result<>> apply_retention();
   runtime::task<log_result<>> delete_remote_segments();
-  runtime::task<log_result<>> delete_segments(std::vector<RemoteSegmentPtr> segments);
-  runtime::task<log_result<>> delete_tails_before(const std::vector<RemoteSegmentPtr>& segments);
+  runtime::task<log_result<>> mark_deleted(std::vector<RemoteSegmentPtr> segments);
+  runtime::task<log_result<>> delete_abandoned_uploads(std::vector<RemoteSegmentPtr> segments);
   runtime::task<log_result<>> delete_local_segments();
   runtime::task<log_result<>> sweep_orphans();
 
   // tiered_replica_repair.cc
   runtime::task<log_result<>> repair_gaps();
   runtime::task<log_result<>> infer_lost_epochs();
-  runtime::task<log_result<std::vector<RemoteSegment>>> find_unrecorded_segments(Offset from);
-  runtime::task<log_result<>> record_segments(std::vector<RemoteSegment> segments);
   runtime::task<log_result<>> check_for_gaps();
-  runtime::task<log_result<>> resume_lost_log();
 
   TieringServices& services_;
   Context& context_;

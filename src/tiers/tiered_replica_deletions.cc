@@ -1,8 +1,7 @@
 // Retention, and the deletion of remote segments, local segments and orphaned objects.
-#include "base/events.h"
 #include "base/log.h"
 #include "tiers/bucket/segment_objects.h"
-#include "tiers/catalog/tail.h"
+#include "tiers/housekeeper.h"
 #include "tiers/tiered_replica.h"
 
 namespace moldau::tiers {
@@ -13,7 +12,8 @@ using runtime::task;
 
 namespace {
 
-constexpr size_t max_deletions_per_round = 16;
+constexpr size_t max_deletions_per_round = 100;
+constexpr int max_verifications_per_round = 4;
 constexpr int64_t follower_wait_us = 5'000'000;
 
 // Waits a little for the followers, so that a new leader will not offer records whose objects are gone.
@@ -24,12 +24,9 @@ task<log_result<>> advance_log_start(Partition& partition, LeaderEpoch epoch, Of
   co_return log_result<>{};
 }
 
-task<void> remove_into(objects::ObjectStore& store, RemoteSegmentPtr segment, std::vector<RemoteSegmentPtr>& removed,
-                       log_result<>& outcome) {
-  if (const auto done = co_await remove_segment(store, *segment); done)
-    removed.push_back(std::move(segment));
-  else
-    outcome = fail(to_storage_error(done.error()));
+task<log_result<>> throttle_verification(Context& context, uint64_t size_bytes) {
+  if (!co_await context.throttle(context.fetch_throttle, size_bytes)) co_return fail(interrupted_error());
+  co_return log_result<>{};
 }
 
 }  // namespace
@@ -48,6 +45,7 @@ task<log_result<>> TieredReplica::apply_retention() {
   co_return co_await refresh();
 }
 
+// The backup coordinator deletes the objects, once no restore point needs them.
 task<log_result<>> TieredReplica::delete_remote_segments() {
   if (!view_.is_leader || context_.config.is_read_only) co_return log_result<>{};
   MOLDAU_CO_TRY(const RemoteLog* log, remote());
@@ -55,39 +53,13 @@ task<log_result<>> TieredReplica::delete_remote_segments() {
   if (segments.empty()) co_return log_result<>{};
   const bool has_more = segments.size() > max_deletions_per_round;
   if (has_more) segments.resize(max_deletions_per_round);
-  MOLDAU_CO_CHECK(co_await delete_segments(segments));
-  events::emit(events::RemoteSegmentsDeleted{});
-  log_info("{}-{}: deleted {} remote segments, the last of which ended at offset {}", view_.topic, partition_.index,
-           segments.size(), segments.back()->end_offset - 1);
+  MOLDAU_CO_CHECK(co_await mark_deleted(segments));
   has_more_work_ = has_more_work_ || has_more;
   co_return log_result<>{};
 }
 
-// Otherwise a restore would find a tail, then a gap where the expired segments were, and take that for an interrupted
-// upload. The backup removes such tails too, but only once per interval.
-task<log_result<>> TieredReplica::delete_tails_before(const std::vector<RemoteSegmentPtr>& segments) {
-  Offset expired_end{0};
-  for (const RemoteSegmentPtr& segment : segments)
-    if (segment->end_offset <= view_.log_start) expired_end = std::max(expired_end, segment->end_offset);
-  if (expired_end == Offset(0)) co_return log_result<>{};
-  MOLDAU_CO_TRY(const RemoteLog* log, remote());
-  const Offset unneeded_end =
-      view_.policy.is_tiered ? uploaded_end(*log, view_.local_start, view_.history) : view_.log_start;
-  MOLDAU_CO_TRY(const objects::Listing listing,
-                to_log_result(co_await context_.store->list(tails_prefix(partition_), objects::ListDepth::recursive)));
-  for (const objects::ObjectInfo& object : listing.objects) {
-    const std::optional<Tail> tail = parse_tail(object);
-    if (!tail || tail->writer > view_.leader_epoch || tail->from >= expired_end || tail->to > unneeded_end) continue;
-    MOLDAU_CO_CHECK(co_await services_.ownership.check_for_deleting());
-    MOLDAU_CO_CHECK(to_log_result(co_await context_.store->remove(object.key)));
-  }
-  co_return log_result<>{};
-}
-
-// A segment stays in the state deletion_started until its objects are gone, so a failure is not forgotten.
-task<log_result<>> TieredReplica::delete_segments(std::vector<RemoteSegmentPtr> segments) {
+task<log_result<>> TieredReplica::mark_deleted(std::vector<RemoteSegmentPtr> segments) {
   const Slots::Guard slot = co_await services_.request_slots.acquire();
-  MOLDAU_CO_CHECK(co_await services_.ownership.check_for_deleting());
   MOLDAU_CO_CHECK(co_await confirm_leadership());
   // Tiering may have been switched on again in the meantime.
   const bool was_tiered = view_.policy.is_tiered;
@@ -95,22 +67,14 @@ task<log_result<>> TieredReplica::delete_segments(std::vector<RemoteSegmentPtr> 
     return runtime::ready(partition.log().config().is_tiered == was_tiered ? log_result<>{}
                                                                            : fail(interrupted_error()));
   }));
-  MOLDAU_CO_CHECK(co_await delete_tails_before(segments));
-  MOLDAU_CO_TRY(const RemoteLog* log, remote());
-  std::vector<RemoteSegmentPtr> unmarked;
-  for (const RemoteSegmentPtr& segment : segments)
-    if (const auto entry = log->entries().find(segment->id);
-        entry != log->entries().end() && entry->second.state != SegmentState::deletion_started)
-      unmarked.push_back(segment);
-  MOLDAU_CO_CHECK(co_await services_.metadata.publish(unmarked, SegmentState::deletion_started));
-  std::vector<RemoteSegmentPtr> removed;
-  log_result<> outcome;
-  runtime::Scope removals;
-  for (const RemoteSegmentPtr& segment : segments)
-    removals.spawn(remove_into(*context_.store, segment, removed, outcome));
-  co_await removals.join();
-  MOLDAU_CO_CHECK(co_await services_.metadata.publish(removed, SegmentState::deleted));
-  co_return outcome;
+  co_return co_await services_.metadata.publish(segments, SegmentState::deletion_started);
+}
+
+// They were never recorded as copied, so no restore point has them.
+task<log_result<>> TieredReplica::delete_abandoned_uploads(std::vector<RemoteSegmentPtr> segments) {
+  MOLDAU_CO_CHECK(co_await services_.ownership.check_for_deleting());
+  MOLDAU_CO_CHECK(co_await mark_deleted(segments));
+  co_return co_await remove_marked_segments(context_, services_.metadata, std::move(segments));
 }
 
 task<log_result<>> TieredReplica::delete_local_segments() {
@@ -132,14 +96,22 @@ task<log_result<>> TieredReplica::delete_local_segments() {
   const Offset wanted = boundary_below(spans.empty() ? view_.local_start : spans.back().to);
   if (wanted <= view_.local_start) co_return log_result<>{};
 
-  const Slots::Guard slot = co_await services_.request_slots.acquire();
+  const Slots::Guard slot = co_await services_.verification_slots.acquire();
   // A cluster that was restored from this store may delete the objects.
   MOLDAU_CO_CHECK(co_await services_.ownership.check_for_writing());
-  // The records say what was uploaded, but not that this broker can reach it: a directory may not be shared.
+  // The records say what was uploaded, but not that it is intact, nor that this broker can reach it: a directory may
+  // not be shared.
   Offset reachable = view_.local_start;
   log_result<> outcome;
   for (auto span = spans.begin(); outcome && reachable < wanted; ++span) {
-    const log_result<> checked = co_await check_objects(*context_.store, *span->segment);
+    // A backlog frees the disk step by step, and does not keep the uploads waiting.
+    if (span - spans.begin() >= max_verifications_per_round && boundary_below(reachable) > view_.local_start) {
+      has_more_work_ = true;
+      break;
+    }
+    const log_result<> checked =
+        co_await read_segment(context_.environment(), *context_.store, *span->segment,
+                              [this](const Bytes& block) { return throttle_verification(context_, block.size()); });
     if (checked) {
       reachable = span->to;
       continue;
@@ -176,11 +148,17 @@ task<log_result<>> TieredReplica::sweep_orphans() {
                                                             objects::ListDepth::recursive)));
   MOLDAU_CO_CHECK(co_await services_.metadata.catch_up(partition_));
   MOLDAU_CO_TRY(const RemoteLog* before, remote());
-  MOLDAU_CO_TRY(const std::vector<RemoteSegment> unrecorded,
+  MOLDAU_CO_TRY(std::vector<RemoteSegment> unrecorded,
                 co_await read_manifests(*context_.store, unrecorded_manifests(*before, listing.objects)));
   MOLDAU_CO_TRY(const RemoteLog* log, remote());
-  const std::vector<std::string> keys = plan_sweep(view_, *log, listing.objects, unrecorded);
+  std::vector<std::string> keys = plan_sweep(view_, *log, listing.objects, unrecorded);
   if (!keys.empty()) MOLDAU_CO_CHECK(co_await confirm_leadership());
+  // A restore point may need a complete segment, although its record is lost or belongs to another history.
+  std::erase_if(unrecorded, [&keys](const RemoteSegment& segment) {
+    return std::erase_if(keys,
+                         [&](const std::string& key) { return parse_object_key(key)->segment_id == segment.id; }) == 0;
+  });
+  MOLDAU_CO_CHECK(co_await record_segments(services_.metadata, std::move(unrecorded), SegmentState::deletion_started));
   for (const std::string& key : keys) {
     MOLDAU_CO_CHECK(co_await services_.ownership.check_for_deleting());
     MOLDAU_CO_CHECK(to_log_result(co_await context_.store->remove(key)));

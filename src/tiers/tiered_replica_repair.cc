@@ -28,9 +28,10 @@ task<log_result<>> TieredReplica::repair_gaps() {
   // Only a local record tells a follower which history is its own.
   if (!view_.is_leader && view_.local_start == view_.history.end) co_return log_result<>{};
   if (gaps != searched_gaps_ || context_.now_us() >= next_search_us_) {
-    MOLDAU_CO_TRY(std::vector<RemoteSegment> segments, co_await find_unrecorded_segments(gaps.front().from));
+    MOLDAU_CO_TRY(std::vector<RemoteSegment> segments,
+                  co_await find_unrecorded_segments(services_, view_.topic, partition_, gaps.front().from));
     if (view_.is_leader) {
-      MOLDAU_CO_CHECK(co_await record_segments(std::move(segments)));
+      MOLDAU_CO_CHECK(co_await record_segments(services_.metadata, std::move(segments), SegmentState::copied));
     } else if (!segments.empty() && segments.front().base_offset < gaps.back().to) {
       // A follower waits for the leader's records: without them, it could infer the epochs of a truncated history.
       co_return log_result<>{};
@@ -41,31 +42,31 @@ task<log_result<>> TieredReplica::repair_gaps() {
   co_return co_await infer_lost_epochs();
 }
 
-// The complete segments in the store that end after `from` and are not recorded as copied, by base offset.
-task<log_result<std::vector<RemoteSegment>>> TieredReplica::find_unrecorded_segments(Offset from) {
-  const Slots::Guard slot = co_await services_.request_slots.acquire();
+task<log_result<std::vector<RemoteSegment>>> find_unrecorded_segments(TieringServices& services, std::string topic,
+                                                                      PartitionId partition, Offset from) {
+  const Slots::Guard slot = co_await services.request_slots.acquire();
+  objects::ObjectStore& store = *services.context.store;
   MOLDAU_CO_TRY(const objects::Listing listing,
-                to_log_result(co_await context_.store->list(partition_prefix(view_.topic, partition_),
-                                                            objects::ListDepth::recursive)));
-  MOLDAU_CO_TRY(const RemoteLog* log, remote());
+                to_log_result(co_await store.list(partition_prefix(topic, partition), objects::ListDepth::recursive)));
+  MOLDAU_CO_TRY(const RemoteLog* log, services.metadata.log_of(partition));
   MOLDAU_CO_TRY(std::vector<RemoteSegment> segments,
-                co_await read_manifests(*context_.store, unrecorded_manifests(*log, listing.objects)));
+                co_await read_manifests(store, unrecorded_manifests(*log, listing.objects)));
   std::erase_if(segments, [&](const RemoteSegment& segment) {
     return segment.end_offset <= from || !has_all_objects(segment, listing.objects);
   });
   co_return segments;
 }
 
-task<log_result<>> TieredReplica::record_segments(std::vector<RemoteSegment> segments) {
+task<log_result<>> record_segments(MetadataTopic& metadata, std::vector<RemoteSegment> segments, SegmentState state) {
   if (segments.empty()) co_return log_result<>{};
-  log_warning("{}-{}: {} lacks the records of {} remote segments; writing them again from the manifests", view_.topic,
-              partition_.index, remote_log_metadata_topic, segments.size());
+  log_warning("{}-{}: {} lacks the records of {} remote segments; writing them again from the manifests",
+              segments.front().topic, segments.front().partition.index, remote_log_metadata_topic, segments.size());
   std::vector<MetadataTopic::Change> changes;
   for (size_t i = 0; i < segments.size(); ++i) {
     const auto segment = std::make_shared<const RemoteSegment>(std::move(segments[i]));
-    changes.insert(changes.end(), {{segment, SegmentState::copy_started}, {segment, SegmentState::copied}});
+    changes.insert(changes.end(), {{segment, SegmentState::copy_started}, {segment, state}});
     if (i + 1 == segments.size() || changes.size() >= 2 * max_recorded_per_batch)
-      MOLDAU_CO_CHECK(co_await services_.metadata.publish(std::exchange(changes, {})));
+      MOLDAU_CO_CHECK(co_await metadata.publish(std::exchange(changes, {})));
   }
   co_return log_result<>{};
 }
@@ -103,33 +104,6 @@ task<log_result<>> TieredReplica::check_for_gaps() {
           "no remote segment is known for offsets {} to {}, so consumers cannot get past them. Run moldau tiers "
           "verify, and restore the missing objects; or give up all records before offset {} with DeleteRecords",
           gaps.front().from, gaps.front().to - 1, gaps.front().to)));
-}
-
-task<log_result<>> TieredReplica::resume_lost_log() {
-  MOLDAU_CO_CHECK(co_await services_.metadata.catch_up(partition_));
-  // The metadata records may have been on the same disk.
-  MOLDAU_CO_TRY(std::vector<RemoteSegment> unrecorded, co_await find_unrecorded_segments(view_.history.end));
-  MOLDAU_CO_CHECK(co_await record_segments(std::move(unrecorded)));
-  MOLDAU_CO_TRY(const RemoteLog* log, remote());
-  std::vector<RemoteSegmentPtr> segments = log->ending_from(view_.history.end + 1);
-  std::erase_if(segments,
-                [this](const RemoteSegmentPtr& segment) { return segment->last_epoch() >= view_.leader_epoch; });
-  std::optional<storage::RemotePrefix> prefix;
-  if (!segments.empty()) {
-    const RemoteSegmentPtr newest = std::ranges::max(segments, {}, [](const RemoteSegmentPtr& segment) {
-      return std::pair(segment->last_epoch(), segment->end_offset);
-    });
-    MOLDAU_CO_TRY(prefix, co_await get_prefix_after(*context_.store, *newest, view_.log_start));
-    MOLDAU_CO_TRY(log, remote());
-    const std::vector<Span> spans = log->spans({view_.log_start, prefix->end}, {prefix->epochs, prefix->end});
-    if (spans.empty()) co_return fail(interrupted_error());
-    prefix->log_start = std::max(spans.front().from, prefix->epochs.earliest()->start_offset);
-    log_warning("{}-{}: the local log was lost; continuing after offset {}, the last one in remote storage",
-                view_.topic, partition_.index, prefix->end - 1);
-  }
-  co_return co_await context_.on_partition(partition_, [&](replicas::ReplicaShard&, replicas::Partition& partition) {
-    return partition.resume_after(prefix, view_.leader_epoch);
-  });
 }
 
 }  // namespace moldau::tiers

@@ -161,6 +161,39 @@ TEST(Uploads, are_repeated_if_an_object_is_truncated_before_the_local_segment_is
   EXPECT_TRUE(cluster.eventually([&] { return cluster.keys(ObjectKind::log).size() == 3; }));
 }
 
+TEST(Uploads, are_repeated_if_a_bit_flips_in_the_store_before_the_local_segment_is_deleted) {
+  TieredCluster cluster(1, 1, {{"local.retention.bytes", "-2"}});
+  cluster.write(70);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.keys(ObjectKind::manifest).size() == 3; }));
+  cluster.world.run_for(2 * second_us);
+  for (const ObjectKind kind : {ObjectKind::log, ObjectKind::indexes})
+    cluster.bucket.objects[cluster.keys(kind)[static_cast<size_t>(kind)]].bytes.at(100) ^= std::byte{1};
+  cluster.alter({{"local.retention.bytes", "1"}});
+  ASSERT_TRUE(cluster.offload());
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+}
+
+TEST(Uploads, do_not_follow_the_timestamps_of_a_backfill) {
+  constexpr int64_t day_ms = 86'400'000;
+  TieredCluster cluster(1, 1,
+                        {{"local.retention.bytes", "-2"}, {"local.retention.ms", "3000"}, {"segment.ms", "3600000"}});
+  for (int64_t day = 1; day <= 15; ++day) {
+    cluster.write(1, day * day_ms);
+    cluster.world.run_for(second_us);
+  }
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.local_segments(1) == std::vector<int64_t>{15}; }));
+  EXPECT_THAT(cluster.keys(ObjectKind::log), SizeIs(1));
+}
+
+TEST(Uploads, free_the_disk_in_spite_of_timestamps_in_the_future) {
+  TieredCluster cluster(1, 1,
+                        {{"local.retention.bytes", "-2"},
+                         {"local.retention.ms", "3000"},
+                         {"message.timestamp.after.max.ms", "9223372036854775807"}});
+  cluster.write(50, INT64_MAX / 4);
+  EXPECT_TRUE(cluster.eventually([&] { return cluster.local_segments(1) == std::vector<int64_t>{50}; }));
+}
+
 TEST(Uploads, stay_within_the_copy_quota) {
   TieredCluster cluster(1, 1, {}, "remote.log.manager.copy.max.bytes.per.second=1000\n");
   const int64_t start_us = cluster.world.now_us();
@@ -197,6 +230,19 @@ TEST(Retention, never_offers_records_whose_objects_are_being_deleted) {
   cluster.alter({{"retention.bytes", "10000"}});
   ASSERT_TRUE(cluster.eventually([&] { return is_deleting; }));
   EXPECT_GT(cluster.list_offset(storage::earliest_timestamp), 0);
+}
+
+TEST(Retention, repeats_a_deletion_that_failed) {
+  TieredCluster cluster;
+  cluster.write(50);
+  ASSERT_TRUE(cluster.offload());
+  int failures = 0;
+  cluster.bucket.on_request = [&](RequestKind kind, const std::string&) -> std::optional<objects::Error> {
+    if (kind == RequestKind::remove && ++failures < 5) return objects::Error{};
+    return std::nullopt;
+  };
+  cluster.alter({{"retention.bytes", "1"}});
+  EXPECT_TRUE(cluster.eventually([&] { return cluster.keys(ObjectKind::log).empty(); }, 20));
 }
 
 TEST(Retention, by_age_empties_both_tiers) {

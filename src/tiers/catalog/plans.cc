@@ -39,7 +39,7 @@ bool is_redundant(const ReplicaView& replica, const RemoteLog& remote, OffsetRan
 bool should_delete(const ReplicaView& replica, const RemoteLog& remote, const RemoteLog::Entry& entry) {
   const RemoteSegment& segment = *entry.segment;
   if (segment.last_epoch() > replica.leader_epoch) return false;  // this leader has been replaced
-  if (entry.state == SegmentState::deletion_started) return true;
+  if (entry.state == SegmentState::deletion_started) return false;
   if (!replica.policy.is_tiered) return replica.policy.deletes_on_disable;
   if (segment.end_offset <= replica.log_start) return true;
   // The record that finishes an earlier leader's attempt may still arrive, and a replica may then rely on it.
@@ -71,8 +71,9 @@ std::vector<LocalSegment> plan_uploads(const ReplicaView& replica, const RemoteL
     if (segment.offsets.to > covered) covered = uploaded_end(remote, covered, replica.history);
     if (segment.offsets.to <= covered) continue;
     if (segment.offsets.to > replica.last_stable) break;
-    const bool is_old = policy.copy_lag_ms == 0 ||
-                        (policy.copy_lag_ms > 0 && segment.max_timestamp_ms <= replica.now_ms - policy.copy_lag_ms);
+    const int64_t newest_ms = std::min(segment.max_timestamp_ms, segment.written_ms);
+    const bool is_old =
+        policy.copy_lag_ms == 0 || (policy.copy_lag_ms > 0 && newest_ms <= replica.now_ms - policy.copy_lag_ms);
     const bool is_far_behind = policy.copy_lag_bytes >= 0 && std::cmp_greater_equal(newer_bytes, policy.copy_lag_bytes);
     const bool has_no_limit = policy.copy_lag_ms < 0 && policy.copy_lag_bytes < 0;
     if (!is_old && !is_far_behind && !has_no_limit) break;

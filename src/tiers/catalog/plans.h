@@ -13,6 +13,7 @@ struct LocalSegment {
   OffsetRange offsets;
   uint64_t size_bytes = 0;  // committed bytes only
   int64_t max_timestamp_ms = -1;
+  int64_t written_ms = INT64_MAX;  // the time of the last write, if remote.copy.lag.ms needs it
 };
 
 // A topic's settings, with defaults resolved. -1 means no limit.
@@ -32,7 +33,6 @@ struct ReplicaView {
   PartitionId partition;
   TieringPolicy policy;
   bool is_leader = false;
-  bool has_lost_log = false;  // Partition::awaits_remote_history(); the replica does not act as leader yet
   LeaderEpoch leader_epoch;
   History history;
   Offset log_start;
@@ -56,7 +56,7 @@ struct ReplicaView {
 // is known for them.
 [[nodiscard]] Offset plan_log_start(const ReplicaView& replica, const RemoteLog& remote);
 
-// The segments that the leader should delete. It must have no upload in progress.
+// The segments that the leader should mark as deleted. It must have no upload in progress.
 [[nodiscard]] std::vector<RemoteSegmentPtr> plan_deletions(const ReplicaView& replica, const RemoteLog& remote);
 
 // The keys of the manifests among a partition's `listed` objects whose segments are not recorded as copied or beyond.

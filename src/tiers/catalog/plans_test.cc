@@ -101,7 +101,7 @@ TEST_F(Plans, never_advance_the_log_start_for_lack_of_segments) {
 TEST_F(Plans, advance_the_log_start_past_what_an_earlier_leader_deleted) {
   remote.change_state(Uuid{7, 1}, SegmentState::deletion_started);
   EXPECT_EQ(log_start(), 100);
-  EXPECT_THAT(deletions(), ElementsAre(1));
+  EXPECT_THAT(deletions(), IsEmpty()) << "it is marked already";
 }
 
 TEST_F(Plans, delete_only_whole_segments_below_the_log_start) {

@@ -44,7 +44,7 @@ def check_history(node, values):
 @pytest.mark.parametrize("kind", (DirectoryStore, *S3_SERVERS))
 def test_history_survives_a_kill_and_expires(world, kind):
     store = kind(world).start()
-    node = start_node(world, store.settings(), segment_bytes=10 * MIB)
+    node = start_node(world, store.settings() | {"moldau.remote.backup.interval.ms": "200", "moldau.remote.backup.retention.ms": "1000"}, segment_bytes=10 * MIB)
     values = fill(node, 32)
     eventually(lambda: store.list(TOPIC), "the first object is uploaded")
     node.kill()
