@@ -113,12 +113,13 @@ constexpr HandlerEntry handler_entries[] = {
     serve<ApiKey::delete_share_group_offsets, handle_delete_share_group_offsets>,
     serve<ApiKey::streams_group_topology_description_update, handle_streams_group_topology_description_update>,
     serve<ApiKey::unregister_controller, handle_unregister_controller>,
+    serve<ApiKey::backup_round, handle_backup_round>,
+    serve<ApiKey::manage_backup, handle_manage_backup>,
+    serve<ApiKey::restore_records, handle_restore_records>,
 };
 
-constexpr size_t table_size = 128;
-
-std::array<ApiHandler, table_size> make_handler_table(ListenerRole role) {
-  std::array<ApiHandler, table_size> table{};
+std::array<ApiHandler, protocol::api_index_count> make_handler_table(ListenerRole role) {
+  std::array<ApiHandler, protocol::api_index_count> table{};
   for (const HandlerEntry& entry : handler_entries) {
     const protocol::ApiInfo& info = protocol::api_info(entry.key);
     protocol::VersionRange versions = advertised_versions(info, role);
@@ -127,7 +128,7 @@ std::array<ApiHandler, table_size> make_handler_table(ListenerRole role) {
     // (KAFKA-18659). As in Kafka, only version 3 and later are served.
     if (entry.key == ApiKey::produce) versions.min = 3;
     // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the name is a string literal
-    table[static_cast<size_t>(entry.key)] = {entry.handle, versions, info.name.data()};
+    table[protocol::api_index(static_cast<int16_t>(entry.key))] = {entry.handle, versions, info.name.data()};
   }
   // A controller hosts no topic partitions; its Fetch API serves the metadata log.
   if (role == ListenerRole::controller)
@@ -144,9 +145,8 @@ const protocol::VersionRange& advertised_versions(const protocol::ApiInfo& api, 
 const ApiHandler& find_handler(int16_t api_key, ListenerRole role) {
   static const auto broker_table = make_handler_table(ListenerRole::broker);
   static const auto controller_table = make_handler_table(ListenerRole::controller);
-  static const ApiHandler no_handler{};
   const auto& table = role == ListenerRole::broker ? broker_table : controller_table;
-  return api_key >= 0 && static_cast<size_t>(api_key) < table_size ? table[static_cast<size_t>(api_key)] : no_handler;
+  return table[protocol::api_index(api_key)];
 }
 
 }  // namespace moldau::broker

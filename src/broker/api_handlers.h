@@ -48,6 +48,7 @@ runtime::task<Reply> handle_alter_user_scram_credentials(RequestContext& context
 runtime::task<Reply> handle_api_versions(RequestContext& context, Gate<ApiKey::api_versions> gate);
 runtime::task<Reply> handle_assign_replicas_to_dirs(RequestContext& context,
                                                     Gate<ApiKey::assign_replicas_to_dirs> gate);
+runtime::task<Reply> handle_backup_round(RequestContext& context, Gate<ApiKey::backup_round> gate);
 runtime::task<Reply> handle_begin_quorum_epoch(RequestContext& context, Gate<ApiKey::begin_quorum_epoch> gate);
 runtime::task<Reply> handle_broker_heartbeat(RequestContext& context, Gate<ApiKey::broker_heartbeat> gate);
 runtime::task<Reply> handle_broker_registration(RequestContext& context, Gate<ApiKey::broker_registration> gate);
@@ -114,6 +115,7 @@ runtime::task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::l
 runtime::task<Reply> handle_list_partition_reassignments(RequestContext& context,
                                                          Gate<ApiKey::list_partition_reassignments> gate);
 runtime::task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_transactions> gate);
+runtime::task<Reply> handle_manage_backup(RequestContext& context, Gate<ApiKey::manage_backup> gate);
 runtime::task<Reply> handle_metadata(RequestContext& context, Gate<ApiKey::metadata> gate);
 runtime::task<Reply> handle_offset_commit(RequestContext& context, Gate<ApiKey::offset_commit> gate);
 runtime::task<Reply> handle_offset_delete(RequestContext& context, Gate<ApiKey::offset_delete> gate);
@@ -127,6 +129,7 @@ runtime::task<Reply> handle_read_share_group_state_summary(RequestContext& conte
                                                            Gate<ApiKey::read_share_group_state_summary> gate);
 runtime::task<Reply> handle_remove_raft_voter(RequestContext& context, Gate<ApiKey::remove_raft_voter> gate);
 runtime::task<Reply> handle_renew_delegation_token(RequestContext& context, Gate<ApiKey::renew_delegation_token> gate);
+runtime::task<Reply> handle_restore_records(RequestContext& context, Gate<ApiKey::restore_records> gate);
 runtime::task<Reply> handle_sasl_authenticate(RequestContext& context, Gate<ApiKey::sasl_authenticate> gate);
 runtime::task<Reply> handle_sasl_handshake(RequestContext& context, Gate<ApiKey::sasl_handshake> gate);
 runtime::task<Reply> handle_share_acknowledge(RequestContext& context, Gate<ApiKey::share_acknowledge> gate);

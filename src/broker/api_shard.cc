@@ -95,7 +95,7 @@ bool ApiShard::should_log_auto_create_failure() {
 }
 
 ApiMetrics& ApiShard::api_metrics(int16_t api_key) {
-  ApiMetrics& entry = api_metrics_[static_cast<size_t>(api_key)];
+  ApiMetrics& entry = api_metrics_[protocol::api_index(api_key)];
   if (entry.requests == nullptr) {
     const std::string name(protocol::find_api(api_key)->name);
     entry.requests = &replicas.metrics.counter("moldau_requests_total", "Requests completed.", {{"api", name}});

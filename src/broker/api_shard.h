@@ -15,6 +15,7 @@
 #include "broker/notable_writers.h"
 #include "broker/rejection.h"
 #include "broker/request_memory.h"
+#include "protocol/api_table.h"
 #include "protocol/response_budget.h"
 #include "replicas/replicas.h"
 #include "security/authorizer.h"
@@ -66,7 +67,7 @@ class ApiShard {
 
  private:
   int64_t next_auto_create_log_us_ = 0;
-  std::array<ApiMetrics, 128> api_metrics_{};
+  std::array<ApiMetrics, protocol::api_index_count> api_metrics_{};
   std::unordered_map<replicas::PartitionKey, std::shared_ptr<Counter>, replicas::PartitionKeyHash> fetched_bytes_;
 };
 

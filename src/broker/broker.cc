@@ -13,7 +13,7 @@ Broker::Broker(replicas::Replicas& local_replicas, replicas::ReplicaMover& repli
                quorum::ControllerChannel& controller_channel, coordinators::GroupCoordinators& group_coordinators,
                coordinators::TransactionCoordinators& transaction_coordinators,
                coordinators::ShareCoordinators& share_coordinators, queues::ShareReaders& readers,
-               schedules::Schedules& local_schedules)
+               schedules::Schedules& local_schedules, replicas::BackupService& backup_service)
     : replicas(local_replicas),
       mover(replica_mover),
       controller(controller_channel),
@@ -22,6 +22,7 @@ Broker::Broker(replicas::Replicas& local_replicas, replicas::ReplicaMover& repli
       shares(share_coordinators),
       share_readers(readers),
       schedules(local_schedules),
+      backup(backup_service),
       config(local_replicas.config),
       shards(local_replicas.environment.shards(),
              [this, &local_replicas](const runtime::Shard& shard) {

@@ -17,6 +17,7 @@
 #include "coordinators/transaction_coordinators.h"
 #include "queues/share_readers.h"
 #include "quorum/controller_channel.h"
+#include "replicas/backup_service.h"
 #include "replicas/maintenance/replica_mover.h"
 #include "replicas/replicas.h"
 #include "schedules/schedules.h"
@@ -29,7 +30,8 @@ class Broker final : public replicas::Subscriber {
   // All arguments must outlive the broker.
   Broker(replicas::Replicas& replicas, replicas::ReplicaMover& mover, quorum::ControllerChannel& controller,
          coordinators::GroupCoordinators& groups, coordinators::TransactionCoordinators& transactions,
-         coordinators::ShareCoordinators& shares, queues::ShareReaders& share_readers, schedules::Schedules& schedules);
+         coordinators::ShareCoordinators& shares, queues::ShareReaders& share_readers, schedules::Schedules& schedules,
+         replicas::BackupService& backup);
 
   replicas::Replicas& replicas;
   replicas::ReplicaMover& mover;
@@ -39,6 +41,7 @@ class Broker final : public replicas::Subscriber {
   coordinators::ShareCoordinators& shares;
   queues::ShareReaders& share_readers;
   schedules::Schedules& schedules;
+  replicas::BackupService& backup;
   const metadata::NodeConfig& config;
   SharedQuotaBuckets quota_buckets;
   runtime::PerShard<ApiShard> shards;

@@ -9,10 +9,16 @@
 #include <set>
 
 #include "protocol/json/message_types.h"
+#include "protocol/messages/backup_round_request.h"
+#include "protocol/messages/backup_round_response.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
+#include "protocol/messages/manage_backup_request.h"
+#include "protocol/messages/manage_backup_response.h"
 #include "protocol/messages/offset_commit_request.h"
 #include "protocol/messages/offset_commit_response.h"
+#include "protocol/messages/restore_records_request.h"
+#include "protocol/messages/restore_records_response.h"
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"
 #include "protocol/topic_name.h"
@@ -241,12 +247,28 @@ task<void> check_cluster_action_apis(TestBroker& broker) {
 }
 TEST(DeniedCaller, cannot_call_cluster_action_apis) { with_broker(check_cluster_action_apis); }
 
+// Apache Kafka has no responses to compare these with.
+TEST(DeniedCaller, cannot_use_the_backup) {
+  with_broker([](TestBroker& broker) -> task<void> {
+    constexpr auto denied = protocol::ErrorCode::cluster_authorization_failed;
+    deny_everything(broker.broker());
+    EXPECT_EQ((co_await broker.send<protocol::BackupRoundResponse>(protocol::BackupRoundRequest{})).error_code, denied);
+    EXPECT_EQ((co_await broker.send<protocol::RestoreRecordsResponse>(protocol::RestoreRecordsRequest{})).error_code,
+              denied);
+    for (int8_t action = -1; action < 5; ++action)
+      EXPECT_EQ((co_await broker.send<protocol::ManageBackupResponse>(protocol::ManageBackupRequest{.action = action}))
+                    .error_code,
+                denied);
+  });
+}
+
 TEST(DeniedCaller, every_served_api_has_a_recorded_case) {
   std::set<std::string> covered;
   for (const Case& test_case : cases()) covered.insert(test_case.api);
   for (const security::ApiAccessChecks& line : security::access_table) {
     const auto& handler = broker::find_handler(static_cast<int16_t>(line.api), broker::ListenerRole::broker);
-    if (handler.handle != nullptr && !line.checks.empty())
+    if (handler.handle != nullptr && !line.checks.empty() &&
+        static_cast<int16_t>(line.api) < protocol::first_own_api_key)
       EXPECT_TRUE(covered.contains(handler.name)) << handler.name << " has no case in denied.txt";
   }
 }

@@ -51,6 +51,8 @@ class TestCluster {
 
   void start_controller() { boot(*controller_, controller_properties()); }
   void start(int id) { boot(member(id), broker_properties(id)); }
+  // Takes effect when a broker starts the next time.
+  void add_properties(std::string_view properties) { properties_ += properties; }
   // Starts a controlled shutdown and returns immediately.
   void request_stop(int id) { *member(id).stop_requested = true; }
   // Null unless the node is starting. A caller that aborts the startup must also call request_stop().
@@ -85,6 +87,30 @@ class TestCluster {
     world.boot(machine, [this, &shared_scenario = *shared_scenario](runtime::Environment& environment) {
       return connect(environment, shared_scenario);
     });
+  }
+
+  [[nodiscard]] std::string broker_properties(int id) const {
+    if (controllers_ == Controllers::first_broker)
+      return fmt::format(
+          "process.roles=broker,controller\nnode.id={0}\nlisteners=PLAINTEXT://{1}:9092,CONTROLLER://{1}:9093\n"
+          "controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={2}:9093\nlog.dirs=/data\n"
+          "offsets.topic.num.partitions=4\ngroup.initial.rebalance.delay.ms=0\n{3}",
+          id, host_of(id), host_of(1), properties_);
+    if (controllers_ == Controllers::every_broker) {
+      std::string voters;
+      for (size_t voter = 1; voter <= brokers_.size(); ++voter)
+        voters += fmt::format("{}{}@{}:9093", voter == 1 ? "" : ",", voter, host_of(static_cast<int>(voter)));
+      return fmt::format(
+          "process.roles=broker,controller\nnode.id={0}\nlisteners=PLAINTEXT://{1}:9092,CONTROLLER://{1}:9093\n"
+          "controller.listener.names=CONTROLLER\ncontroller.quorum.voters={2}\nlog.dirs=/data\n"
+          "offsets.topic.num.partitions=4\ngroup.initial.rebalance.delay.ms=0\n{3}",
+          id, host_of(id), voters, properties_);
+    }
+    return fmt::format(
+        "process.roles=broker\nnode.id={0}\nlisteners=PLAINTEXT://{1}:9092\ncontroller.listener.names=CONTROLLER\n"
+        "controller.quorum.bootstrap.servers={2}:9093\nlog.dirs=/data\noffsets.topic.num.partitions=4\n"
+        "group.initial.rebalance.delay.ms=0\n{3}",
+        id, host_of(id), host_of(controller_id), properties_);
   }
 
   runtime::simulated::World world;
@@ -127,29 +153,6 @@ class TestCluster {
         "process.roles=controller\nnode.id={0}\nlisteners=CONTROLLER://{1}:9093\n"
         "controller.listener.names=CONTROLLER\nlog.dirs=/data\nremote.log.storage.system.enable=true\n",
         controller_id, host_of(controller_id));
-  }
-  [[nodiscard]] std::string broker_properties(int id) const {
-    if (controllers_ == Controllers::first_broker)
-      return fmt::format(
-          "process.roles=broker,controller\nnode.id={0}\nlisteners=PLAINTEXT://{1}:9092,CONTROLLER://{1}:9093\n"
-          "controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={2}:9093\nlog.dirs=/data\n"
-          "offsets.topic.num.partitions=4\ngroup.initial.rebalance.delay.ms=0\n{3}",
-          id, host_of(id), host_of(1), properties_);
-    if (controllers_ == Controllers::every_broker) {
-      std::string voters;
-      for (size_t voter = 1; voter <= brokers_.size(); ++voter)
-        voters += fmt::format("{}{}@{}:9093", voter == 1 ? "" : ",", voter, host_of(static_cast<int>(voter)));
-      return fmt::format(
-          "process.roles=broker,controller\nnode.id={0}\nlisteners=PLAINTEXT://{1}:9092,CONTROLLER://{1}:9093\n"
-          "controller.listener.names=CONTROLLER\ncontroller.quorum.voters={2}\nlog.dirs=/data\n"
-          "offsets.topic.num.partitions=4\ngroup.initial.rebalance.delay.ms=0\n{3}",
-          id, host_of(id), voters, properties_);
-    }
-    return fmt::format(
-        "process.roles=broker\nnode.id={0}\nlisteners=PLAINTEXT://{1}:9092\ncontroller.listener.names=CONTROLLER\n"
-        "controller.quorum.bootstrap.servers={2}:9093\nlog.dirs=/data\noffsets.topic.num.partitions=4\n"
-        "group.initial.rebalance.delay.ms=0\n{3}",
-        id, host_of(id), host_of(controller_id), properties_);
   }
 
   void boot(Member& member, const std::string& properties) {

@@ -57,9 +57,10 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config, tie
       schedules_(replicas_, groups_, shares_,
                  [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); }),
       tiers_(
-          replicas_, [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
+          replicas_, transactions_,
+          [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
           inter_broker_options(), std::move(tiering)),
-      broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_, schedules_),
+      broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_, schedules_, tiers_),
       listeners_(environment_, config_, security_, replicas_.first_shard().metrics, session_callbacks()) {
   broker_.validate_config = [this](metadata::ConfigMap effective) {
     return runtime::call_on(replicas_.first_shard().shard, [this, effective = std::move(effective)] {
@@ -184,6 +185,7 @@ task<Outcome> Node::start_broker() {
   if (is_in_cluster) broker_.ready = true;
   are_logs_unverified_ = is_in_cluster && !directories.was_sealed();
   MOLDAU_CO_CHECK(co_await check_replicas());
+  broker_.producer_ids.skip_ids_below(co_await tiers_.compare_with_backup());
   replicas_.disks->enter(replicas::DiskWatchdog::Phase::running);
   MOLDAU_CO_CHECK(co_await lifecycle_.unfence());
   co_await alter_partition_manager_.start();
@@ -365,6 +367,13 @@ task<void> Node::hand_over() {
   co_await quorum_.resign();
 }
 
+task<void> Node::close_clients() {
+  broker_.ready = false;
+  const std::shared_ptr<const ListenerStatus> status = listeners_.status();
+  for (const metadata::ListenerEndpoint& listener : status->node.network.listeners)
+    co_await sessions_.close_listener(listener.name);
+}
+
 task<void> Node::stop() {
   if (!started_) co_return;
   is_ready_ = false;
@@ -381,6 +390,7 @@ task<void> Node::stop_components() {
   listeners_.stop_updates();
   balancer_.request_stop();
   sampler_.cancel();
+  co_await tiers_.make_final_point([this] { return close_clients(); });
   co_await tiers_.stop();
   co_await directory_failures_.stop();
   co_await mover_.stop();

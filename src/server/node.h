@@ -119,6 +119,7 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] runtime::task<void> on_hung_disk();
   void begin_shutdown();
   [[nodiscard]] runtime::task<void> hand_over();
+  runtime::task<void> close_clients();
   [[nodiscard]] runtime::task<void> stop_components();
   [[nodiscard]] runtime::task<void> collect_measurements(MeasureCallback callback);
   [[nodiscard]] runtime::task<void> collect_sample(SampleCallback callback);

@@ -35,11 +35,13 @@ static bool is_telemetry_api(ApiKey key) {
   return key == ApiKey::get_telemetry_subscriptions || key == ApiKey::push_telemetry;
 }
 
-static void add_served_apis(ApiVersionsResponse& response, ListenerRole role, const metadata::MetadataImage& image) {
-  const bool has_telemetry = telemetry::has_subscriptions(image);
+static void add_served_apis(ApiVersionsResponse& response, RequestContext& context) {
+  const ListenerRole role = context.connection.role;
+  const bool has_telemetry = telemetry::has_subscriptions(*context.image());
   for (const protocol::ApiInfo& api : protocol::api_table()) {
     if (find_handler(static_cast<int16_t>(api.key), role).handle == nullptr) continue;
     if (is_telemetry_api(api.key) && !has_telemetry) continue;
+    if (static_cast<int16_t>(api.key) >= protocol::first_own_api_key && !context.broker.backup.has_store()) continue;
     auto& entry = response.api_keys.emplace_back();
     entry.api_key = static_cast<int16_t>(api.key);
     entry.min_version = advertised_versions(api, role).min;
@@ -95,7 +97,7 @@ task<Reply> handle_api_versions(RequestContext& context, Gate<ApiKey::api_versio
     response.error_code = ErrorCode::rebootstrap_required;
     co_return make_reply(context, response);
   }
-  add_served_apis(response, context.connection.role, *context.image());
+  add_served_apis(response, context);
   if (context.version >= 3) add_features(response, *context.image(), context.version);
   co_return make_reply(context, response);
 }

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "metadata/cluster_features.h"
+#include "metadata/config/tiering_config.h"
 #include "replicas/incarnation.h"
 #include "server/controller_options.h"
 
@@ -69,6 +70,10 @@ task<result<void, std::string>> register_broker(broker::Broker& broker, NodeQuor
   status.set("the node is registering with the controller");
   protocol::BrokerRegistrationRequest registration =
       broker_registration(replicas.environment, replicas, broker.cluster_id, broker.advertised_listeners);
+  if (const auto tiering = metadata::tiering_config(replicas.static_config).value();
+      tiering.store && !tiering.is_read_only)
+    registration.features.push_back(
+        {std::string(metadata::store_feature), 0, tiering.backup_interval_ms > 0 ? int16_t{2} : int16_t{1}, {}});
   registration.incarnation_id = replicas::mark_if_manifests_valid(registration.incarnation_id, registered, directories);
   const bool has_kept_records = is_in_cluster && co_await unclean_shutdown.has_all_acknowledged_records(
                                                      *local_image, registration.incarnation_id);
