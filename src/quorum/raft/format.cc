@@ -144,6 +144,8 @@ result<DirectoriesState, std::string> classify_directories(const std::vector<Dir
   std::string first_formatted;
   for (const DirectoryContents& contents : found) {
     if (!contents.meta_properties) {
+      if (std::ranges::count(contents.entries, "moldau.restoring") > 0)
+        return fail(fmt::format("moldau restore has not finished in {}: run it again", contents.directory));
       const auto other = std::ranges::find_if_not(contents.entries, is_format_artifact);
       if (other != contents.entries.end() || contents.has_metadata_log)
         return fail(

@@ -13,8 +13,8 @@ struct FormerClusterQuery {
   int64_t quiet_ms = 0;  // for how long the store must not change
 };
 
-// Describes the sign; null if there is none. An idle cluster writes nothing, and a running one may be unreachable from
-// here, so this checks both the brokers and the store.
+// Describes the sign; null if there is none. A cluster writes only now and then, and a running one may be unreachable
+// from here, so this checks both the brokers and the store.
 runtime::task<log_result<std::optional<std::string>>> find_sign_of_life(runtime::Environment& environment,
                                                                         objects::ObjectStore& store,
                                                                         FormerClusterQuery query);

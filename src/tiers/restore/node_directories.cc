@@ -53,7 +53,7 @@ task<log_result<>> NodeDirectories::claim() {
   runtime::FileSystem& files = environment_.files();
   for (const std::string& path : paths_) {
     MOLDAU_CO_TRY(auto opened, co_await storage::LogDirectory::open(environment_, path));
-    directories_.push_back({.files = std::move(opened), .id = runtime::random_uuid(environment_)});
+    directories_.push_back({.files = std::move(opened)});
   }
   MOLDAU_CO_CHECK(co_await check());  // again, now that no node can start
   for (const std::string& path : paths_) {
@@ -73,12 +73,11 @@ task<log_result<>> NodeDirectories::claim() {
 }
 
 task<log_result<>> NodeDirectories::finish(NewMetadata metadata) {
-  for (size_t i = 0; i < config_.logs.log_dirs.size(); ++i) {
-    Directory& directory = directories_[i];
+  for (Directory& directory : std::span(directories_).first(config_.is_broker ? config_.logs.log_dirs.size() : 0)) {
     MOLDAU_CO_CHECK(co_await directory.files->write_log_starts(directory.log_starts));
     MOLDAU_CO_CHECK(co_await directory.files->write_recovery_points(directory.log_ends));
     MOLDAU_CO_CHECK(co_await directory.files->write_high_watermarks(directory.log_ends));
-    MOLDAU_CO_CHECK(co_await directory.files->mark_clean_shutdown(-1));
+    MOLDAU_CO_CHECK(co_await directory.files->mark_clean_shutdown(metadata.broker_epoch));
   }
   MOLDAU_CO_CHECK(co_await format(metadata));
   for (const std::string& path : paths_) {
@@ -88,7 +87,7 @@ task<log_result<>> NodeDirectories::finish(NewMetadata metadata) {
   co_return log_result<>{};
 }
 
-// The node finds a metadata snapshot and no log, like a voter that has just fetched one. The last file is the metadata
+// A voter finds a metadata snapshot and no log, as if it had just fetched one. The last file is the metadata
 // directory's meta.properties, which makes the restore take effect.
 task<log_result<>> NodeDirectories::format(const NewMetadata& metadata) {
   raft::FormatRequest request{.cluster_id = metadata.cluster_id,
@@ -96,21 +95,23 @@ task<log_result<>> NodeDirectories::format(const NewMetadata& metadata) {
                               .directories = paths_,
                               .metadata_directory = metadata_path_,
                               .is_controller = false};  // it needs no bootstrap snapshot
-  for (size_t i = 0; i < paths_.size(); ++i) request.directory_ids[paths_[i]] = directories_[i].id;
+  for (const std::string& path : paths_) request.directory_ids[path] = runtime::random_uuid(environment_);
   raft::Voter voter{.id = request.node_id, .directory_id = request.directory_ids[metadata_path_]};
   for (const auto& listener : config_.network.advertised_controller_listeners)
     voter.endpoints.push_back({listener.name, listener.host, listener.port});
-  raft::Snapshot snapshot{environment_.wall_clock_ms(), 1, std::vector{std::move(voter)}};
+  raft::Snapshot snapshot{metadata.timestamp_ms};
+  if (metadata.is_sole_voter) snapshot = {metadata.timestamp_ms, 1, std::vector{std::move(voter)}};
   for (const metadata::MetadataRecord& record : metadata.records)
     snapshot.records.push_back(metadata::encode_record(record));
   const raft::SnapshotId id{metadata.end_offset, LeaderEpoch(1)};
   const auto in_log = [](std::string_view name) {
     return fmt::format("{}/{}", raft::metadata_partition_directory, name);
   };
-  std::vector<raft::FileToWrite> files{{metadata_path_, in_log(raft::snapshot_file_name(id)),
-                                        raft::write_snapshot(snapshot, id, environment_.wall_clock_ms())},
-                                       {metadata_path_, in_log(raft::quorum_state_file_name),
-                                        to_bytes(raft::write_quorum_state({.leader_epoch = id.epoch.value()}))}};
+  std::vector<raft::FileToWrite> files{
+      {metadata_path_, in_log(raft::snapshot_file_name(id)), raft::write_snapshot(snapshot, id, metadata.timestamp_ms)},
+      {metadata_path_, in_log(raft::quorum_state_file_name),
+       to_bytes(raft::write_quorum_state({.leader_epoch = id.epoch.value()}))}};
+  if (metadata.records.empty()) files.clear();
   std::ranges::move(raft::make_format_files(request), std::back_inserter(files));
   for (raft::FileToWrite& file : files) {
     const std::string path = file.directory + "/" + file.path;

@@ -14,7 +14,6 @@ class NodeDirectories {
  public:
   struct Directory {
     std::unique_ptr<storage::LogDirectory> files;
-    Uuid id;
     std::vector<storage::PartitionOffset> log_starts;
     std::vector<storage::PartitionOffset> log_ends;
   };
@@ -22,7 +21,10 @@ class NodeDirectories {
   struct NewMetadata {
     std::string cluster_id;
     Offset end_offset;  // where the metadata log starts
-    metadata::MetadataRecords records;
+    int64_t broker_epoch = -1;
+    int64_t timestamp_ms = 0;
+    bool is_sole_voter = false;         // of a dynamic quorum
+    metadata::MetadataRecords records;  // empty for a node that is no voter, and fetches them
   };
 
   NodeDirectories(runtime::Environment& environment, const metadata::NodeConfig& config);
@@ -33,7 +35,7 @@ class NodeDirectories {
   runtime::task<storage::log_result<>> claim();
   // One of log.dirs, in turn.
   [[nodiscard]] Directory& next_log_directory() { return directories_[next_++ % config_.logs.log_dirs.size()]; }
-  // Makes the closed logs durable, and then formats the directories for a cluster with this node as its only voter.
+  // Makes the closed logs durable, and then formats the directories for the new cluster.
   runtime::task<storage::log_result<>> finish(NewMetadata metadata);
 
  private:

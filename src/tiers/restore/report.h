@@ -12,11 +12,8 @@ struct RestoredTopicReport {
   int32_t partitions = 0;
   int64_t offsets = 0;  // from the log start offsets to the log end offsets
   uint64_t remote_bytes = 0;
-  uint64_t local_bytes = 0;
-  int64_t newest_object_ms = -1;  // -1 if the store has nothing of it
-  int64_t aborted_transactions = 0;
+  uint64_t local_bytes = 0;  // of one replica
   bool is_backed_up = true;
-  bool is_damaged = false;
 };
 
 struct LoweredOffset {
@@ -29,14 +26,22 @@ struct LoweredOffset {
 };
 
 struct RestoreReport {
+  enum class Outcome : uint8_t {
+    restored,  // or would be, in a dry run
+    stopped_by_losses,
+    stopped_by_differences,
+    not_needed,
+  };
+  Outcome outcome = Outcome::restored;
   std::string cluster_id;
   std::string former_cluster_id;  // empty if the store has no owner
-  int64_t snapshot_ms = -1;       // when the metadata was written; -1 without a snapshot
+  int64_t point_ms = -1;          // -1 without a restore point
   std::map<std::string, RestoredTopicReport> topics;
   std::vector<LoweredOffset> lowered_offsets;
-  std::vector<std::string> damage;  // what is missing or damaged in the store
-  std::vector<std::string> notes;   // what else differs from the lost cluster
-  std::vector<std::string> steps;   // what to set again
+  std::vector<std::string> losses;       // what the point lacks, and what is missing or damaged in the store
+  std::vector<std::string> differences;  // how the cluster will behave differently
+  std::vector<std::string> notes;
+  std::vector<std::string> steps;  // what to do next
 };
 
 }  // namespace moldau::tiers
