@@ -17,6 +17,7 @@ class LogWriter {
     Uuid topic_id;
     int32_t partition = 0;
     storage::LogConfig config;
+    int64_t timestamp_ms = 0;  // for the records that the restore adds, which all replicas must agree on
     NodeDirectories::Directory* directory = nullptr;
   };
   LogWriter(runtime::Environment& environment, Target target)
@@ -24,28 +25,24 @@ class LogWriter {
 
   // Call first. `prefix` may be empty; its epochs are those of the whole history.
   runtime::task<storage::log_result<>> start(storage::RemotePrefix prefix);
-  // Appends the whole batches in `batches`, which have been checked, except those that end at or before end().
+  // Appends the whole batches in `batches`, which have been checked, except those that the log has.
   runtime::task<storage::log_result<>> append(ByteView batches);
-  // These two write in `epoch`, which is higher than all in the log. The first returns the number of transactions.
-  runtime::task<storage::log_result<int64_t>> abort_transactions(LeaderEpoch epoch);
+  // Leaves a gap up to `offset`. It may have held markers, so the open transactions are aborted where it begins.
+  runtime::task<storage::log_result<>> skip_lost_records(Offset offset);
+  // These two write in `epoch`, which is higher than all in the log. The first continues at `end`, commits the open
+  // transactions of `committing`, and aborts the others.
+  runtime::task<storage::log_result<>> end_transactions(Offset end, const std::vector<ProducerId>& committing,
+                                                        LeaderEpoch epoch);
   runtime::task<storage::log_result<>> append_records(const std::vector<groups::CoordinatorRecord>& records,
                                                       LeaderEpoch epoch);
   runtime::task<storage::log_result<>> close();
   runtime::task<storage::log_result<>> discard();
 
   std::function<void(ByteView batch)> on_batch;  // may be null
-  [[nodiscard]] Offset end() const { return end_; }
-  [[nodiscard]] const LeaderEpochs& epochs() const { return epochs_; }
-  [[nodiscard]] uint64_t size_bytes() const { return size_bytes_; }
-  // The highest id that a controller has allocated; -1 if there is none.
-  [[nodiscard]] int64_t max_producer_id() const { return max_producer_id_; }
 
  private:
-  runtime::task<storage::log_result<>> open(Offset start);
-  runtime::task<storage::log_result<>> write(ByteView batches, Offset base_offset);
+  runtime::task<storage::log_result<>> open();
   runtime::task<storage::log_result<>> append_own(Bytes batch, LeaderEpoch epoch);
-  void observe(const protocol::RecordBatchHeader& header);
-  void observe(ProducerId id);
 
   runtime::Environment& environment_;
   Target target_;
@@ -54,9 +51,6 @@ class LogWriter {
   Offset log_start_;
   Offset end_;
   LeaderEpochs epochs_;
-  bool has_own_epoch_ = false;
-  uint64_t size_bytes_ = 0;
-  int64_t max_producer_id_ = -1;
   std::map<ProducerId, ProducerEpoch> open_transactions_;
 };
 

@@ -4,18 +4,8 @@
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/topic_name.h"
-#include "tiers/restore/cluster_plan.h"
 
 namespace moldau::tiers {
-
-// The highest valid position of a reader that last saw `leader_epoch`. If that was before an earlier restore, the
-// lowered position may not have been backed up yet, although new records were.
-static int64_t highest_position(const RestoredOffsets& log, int32_t leader_epoch) {
-  for (const EpochEntry& entry : log.epochs.entries())
-    if (leader_epoch >= 0 && entry.epoch.value() - leader_epoch >= restore_epoch_margin)
-      return std::min(entry.start_offset, log.end).value();
-  return log.end.value();
-}
 
 static const RestoredOffsets* find_restored_partition(const RestoredTopicOffsets& topic, int32_t index) {
   return index >= 0 && index < std::ssize(topic.partitions) ? &topic.partitions[static_cast<size_t>(index)] : nullptr;
@@ -82,7 +72,7 @@ std::vector<groups::CoordinatorRecord> Positions::lower(const RestoredLogs& logs
     // A partition that is not restored starts over once it is created again.
     const int64_t limit = log == nullptr ? 0
                           : committed.topic_id.is_zero() || committed.topic_id == topic->second.id
-                              ? highest_position(*log, committed.leader_epoch)
+                              ? log->end.value()
                               : log->log_start.value();
     if (committed.offset <= limit) continue;
     groups::CommittedOffset offset = committed;
@@ -98,7 +88,7 @@ std::vector<groups::CoordinatorRecord> Positions::lower(const RestoredLogs& logs
     const auto topic = by_id.find(key.topic_id);
     if (topic == by_id.end()) continue;  // no topic will have this id again
     const RestoredOffsets* log = find_restored_partition(topic->second->second, key.partition);
-    const int64_t limit = log == nullptr ? 0 : highest_position(*log, stored.leader_epoch);
+    const int64_t limit = log == nullptr ? 0 : log->end.value();
     const int64_t position = stored.batches.empty() ? stored.start_offset : stored.batches.back().last_offset + 1;
     if (position <= limit && log != nullptr) continue;
     share::SharePartitionState state = stored;

@@ -5,15 +5,12 @@
 #include "groups/group_records.h"
 #include "protocol/batch_builder.h"
 #include "protocol/transaction_marker.h"
-#include "tiers/catalog/segments_for_test.h"
 
 namespace moldau::tiers::test {
 namespace {
 
-// Partition t-0 ends at offset 100, and was restored before at offset 60.
-RestoredLogs restored_logs() {
-  return {{"t", {Uuid{1, 2}, {{Offset(0), Offset(100), epochs_of({{0, 0}, {2000, 60}})}}}}};
-}
+// Partition t-0 ends at offset 100.
+RestoredLogs restored_logs() { return {{"t", {Uuid{1, 2}, {{Offset(0), Offset(100)}}}}}; }
 
 template <class Record>
 Bytes batch_with(const Record& record, int64_t producer = -1) {
@@ -29,7 +26,6 @@ TEST(Positions, lowers_committed_offsets_but_not_pending_ones) {
   };
   commit("within", "t", 100, 2000);
   commit("beyond", "t", 101, -1);
-  commit("earlier-restore", "t", 80, 0);
   commit("lost-topic", "u", 5, 0);
   commit("committed", "t", 200, -1, 1);
   commit("aborted", "t", 200, -1, 2);
@@ -37,10 +33,9 @@ TEST(Positions, lowers_committed_offsets_but_not_pending_ones) {
   positions.replay(protocol::marker_batch({ProducerId(1), ProducerEpoch(0), true}, 0));
   positions.replay(protocol::marker_batch({ProducerId(2), ProducerEpoch(0), false}, 0));
   std::vector<LoweredOffset> lowered;
-  EXPECT_EQ(positions.lower(restored_logs(), lowered).size(), 4U);
+  EXPECT_EQ(positions.lower(restored_logs(), lowered).size(), 3U);
   EXPECT_THAT(lowered, testing::ElementsAre(LoweredOffset{"beyond", "t", 0, 101, 100},
                                             LoweredOffset{"committed", "t", 0, 200, 100},
-                                            LoweredOffset{"earlier-restore", "t", 0, 80, 60},
                                             LoweredOffset{"lost-topic", "u", 0, 5, 0}));
 }
 
