@@ -1,70 +1,111 @@
-// What the nodes write to the store, as seen by a restore.
-#include "client/admin/acls.h"
-#include "client/admin/configs.h"
-#include "client/admin/scram_users.h"
+// What the brokers write to the store and delete from it, as seen by a restore.
 #include "tiers/restore/lost_cluster_for_test.h"
 
 namespace moldau::tiers::test {
 namespace {
 
+using protocol::BackupAction;
 using testing::Contains;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-TEST(Backup, idle_cluster_sends_no_requests) {
+const std::string only_on_request = "moldau.remote.backup.interval.ms=600000\n";
+
+TEST(Backup, partitions_share_a_pack) {
   LostCluster cluster;
-  cluster.write("events", 30);
-  cluster.write("table", 3);
+  cluster.create("wide", {}, 10);
+  cluster.bucket.faults.is_down = true;
+  int32_t next = 0;
+  cluster.write("wide", 10,
+                [&](client::OutgoingRecord& record) { record.partition = next++, record.value = to_bytes("trickle"); });
+  cluster.bucket.faults.is_down = false;
   cluster.back_up();
-  int requests = 0;
-  cluster.bucket.on_request = [&](objects::RequestKind, const std::string&) { return ++requests, std::nullopt; };
-  cluster.world.run_for(15 * LostCluster::interval_us);
-  EXPECT_EQ(requests, 0);
-  const uint64_t puts = cluster.bucket.counts.puts;
-  cluster.write("table", 1);
-  cluster.back_up();
-  EXPECT_LE(cluster.bucket.counts.puts, puts + 1);
-  EXPECT_LE(requests, 2);  // and the owner
+  EXPECT_EQ(cluster.keys_holding("trickle").size(), 1U);
+  const objects::RequestCounts before = cluster.bucket.counts;
+  cluster.world.run_for(10 * LostCluster::interval_us);
+  EXPECT_LE(cluster.bucket.counts.puts - before.puts, 11U) << "an idle round writes only its point";
 }
 
-TEST(Backup, store_holds_no_secrets_and_restore_names_them) {
-  LostCluster cluster;
-  cluster.run_client([](Cluster& client) -> task<void> {
-    EXPECT_TRUE(co_await client::upsert_scram_user(client, "alice", "password", {sasl::ScramMechanism::sha512}));
-    EXPECT_TRUE(co_await client::alter_broker_configs(client, std::nullopt, {{"plugin.token", "hunter2"}}));
-    EXPECT_TRUE(co_await client::alter_broker_configs(client, std::nullopt, {{"message.max.bytes", "777777"}}));
-  });
-  cluster.back_up();
-  for (const auto& [key, object] : cluster.bucket.objects)
-    EXPECT_FALSE(as_text(object.bytes).contains("hunter2")) << key;
-  const std::string_view snapshot = as_text(cluster.bucket.objects.at(cluster.keys(".checkpoint").back()).bytes);
-  EXPECT_EQ(snapshot.substr(snapshot.find("alice") + 6, 3), "\1\1\1") << "the salt and both keys must be empty";
-  cluster.recover();
-  EXPECT_THAT(cluster.report->steps, testing::AllOf(Contains(HasSubstr("alice")), Contains(HasSubstr("plugin.token"))));
-  cluster.run_client([](Cluster& client) -> task<void> {
-    EXPECT_THAT((co_await client::describe_scram_users(client)).value(), IsEmpty());
-    const auto configs = (co_await client::describe_broker_configs(client, std::nullopt, std::nullopt)).value();
-    EXPECT_EQ(client::config_as_number(configs, "message.max.bytes"), 777777);
-    EXPECT_FALSE(configs.contains("plugin.token"));
-  });
+TEST(Backup, point_says_what_it_lacks_and_has_everything_else) {
+  LostCluster cluster(3);
+  cluster.create("lonely");
+  cluster.assign("lonely", {1});
+  const Values lonely = cluster.write("lonely", 3);
+  cluster.write_transaction("long", false);
+  const int64_t complete_ms = cluster.back_up();
+  cluster.kill(1);  // the backup coordinator, too
+  cluster.world.run_for(5 * second_us);
+  cluster.write("table", 5);
+  const client::BackupStatus status = cluster.request_point();
+  EXPECT_THAT(status.lacks, testing::ElementsAre("lonely-0: it has no leader"));
+  EXPECT_GE(status.complete_point_timestamp, complete_ms);
+  EXPECT_THAT(cluster.request_point(BackupAction::purge).last_error, HasSubstr("nothing was purged"));
+  cluster.world.run_for(70 * second_us);
+  for (const int id : {2, 3}) EXPECT_THAT(cluster.problems(id), Contains(HasSubstr("the backup is outdated")));
+  cluster.lose_all_disks();
+  EXPECT_THAT(cluster.restore(), HasSubstr("lonely-0 is older than the rest"));
+  EXPECT_THAT(cluster.report.notes, Contains(HasSubstr("For the last complete point")));
+  cluster.recover({.common = {.accepts_losses = true}});
+  EXPECT_EQ(cluster.read("lonely").values, lonely);
+  EXPECT_EQ(cluster.read("table").end, 5);
 }
 
-TEST(Backup, acls_and_group_settings_come_back) {
-  LostCluster cluster(
-      1, 1,
-      "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n");
-  const std::vector<client::Acl> acls{{2, "events", 3, "User:alice", "*", 3, 3}};
-  cluster.run_client([&](Cluster& client) -> task<void> {
-    EXPECT_TRUE(co_await client::create_acls(client, acls));
-    EXPECT_TRUE(co_await client::alter_group_configs(client, "workers", {{"share.auto.offset.reset", "earliest"}}));
-  });
-  cluster.back_up();
+TEST(Backup, orderly_stop_makes_a_point) {
+  for (const auto& [brokers, is_at_once] : {std::pair(1, true), {3, true}, {3, false}}) {
+    LostCluster cluster(brokers, 1, only_on_request);
+    cluster.world.run_for(30 * second_us);
+    cluster.back_up();
+    const Values events = cluster.write("events", 5);
+    for (int id = 1; id <= brokers && is_at_once; ++id) cluster.request_stop(id);
+    for (int id = 1; id <= brokers; ++id) cluster.shut_down(id);
+    cluster.recover();
+    EXPECT_EQ(cluster.read("events").values, events);
+  }
+}
+
+TEST(Backup, orderly_stop_does_not_wait_for_the_copy_quota) {
+  LostCluster cluster(1, 1, "remote.log.manager.copy.max.bytes.per.second=10\n");
+  const Values table = cluster.write("table", 7);
+  cluster.world.run_for(3 * second_us);
+  cluster.shut_down(1);
   cluster.recover();
-  cluster.run_client([&](Cluster& client) -> task<void> {
-    EXPECT_EQ((co_await client::describe_acls(client, client::any_acl_filter())).value(), acls);
-    EXPECT_EQ((co_await client::fetch_group_config(client, "workers")).value().at("share.auto.offset.reset").value,
-              "earliest");
-  });
+  EXPECT_EQ(cluster.read("table").values, table);
+}
+
+TEST(Backup, last_point_has_every_record_that_a_running_producer_got_acknowledged) {
+  LostCluster cluster(1, 1, only_on_request);
+  int64_t acknowledged = 0;
+  LostCluster::Machine& machine = cluster.world.add_node("10.0.8.1");
+  const auto produce = [&](runtime::Environment& environment) -> task<void> {
+    Cluster client(environment, {.bootstrap = {{"10.0.0.1", 9092}}});
+    client::Producer producer(client, {.linger_ms = 0});
+    while (true) {
+      (void)co_await producer.send(cluster.next_record("table"),
+                                   [&](const auto& sent) { acknowledged += sent.has_value(); });
+      co_await producer.flush();
+    }
+  };
+  cluster.world.boot(machine, [&](runtime::Environment& environment) { return produce(environment); });
+  cluster.world.run_for(second_us);
+  cluster.shut_down(1);
+  cluster.world.kill(machine);
+  cluster.recover();
+  EXPECT_THAT(acknowledged, testing::AllOf(testing::Gt(10), testing::Le(cluster.read("table").end)));
+}
+
+TEST(Backup, store_that_hangs_does_not_hold_up_a_stop_or_a_commit) {
+  LostCluster cluster;
+  cluster.write_transaction("first", true);
+  cluster.bucket.faults = {.min_latency_ms = 600'000};
+  int64_t since_us = cluster.world.now_us();
+  for (int i = 0; i < 5; ++i) {
+    cluster.write_transaction("next", true);
+    cluster.world.run_for(LostCluster::interval_us / 2);
+  }
+  EXPECT_LT(cluster.world.now_us() - since_us, 4 * second_us);
+  since_us = cluster.world.now_us();
+  cluster.shut_down(1);
+  EXPECT_LT(cluster.world.now_us() - since_us, 6 * second_us);
 }
 
 TEST(Backup, tombstone_that_was_compacted_during_an_outage_takes_effect) {
@@ -76,7 +117,7 @@ TEST(Backup, tombstone_that_was_compacted_during_an_outage_takes_effect) {
                 [](client::OutgoingRecord& record) { record.key = to_bytes("deleted"), record.value = {}; });
   for (int round = 0; round < 3; ++round) {
     cluster.write("table", 25);
-    cluster.back_up();
+    cluster.world.run_for(3 * second_us);
   }
   const Replay before = cluster.read("table");
   ASSERT_FALSE(before.values.contains(1)) << "the tombstone is still in the log";
@@ -86,45 +127,149 @@ TEST(Backup, tombstone_that_was_compacted_during_an_outage_takes_effect) {
   EXPECT_EQ(cluster.read("table").table, before.table);
 }
 
-TEST(Backup, deletes_tails_and_snapshots_that_are_no_longer_needed) {
-  LostCluster cluster;
-  for (int round = 0; round < 5; ++round) {
-    cluster.write("events", 15);
-    cluster.create(fmt::format("topic-{}", round), {});
-    cluster.world.run_for(LostCluster::interval_us);
-  }
+// Deletes a record, a key's value and a tiered topic, each of which shares its objects with data that stays.
+std::vector<std::string> write_and_erase(LostCluster& cluster) {
+  cluster.create("plain");
+  cluster.create("gone", {{"remote.storage.enable", "true"}});
+  cluster.bucket.faults.is_down = true;
+  const std::vector<std::string> erased{cluster.write("plain", 3).at(0), cluster.write("table", 3).at(0),
+                                        cluster.write("gone", 30).at(0)};
+  cluster.bucket.faults.is_down = false;
+  cluster.world.run_for(5 * second_us);
   cluster.back_up();
-  EXPECT_EQ(cluster.keys(".checkpoint").size(), 3U);
-  EXPECT_THAT(cluster.keys("tails/").size(), testing::AllOf(testing::Ge(1U), testing::Le(3U)));
-  cluster.run_client(
-      [](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::delete_topic(client, "events")); });
-  cluster.world.run_for(LostCluster::interval_us);
-  EXPECT_FALSE(cluster.keys("tails/").empty());
-  cluster.world.run_for(5 * LostCluster::interval_us);
-  EXPECT_THAT(cluster.keys("tails/"), IsEmpty());
+  cluster.delete_records("plain", 1);
+  cluster.write("table", 45);
+  cluster.delete_topic("gone");
+  cluster.back_up();
+  for (const std::string& value : erased) EXPECT_FALSE(cluster.keys_holding(value).empty()) << value;
+  return erased;
 }
 
-TEST(Backup, unclean_election_replaces_the_truncated_history) {
-  LostCluster cluster(3);
-  cluster.create(
-      "risky",
-      {{"cleanup.policy", "compact"}, {"unclean.leader.election.enable", "true"}, {"min.insync.replicas", "1"}});
-  cluster.assign("risky", {2, 3});
-  cluster.write("risky", 3);
+TEST(Backup, deleted_data_leaves_the_store_by_age_or_with_a_purge) {
+  for (const bool is_purged : {false, true}) {
+    LostCluster cluster(1, 1, "moldau.remote.backup.retention.ms=15000\n");
+    const std::vector<std::string> erased = write_and_erase(cluster);
+    if (is_purged) {
+      EXPECT_EQ(cluster.request_point(BackupAction::purge).last_error, "");
+      EXPECT_EQ(cluster.points().size(), 1U);
+    } else {
+      cluster.world.run_for((20 + 15 + 5) * second_us);  // until the pack is replaced, and its last point has expired
+    }
+    for (const std::string& value : erased) EXPECT_THAT(cluster.keys_holding(value), IsEmpty()) << value;
+    const Replay table = cluster.read("table");
+    cluster.recover();
+    EXPECT_EQ(cluster.read("plain").values.size(), 2U);
+    EXPECT_EQ(cluster.read("table").table, table.table);
+  }
+}
+
+TEST(Backup, segments_of_an_abandoned_history_leave_the_store_by_age_or_with_a_purge) {
+  for (const bool is_purged : {false, true}) {
+    LostCluster cluster(1, 1, "moldau.remote.backup.retention.ms=15000\n");
+    const Values events = cluster.write("events", 30);
+    const int64_t early_ms = cluster.back_up();
+    cluster.create("later", {{"remote.storage.enable", "true"}});
+    for (const char* topic : {"events", "later"})
+      cluster.write(topic, 60,
+                    [](client::OutgoingRecord& record) { record.value = to_bytes(fmt::format("{:-<120}", "leak")); });
+    cluster.back_up();
+    cluster.recover({.common = {.at_ms = early_ms}});
+    cluster.back_up();
+    ASSERT_GE(cluster.keys_holding("leak").size(), 5U);
+    if (is_purged)
+      EXPECT_EQ(cluster.request_point(BackupAction::purge).last_error, "");
+    else
+      cluster.world.run_for(20 * second_us);
+    EXPECT_THAT(cluster.keys_holding("leak"), IsEmpty());
+    cluster.recover();
+    EXPECT_EQ(cluster.read("events").values, events);
+  }
+}
+
+TEST(Backup, purge_does_not_wait_for_the_leader_to_mark_its_segments) {
+  LostCluster cluster(1, 1, "remote.log.manager.task.interval.ms=60000\n");
+  cluster.write("events", 50);
   cluster.back_up();
-  cluster.kill(3);
-  cluster.write("risky", 6);
+  ASSERT_FALSE(cluster.keys(".log").empty());
+  cluster.delete_records("events", 50);
+  EXPECT_EQ(cluster.request_point(BackupAction::purge).last_error, "");
+  EXPECT_THAT(cluster.keys(".log"), IsEmpty());
+}
+
+TEST(Backup, damaged_objects_are_found_and_written_again) {
+  LostCluster cluster;
+  const Values table = cluster.write("table", 7);
   cluster.back_up();
-  cluster.kill(2);
-  cluster.start(3);
-  ASSERT_TRUE(cluster.run_until_ready());
-  cluster.write("risky", 2);
-  cluster.back_up();
-  const Replay before = cluster.read("risky");
-  ASSERT_EQ(before.end, 5);
-  for (const std::string& key : cluster.keys("tails/")) EXPECT_LE(parse_tail({key})->to, Offset(5));
+  for (const std::string& key : cluster.keys(all_objects_prefix))
+    cluster.bucket.objects[key].bytes.back() ^= std::byte{1};
+  cluster.world.run_for(65 * second_us);  // the next audit
   cluster.recover();
-  EXPECT_EQ(cluster.read("risky").values, before.values);
+  EXPECT_EQ(cluster.read("table").values, table);
+}
+
+TEST(Backup, every_kept_point_has_its_objects_and_nothing_else_stays) {
+  LostCluster cluster(1, 1, "moldau.remote.backup.retention.ms=8000\n");
+  cluster.create("short", {{"remote.storage.enable", "true"}, {"retention.bytes", "4000"}});
+  cluster.create("plain");
+  for (int round = 0; round < 25; ++round) {
+    for (const char* topic : {"short", "table"}) cluster.write(topic, 12);
+    cluster.write("plain", 1);
+    cluster.world.run_for(LostCluster::interval_us);
+    if (round == 15) cluster.shut_down(1), cluster.start_all();
+  }
+  cluster.lose_all_disks();
+  const std::vector<PointName> points = cluster.points();
+  EXPECT_THAT(points.size(), testing::AllOf(testing::Ge(7U), testing::Le(12U)));
+  for (const PointName& point : points)
+    EXPECT_EQ(cluster.restore({.common = {.at_ms = point.time_ms, .is_dry_run = true}}), "");
+  EXPECT_LE(cluster.keys(".rsm-manifest").size(), 8U);
+  cluster.recover();
+  const std::string former_history = points.back().history.to_string();
+  cluster.back_up();
+  EXPECT_FALSE(cluster.keys(all_points_prefix.data() + former_history).empty());
+  cluster.world.run_for(15 * second_us);
+  cluster.back_up();
+  EXPECT_THAT(cluster.keys(all_points_prefix.data() + former_history), IsEmpty());
+  EXPECT_THAT(cluster.keys(objects_prefix(points.back().history)), IsEmpty());
+}
+
+TEST(Backup, newest_point_outlives_its_retention_and_a_broker_without_backups_respects_it) {
+  LostCluster cluster(1, 1, "moldau.remote.backup.retention.ms=0\n");
+  const Values events = cluster.write("events", 50);
+  cluster.back_up();
+  cluster.kill(1);
+  cluster.add_properties("moldau.remote.backup.interval.ms=0\n");
+  cluster.restored_properties = "moldau.remote.backup.interval.ms=1000\n";
+  cluster.start_all();
+  cluster.delete_records("events", 50);
+  cluster.delete_topic("events");
+  cluster.world.run_for(30 * second_us);
+  cluster.recover();
+  EXPECT_EQ(cluster.read("events").values, events);
+}
+
+TEST(Backup, objects_that_vanish_are_reported_and_written_again) {
+  for (const std::string_view part : {all_points_prefix, all_objects_prefix}) {
+    LostCluster cluster;
+    cluster.write("table", 10);
+    const Values events = cluster.write("events", 30);
+    cluster.back_up();
+    for (const std::string& key : cluster.keys(part)) cluster.bucket.objects.erase(key);
+    cluster.back_up();
+    cluster.world.run_for(6 * second_us);
+    EXPECT_THAT(cluster.problems(1), Contains(HasSubstr("checking the backup")));
+    cluster.recover();
+    EXPECT_EQ(cluster.read("table").end, 10);
+    EXPECT_EQ(cluster.read("events").values, events);
+  }
+}
+
+TEST(Backup, segment_that_vanishes_makes_the_points_incomplete) {
+  LostCluster cluster;
+  cluster.write("events", 50);
+  cluster.back_up();
+  cluster.bucket.objects.erase(cluster.keys(".log").front());
+  EXPECT_THAT(cluster.request_point().lacks, testing::ElementsAre(HasSubstr("events-0: no remote segment")));
 }
 
 }  // namespace

@@ -1,0 +1,147 @@
+// Disasters that a part of the cluster survives: leaders find the store ahead of their logs.
+#include "tiers/restore/lost_cluster_for_test.h"
+
+namespace moldau::tiers::test {
+namespace {
+
+using testing::Contains;
+using testing::HasSubstr;
+
+const std::vector<std::string> topics{"events", "table", "plain"};
+
+// Each topic has its replicas on these brokers, and the controller is elsewhere.
+void prepare(LostCluster& cluster, const std::vector<int32_t>& replicas) {
+  cluster.create("plain");
+  for (const std::string& topic : topics) cluster.assign(topic, replicas);
+}
+
+std::map<std::string, Replay> write_and_back_up(LostCluster& cluster, int count) {
+  std::map<std::string, Replay> written;
+  for (const std::string& topic : topics) cluster.write(topic, count);
+  cluster.back_up();
+  for (const std::string& topic : topics) written[topic] = cluster.read(topic);
+  return written;
+}
+
+void expect_continued(LostCluster& cluster, const std::map<std::string, Replay>& written) {
+  for (const auto& [topic, before] : written) {
+    EXPECT_EQ(
+        cluster.write(topic, 1, [](client::OutgoingRecord& record) { record.key = to_bytes("new"); }).begin()->first,
+        before.end)
+        << topic;
+    Replay after = cluster.read(topic);
+    after.table.erase("new");
+    EXPECT_EQ(after.table, before.table) << topic;
+    if (topic != "table") {
+      EXPECT_EQ(values_below(after.values, before.end), before.values) << topic;
+    }
+  }
+}
+
+TEST(LostLogs, only_replica_that_lost_its_disk_continues_after_the_backup) {
+  LostCluster cluster(1, 1, "", LostCluster::Controllers::dedicated);
+  prepare(cluster, {1});
+  cluster.commit_offset("reader", "plain", 7);
+  const auto written = write_and_back_up(cluster, 50);
+  cluster.world.replace_disk(cluster.machine(1));
+  cluster.start_all();
+  cluster.run_client([](Cluster& client) -> task<void> {
+    std::vector<client::TopicPartition> all;
+    for (const client::TopicMetadata& topic : (co_await client.all_topics()).value())
+      for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) all.push_back({topic.name, index});
+    EXPECT_TRUE(co_await client::elect_leaders(client, client::ElectionType::unclean, all));
+  });
+  expect_continued(cluster, written);
+  EXPECT_EQ(cluster.committed_offset("reader"), 7);
+  cluster.back_up();
+  cluster.world.run_for(6 * second_us);
+  EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
+}
+
+TEST(LostLogs, stale_follower_continues_after_the_backup) {
+  LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
+  prepare(cluster, {2, 3});
+  write_and_back_up(cluster, 5);
+  cluster.shut_down(3);
+  const auto written = write_and_back_up(cluster, 70);
+  cluster.world.replace_disk(cluster.machine(2));
+  cluster.start(3);
+  cluster.world.run_for(6 * second_us);
+  for (const std::string& topic : topics) cluster.elect_unclean(topic);
+  expect_continued(cluster, written);
+  cluster.start(2);
+  ASSERT_TRUE(cluster.run_until_ready());
+  for (const auto& [topic, before] : written) {
+    cluster.assign(topic, {2, 3});
+    EXPECT_EQ(cluster.read(topic).end, before.end + 1);
+  }
+}
+
+// Puts a copy of every file into `to`.
+void copy_disk(const runtime::simulated::Disk& from, runtime::simulated::Disk& to) {
+  for (const std::string& path : from.files()) {
+    runtime::simulated::InodePtr source;
+    runtime::simulated::InodePtr copy;
+    ASSERT_EQ(from.find(path, source), 0);
+    to.create_directories(path.substr(0, path.rfind('/')));
+    ASSERT_EQ(to.open(path, runtime::OpenMode::create, source->modified_ms, copy), 0);
+    ASSERT_EQ(to.write(*copy, 0, source->cached, source->modified_ms), 0);
+    runtime::simulated::Disk::sync(*copy);
+  }
+  to.sync_all_directories();
+}
+
+TEST(LostLogs, cluster_that_was_rolled_back_says_so_and_continues_after_the_backup) {
+  for (const bool is_store_down : {false, true}) {
+    LostCluster cluster;
+    prepare(cluster, {1});
+    write_and_back_up(cluster, 5);
+    cluster.shut_down(1);
+    runtime::simulated::Disk old;
+    copy_disk(cluster.machine(1).disk, old);
+    cluster.start_all();
+    cluster.create("young");
+    const auto written = write_and_back_up(cluster, is_store_down ? 3 : 50);
+    cluster.world.run_for(10 * second_us);
+    cluster.shut_down(1);
+    const int64_t last_ms = cluster.points().back().time_ms;
+    std::swap(cluster.machine(1).disk, old);
+    cluster.bucket.faults.is_down = is_store_down;
+    cluster.start_all();
+    if (!is_store_down) expect_continued(cluster, written);
+    // Without the store, the same offsets get other records in the same leader epoch.
+    cluster.write("plain", 6);
+    cluster.bucket.faults.is_down = false;
+    cluster.back_up();
+    cluster.world.run_for(6 * second_us);
+    EXPECT_THAT(cluster.problems(1), Contains(HasSubstr("the store is ahead")));
+    cluster.shut_down(1);
+    cluster.start_all();
+    EXPECT_EQ(cluster.request_point().ahead_point_timestamp, last_ms);
+    ASSERT_EQ(cluster.restore_one_topic("plain", "lost", {.at_ms = last_ms}), "");
+    EXPECT_EQ(cluster.read("lost").values, written.at("plain").values);
+    const Replay current = cluster.read("plain");
+    cluster.recover();
+    EXPECT_EQ(cluster.read("plain").values, current.values);
+  }
+}
+
+TEST(LostLogs, store_that_is_down_delays_an_unclean_election_only_briefly) {
+  LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
+  prepare(cluster, {2, 3});
+  cluster.shut_down(3);
+  const auto written = write_and_back_up(cluster, 5);
+  cluster.bucket.faults.is_down = true;
+  cluster.kill(2);
+  cluster.start(3);
+  cluster.world.run_for(12 * second_us);
+  cluster.elect_unclean("plain");
+  EXPECT_EQ(cluster.write("plain", 1).begin()->first, 0);
+  cluster.bucket.faults.is_down = false;
+  cluster.world.run_for(15 * second_us);
+  EXPECT_THAT(cluster.problems(1), Contains(testing::AllOf(HasSubstr("the store is ahead"), HasSubstr("plain-0"))));
+  EXPECT_FALSE(cluster.keys_holding(written.at("plain").values.at(4)).empty());
+}
+
+}  // namespace
+}  // namespace moldau::tiers::test
