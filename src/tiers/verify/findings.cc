@@ -34,31 +34,12 @@ void check_unrecorded(const StoredPartition& stored, const std::set<Uuid>& annou
                              : Finding{Kind::orphan, key, "it has no manifest and no metadata record"});
 }
 
-// A client cannot see the leader's epochs, so tails of a truncated history count too. The leader soon deletes those.
-void check_tails(const PartitionState& partition, const StoredPartition& stored, const RemoteLog& remote,
-                 PartitionCheck& check) {
-  Offset start = std::max(partition.log_start, partition.local_start);
-  for (const RemoteSegmentPtr& segment : remote.ending_from(start))
-    if (segment->base_offset <= start) start = segment->end_offset;
-  check.tails = chain_from(start, stored.tails);
-  check.backup_end = check.tails.empty() ? start : check.tails.back().to;
-  Offset resumes(INT64_MAX);
-  for (const Tail& tail : stored.tails)
-    if (tail.from > check.backup_end) resumes = std::min(resumes, tail.from);
-  if (resumes != Offset(INT64_MAX))
-    check.findings.push_back(
-        {Kind::backup_gap, fmt::format("{}-{}", partition.topic, partition.id.index),
-         fmt::format("no tail holds offsets {} to {}, so a restore would end before them. The leader writes them again "
-                     "within a day, or at once after a restart",
-                     check.backup_end, resumes - 1)});
-}
-
 }  // namespace
 
 std::string_view Finding::kind_name() const {
-  constexpr std::array<std::string_view, 9> names{"gap",        "missing-object", "damaged-object",
-                                                  "backup-gap", "foreign-owner",  "unrecorded-segment",
-                                                  "orphan",     "unknown-topic",  "no-snapshot"};
+  constexpr std::array<std::string_view, 11> names{
+      "gap",           "missing-object",     "damaged-object", "no-point",      "outdated-point", "incomplete-point",
+      "foreign-owner", "unrecorded-segment", "orphan",         "unknown-topic", "no-backup"};
   return names[static_cast<size_t>(kind)];
 }
 
@@ -74,7 +55,6 @@ PartitionCheck check_partition(const PartitionState& partition, const StoredPart
         still != after.entries().end() && still->second.is_readable())
       check_objects(segment, stored, check);
   check_unrecorded(stored, announced, check);
-  check_tails(partition, stored, after, check);
   return check;
 }
 

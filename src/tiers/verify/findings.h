@@ -16,13 +16,15 @@ struct Finding {
     gap,
     missing_object,
     damaged_object,
-    backup_gap,
+    no_point,
+    outdated_point,
+    incomplete_point,
     foreign_owner,
     // Harmless to records:
     unrecorded_segment,
     orphan,
     unknown_topic,
-    no_snapshot,
+    no_backup,
   };
   Kind kind = Kind::gap;
   std::string subject;  // a partition, a key or a prefix
@@ -44,8 +46,6 @@ struct PartitionState {
 struct PartitionCheck {
   std::vector<Finding> findings;
   std::vector<RemoteSegmentPtr> segments;  // those that must be in the store, and are
-  std::vector<Tail> tails;                 // those that a restore would use
-  Offset backup_end;
 };
 
 // `announced` has the ids of all segments that were in the catalog at some time between `before` and `after`.

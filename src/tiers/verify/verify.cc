@@ -1,14 +1,16 @@
 #include "tiers/verify/verify.h"
 
 #include "base/human_readable.h"
+#include "client/admin/backup.h"
 #include "client/admin/configs.h"
 #include "client/admin/nodes.h"
 #include "client/fetcher.h"
 #include "client/producer.h"
 #include "storage/log/log_types.h"
+#include "tiers/bucket/client_results.h"
 #include "tiers/bucket/patient_store.h"
 #include "tiers/catalog/plans.h"
-#include "tiers/verify/deep_check.h"
+#include "tiers/verify/point_check.h"
 
 namespace moldau::tiers {
 
@@ -20,15 +22,6 @@ namespace {
 std::unexpected<client::Error> verification_error(std::string message, std::string advice = {}) {
   return fail(
       client::Error{.kind = client::Error::Kind::server, .message = std::move(message), .advice = std::move(advice)});
-}
-
-template <class T>
-client_result<T> to_client_result(log_result<T> outcome) {
-  if (!outcome) return verification_error(std::move(outcome.error().message));
-  if constexpr (std::is_void_v<T>)
-    return {};
-  else
-    return std::move(*outcome);
 }
 
 task<client_result<std::vector<int64_t>>> offsets_at(client::Cluster& cluster, std::vector<client::OffsetQuery> queries,
@@ -59,6 +52,7 @@ class VerifyPass {
   task<client_result<>> find_partitions();
   task<client_result<>> read_catalog();
   task<client_result<>> check_whole_store();
+  task<client_result<>> check_backup(Uuid history);
   void check(const PartitionState& partition, const Catalog& before);
 
   client::Cluster& cluster_;
@@ -71,7 +65,8 @@ class VerifyPass {
   std::set<Uuid> announced_;
   Inventory inventory_;
   std::vector<RemoteSegmentPtr> segments_;
-  std::vector<Tail> tails_;
+  std::set<std::string> opted_out_;
+  PointCheck point_;
 };
 
 task<client_result<>> VerifyPass::find_partitions() {
@@ -82,13 +77,13 @@ task<client_result<>> VerifyPass::find_partitions() {
       co_return fail(client::server_error(protocol::ErrorCode::unknown_topic_or_partition, "topic " + name));
   if (names.empty())
     for (const client::TopicMetadata& topic : topics) names.push_back(topic.name);
-  const std::vector<std::string> keys{"remote.storage.enable", "cleanup.policy"};
+  const std::vector<std::string> keys{"moldau.backup.enable"};
   MOLDAU_CO_TRY(auto configs, co_await client::describe_topic_configs(cluster_, names, keys));
   for (const client::TopicMetadata& topic : topics) {
     const auto config = configs.find(topic.name);
     const bool is_stored = config != configs.end() && topic.name != protocol::transaction_state_topic &&
-                           (protocol::is_internal_topic(topic.name) || config->second[keys[0]].value == "true" ||
-                            config->second[keys[1]].value.value_or("").contains("compact"));
+                           topic.name != remote_log_metadata_topic;
+    if (is_stored && config->second[keys[0]].value == "false") opted_out_.insert(topic.name);
     for (int32_t index = 0; const client::PartitionMetadata& partition : topic.partitions) {
       if (topic.name == remote_log_metadata_topic) metadata_partitions_.push_back({{topic.name, index}});
       if (is_stored) partitions_.push_back({topic.name, {topic.id, index}, LeaderEpoch(partition.leader_epoch)});
@@ -135,27 +130,37 @@ void VerifyPass::check(const PartitionState& partition, const Catalog& before) {
       check_partition(partition, stored, before.log_of(partition.id), catalog_.log_of(partition.id), announced_);
   VerifiedTopic& topic = verification.topics[partition.topic];
   topic.segments += checked.segments.size();
-  topic.tails += checked.tails.size();
   for (const RemoteSegmentPtr& segment : checked.segments) topic.segment_bytes += segment->size_bytes;
-  for (const Tail& tail : checked.tails) topic.tail_bytes += tail.size_bytes;
-  for (const Tail& tail : stored.tails) topic.newest_object_ms = std::max(topic.newest_object_ms, tail.modified_ms);
-  for (const objects::ObjectInfo& object : stored.objects)
-    topic.newest_object_ms = std::max(topic.newest_object_ms, object.modified_ms);
-  topic.pending_offsets += std::max<int64_t>(partition.high_watermark - checked.backup_end, 0);
-  std::ranges::move(checked.findings, std::back_inserter(verification.findings));
+  const PartitionBackup& backup = point_.point.table.find(partition.id);
+  topic.packed_bytes += backup.extent_bytes();
+  topic.pending_offsets += std::max<int64_t>(partition.high_watermark - std::max(backup.end, partition.log_start), 0);
+  topic.is_backed_up = verification.point_ms >= 0 && !opted_out_.contains(partition.topic);
+  for (Finding& finding : checked.findings)
+    if (!point_.missing.contains(finding.subject)) verification.findings.push_back(std::move(finding));
   std::ranges::move(checked.segments, std::back_inserter(segments_));
-  tails_.insert(tails_.end(), stored.tails.begin(), stored.tails.end());
+}
+
+task<client_result<>> VerifyPass::check_backup(Uuid history) {
+  MOLDAU_CO_TRY(const std::optional<client::BackupStatus> status, co_await client::describe_backup(cluster_));
+  const PointQuery query{.history = history,
+                         .topics = {options_.topics.begin(), options_.topics.end()},
+                         .at_ms = options_.at_ms,
+                         .max_age_ms = status && status->interval_ms > 0 ? status->max_age_ms : -1};
+  MOLDAU_CO_TRY(point_, to_client_result(co_await check_point(cluster_.environment(), store_, inventory_, query)));
+  if (!point_.point.point.tables.empty()) verification.point_ms = point_.point.point.name.time_ms;
+  std::ranges::copy(point_.findings, std::back_inserter(verification.findings));
+  co_return client_result<>{};
 }
 
 task<client_result<>> VerifyPass::check_whole_store() {
   std::vector<Finding>& findings = verification.findings;
   MOLDAU_CO_TRY(const client::ClusterDescription description, co_await client::describe_cluster(cluster_));
   MOLDAU_CO_TRY(const std::vector<client::TopicMetadata> topics, co_await cluster_.all_topics());
-  if (!inventory_.snapshots.empty()) verification.snapshot_ms = inventory_.snapshots.front().modified_ms;
+  const auto metadata = std::ranges::find(topics, remote_log_metadata_topic, &client::TopicMetadata::name);
+  const Uuid id = metadata == topics.end() ? zero_uuid : metadata->id;
+  MOLDAU_CO_CHECK(co_await check_backup(id));
   if (const std::optional<Owner>& owner = inventory_.owner) {
     verification.owner = owner->cluster_id;
-    const auto metadata = std::ranges::find(topics, remote_log_metadata_topic, &client::TopicMetadata::name);
-    const Uuid id = metadata == topics.end() ? zero_uuid : metadata->id;
     bool is_ours = false;
     // The object has no checksum, so a mismatch is confirmed by a second download.
     for (int attempt = 0; attempt < 2 && !is_ours && owner->cluster_id == description.id; ++attempt) {
@@ -167,17 +172,13 @@ task<client_result<>> VerifyPass::check_whole_store() {
            fmt::format("another cluster owns the store, so cluster {} backs nothing up", description.id)});
   }
   if (!options_.topics.empty()) co_return client_result<>{};
-  if (inventory_.snapshots.empty())
-    findings.push_back({Finding::Kind::no_snapshot, std::string(snapshots_prefix),
-                        "a restore would have no settings and no offsets; check moldau.remote.backup.interval.ms"});
   std::set<Uuid> known;
   for (const client::TopicMetadata& topic : topics) known.insert(topic.id);
-  for (const auto& [id, stored] : inventory_.partitions)
-    if ((!stored.objects.empty() || !stored.tails.empty()) && known.insert(id.topic_id).second)
+  for (const auto& [partition, stored] : inventory_.partitions)
+    if (!stored.objects.empty() && known.insert(partition.topic_id).second)
       findings.push_back(
-          {Finding::Kind::unknown_topic,
-           stored.topic.empty() ? tails_prefix(id.topic_id) : fmt::format("{}-{}/", stored.topic, id.topic_id),
-           "no topic has this id; that is normal for ten minutes after a topic is deleted"});
+          {Finding::Kind::unknown_topic, fmt::format("{}-{}/", stored.topic, partition.topic_id),
+           "no topic has this id; that is normal until the restore points of a deleted topic have expired"});
   if (!inventory_.others.empty())
     findings.push_back({Finding::Kind::orphan, inventory_.others.front().key,
                         fmt::format("the first of {} that neither Moldau nor Kafka wrote",
@@ -242,15 +243,8 @@ task<client_result<size_t>> VerifyPass::repair() {
 }
 
 task<client_result<>> VerifyPass::check_bytes() {
-  const size_t records = segments_.size() + tails_.size();
-  const size_t total = records + (options_.topics.empty() ? inventory_.snapshots.size() : 0);
-  const auto check_one = [&](size_t i) {
-    options_.on_progress(i, total);
-    if (i < segments_.size()) return check_segment_bytes(store_, segments_[i], verification.findings);
-    if (i < records) return check_tail_bytes(store_, tails_[i - segments_.size()], verification.findings);
-    return check_snapshot_bytes(store_, inventory_.snapshots[i - records], verification.findings);
-  };
-  co_return to_client_result(co_await for_each_concurrently(total, check_one));
+  const ByteCheck check{cluster_.environment(), store_, point_, segments_, options_.on_progress};
+  co_return to_client_result(co_await check_all_bytes(check, verification.findings));
 }
 
 }  // namespace
@@ -263,12 +257,12 @@ task<client_result<Verification>> verify_store(client::Cluster& cluster, objects
   MOLDAU_CO_CHECK(co_await pass->run());
   // A listing is not atomic, and a new leader needs a moment. So a finding counts only if a second pass repeats it.
   if (!pass->verification.findings.empty()) {
-    std::set<std::pair<std::string, std::string>> suspected;
-    for (const Finding& finding : pass->verification.findings) suspected.emplace(finding.subject, finding.message);
+    std::set<std::pair<std::string, Finding::Kind>> suspected;
+    for (const Finding& finding : pass->verification.findings) suspected.emplace(finding.subject, finding.kind);
     co_await runtime::sleep_ms(confirmation_delay_ms);
     MOLDAU_CO_CHECK(co_await pass.emplace(cluster, *store, options).run());
     std::erase_if(pass->verification.findings,
-                  [&](const Finding& finding) { return !suspected.contains({finding.subject, finding.message}); });
+                  [&](const Finding& finding) { return !suspected.contains({finding.subject, finding.kind}); });
   }
   if (options.should_repair) {
     MOLDAU_CO_TRY(const size_t repaired, co_await pass->repair());
