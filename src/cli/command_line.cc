@@ -94,6 +94,7 @@ std::unique_ptr<CommandLine> make_command_line(Context& context) {
   add_log(app, context);
   add_storage(app, context);
   add_tiers(app, context);
+  add_backup(app, context);
   add_restore(app, context);
   add_api_versions(app, context);
   add_version(app, context);

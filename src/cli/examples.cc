@@ -101,7 +101,11 @@ constexpr Example all_examples[] = {
     {"Continue with the only controller that is left", "moldau storage take-over -c server.properties"},
     {"Make an id for a new cluster", "moldau storage random-uuid"},
     {"Check the backup", "moldau tiers verify -c server.properties"},
-    {"See what a restore would bring back", "moldau restore --from s3://backups/prod/ -c server.properties --dry-run"},
+    {"See the restore points", "moldau backup list"},
+    {"Make one before a risky change", "moldau backup now"},
+    {"Remove deleted data from the store", "moldau backup purge"},
+    {"See what a restore would bring back", "moldau restore -c server.properties --dry-run"},
+    {"Get a deleted topic back", "moldau restore --topic orders"},
     {"See where a broker differs from Apache Kafka 4.4", "moldau api-versions --differences"},
     {"Print the version for a script", "moldau version --json"},
 };

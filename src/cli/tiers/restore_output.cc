@@ -11,17 +11,15 @@ namespace moldau::cli {
 
 namespace {
 
-boost::json::object restore_json(const tiers::RestoreReport& report, const tiers::RestoreOptions& options) {
+boost::json::object restore_json(const tiers::RestoreReport& report, bool is_dry_run, bool is_read_only) {
+  constexpr std::array outcomes{"restored", "stopped-by-losses", "stopped-by-differences", "not-needed"};
   boost::json::object topics;
   for (const auto& [name, topic] : report.topics)
     topics[name] = boost::json::object{{"partitions", topic.partitions},
                                        {"offsets", topic.offsets},
                                        {"remote_bytes", topic.remote_bytes},
                                        {"local_bytes", topic.local_bytes},
-                                       {"newest_object_ms", topic.newest_object_ms},
-                                       {"aborted_transactions", topic.aborted_transactions},
-                                       {"backed_up", topic.is_backed_up},
-                                       {"damaged", topic.is_damaged}};
+                                       {"backed_up", topic.is_backed_up}};
   boost::json::array lowered;
   for (const tiers::LoweredOffset& offset : report.lowered_offsets)
     lowered.push_back(boost::json::object{{"group", to_utf8(offset.group)},
@@ -32,92 +30,109 @@ boost::json::object restore_json(const tiers::RestoreReport& report, const tiers
   const auto texts = [](const std::vector<std::string>& lines) {
     return boost::json::array(lines.begin(), lines.end());
   };
-  return {{"cluster_id", options.is_dry_run ? "" : report.cluster_id},
+  return {{"outcome", outcomes.at(static_cast<size_t>(report.outcome))},
+          {"cluster_id", is_dry_run ? "" : report.cluster_id},
           {"former_cluster_id", report.former_cluster_id},
-          {"snapshot_ms", report.snapshot_ms},
+          {"point_ms", report.point_ms},
           {"topics", std::move(topics)},
           {"lowered_offsets", std::move(lowered)},
-          {"damage", texts(report.damage)},
+          {"losses", texts(report.losses)},
+          {"differences", texts(report.differences)},
           {"notes", texts(report.notes)},
           {"steps", texts(report.steps)},
-          {"dry_run", options.is_dry_run},
-          {"read_only", options.is_read_only}};
+          {"dry_run", is_dry_run},
+          {"read_only", is_read_only}};
 }
 
 std::string restored_topics_table(const tiers::RestoreReport& report) {
   constexpr auto right = tooling::Table::Align::right;
-  tooling::Table table({{"TOPIC"},
-                        {"PARTITIONS", right},
-                        {"OFFSETS", right},
-                        {"REMOTE", right},
-                        {"LOCAL", right},
-                        {"LAST WRITTEN"},
-                        {"NOTE"}});
-  for (const auto& [name, topic] : report.topics) {
-    std::string note = topic.is_damaged ? "DAMAGED" : topic.is_backed_up ? "" : "empty: not backed up";
-    if (topic.aborted_transactions > 0)
-      note += fmt::format("{}aborted {}", note.empty() ? "" : "; ",
-                          pluralize(static_cast<size_t>(topic.aborted_transactions), "open transaction"));
+  tooling::Table table(
+      {{"TOPIC"}, {"PARTITIONS", right}, {"OFFSETS", right}, {"IN SEGMENTS", right}, {"IN PACKS", right}, {"NOTE"}});
+  for (const auto& [name, topic] : report.topics)
     table.add({name, format_count(topic.partitions), format_count(topic.offsets), format_size(topic.remote_bytes),
-               format_size(topic.local_bytes), format_timestamp(topic.newest_object_ms), std::move(note)});
-  }
+               format_size(topic.local_bytes),
+               topic.is_backed_up       ? ""
+               : topic.remote_bytes > 0 ? "not backed up: only its remote segments"
+                                        : "not backed up: empty"});
   return table.to_string();
 }
 
 void print_restore_section(std::string_view title, const std::vector<std::string>& lines) {
+  constexpr size_t max_lines = 40;
   if (lines.empty()) return;
   print(fmt::format("\n{}\n", title));
-  for (const std::string& line : lines) print(fmt::format("  {}\n", printable(line)));
+  for (const std::string& line : std::span(lines).first(std::min(lines.size(), max_lines)))
+    print(fmt::format("  {}\n", printable(line)));
+  if (lines.size() > max_lines) print(fmt::format("  and {} more; --json lists all\n", lines.size() - max_lines));
 }
 
-std::vector<std::string> lowered_offset_lines(const std::vector<tiers::LoweredOffset>& offsets) {
-  constexpr size_t max_lines = 20;
-  std::vector<std::string> lines;
-  for (const tiers::LoweredOffset& offset : std::span(offsets).first(std::min(offsets.size(), max_lines)))
-    lines.push_back(fmt::format("group {}, {}-{}: from {} to {}", offset.group, offset.topic, offset.partition,
-                                offset.from, offset.to));
-  if (offsets.size() > max_lines)
-    lines.push_back(fmt::format("and {} more; --json lists all", offsets.size() - max_lines));
-  return lines;
+// Returns whether the restore went ahead.
+bool print_restore_findings(const tiers::RestoreReport& report) {
+  using Outcome = tiers::RestoreReport::Outcome;
+  print(restored_topics_table(report));
+  std::vector<std::string> lowered;
+  for (const tiers::LoweredOffset& offset : report.lowered_offsets)
+    lowered.push_back(fmt::format("group {}, {}-{}: from {} to {}", offset.group, offset.topic, offset.partition,
+                                  offset.from, offset.to));
+  print_restore_section("Offsets that were beyond the restored records:", lowered);
+  print_restore_section("Notes:", report.notes);
+  print_restore_section("DIFFERENCES:", report.differences);
+  print_restore_section("LOSSES:", report.losses);
+  if (report.outcome == Outcome::stopped_by_losses)
+    print(
+        "\nNothing was restored, because of these losses. Put missing objects back, use another point with --at, or "
+        "add "
+        "--accept-losses.\n");
+  if (report.outcome == Outcome::stopped_by_differences)
+    print(
+        "\nNothing was restored, because the cluster would behave differently. Change the file or the options, or add "
+        "--accept-differences.\n");
+  return report.outcome == Outcome::restored;
+}
+
+std::string restore_source_text(const tiers::RestoreReport& report) {
+  return report.point_ms < 0 ? "from remote segments"
+                             : fmt::format("of cluster {} as of {}", printable(report.former_cluster_id),
+                                           format_timestamp(report.point_ms));
 }
 
 }  // namespace
 
 void print_restore_report(const Context& context, const tiers::RestoreReport& report,
                           const tiers::RestoreOptions& options, const std::string& config_file) {
-  if (context.is_json) return print_json(restore_json(report, options));
-  print(restored_topics_table(report));
-  print_restore_section("Offsets that were beyond the restored records:", lowered_offset_lines(report.lowered_offsets));
-  print_restore_section("Notes:", report.notes);
-  print_restore_section("DAMAGE:", report.damage);
-  std::vector<std::string> steps;
-  if (!report.damage.empty())
-    steps.emplace_back("If intact versions of the damaged objects exist, put them back and restore again first.");
-  if (!options.is_dry_run) steps.push_back(fmt::format("Start the node: moldau server {}", config_file));
-  if (!options.is_dry_run && !options.is_read_only) {
+  const bool is_dry_run = options.common.is_dry_run;
+  if (context.is_json) return print_json(restore_json(report, is_dry_run, options.is_read_only));
+  if (report.outcome == tiers::RestoreReport::Outcome::not_needed) return print("This node needs no restore.\n");
+  if (!print_restore_findings(report)) return;
+  std::vector<std::string> steps = report.steps;
+  if (!is_dry_run) steps.push_back(fmt::format("Start the node: moldau server {}", config_file));
+  if (!is_dry_run && !options.is_read_only)
     steps.emplace_back("Restart the clients. Delete the state directories of Kafka Streams applications first.");
-    steps.emplace_back(
-        "Every partition has one replica. Start more brokers, and run for each topic, the internal ones too: moldau "
-        "cluster reassign --topic NAME --replication-factor 3");
-  }
-  steps.insert(steps.end(), report.steps.begin(), report.steps.end());
   print_restore_section("Next steps:", steps);
   const std::string source =
-      fmt::format("{}{}{}", pluralize(report.topics.size(), "topic"),
-                  report.former_cluster_id.empty() ? "" : " of cluster " + printable(report.former_cluster_id),
-                  report.snapshot_ms < 0 ? "" : ", with the metadata of " + format_timestamp(report.snapshot_ms));
-  print(options.is_dry_run ? fmt::format("\nWould restore {}. Nothing was written.\n", source)
-                           : fmt::format("\nRestored {}. The new cluster {} {}.\n", source, report.cluster_id,
-                                         options.is_read_only ? "only reads the store" : "owns the store"));
+      fmt::format("{} {}", pluralize(report.topics.size(), "topic"), restore_source_text(report));
+  print(is_dry_run ? fmt::format("\nWould restore {}. Nothing was written.\n", source)
+                   : fmt::format("\nRestored {}. The new cluster {} {}.\n", source, report.cluster_id,
+                                 options.is_read_only ? "only reads the store" : "owns the store"));
+}
+
+void print_topic_restore_report(const Context& context, const tiers::RestoreReport& report,
+                                const tiers::TopicRestoreOptions& options) {
+  if (context.is_json) return print_json(restore_json(report, options.common.is_dry_run, false));
+  if (!print_restore_findings(report)) return;
+  print_restore_section("Next steps:", report.steps);
+  print(fmt::format("\n{} the topic {} {}{}.\n", options.common.is_dry_run ? "Would restore" : "Restored",
+                    options.topic, restore_source_text(report),
+                    options.new_name == options.topic ? "" : ", under the name " + options.new_name));
 }
 
 std::string restore_progress_bar(const tiers::RestoreProgress& progress) {
   constexpr size_t width = 20;
-  // A partition without tails takes time too.
+  // A partition without records takes time too.
   constexpr uint64_t bytes_per_partition = 1 << 20;
   const uint64_t total = progress.total_bytes + progress.total_partitions * bytes_per_partition;
-  const size_t filled =
-      (progress.bytes + progress.partitions * bytes_per_partition) * width / std::max<uint64_t>(total, 1);
+  const size_t filled = std::min(progress.bytes + progress.partitions * bytes_per_partition, total) * width /
+                        std::max<uint64_t>(total, 1);
   return fmt::format("[{}{}] {} of {}, {} of {}", std::string(filled, '#'), std::string(width - filled, '-'),
                      progress.partitions, pluralize(progress.total_partitions, "partition"),
                      format_size(progress.bytes), format_size(progress.total_bytes));

@@ -1,12 +1,12 @@
 """`moldau restore` and `moldau tiers verify` with real processes. The rules are tested on the simulated runtime, in
 src/tiers/restore.
 """
+import collections
 import json
 import os
 import re
 import shutil
 import subprocess
-import time
 
 import pytest
 
@@ -52,10 +52,7 @@ def findings(node, *options, expected=0):
 
 
 def await_backup(node):
-    def is_complete():
-        report = verify(node)
-        return not report["findings"] and not any(topic["pending_offsets"] for topic in report["topics"].values())
-    eventually(is_complete, "the store has all records")
+    moldau("backup", "now", "-b", node.bootstrap)
 
 
 def write_history(node, batches):
@@ -67,7 +64,7 @@ def write_history(node, batches):
     return values
 
 
-def test_streams_application_continues_after_all_disks_are_lost(world):
+def test_streams_application_stays_exact_after_all_disks_are_lost(world):
     store = Garage(world).start()
     cluster = world.new_cluster(peers=0, brokers_under_test=3, controller=None)
     for broker in cluster.brokers:
@@ -75,42 +72,29 @@ def test_streams_application_continues_after_all_disks_are_lost(world):
     cluster.start()
     first = cluster.broker(1)
     for topic in ("lines", "orders", "payments", "counts", "paid"):
-        moldau("topic", "create", topic, "-b", cluster.bootstrap, "-r", 3, *TIERED)
+        moldau("topic", "create", topic, "-b", cluster.bootstrap, "-r", 3, *(TIERED if topic != "lines" else ()))
     with JavaApplication(world.directory / "shop", shop.SHOP, f"org.apache.kafka:kafka-streams:{shop.VERSION}") as application:
         application.start(cluster.bootstrap, application.directory / "lost-state", "exactly_once_v2", "classic", "3")
-        with Input(cluster, shop.records_of, pause_s=0.001) as lines:
-            eventually(lambda: lines.count > 1000, "there is input")
-            first_lines = lines.finish()
-        application.expect(lambda: committed_size(cluster, "counts") > 3 * first_lines and shop.counts(cluster) == shop.expected_counts(first_lines),
-                           "the input is counted")
-        counted = shop.expected_counts(first_lines)
-        with Input(cluster, lambda number: shop.records_of(first_lines + number), pause_s=0.005) as lines:
+        with Input(cluster, shop.records_of, pause_s=0.002):
+            application.expect(lambda: store.list("counts-"), "counts are tiered")
             equal(findings(first, "--deep"), [], "findings while the cluster is busy")
-            counted_at = time.monotonic()
-            eventually(lambda: all(time.monotonic() - counted_at > broker.metric("moldau_remote_backup_lag_seconds")
-                                   for broker in cluster.brokers), "the backup has these counts")
-            eventually(lambda: store.list("counts-") and committed_size(cluster, "counts") > 3 * first_lines + 300, "counts are tiered")
+            await_backup(first)
             for broker in cluster.brokers:
                 broker.kill()
                 broker.wipe()
         application.kill()
 
         node = world.new_node(settings(store))
-        report = json.loads(restore(node, "--json"))
-        equal(report["damage"], [], "damage")
+        check("would have only 1 replica" in restore(node, expected=1), "fewer replicas are accepted in silence")
+        equal(json.loads(restore(node, "--json", "--accept-differences"))["losses"], [], "losses")
         node.start()
-        restored = shop.counts(node)
-        check(all(restored[word][:len(counts)] == counts for word, counts in counted.items()), "counts from before the backup are lost")
-        application.start(node.bootstrap, application.directory / "state", "exactly_once_v2", "classic", "1")
+        check(shop.counts(node), "the counts from before the backup are lost")
         write(node, "lines", ["word-0"])
-        for topic in ("orders", "payments"):
-            subprocess.run([moldau_binary(), "produce", topic, "-K", ":", "-b", node.bootstrap], input=f"last:{topic}", text=True, check=True)
-        application.expect(lambda: len(shop.counts(node)["word-0"]) > len(restored["word-0"])
-                           and ("last", "orders payments") in committed(node, "paid"), "new input is processed")
-    # The state and the offsets are back. Only lines from around the disaster may count twice, or not at all.
-    before, count = len(counted["word-0"]), int(shop.counts(node)["word-0"][-1])
-    later = len(shop.expected_counts(first_lines + lines.count + 10)["word-0"]) - before
-    check(before < count <= before + 2 * later, f"word-0 is counted to {count}, with {before} before the backup and {later} after")
+        words = collections.Counter(word for _, line in committed(node, "lines") for word in line.split())
+        application.start(node.bootstrap, application.directory / "state", "exactly_once_v2", "classic", "1")
+        application.expect(lambda: committed_size(node, "counts") >= words.total(), "all input is counted")
+        equal({word: list(map(int, counts)) for word, counts in shop.counts(node).items()},
+              {word: list(range(1, count + 1)) for word, count in words.items()}, "the counts")
 
 
 def test_share_groups_and_schedules_continue(world):
@@ -157,19 +141,40 @@ def test_verify_finds_damage_and_repairs_records(world):
     report = verify(node, "--repair")
     equal((report["repaired_segments"], report["findings"]), (1, []), "the result of the repair")
 
-    tail = store.list("moldau/tails/")[-1]
-    for key in (logs[1], tail):
-        store.put(key, store.get(key)[:100] + b"?" + store.get(key)[101:])
+    write(node, "history", ["the newest record"])
+    await_backup(node)
+    pack, = (key for key in store.list("moldau/objects/") if b"the newest record" in store.get(key))
+    store.put(pack, store.get(pack).replace(b"newest", b"oldest"))
+    store.put(logs[1], store.get(logs[1])[:100] + b"?" + store.get(logs[1])[101:])
     store.put(logs[2], store.get(logs[2])[:-1])
     store.delete(manifests[3])
     store.put("gone-" + "A" * 21 + "Q/0/" + logs[0].rpartition("/")[2], b"")
     shallow = [("damaged-object", logs[2]), ("missing-object", manifests[3])]
     equal(findings(node, "history", expected=DAMAGE), shallow, "findings of one topic")
     equal(findings(node, "--deep", expected=DAMAGE),
-          sorted([*shallow, ("damaged-object", logs[1]), ("damaged-object", tail), ("unknown-topic", "gone-" + "A" * 21 + "Q/")]), "all findings")
+          sorted([*shallow, ("damaged-object", logs[1]), ("damaged-object", pack), ("unknown-topic", "gone-" + "A" * 21 + "Q/")]), "all findings")
     store.put("moldau/owners/2-other", b"")
     check("another cluster owns" in moldau("tiers", "verify", "-b", node.bootstrap, "--store", store.directory, expected=DAMAGE), "no owner")
-    check("DAMAGE" in restore(world.new_node(settings(store)), "--dry-run", expected=DAMAGE), "the dry run reports no damage")
+    check("LOSSES" in restore(world.new_node(settings(store)), "--dry-run", expected=DAMAGE), "the dry run reports no damage")
+
+
+def test_verify_notices_a_deleted_backup_while_points_are_being_made(world):
+    store = DirectoryStore(world).start()
+    node = world.start_node(settings(store))
+    values = write_history(node, 3)
+    with Input(node, lambda _: [("other", None, "x")], pause_s=0.01):
+        for _ in range(20):  # each adds a table, and verify names whichever it misses first
+            await_backup(node)
+        for key in store.list("moldau/objects/"):
+            store.delete(key)
+        equal(findings(node, expected=DAMAGE), [("missing-object", "the restore point")], "findings")
+    moldau("backup", "purge", "-y", "-b", node.bootstrap)
+    equal(findings(node, "--deep"), [], "findings after a new point")
+    node.kill()
+    node = world.new_node(settings(store))
+    restore(node)
+    node.start()
+    equal([value for _, value in committed(node, "history")], values, "the records")
 
 
 def test_bad_input_changes_nothing(world):
@@ -182,7 +187,7 @@ def test_bad_input_changes_nothing(world):
         output = restore(other, expected=exit_code)
         check(advice in output and not any(other.data.iterdir()), output)
 
-    refuses("holds no backup", {})
+    refuses("holds no restore point", {})
     running = world.start_node(settings(store))
     values = write_history(running, 3)
     keys = store.list()
@@ -190,13 +195,13 @@ def test_bad_input_changes_nothing(world):
     refuses("nowhere", {"moldau.remote.store": world.directory / "nowhere"})
     check("is not empty" in restore(running, "--force", expected=1), "a used directory is accepted")
     check("--from is not the store" in moldau("restore", "--from", "s3://other/", "-c", running.properties_file, expected=2), "two stores")
-    check("no store is given" in moldau("tiers", "verify", expected=2), "no advice")
-    equal(store.list(), keys, "objects")
+    check("the oldest restore point is" in restore(world.new_node(settings(store)), "--at", "2020-01-01T00:00:00Z", expected=1), "a time before all points")
+    equal(set(keys) - set(store.list()), set(), "deleted objects")
 
     # What a killed restore leaves.
     (node.data / "history-0").mkdir(parents=True)
     (node.data / "moldau.restoring").touch()
-    with pytest.raises(NodeFailed, match="no meta.properties"):
+    with pytest.raises(NodeFailed, match="moldau restore has not finished"):
         node.start()
     restore(node, "--force", "--add-scram", "SCRAM-SHA-512=[name=admin,password=secret]")
     node.start()
@@ -207,32 +212,29 @@ def test_bad_input_changes_nothing(world):
 def test_commands_of_the_manual(world):
     """Each command succeeds and prints the documented output, if any."""
     store = DirectoryStore(world).start()
-    lost, node = world.start_node(settings(store)), world.new_node()
-    page = (ROOT / "docs" / "backup-and-restore.md").read_text()
-    for shown, actual in (("/srv/history", store.directory), ("/srv/new", node.data), ("new.properties", node.properties_file),
-                          (":9092", f":{node.port}"), (":9093", f":{node.port + 1}")):
-        page = page.replace(shown, str(actual))
-    node.properties = dict(line.split("=", 1) for line in re.search(r"```properties\n(.*?)```", page, re.S)[1].splitlines())
-    node.properties["moldau.http.listener"] = f"127.0.0.1:{node.port + 2}"
+    lost, node = world.new_node(), world.new_node()
+
+    def page_for(reader):
+        text = (ROOT / "docs" / "backup-and-restore.md").read_text()
+        for shown, actual in (("/srv/history", store.directory), ("/srv/new", reader.data), ("new.properties", reader.properties_file),
+                              (":9092", f":{reader.port}"), (":9093", f":{reader.port + 1}")):
+            text = text.replace(shown, str(actual))
+        return text
+
+    for each in (lost, node):
+        each.properties = dict(line.split("=", 1) for line in re.search(r"```properties\n(.*?)```", page_for(each), re.S)[1].splitlines())
+        each.properties["moldau.http.listener"] = f"127.0.0.1:{each.port + 2}"
+    lost.start()
     node.command()
     (world.directory / "moldau").symlink_to(moldau_binary().resolve())
-    for command, expected in commands(page):
+    for command, expected in commands(page_for(node)):
         if command.startswith("moldau server"):
             node.start()
             continue
-        if "tiers verify" in command:
-            await_backup(lost)
         if command.endswith(".properties"):  # the real restore
-            lost.kill()
+            lost.stop()
             shutil.rmtree(lost.data)
             command += " --quiet-time 100ms"
-        if "reassign" in command:
-            for number in (2, 3):
-                broker = world.new_node({**node.properties, "process.roles": "broker", "node.id": number})
-                broker.properties |= {"listeners": f"PLAINTEXT://{broker.bootstrap}", "advertised.listeners": f"PLAINTEXT://{broker.bootstrap}",
-                                      "log.dirs": broker.data, "moldau.http.listener": f"127.0.0.1:{broker.port + 2}"}
-                broker.start()
-            eventually(lambda: moldau("cluster", "brokers", "-b", node.bootstrap, "--json").count('"fenced":false') == 3, "all have joined")
         environment = {**os.environ, "PATH": f"{world.directory}:{os.environ['PATH']}",
                        "MOLDAU_BOOTSTRAP_SERVER": (lost if lost.running() else node).bootstrap}
         result = subprocess.run(["bash", "-o", "pipefail", "-c", command], env=environment, stdin=subprocess.DEVNULL,
