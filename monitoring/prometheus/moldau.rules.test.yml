@@ -146,6 +146,21 @@ tests:
               summary: "Uploads have stopped, and /d on b will be full within twelve hours"
               runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
 
+  - name: restore points stop, and a restart of one broker does not hide it
+    interval: 1m
+    input_series:
+      - {series: 'moldau_remote_backup_age_seconds{job="moldau", instance="a"}', values: '30x9 60+60x60'}
+      - {series: 'moldau_remote_backup_age_seconds{job="moldau", instance="b"}', values: '30x9 60+60x19 0+60x40'}
+    alert_rule_test:
+      - {alertname: MoldauBackupOutdated, eval_time: 20m, exp_alerts: []}
+      - alertname: MoldauBackupOutdated
+        eval_time: 39m
+        exp_alerts:
+          - exp_labels: {job: moldau, severity: warning}
+            exp_annotations:
+              summary: "No complete restore point was made for 30m 0s"
+              runbook_url: https://moldau.example/docs/operations.md#the-backup-is-outdated
+
   - name: uploads work, but are slower than the producers
     interval: 1m
     input_series:

@@ -129,6 +129,14 @@ groups:
           summary: "The upload lag on {{ $labels.instance }} has been growing for an hour, to {{ $value | humanize1024 }}B"
           runbook_url: https://moldau.example/docs/operations.md#uploads-lag-or-fail
 
+      - alert: MoldauBackupOutdated
+        expr: max by (job) (moldau_remote_backup_age_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No complete restore point was made for {{ $value | humanizeDuration }}"
+          runbook_url: https://moldau.example/docs/operations.md#the-backup-is-outdated
+
       - alert: MoldauStoreErrors
         expr: moldau_remote_problems > 0
         for: 10m

@@ -15,6 +15,7 @@
 
 #include "base/alarm_level.h"
 #include "base/bytes.h"
+#include "client/admin/backup.h"
 #include "client/admin/configs.h"
 #include "client/admin/nodes.h"
 #include "client/admin/schedules.h"
@@ -174,6 +175,7 @@ struct ClusterSnapshot {
   client::QuorumDescription quorum;  // has no voters if DescribeQuorum failed
   std::vector<LaggingReplica> lagging_replicas;
   std::vector<TieredDisk> tiered_disks;
+  std::optional<client::BackupStatus> backup;                   // null without a store
   std::vector<client::OpenTransaction> untracked_transactions;  // open, but not in progress at a coordinator
   BalanceSnapshot balance;  // empty without a controller, or if a broker is unresponsive
   std::map<std::string, TopicSnapshot> topics;

@@ -18,6 +18,14 @@ void CollectorContext::record_failure(int32_t broker_id, const client::Error& er
                  "broker " + std::to_string(broker_id));
 }
 
+static task<void> collect_backup(CollectorContext& context) {
+  auto status = co_await client::describe_backup(context.cluster);
+  if (status)
+    context.snapshot.backup = std::move(*status);
+  else
+    context.record_skipped(status.error().message, "the backup");
+}
+
 // Brokers forward DescribeQuorum to the active controller, and wait if there is none. A waiting request blocks later
 // requests on the same connection, so this step runs after all that need no controller.
 static task<void> collect_quorum(CollectorContext& context) {
@@ -70,6 +78,7 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
   co_await collect_uploads(context);
   co_await collect_unread_records(context);
   co_await sample_records(context);
+  co_await collect_backup(context);
   co_await collect_quorum(context);
   if (snapshot.quorum.leader_id >= 0 && snapshot.unresponsive_brokers.empty()) {
     auto balance = co_await collect_balance(cluster);

@@ -464,3 +464,4 @@ def test_tiered_storage(world):
     world.open("store")
     browser.wait(f"document.body.innerText.includes({store['moldau.remote.store']!r})", "the location is shown")
     browser.wait("document.querySelector('[aria-label=\"Tiered topics\"] a')?.textContent === 'events'", "the topic is listed")
+    browser.wait("/The newest complete restore point is .* old/.test(document.body.innerText)", "the age of the backup is shown")

@@ -7,6 +7,7 @@
 #include <future>
 #include <map>
 
+#include "client/admin/backup.h"
 #include "client/admin/configs.h"
 #include "console/api/handlers.h"
 #include "metadata/config/tiering_config.h"
@@ -73,6 +74,17 @@ void add_remote_metrics(boost::json::object& json, const std::vector<MetricFamil
   json["partitions"] = std::move(partitions);
 }
 
+boost::json::object backup_json(const client::BackupStatus& status) {
+  return {{"coordinator", status.coordinator_id},
+          {"interval_ms", status.interval_ms},
+          {"complete_point_ms", status.complete_point_timestamp},
+          {"age_ms", status.complete_point_age_ms},
+          {"is_outdated", status.complete_point_age_ms > status.max_age_ms},
+          {"lack_count", status.lack_count},
+          {"lacks", boost::json::array(status.lacks.begin(), status.lacks.end())},
+          {"last_error", status.last_error}};
+}
+
 }  // namespace
 
 bool has_store(server::Node& node) {
@@ -105,6 +117,10 @@ task<ApiResult> show_store(client::Cluster& cluster, const ApiRequest& request) 
   json["cache_limit_bytes"] = config.cache_bytes;
   json["uptime_ms"] = request.node_uptime_ms;
   add_remote_metrics(json, families);
+  if (const auto backup = co_await client::describe_backup(cluster); !backup)
+    json["backup"] = boost::json::object{{"error", backup.error().message}};
+  else if (*backup)
+    json["backup"] = backup_json(**backup);
   co_return boost::json::value(std::move(json));
 }
 

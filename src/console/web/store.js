@@ -10,9 +10,9 @@ import { brief, bytes, count, duration, measured, plural } from "./format.js";
 const dollarsPerGibMonth = 0.023;
 const operations = {
   put: { purpose: "uploads", dollarsPerThousand: 0.005 },
-  get: { purpose: "downloads", dollarsPerThousand: 0.0004 },
-  head: { purpose: "checks before local segments are deleted", dollarsPerThousand: 0.0004 },
-  list: { purpose: "checks of ownership and for orphans", dollarsPerThousand: 0.005 },
+  get: { purpose: "downloads, and checks before local segments are deleted", dollarsPerThousand: 0.0004 },
+  head: { purpose: "checks of the backup", dollarsPerThousand: 0.0004 },
+  list: { purpose: "checks of ownership, restore points and orphans", dollarsPerThousand: 0.005 },
   delete: { purpose: "retention and cleanup", dollarsPerThousand: 0 },
 };
 const monthMs = 730 * 3600 * 1000;
@@ -92,6 +92,30 @@ function Requests({ store, rateOf, costOf }) {
   `;
 }
 
+/** The state of the whole cluster's backup, as its coordinator reports it. */
+function Backup({ backup }) {
+  if (!backup || backup.error)
+    return html`<p class="trouble">The state of the backup is unknown. ${backup && sentence(backup.error)}</p>`;
+  if (backup.interval_ms === 0) return html`<p class="quiet">The backup is off: this cluster makes no restore points.</p>`;
+  const hasPoint = backup.complete_point_ms >= 0;
+  return html`
+    <p class=${backup.is_outdated ? "trouble" : ""}>
+      ${hasPoint ? html`The newest complete restore point is <b>${duration(backup.age_ms / 1000)}</b> old.` : html`<b>There is no complete restore point.</b>`}
+      ${` Broker ${backup.coordinator} is to make one every ${duration(backup.interval_ms / 1000)}.`}
+    </p>
+    ${backup.last_error && html`<p class="trouble">Its last attempt failed: ${backup.last_error}.</p>`}
+    ${
+      backup.lack_count > 0 &&
+      html`
+        <div class="trouble">
+          The newest point lacks ${plural(backup.lack_count, "partition")}:
+          <ul>${backup.lacks.map((text) => html`<li>${text}</li>`)}</ul>
+        </div>
+      `
+    }
+  `;
+}
+
 function StoredTopics({ partitions }) {
   const byTopic = new Map();
   for (const p of partitions) (byTopic.get(p.topic) ?? byTopic.set(p.topic, []).get(p.topic)).push(p);
@@ -163,6 +187,9 @@ export function Store() {
       ${store.read_only && html` <${Pill} icon="lock" title="moldau.remote.read.only is set">Read-only<//>`}
     </p>
     <${StoreProblems} problems=${store.problems} />
+    <h2 class="section">Backup</h2>
+    <${Backup} backup=${store.backup} />
+    <h2 class="section">Usage</h2>
     <p class="quiet">
       All figures are for broker ${store.broker} only: the ${plural(partitions.length, "tiered partition")} that it leads, and its requests since it started ${duration(store.uptime_ms / 1000)} ago.
     </p>
@@ -188,7 +215,7 @@ export function Store() {
         canProject
           ? ` and ${dollars(requestCost)} for requests, at their mean rate since startup`
           : ". Requests are added once the broker has run for ten minutes"
-      }. It leaves out data transfer and backups.
+      }. It leaves out data transfer and the storage of restore points.
     </p>
   `;
 }

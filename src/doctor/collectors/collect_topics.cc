@@ -166,6 +166,8 @@ task<void> collect_configs(CollectorContext& context) {
                                         "retention.ms",
                                         "retention.bytes",
                                         "segment.bytes",
+                                        "moldau.backup.enable",
+                                        "moldau.restore.point",
                                         std::string(client::dead_letter_enable_config)};
   for (const std::string& name : schedule_config_names()) config_names.push_back(name);
   for (const std::string& name : tier_config_names()) config_names.push_back(name);

@@ -21,6 +21,7 @@ Findings diagnose(const ClusterSnapshot& snapshot) {
                               find_stuck_replicas,
                               find_remote_metadata_problems,
                               find_stalled_uploads,
+                              find_backup_problems,
                               find_hanging_transactions,
                               find_poison_records,
                               find_dead_letters,
