@@ -30,6 +30,15 @@ properties: {}
 balancer:
   enabled: false
 
+# A pod with an empty volume first restores itself from the store in `properties`, unless the restored cluster is
+# running already. The pod's log says what stops it.
+restore:
+  enabled: false
+  at: ""  # such as 2026-05-04T10:00:00Z; defaults to the newest restore point
+  acceptLosses: false
+  acceptDifferences: false
+  readOnly: false  # a drill beside the running cluster; requires `at`
+
 # Uses the zone of each pod's machine as broker.rack, and spreads the pods evenly across zones. Requires Kubernetes 1.35.
 racks:
   enabled: false

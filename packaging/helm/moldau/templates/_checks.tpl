@@ -23,6 +23,9 @@
 {{- if not (regexMatch `^([1-9]\d*(([kKMGT]i?)?B)?)?$` (include "moldau.text" (list "scaling.throttle" .scaling.throttle))) }}
   {{- fail "scaling.throttle is not a rate: write a whole number of bytes per second, such as 50MB or 50MiB" }}
 {{- end }}
+{{- if and .restore.enabled .restore.readOnly (not .restore.at) }}
+  {{- fail "restore.readOnly requires restore.at, so that all pods use the same restore point: take a time from `moldau backup list`" }}
+{{- end }}
 {{- if and .login.superUsers (not .login.secretName) }}
   {{- fail "login.superUsers has no effect without authentication: set login.secretName" }}
 {{- end }}

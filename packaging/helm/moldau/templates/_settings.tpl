@@ -16,6 +16,9 @@ listener.security.protocol.map: CLIENTS:{{ $clients }},NODES:{{ $nodes }},CONTRO
 {{- if .Values.balancer.enabled }}
 moldau.balancer.enable: "true"
 {{- end }}
+{{- if and .Values.restore.enabled .Values.restore.readOnly }}
+moldau.remote.read.only: "true"
+{{- end }}
 {{- if .Values.tls.secretName }}
 {{ include "moldau.keystores" . }}
 listener.name.nodes.ssl.client.auth: required

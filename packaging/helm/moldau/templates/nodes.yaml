@@ -65,6 +65,14 @@ spec:
             {{- with .Values.login.secretName }}
             - {name: CHART_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}}
             {{- end }}
+            {{- with .Values.restore }}{{ if .enabled }}
+            - name: CHART_RESTORE_OPTIONS
+              value: --brokers {{ untilStep 1 (int (add1 $.Values.nodes)) 1 | join "," }}
+                {{- with .at }} --at {{ . }}{{ end }}
+                {{- if .acceptLosses }} --accept-losses{{ end }}
+                {{- if .acceptDifferences }} --accept-differences{{ end }}
+                {{- if .readOnly }} --read-only{{ end }}
+            {{- end }}{{ end }}
             {{- if .Values.racks.enabled }}
             - {name: CHART_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
             {{- end }}
@@ -102,6 +110,12 @@ spec:
             httpGet: {path: /ready, port: http}
             periodSeconds: 5
             timeoutSeconds: 5
+          {{- if .Values.restore.enabled }}
+          startupProbe:  # a restore may take a week
+            httpGet: {path: /health, port: http}
+            periodSeconds: 5
+            failureThreshold: 120000
+          {{- end }}
           livenessProbe:
             httpGet: {path: /health, port: http}
             initialDelaySeconds: 10

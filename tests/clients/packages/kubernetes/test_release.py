@@ -1,5 +1,6 @@
 """The chart's life cycle under Helm and Kubernetes' own controllers, with real nodes."""
 import json
+import shutil
 import time
 import urllib.error
 
@@ -171,6 +172,40 @@ def test_scale_down_resumes_after_a_timeout(release):
     release.wait_for_rollout()
     equal(list(release.brokers()), [1], "the registered brokers")
     equal(release.moldau("consume orders --from-beginning --until-end | md5sum"), sent, "the checksum of the records")
+
+
+def test_restore(release):
+    """All volumes are lost. Later, one more is, while the release still has restore.enabled."""
+    release.secure()
+    release.values["properties"]["moldau.remote.store"] = "/mnt/store"
+    release.values |= {"extraVolumes": [{"name": "store", "hostPath": {"path": "/store"}}],
+                       "extraVolumeMounts": [{"name": "store", "mountPath": "/mnt/store"}]}
+    install(release)
+    with release.traffic() as sent:
+        eventually(lambda: len(sent) > 100, "records are sent")
+    release.moldau("backup now")
+    pods = [release.pod(ordinal) for ordinal in range(3)]
+    release.values["rollout"]["maxWaitSeconds"] = 0
+    release.helm("uninstall", "moldau")
+    for pod in pods:
+        pod.kill()
+    eventually(lambda: not release.api.get(f"{CORE}/pods")["items"], "the pods are gone")
+    for volume in release.world.directory.glob("data-moldau-*"):
+        shutil.rmtree(volume)
+
+    release.apply("--set", "restore.enabled=true")
+    release.wait_for_rollout()
+    equal(release.records(), sent, "the records")
+    equal([sorted(partition["isr"]) for partition in release.partitions()], [[1, 2, 3]] * 6, "the ISRs")
+
+    release.moldau("backup now")
+    release.kubelet.held_down.add("moldau-0")
+    release.pod(0).kill()
+    eventually(lambda: out_of_sync(release, 1) == {1}, "broker 1 is out of sync")
+    shutil.rmtree(release.world.directory / "data-moldau-0")
+    release.kubelet.held_down.clear()
+    eventually(lambda: not out_of_sync(release, 1), "broker 1 is in sync again")
+    equal(release.records(), sent, "the records")
 
 
 def test_logins_need_permissions(release):
