@@ -145,19 +145,23 @@ def read(cluster, topic):
     return read_partitions({"bootstrap.servers": cluster.bootstrap}, topic, cluster.metadata().topics[topic])
 
 
-def read_partitions(settings, topic, partitions):
+def read_partitions(settings, topic, partitions, is_busy=False):
     from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
     consumer = Consumer({"group.id": "none", "enable.auto.commit": False, "auto.offset.reset": "error",
                          "enable.partition.eof": True, "log_level": 0, **settings})
     log = {p: [] for p in partitions}
     consumer.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in log])
     remaining = set(log)
+    # A partition that is written to all the time never reports its end.
+    ends = {p: consumer.get_watermark_offsets(TopicPartition(topic, p), TIMEOUT)[1] for p in log} if is_busy else {}
 
     def poll_remaining():
         for message in consumer.consume(20_000, timeout=0.5):
             if message.error() is None:
                 producer, number, _ = (message.value() or message.headers()[0][1]).decode().split(":", 2)
                 log[message.partition()].append((message.offset(), (producer, int(number))))
+                if is_busy and message.offset() >= ends[message.partition()]:
+                    remaining.discard(message.partition())
             elif message.error().code() == KafkaError._PARTITION_EOF:
                 remaining.discard(message.partition())
             else:

@@ -23,11 +23,12 @@ from tests.harness.world import World
 from tests.soak import page
 from tests.soak.applications import Applications, install_job
 from tests.soak.cluster import Layout, Site
+from tests.soak.disasters import DISASTERS
 from tests.soak.events import EVENTS
 from tests.soak.planted import PLANTED
 from tests.soak.soak import Soak
 
-ALL_EVENTS = EVENTS | PLANTED
+ALL_EVENTS = EVENTS | DISASTERS | PLANTED
 
 
 def parse_arguments():
@@ -54,7 +55,9 @@ def parse_arguments():
 
 
 def schedule(options, started):
-    """Yields rounds of events. Each round has every event once."""
+    """Yields rounds of events. Each round has every event once. The disasters come once, and the soak keeps them for last."""
+    if options.events is None:
+        yield from DISASTERS.values()
     shuffler = random.Random(options.seed)
     while True:
         names = shuffler.sample(list(EVENTS), len(EVENTS)) if options.events is None else options.events
@@ -77,7 +80,7 @@ def conclude(soak, title):
     (directory / "verdict.json").write_text(json.dumps({
         "verdict": verdict, "checked": soak.occasions, "findings": [vars(finding) | {"step": finding.step.name} for finding in soak.findings]}, indent=1))
     print(f"\n{title}")
-    if missed := [name for name in EVENTS if all(step.name != name for step in soak.steps)]:
+    if missed := [name for name in EVENTS | DISASTERS if all(step.name != name for step in soak.steps)]:
         print(f"not tried: {', '.join(missed)}")
     for line in (*(f"known: docs/limits.md#{row}" for row in rows), *(f"FAILED {each.step.name}: {each.anomaly}: {each.text[:300]}" for each in new)):
         print(line)

@@ -58,11 +58,11 @@ class Applications:
         self.programs = [Program(library, [self.options_of(client) for client in self.running if client.library == library],
                                  self.site.directory / f"history-{self.runs}-{library}.txt") for library in workload.LIBRARIES]
 
-    def start_job(self):
+    def start_job(self, changes=None):
         settings = {"application.id": "totals", "bootstrap.servers": self.site.bootstrap, "processing.guarantee": "exactly_once_v2",
                     "state.dir": "state", "commit.interval.ms": 1000, "request.timeout.ms": 5000, "session.timeout.ms": 20_000,
                     "max.block.ms": 20_000, "default.api.timeout.ms": 20_000, "metadata.max.age.ms": 10_000, "topic.segment.ms": 60_000,
-                    **self.site.security("totals").for_java()}
+                    **self.site.security("totals").for_java(), **(changes or {})}
         self.job.start(*(f"{key}={value}" for key, value in settings.items()))
 
     def kill(self):
@@ -136,7 +136,7 @@ class Applications:
             if done.returncode == 0 or "authoriz" not in done.stderr.lower():
                 yield f"`{command}` as orders-reader exited with {done.returncode}: {done.stderr}"
 
-    def read(self, topic):
+    def read(self, topic, is_busy=False):
         """Replays a topic from its first record, which for a tiered one is in the store."""
         settings = {"bootstrap.servers": self.site.bootstrap, "check.crcs": True, **self.site.security("admin").for_librdkafka()}
-        return read_partitions(settings, topic, range(self.partitions[topic]))
+        return read_partitions(settings, topic, range(self.partitions[topic]), is_busy)

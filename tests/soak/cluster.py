@@ -252,4 +252,4 @@ class Site:
         """Checks the store as docs/backup-and-restore.md says. Returns how much there was to check."""
         self.run(f"moldau tiers verify --deep -c {self.brokers[0].properties_file}", seconds=10 * TIMEOUT, **self.brokers[0].environment)
         return {"segments in the store": sum(key.endswith(".rsm-manifest") for key in self.store.list()),
-                "objects of the backup": len(self.store.list("moldau/tails/"))}
+                "objects of the backup": len(self.store.list("moldau/objects/"))}

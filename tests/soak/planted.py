@@ -81,7 +81,7 @@ def plant_open_access(soak):
 
 @planted
 def plant_incomplete_backup(soak):
-    soak.site.run("moldau topic alter orders --set remote.log.copy.disable=true --set local.retention.ms=-2")
+    soak.site.run("moldau topic alter orders --set moldau.backup.enable=false")
 
 
 @planted

@@ -7,7 +7,7 @@ import time
 from tests.harness.checks import TIMEOUT, shortened
 from tests.harness.history import Anomaly, Violation
 from tests.harness.node import NodeFailed
-from tests.soak import anomalies, events, growth, workload
+from tests.soak import anomalies, disasters, events, growth, workload
 from tests.soak.known import FAILED_PROCEDURE, KNOWN_FAILURES, NO_RECOVERY, NO_SERVICE, SILENT_STALL
 from tests.soak.monitor import Monitor
 
@@ -206,12 +206,14 @@ class Soak:
         def calm(_):
             time.sleep(max(CALM_SECONDS, (time.monotonic() - self.started) / 10))
 
-        ends_with_blackout = False
+        ends_with_blackout, postponed = False, []
         try:
             self.perform(start)
             first = self.perform(calm)
             for event in schedule:
-                if event is events.blackout and not self.site.layout.has_durable_acks:
+                if event in disasters.DISASTERS.values():
+                    postponed.append(event)
+                elif event is events.blackout and not self.site.layout.has_durable_acks:
                     ends_with_blackout = True
                 else:
                     self.perform(event)
@@ -223,10 +225,12 @@ class Soak:
                             if not any(sample.time > last.start for sample in self.monitor.usage[machine.host]))
         except Stuck:
             assert not all(finding.row for finding in self.findings), "the soak must be able to go on after a known failure"
-            ends_with_blackout = False
+            ends_with_blackout, postponed = False, []
         self.judge_history()
-        if ends_with_blackout:
-            with contextlib.suppress(Stuck):
+        with contextlib.suppress(Stuck):
+            for event in postponed and [disasters.open_accounts, *postponed, disasters.finish_counting]:
+                self.perform(event)
+            if ends_with_blackout:
                 self.perform(events.blackout)
                 self.check_flushed_records()
         self.restart_crashed_nodes()
@@ -257,7 +261,7 @@ class Soak:
         self.logs = {topic: applications.read(topic) for topic in workload.TOPICS}
         applications.kill()
         self.report_all(anomalies.violations(applications.clients, applications.events, self.logs))
-        self.expect(INCOMPLETE_BACKUP, lambda: self.site.missing_from_backup(workload.BACKED_UP_TOPICS))
+        self.expect(INCOMPLETE_BACKUP, lambda: self.site.missing_from_backup(workload.TOPICS))
         self.occasions = anomalies.occasions(self.site.layout, applications.events, self.logs) | self.site.verify_store()
         self.report_all((IDLE_CHECK, f"there were no {name}") for name, count in self.occasions.items() if count <= 0)
 

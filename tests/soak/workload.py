@@ -20,7 +20,6 @@ TOPICS = {
     "reminders.scheduled": f"--deliver-to reminders --set moldau.schedule.delay.ms={DELAY_MS}",
     "archive": TIERED,
 }
-BACKED_UP_TOPICS = [topic for topic, options in TOPICS.items() if options == TIERED or "compact" in options]
 GROWING_TOPICS = ("clicks", "jobs")  # all their clients notice added partitions
 
 # In addition to the short request timeouts of the client programs.
