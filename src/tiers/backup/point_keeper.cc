@@ -273,6 +273,8 @@ task<log_result<>> PointKeeper::write(PointName name, RoundOutput round, bool is
   Bytes object = encode_point(point);
   MOLDAU_CO_CHECK(co_await ownership_.check_for_deleting());
   MOLDAU_CO_CHECK(to_log_result(co_await context_.patient_store->put(point.name.key(), std::move(object))));
+  // A point that starts over has taken its segments from __remote_log_metadata, which no audit has compared yet.
+  if (previous.point.tables.empty()) next_audit_us_ = 0;
   state_.newest = {std::move(point), std::move(table)};
   state_.has_tables = true;
   state_.stored_image = round.image;

@@ -264,6 +264,16 @@ TEST(Backup, objects_that_vanish_are_reported_and_written_again) {
   }
 }
 
+TEST(Backup, points_that_start_over_soon_notice_a_missing_segment) {
+  LostCluster cluster;
+  cluster.write("events", 50);
+  cluster.back_up();
+  for (const std::string& key : cluster.keys(all_points_prefix)) cluster.bucket.objects.erase(key);
+  cluster.bucket.objects.erase(cluster.keys(".log").front());
+  cluster.world.run_for(4 * LostCluster::interval_us);
+  EXPECT_FALSE(cluster.points().back().is_complete);
+}
+
 TEST(Backup, segment_that_vanishes_makes_the_points_incomplete) {
   LostCluster cluster;
   cluster.write("events", 50);

@@ -124,7 +124,7 @@ class Applications {
       MOLDAU_CO_CHECK(co_await write(producer, record_of("output", std::to_string(offset + 1))));
       const std::vector<client::CommittedOffset> offsets{{{"input", 0}, offset + 1}};
       MOLDAU_CO_CHECK(co_await client::commit_offsets(client, "relay", offsets));
-      if (cluster_.world.random().chance(0.3)) co_await LostCluster::send_delete_records(client, "input", offset + 1);
+      co_await LostCluster::send_delete_records(client, "input", offset + 1);
       co_await runtime::sleep_ms(cluster_.world.random().between(0, 30));
     }
   }
@@ -269,9 +269,11 @@ class BusyCluster {
   void lose_and_restore();
 
   uint64_t seed;
+  // A failback must come before the first site's segments expire.
   LostCluster cluster{3, seed,
-                      "moldau.remote.backup.interval.ms=200\nmoldau.remote.backup.retention.ms=6000\ntransaction.state."
-                      "log.num.partitions=3\n"};
+                      fmt::format("moldau.remote.backup.interval.ms=200\nmoldau.remote.backup.retention.ms={}"
+                                  "\ntransaction.state.log.num.partitions=3\n",
+                                  seed % 2 == 0 ? 600'000 : 6'000)};
   runtime::simulated::World& world = cluster.world;
   LostCluster::Machine& clients = world.add_node("10.0.8.1");
   Applications applications{cluster};
@@ -300,7 +302,7 @@ void BusyCluster::lose_and_restore() {
 
 TEST(ConsistentCut, holds_after_restores_and_a_failback) {
   uint64_t first = 1;
-  uint64_t last = 4;
+  uint64_t last = 8;
   if (const char* range = std::getenv("MOLDAU_CUT_SEEDS")) {  // NOLINT(concurrency-mt-unsafe)
     char* end = nullptr;
     first = std::strtoull(range, &end, 10);
