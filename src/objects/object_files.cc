@@ -28,10 +28,7 @@ std::string parent_of(std::string_view name) {
   return std::string(name.substr(0, name.rfind('/') + 1));
 }
 
-runtime::FileSystem& files_of(runtime::Environment& environment) {
-  runtime::Transfers* const transfers = environment.transfers();
-  return transfers != nullptr ? transfers->mounted_files() : environment.files();
-}
+runtime::FileSystem& files_of(runtime::Environment& environment) { return environment.transfers().mounted_files(); }
 
 }  // namespace
 

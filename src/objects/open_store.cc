@@ -7,8 +7,7 @@ namespace moldau::objects {
 
 StorePtr open_store(runtime::Environment& environment, const metadata::RemoteStoreConfig& config) {
   if (!config.directory.empty()) return open_directory_store(environment, config);
-  MOLDAU_ASSERT_MSG(environment.transfers() != nullptr, "the simulator has no S3; use a SimulatedBucket");
-  return open_s3_store(environment, *environment.transfers(), config);
+  return open_s3_store(environment, environment.transfers(), config);
 }
 
 }  // namespace moldau::objects

@@ -11,7 +11,7 @@
 namespace moldau::objects {
 
 struct ScriptedTransfers final : runtime::Transfers {
-  using Outcome = result<runtime::TransferResponse, runtime::TransferError>;
+  using Outcome = runtime::TransferResult;
 
   void respond(int status, std::string_view body = "", decltype(runtime::TransferResponse::headers) headers = {}) {
     script.emplace_back(runtime::TransferResponse{status, std::move(headers), to_bytes(body)});

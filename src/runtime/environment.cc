@@ -2,10 +2,6 @@
 
 namespace moldau::runtime {
 
-task<result<WebResponse, std::string>> Environment::fetch(WebRequest) {
-  return ready(result<WebResponse, std::string>(fail(std::string("HTTP is not available in this environment"))));
-}
-
 Uuid random_uuid(Environment& environment) {
   while (true) {
     const auto high = (environment.random() & ~0xF000ULL) | 0x4000ULL;

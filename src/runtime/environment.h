@@ -14,7 +14,6 @@
 #include "runtime/memory_plan.h"
 #include "runtime/network.h"
 #include "runtime/shard.h"
-#include "runtime/web.h"
 
 namespace moldau::runtime {
 
@@ -62,12 +61,8 @@ class Environment {
   // Like run_off_shard, but on low-priority threads, for bulk work that producers must never wait behind.
   virtual task<void> run_low_priority(Job work) { return run_off_shard(std::move(work)); }
 
-  // The HTTP client for large bodies (transfers.h); null if this environment has none.
-  [[nodiscard]] virtual Transfers* transfers() { return nullptr; }
-
-  // Sends an HTTP request and returns the response, regardless of its status code. The error describes only the cause;
-  // the caller adds context.
-  virtual task<result<WebResponse, std::string>> fetch(WebRequest request);
+  // The HTTP client (transfers.h).
+  [[nodiscard]] virtual Transfers& transfers() { MOLDAU_UNREACHABLE("this environment has no HTTP client"); }
 };
 
 // A random Uuid (version 4). Its string form never starts with '-', which command-line tools would mistake for an

@@ -1,8 +1,7 @@
-// Transfers: bulk I/O with other machines, over HTTP or through a mounted file system. The Environment owns it.
+// Transfers: I/O with other machines, over HTTP or through a mounted file system. The Environment owns it.
 //
-// The work runs on low-priority threads that serve nothing else, so a slow server or a hung mount delays neither a
-// shard nor local disk I/O. May be called on any shard; tasks resume on the calling shard. It neither retries nor
-// follows redirects.
+// The work runs on threads that serve nothing else, so a slow server or a hung mount delays neither a shard nor local
+// disk I/O. May be called on any shard; tasks resume on the calling shard. It does not retry.
 #pragma once
 
 #include <atomic>
@@ -30,10 +29,15 @@ struct TransferRequest {
   std::string url;                   // http or https; sent as it is
   std::vector<std::string> headers;  // "Name: value"
   TransferBody body;
-  std::string trusted_certificates_path;  // PEM; empty: the system trust store
-  bool bypasses_proxy = false;            // ignore http_proxy and https_proxy
+  // PEM, as a file or as text. Either replaces the system's CAs.
+  std::string trusted_certificates_path;
+  std::string trusted_certificates;
+  bool follows_redirects = false;  // up to five, and never from https to http; only for requests without a body
+  bool bypasses_proxy = false;     // ignore http_proxy and https_proxy
   int64_t connect_timeout_ms = 10'000;
-  int64_t stall_timeout_ms = 30'000;  // fail after this long below 1 KiB/s; there is no total timeout
+  int64_t stall_timeout_ms = 30'000;  // fail after this long below 1 KiB/s
+  // For the whole request; 0: none. A request that has one never waits for a thread behind those that do not.
+  int64_t timeout_ms = 0;
   // Applies to responses with a 2xx status. The bodies of others are cut off after 64 KiB.
   uint64_t max_response_bytes = 1 << 20;
   std::shared_ptr<std::atomic<bool>> stop;  // set to true to cancel the transfer; may be null
@@ -63,12 +67,14 @@ struct TransferError {
   std::string message;  // only the cause; the caller adds context
 };
 
+using TransferResult = result<TransferResponse, TransferError>;
+
 class Transfers {
  public:
   virtual ~Transfers() = default;
 
   // Returns the response, regardless of its status code. Transfers run concurrently and reuse connections.
-  virtual task<result<TransferResponse, TransferError>> send(TransferRequest request) = 0;
+  virtual task<TransferResult> send(TransferRequest request) = 0;
 
   // Like Environment::files(), but no awaitable operation touches the mount from a shard. Does not support locks.
   [[nodiscard]] virtual FileSystem& mounted_files() = 0;

@@ -17,13 +17,14 @@ constexpr const char* string_schema = R"({"id":1,"schema":"\"string\""})";
 class Codec : public testing::Test {
  protected:
   RecordCodec& codec() {
-    const auto fetch = [this](const runtime::WebRequest& request) -> result<runtime::WebResponse, std::string> {
+    const auto fetch = [this](const runtime::TransferRequest& request) -> runtime::TransferResult {
       requests_.push_back(request);
       now_ms_ += std::min(delay_ms_, request.timeout_ms);
-      if (delay_ms_ > request.timeout_ms || request.url.starts_with("http://down")) return fail(std::string("timeout"));
+      if (delay_ms_ > request.timeout_ms || request.url.starts_with("http://down"))
+        return fail(runtime::TransferError{.message = "timeout"});
       const auto found = responses_.find(request.url.substr(request.url.find('/', 7)));
-      if (found == responses_.end()) return runtime::WebResponse{404, R"({"error_code":40403})"};
-      return runtime::WebResponse{200, found->second};
+      if (found == responses_.end()) return runtime::TransferResponse{404, {}, to_bytes(R"({"error_code":40403})")};
+      return runtime::TransferResponse{200, {}, to_bytes(found->second)};
     };
     if (!codec_) codec_.emplace(options_, Surroundings{fetch, [this] { return now_ms_; }});
     return *codec_;
@@ -42,7 +43,7 @@ class Codec : public testing::Test {
 
   CodecOptions options_{.registry = {.url = "http://registry"}};
   std::map<std::string, std::string> responses_{{"/schemas/ids/1", string_schema}};
-  std::vector<runtime::WebRequest> requests_;
+  std::vector<runtime::TransferRequest> requests_;
   int64_t now_ms_ = 0;
   int64_t delay_ms_ = 0;
   std::optional<RecordCodec> codec_;

@@ -13,7 +13,7 @@
 
 #include "base/base64.h"
 #include "base/human_readable.h"
-#include "runtime/real/web_client.h"
+#include "runtime/real/curl_session.h"
 #include "schemas/json_node.h"
 
 namespace moldau::schemas {
@@ -56,7 +56,10 @@ result<void, std::string> check_registry_url(std::string_view url) {
 }
 
 Surroundings Surroundings::real() {
-  return {.fetch = &runtime::real::fetch_blocking, .now_ms = [] {
+  return {
+      .fetch = [](const runtime::TransferRequest& request) { return runtime::real::CurlSession().perform(request); },
+      .now_ms =
+          [] {
             const auto now = std::chrono::steady_clock::now().time_since_epoch();
             return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
           }};
@@ -143,19 +146,20 @@ class Registry::Lookup {
         (deadline_ms_ - registry_.surroundings_.now_ms()) / static_cast<int64_t>(untried_servers);
     if (timeout_ms <= 0) return unavailable("did not respond in time");
     const size_t base_bytes = path.starts_with("/apis/") ? server.url.find("/apis/ccompat/") : std::string::npos;
-    runtime::WebRequest request{.url = server.url.substr(0, base_bytes) + path,
-                                .headers = {"Accept: application/vnd.schemaregistry.v1+json, application/json"},
-                                .trusted_certificates = registry_.options_.trusted_certificates,
-                                .connect_timeout_ms = timeout_ms,
-                                .timeout_ms = timeout_ms,
-                                .max_response_bytes = remaining_bytes_};
+    runtime::TransferRequest request{.url = server.url.substr(0, base_bytes) + path,
+                                     .headers = {"Accept: application/vnd.schemaregistry.v1+json, application/json"},
+                                     .trusted_certificates = registry_.options_.trusted_certificates,
+                                     .follows_redirects = true,
+                                     .connect_timeout_ms = timeout_ms,
+                                     .timeout_ms = timeout_ms,
+                                     .max_response_bytes = remaining_bytes_};
     if (!server.authorization.empty()) request.headers.push_back("Authorization: " + server.authorization);
     const auto response = registry_.surroundings_.fetch(request);
-    if (!response && response.error().starts_with("the response exceeds"))
+    if (!response && response.error().kind == runtime::TransferError::Kind::too_large)
       return unusable(fmt::format("the schema is larger than {}", format_size(max_schema_text_bytes)));
-    if (!response) return unavailable("is unreachable: " + excerpt(response.error()));
+    if (!response) return unavailable("is unreachable: " + excerpt(response.error().message));
     remaining_bytes_ -= std::min(remaining_bytes_, response->body.size());
-    auto body = parse_json(response->body, max_schema_text_bytes);
+    auto body = parse_json(as_text(response->body), max_schema_text_bytes);
     const int status = response->status;
     if (status == 200 && body && body->kind == JsonNode::Kind::object) {
       remaining_bytes_ -= std::min(remaining_bytes_, body->count_nodes() * sizeof(JsonNode));

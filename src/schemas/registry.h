@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "runtime/web.h"
+#include "runtime/transfers.h"
 #include "schemas/framing.h"
 #include "schemas/schema.h"
 
@@ -22,7 +22,7 @@ struct RegistryOptions {
 
 // What the registry client and the cache need from outside; tests replace it.
 struct Surroundings {
-  std::function<result<runtime::WebResponse, std::string>(const runtime::WebRequest&)> fetch;
+  std::function<runtime::TransferResult(const runtime::TransferRequest&)> fetch;
   std::function<int64_t()> now_ms;  // monotonic
 
   [[nodiscard]] static Surroundings real();

@@ -20,10 +20,7 @@ Curl::Curl() {
   find(easy_init, "curl_easy_init");
   find(easy_cleanup, "curl_easy_cleanup");
   find(easy_setopt, "curl_easy_setopt");
-  find(easy_perform, "curl_easy_perform");
-  find(easy_getinfo, "curl_easy_getinfo");
   find(easy_strerror, "curl_easy_strerror");
-  find(easy_reset, "curl_easy_reset");
   find(multi_init, "curl_multi_init");
   find(multi_cleanup, "curl_multi_cleanup");
   find(multi_add_handle, "curl_multi_add_handle");

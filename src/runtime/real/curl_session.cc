@@ -103,17 +103,30 @@ curl_slist* header_list(const Curl& curl, const TransferRequest& request) {
   return curl.slist_append(headers, request.body.size_bytes > 1 << 20 ? "Expect: 100-continue" : "Expect:");
 }
 
-void configure(const Curl& curl, CURL* handle, Exchange& exchange) {
+// Returns the first error. A libcurl that lacks an option must not send the request without the restriction.
+CURLcode configure(const Curl& curl, CURL* handle, Exchange& exchange) {
+  // By number, because their successors need libcurl 7.85, and the names are deprecated since.
+  constexpr auto protocols_option = static_cast<CURLoption>(181),
+                 redirect_protocols_option = static_cast<CURLoption>(182);
+  constexpr long https = CURLPROTO_HTTPS, http_or_https = CURLPROTO_HTTP | https;
   const TransferRequest& request = exchange.request;
-  const auto set = [&](CURLoption option, auto value) { (void)curl.easy_setopt(handle, option, value); };
+  CURLcode first_error = CURLE_OK;
+  const auto set = [&](CURLoption option, auto value) {
+    if (first_error == CURLE_OK) first_error = curl.easy_setopt(handle, option, value);
+  };
   void* const context = &exchange;
   set(CURLOPT_URL, request.url.c_str());
-  set(CURLOPT_PROTOCOLS_STR, "http,https");
+  set(protocols_option, http_or_https);
+  set(redirect_protocols_option, request.url.starts_with("http:") ? http_or_https : https);
+  set(CURLOPT_FOLLOWLOCATION, long{request.follows_redirects});
+  set(CURLOPT_MAXREDIRS, 5L);
+  set(CURLOPT_TIMEOUT_MS, static_cast<long>(request.timeout_ms));
   set(CURLOPT_PATH_AS_IS, 1L);
   set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   set(CURLOPT_NOSIGNAL, 1L);
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
-  set(CURLOPT_QUICK_EXIT, 1L);  // otherwise a canceled transfer still waits for its DNS lookup
+  (void)curl.easy_setopt(handle, CURLOPT_QUICK_EXIT,
+                         1L);  // otherwise a canceled transfer still waits for its DNS lookup
 #endif
   set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request.connect_timeout_ms));
   set(CURLOPT_LOW_SPEED_LIMIT, 1024L);
@@ -124,10 +137,13 @@ void configure(const Curl& curl, CURL* handle, Exchange& exchange) {
   set(CURLOPT_WRITEFUNCTION, &Exchange::on_body);
   set(CURLOPT_WRITEDATA, context);
   if (request.bypasses_proxy) set(CURLOPT_NOPROXY, "*");
-  if (!request.trusted_certificates_path.empty()) {
-    set(CURLOPT_CAINFO, request.trusted_certificates_path.c_str());
-    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  const std::string &path = request.trusted_certificates_path, &pem = request.trusted_certificates;
+  if (!path.empty() || !pem.empty()) {
+    set(CURLOPT_CAINFO, path.empty() ? nullptr : path.c_str());
+    (void)curl.easy_setopt(handle, CURLOPT_CAPATH, nullptr);  // fails only if the TLS library has no such directory
   }
+  curl_blob blob{.data = const_cast<char*>(pem.data()), .len = pem.size(), .flags = CURL_BLOB_COPY};
+  if (!pem.empty()) set(CURLOPT_CAINFO_BLOB, &blob);
   set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
   if (request.method == "HEAD") set(CURLOPT_NOBODY, 1L);
   if (request.method == "PUT" || request.method == "POST") {
@@ -139,6 +155,7 @@ void configure(const Curl& curl, CURL* handle, Exchange& exchange) {
     set(CURLOPT_SEEKFUNCTION, &Exchange::on_seek);
     set(CURLOPT_SEEKDATA, context);
   }
+  return first_error;
 }
 
 // Unlike curl_easy_perform, this loop notices a cancellation at once.
@@ -163,6 +180,8 @@ FailureKind kind_of(CURLcode code) {
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
     case CURLE_UNSUPPORTED_PROTOCOL:
+    case CURLE_UNKNOWN_OPTION:
+    case CURLE_NOT_BUILT_IN:
       return FailureKind::setup;
     default:
       return FailureKind::network;
@@ -176,7 +195,7 @@ CurlSession::~CurlSession() {
   if (multi_ != nullptr) (void)loaded_curl().multi_cleanup(multi_);
 }
 
-result<TransferResponse, TransferError> CurlSession::perform(const TransferRequest& request) {
+TransferResult CurlSession::perform(const TransferRequest& request) {
   const Curl& curl = loaded_curl();
   if (!curl.load_error.empty()) return fail(TransferError{FailureKind::setup, curl.load_error});
   if (easy_ == nullptr) easy_ = curl.easy_init();
@@ -188,11 +207,11 @@ result<TransferResponse, TransferError> CurlSession::perform(const TransferReque
   std::array<char, CURL_ERROR_SIZE> reason{};
   const std::unique_ptr<curl_slist, decltype(curl.slist_free_all)> headers(header_list(curl, request),
                                                                            curl.slist_free_all);
-  configure(curl, easy_, exchange);
+  CURLcode code = configure(curl, easy_, exchange);
   (void)curl.easy_setopt(easy_, CURLOPT_HTTPHEADER, headers.get());
   (void)curl.easy_setopt(easy_, CURLOPT_ERRORBUFFER, reason.data());
   (void)curl.multi_add_handle(multi_, easy_);
-  const CURLcode code = drive(curl, multi_, exchange);
+  if (code == CURLE_OK) code = drive(curl, multi_, exchange);
   (void)curl.multi_remove_handle(multi_, easy_);
   curl.easy_reset(easy_);  // forgets the pointers into this frame
 

@@ -1,5 +1,5 @@
-// CurlSession: performs one HTTP transfer at a time, and keeps its connections for the next. It blocks, so only the
-// threads of TransferThreads use it.
+// CurlSession: performs one HTTP transfer at a time, and keeps its connections for the next. It blocks, so no shard may
+// use it.
 #pragma once
 
 #include "runtime/transfers.h"
@@ -13,10 +13,9 @@ class CurlSession {
   CurlSession& operator=(const CurlSession&) = delete;
   ~CurlSession();
 
-  [[nodiscard]] result<TransferResponse, TransferError> perform(const TransferRequest& request);
+  [[nodiscard]] TransferResult perform(const TransferRequest& request);
 
  private:
-  void* easy_ = nullptr;   // CURL
   void* multi_ = nullptr;  // CURLM; owns the connections
 };
 

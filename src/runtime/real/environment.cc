@@ -22,7 +22,6 @@
 #include "runtime/real/signals.h"
 #include "runtime/real/socket_network.h"
 #include "runtime/real/transfer_threads.h"
-#include "runtime/real/web_client.h"
 #include "runtime/scope.h"
 
 namespace moldau::runtime {
@@ -130,8 +129,7 @@ class LinuxEnvironment final : public RealEnvironment {
   [[nodiscard]] AlarmLevel memory_alarm() override { return memory_alarm_.level(); }
   task<void> run_off_shard(Job work) override { co_await on_io_thread(compute_pool_, std::move(work)); }
   task<void> run_low_priority(Job work) override { co_await on_io_thread(low_priority_pool_, std::move(work)); }
-  [[nodiscard]] Transfers* transfers() override { return &transfers_; }
-  task<result<WebResponse, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
+  [[nodiscard]] Transfers& transfers() override { return transfers_; }
 
   void run(std::move_only_function<task<void>()> main) override {
     std::optional<SignalWatch> signals;
@@ -163,7 +161,6 @@ class LinuxEnvironment final : public RealEnvironment {
     disk_threads_.stop();
     compute_pool_.stop();
     low_priority_pool_.stop();
-    web_.stop();
     transfers_.stop();
     if (options_.pin_threads) pthread_setaffinity_np(pthread_self(), sizeof allowed, &allowed);
   }
@@ -186,7 +183,6 @@ class LinuxEnvironment final : public RealEnvironment {
   std::unique_ptr<EventShard> quorum_shard_;
   DiskFileSystem files_;
   SocketNetwork network_;
-  WebClient web_;
   TransferThreads transfers_;
   MemoryAlarm memory_alarm_;
   HeapTrimmer heap_trimmer_;

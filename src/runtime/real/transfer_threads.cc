@@ -4,12 +4,14 @@
 
 namespace moldau::runtime::real {
 
-task<result<TransferResponse, TransferError>> TransferThreads::send(TransferRequest request) {
-  IoPool& threads = request.body.size_bytes > 1 << 20 ? upload_threads_ : other_threads_;
+task<TransferResult> TransferThreads::send(TransferRequest request) {
+  IoPool& threads = request.timeout_ms > 0              ? urgent_threads_
+                    : request.body.size_bytes > 1 << 20 ? upload_threads_
+                                                        : other_threads_;
   co_return co_await on_io_thread(threads, [&] { return perform(request); });
 }
 
-result<TransferResponse, TransferError> TransferThreads::perform(const TransferRequest& request) {
+TransferResult TransferThreads::perform(const TransferRequest& request) {
   std::unique_ptr<CurlSession> session = idle_sessions_.with([](Sessions& idle) {
     if (idle.empty()) return std::make_unique<CurlSession>();
     std::unique_ptr<CurlSession> last = std::move(idle.back());
@@ -29,6 +31,7 @@ std::string TransferThreads::environment_variable(const std::string& name) const
 void TransferThreads::stop() {
   upload_threads_.stop();
   other_threads_.stop();
+  urgent_threads_.stop();
   mounted_files_.stop();
   idle_sessions_.with([](Sessions& idle) { idle.clear(); });
 }

@@ -12,7 +12,7 @@ namespace moldau::runtime::real {
 
 class TransferThreads final : public Transfers {
  public:
-  task<result<TransferResponse, TransferError>> send(TransferRequest request) override;
+  task<TransferResult> send(TransferRequest request) override;
   [[nodiscard]] FileSystem& mounted_files() override { return mounted_files_; }
   [[nodiscard]] std::string environment_variable(const std::string& name) const override;
 
@@ -21,11 +21,12 @@ class TransferThreads final : public Transfers {
 
  private:
   using Sessions = std::vector<std::unique_ptr<CurlSession>>;
-  result<TransferResponse, TransferError> perform(const TransferRequest& request);
+  TransferResult perform(const TransferRequest& request);
 
   Guarded<Sessions> idle_sessions_;  // a stack, so that the warmest connection is used next
   IoPool upload_threads_{8, Priority::low};
   IoPool other_threads_{32, Priority::low};
+  IoPool urgent_threads_{2};  // a login may wait for them
   MountedFileSystem mounted_files_;
 };
 

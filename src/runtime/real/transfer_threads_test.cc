@@ -49,7 +49,7 @@ struct KeepAliveServer {
 };
 
 task<void> expect_failure(Environment& environment, TransferRequest request, TransferError::Kind kind) {
-  const auto response = co_await environment.transfers()->send(std::move(request));
+  const auto response = co_await environment.transfers().send(std::move(request));
   EXPECT_TRUE(!response && response.error().kind == kind) << (response ? "succeeded" : response.error().message);
 }
 
@@ -60,7 +60,7 @@ TEST(Transfers, reuse_a_connection_and_limit_only_successful_responses) {
     request.max_response_bytes = 3;
     server.response = "HTTP/1.1 404 Not Found\r\nContent-Length: 4\r\nX-Name:  a b \r\n\r\ngone";
     for (int i = 0; i < 3; ++i) {
-      const TransferResponse response = (co_await environment.transfers()->send(request)).value();
+      const TransferResponse response = (co_await environment.transfers().send(request)).value();
       EXPECT_EQ(response.status, 404);
       EXPECT_EQ(response.header("x-name"), "a b");
       EXPECT_EQ(as_text(response.body), "gone");
@@ -69,6 +69,30 @@ TEST(Transfers, reuse_a_connection_and_limit_only_successful_responses) {
     server.response = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nlong";
     co_await expect_failure(environment, request, TransferError::Kind::too_large);
     co_await server.stop();
+  });
+}
+
+TEST(Transfers, limit_time_protocols_and_redirects) {
+  run_in_environment(1, [](Environment& environment) -> task<void> {
+    KeepAliveServer server(environment), target(environment);
+    target.response = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nkeys";
+    const auto redirect_to = [&](const std::string& url) {
+      server.response = "HTTP/1.1 302 Found\r\nContent-Length: 2\r\nLocation: " + url + "\r\n\r\ngo";
+    };
+    redirect_to(target.request().url);
+    TransferRequest request = server.request();
+    EXPECT_EQ((co_await environment.transfers().send(request)).value().status, 302);
+    request.follows_redirects = true;
+    const TransferResponse followed = (co_await environment.transfers().send(request)).value();
+    EXPECT_EQ(as_text(followed.body), "keys");
+    redirect_to("file:///etc/passwd");
+    co_await expect_failure(environment, request, TransferError::Kind::setup);
+    co_await expect_failure(environment, {.url = "file:///etc/passwd"}, TransferError::Kind::setup);
+    server.request_end = "never";
+    request.timeout_ms = 20;
+    co_await expect_failure(environment, request, TransferError::Kind::network);
+    co_await server.stop();
+    co_await target.stop();
   });
 }
 
@@ -82,7 +106,7 @@ TEST(Transfers, stream_the_start_of_a_file) {
     TransferRequest request = server.request("PUT");
     request.body.file = (co_await environment.files().open(directory / "file", OpenMode::read)).value();
     request.body.size_bytes = 5;
-    EXPECT_EQ((co_await environment.transfers()->send(request)).value().status, 200);
+    EXPECT_EQ((co_await environment.transfers().send(request)).value().status, 200);
     request.body.size_bytes = 500;
     co_await expect_failure(environment, request, TransferError::Kind::body);
     co_await server.stop();
@@ -105,7 +129,7 @@ TEST(Transfers, download_beside_hung_uploads_and_cancel_them) {
     KeepAliveServer server(environment);
     server.response = "HTTP/1.1 204 No Content\r\n\r\n";
     const TransferRequest request = server.request();
-    EXPECT_EQ((co_await environment.transfers()->send(request)).value().status, 204);
+    EXPECT_EQ((co_await environment.transfers().send(request)).value().status, 204);
     *download.stop = true;
     co_await hung.join();
     co_await silent.stop();
@@ -114,7 +138,7 @@ TEST(Transfers, download_beside_hung_uploads_and_cancel_them) {
 }
 
 task<void> open_mounted(Environment& environment, std::string path) {
-  EXPECT_TRUE(co_await environment.transfers()->mounted_files().open(std::move(path), OpenMode::read));
+  EXPECT_TRUE(co_await environment.transfers().mounted_files().open(std::move(path), OpenMode::read));
 }
 
 TEST(Transfers, a_blocked_open_leaves_the_shard_running) {

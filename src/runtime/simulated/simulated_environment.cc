@@ -57,9 +57,8 @@ task<void> SimulatedEnvironment::run_off_shard(Job work) {
   if (world_.off_shard_ms > 0) co_await sleep_ms(world_.off_shard_ms);
 }
 
-task<result<WebResponse, std::string>> SimulatedEnvironment::fetch(WebRequest request) {
-  if (!node_.web_handler) return Environment::fetch(std::move(request));
-  return ready(node_.web_handler(request));
+task<TransferResult> SimulatedEnvironment::send(TransferRequest request) {
+  return ready(node_.web_handler ? node_.web_handler(request) : fail(TransferError{.message = "connection refused"}));
 }
 
 void SimulatedEnvironment::start(World::Main main) {

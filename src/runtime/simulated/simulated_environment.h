@@ -46,7 +46,7 @@ class SimulatedShard final : public Shard {
   std::vector<Ready> running_;
 };
 
-class SimulatedEnvironment final : public Environment {
+class SimulatedEnvironment final : public Environment, private Transfers {
  public:
   SimulatedEnvironment(World& world, Node& node, uint64_t incarnation, int shards, uint64_t seed);
   ~SimulatedEnvironment() override;
@@ -65,7 +65,10 @@ class SimulatedEnvironment final : public Environment {
   // Runs `work` inline. This is equivalent to a worker thread, because no other task may access the data that `work`
   // uses.
   task<void> run_off_shard(Job work) override;
-  task<result<WebResponse, std::string>> fetch(WebRequest request) override;
+  [[nodiscard]] Transfers& transfers() override { return *this; }
+  task<TransferResult> send(TransferRequest request) override;
+  [[nodiscard]] FileSystem& mounted_files() override { return files(); }
+  [[nodiscard]] std::string environment_variable(const std::string&) const override { return ""; }
 
   [[nodiscard]] World& world() const { return world_; }
   [[nodiscard]] Node& node() const { return node_; }

@@ -22,6 +22,7 @@
 #include "runtime/simulated/disk.h"
 #include "runtime/simulated/random.h"
 #include "runtime/simulated/wire.h"
+#include "runtime/transfers.h"
 
 namespace moldau::runtime::simulated {
 
@@ -61,7 +62,7 @@ class Node {
   AlarmLevel memory_alarm = AlarmLevel::none;
   size_t memory_limit_bytes = size_t{16} << 30;  // returned by Environment::memory_limit_bytes()
   // Handles the node's outgoing HTTP requests. Without a handler, all such requests fail.
-  std::function<result<WebResponse, std::string>(const WebRequest&)> web_handler;
+  std::function<TransferResult(const TransferRequest&)> web_handler;
 
   [[nodiscard]] bool is_running() const { return environment_ != nullptr; }
   // The environment of the node's process, or null if no process is running.

@@ -19,7 +19,7 @@
 namespace moldau::oauth {
 
 using runtime::task;
-using runtime::WebRequest;
+using runtime::TransferRequest;
 
 namespace {
 
@@ -150,7 +150,8 @@ void AccessTokenRetriever::cache_token(const std::string& token) {
 
 task<result<std::string, std::string>> AccessTokenRetriever::retrieve() {
   if (auto path = path_of_file_url(settings_.url)) co_return co_await read_token_file(endpoint_key, std::move(*path));
-  const auto request = co_await make_request();
+  std::string form;
+  const auto request = co_await make_request(form);
   if (!request) co_return fail(std::string(request.error()));
   const int64_t begin_us = runtime::Shard::current().now_us();
   for (int64_t backoff_ms = std::max<int64_t>(settings_.retry_backoff_ms, 1);; backoff_ms *= 2) {
@@ -164,30 +165,33 @@ task<result<std::string, std::string>> AccessTokenRetriever::retrieve() {
 }
 
 task<result<std::string, AccessTokenRetriever::TokenError>> AccessTokenRetriever::request_token(
-    const WebRequest& request) {
-  const auto response = co_await environment_.fetch(request);
-  if (!response) co_return fail(TokenError{"did not respond: " + response.error()});
+    const TransferRequest& request) {
+  const auto response = co_await environment_.transfers().send(request);
+  if (!response) co_return fail(TokenError{"did not respond: " + response.error().message});
   const bool is_success = response->status == 200 || response->status == 201;
   if (!is_success) {
     const bool is_retriable = response->status >= 500 || response->status == 408 || response->status == 429;
-    co_return fail(TokenError{fmt::format("returned HTTP status {}{}", response->status, error_details(response->body)),
-                              !is_retriable});
+    co_return fail(
+        TokenError{fmt::format("returned HTTP status {}{}", response->status, error_details(as_text(response->body))),
+                   !is_retriable});
   }
-  if (const auto body = parse_object(response->body))
+  if (const auto body = parse_object(as_text(response->body)))
     for (const std::string_view name : {"access_token", "id_token"})
       if (const std::string text = string_member(*body, name); !trimmed_token(text).empty())
         co_return std::string(trimmed_token(text));
   co_return fail(TokenError{"returned no access_token", true});
 }
 
-task<result<WebRequest, std::string>> AccessTokenRetriever::make_request() {
+// The request's body points into `form`.
+task<result<TransferRequest, std::string>> AccessTokenRetriever::make_request(std::string& form) {
   MOLDAU_CO_TRY(std::string trusted, co_await load_truststore(environment_.files(), settings_.truststore));
-  WebRequest request{.url = settings_.url,
-                     .headers = {"Accept: application/json", "Cache-Control: no-cache"},
-                     .trusted_certificates = std::move(trusted),
-                     .connect_timeout_ms = settings_.connect_timeout_ms,
-                     .timeout_ms = settings_.connect_timeout_ms + settings_.read_timeout_ms};
-  std::string form;
+  TransferRequest request{.method = "POST",
+                          .url = settings_.url,
+                          .headers = {"Accept: application/json", "Cache-Control: no-cache",
+                                      "Content-Type: application/x-www-form-urlencoded"},
+                          .trusted_certificates = std::move(trusted),
+                          .connect_timeout_ms = settings_.connect_timeout_ms,
+                          .timeout_ms = settings_.connect_timeout_ms + settings_.read_timeout_ms};
   if (settings_.grant == TokenSettings::Grant::client_secret) {
     const auto encode = [&](const std::string& text) { return settings_.urlencode_header ? form_encode(text) : text; };
     const std::string credentials = encode(settings_.client_id) + ":" + encode(settings_.client_secret);
@@ -206,7 +210,7 @@ task<result<WebRequest, std::string>> AccessTokenRetriever::make_request() {
     }
   }
   if (!settings_.scope.empty()) form += "&scope=" + form_encode(settings_.scope);
-  request.form = std::move(form);
+  request.body = {.bytes = as_bytes(form), .size_bytes = form.size()};
   co_return request;
 }
 

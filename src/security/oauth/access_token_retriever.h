@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "runtime/environment.h"
 #include "runtime/signal.h"
+#include "runtime/transfers.h"
 #include "security/oauth/settings.h"
 #include "security/oauth/truststore.h"
 #include "security/sasl/jaas.h"
@@ -67,8 +68,8 @@ class AccessTokenRetriever {
     bool is_fatal = false;  // not retriable
   };
   [[nodiscard]] runtime::task<result<std::string, std::string>> retrieve();
-  [[nodiscard]] runtime::task<result<std::string, TokenError>> request_token(const runtime::WebRequest& request);
-  [[nodiscard]] runtime::task<result<runtime::WebRequest, std::string>> make_request();
+  [[nodiscard]] runtime::task<result<std::string, TokenError>> request_token(const runtime::TransferRequest& request);
+  [[nodiscard]] runtime::task<result<runtime::TransferRequest, std::string>> make_request(std::string& form);
   [[nodiscard]] runtime::task<result<std::string, std::string>> make_assertion();
   [[nodiscard]] runtime::task<result<std::string, std::string>> read_token_file(std::string_view key, std::string path);
   void cache_token(const std::string& token);

@@ -11,8 +11,8 @@ namespace moldau::oauth {
 namespace {
 
 using runtime::task;
-using runtime::WebRequest;
-using runtime::WebResponse;
+using runtime::TransferRequest;
+using runtime::TransferResponse;
 using Token = result<std::string, std::string>;
 
 constexpr int64_t minute_us = 60'000'000;
@@ -31,12 +31,14 @@ Settings::Map token_settings(const Settings::Map& overrides = {}) {
 struct AccessTokenRetrieverTest : testing::Test {
   runtime::simulated::World world{7};
   runtime::simulated::Node& node = world.add_node("node");
-  std::vector<WebRequest> requests;
-  std::function<result<WebResponse, std::string>()> respond;
+  std::vector<TransferRequest> requests;
+  std::vector<std::string> forms;
+  std::function<runtime::TransferResult()> respond;
 
   void SetUp() override {
-    node.web_handler = [this](const WebRequest& request) {
+    node.web_handler = [this](const TransferRequest& request) {
       requests.push_back(request);
+      forms.emplace_back(as_text(request.body.bytes));
       return respond();
     };
   }
@@ -52,10 +54,12 @@ struct AccessTokenRetrieverTest : testing::Test {
     co_await body(environment, retriever);
   }
   // Returns a response with a token that expires in ten minutes.
-  static WebResponse token_response(const runtime::Environment& environment) {
+  static TransferResponse token_response(const runtime::Environment& environment) {
     const auto expires_s = environment.wall_clock_ms() / 1000 + 600;
     return {200,
-            R"({"access_token":" )" + sasl::make_signed_token("{\"exp\":" + std::to_string(expires_s) + "}") + "\"}"};
+            {},
+            to_bytes(R"({"access_token":" )" + sasl::make_signed_token("{\"exp\":" + std::to_string(expires_s) + "}") +
+                     "\"}")};
   }
 };
 
@@ -73,21 +77,21 @@ TEST_F(AccessTokenRetrieverTest, requests_token_with_client_secret_and_caches_it
         EXPECT_EQ(requests.size(), 2);
       });
   ASSERT_FALSE(requests.empty());
-  EXPECT_EQ(requests[0].form, "grant_type=client_credentials&scope=a+b");
+  EXPECT_EQ(forms[0], "grant_type=client_credentials&scope=a+b");
   EXPECT_EQ(requests[0].headers.back(), "Authorization: Basic YWxpY2U6dG9wIHNlY3JldA==");
 }
 
 TEST_F(AccessTokenRetrieverTest, retries_after_transient_errors_but_not_after_rejection) {
   run(token_settings(), [this](runtime::Environment& environment, AccessTokenRetriever& retriever) -> task<void> {
-    respond = [&]() -> result<WebResponse, std::string> {
-      if (requests.size() == 1) return fail(std::string("Connection refused"));
-      return requests.size() == 2 ? WebResponse{503, ""} : token_response(environment);
+    respond = [&]() -> runtime::TransferResult {
+      if (requests.size() == 1) return fail(runtime::TransferError{.message = "Connection refused"});
+      return requests.size() == 2 ? TransferResponse{503, {}, to_bytes("")} : token_response(environment);
     };
     EXPECT_TRUE(co_await retriever.token());
     EXPECT_EQ(requests.size(), 3);
   });
   requests.clear();
-  respond = [] { return WebResponse{401, R"({"error":"invalid_client"})"}; };
+  respond = [] { return TransferResponse{401, {}, to_bytes(R"({"error":"invalid_client"})")}; };
   run(token_settings(), [](runtime::Environment&, AccessTokenRetriever& retriever) -> task<void> {
     const Token rejected = co_await retriever.token();
     EXPECT_EQ(
@@ -115,7 +119,7 @@ TEST_F(AccessTokenRetrieverTest, requests_token_with_jwt_assertion) {
     EXPECT_TRUE(token) << token.error();
   });
   ASSERT_EQ(requests.size(), 1);
-  const std::string& form = *requests[0].form;
+  const std::string& form = forms.back();
   const std::string prefix = "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer&assertion=";
   ASSERT_TRUE(form.starts_with(prefix)) << form;
   const auto keys = sasl::parse_json_web_keys(sasl::read_token_test_data(MOLDAU_SOURCE_DIR).front());

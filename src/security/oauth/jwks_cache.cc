@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "runtime/transfers.h"
 
 namespace moldau::oauth {
 
@@ -153,14 +154,16 @@ task<result<std::string, std::string>> JwksCache::fetch_jwks() {
   }
   auto trusted = co_await load_truststore(environment_.files(), settings_.truststore);
   if (!trusted) co_return fail(fmt::format("cannot be requested: {}", trusted.error()));
-  auto response = co_await environment_.fetch({.url = settings_.url,
-                                               .headers = {"Accept: application/json"},
-                                               .trusted_certificates = std::move(*trusted),
-                                               .max_response_bytes = max_jwks_bytes,
-                                               .stop = stopping_});
-  if (!response) co_return fail("did not respond: " + response.error());
+  auto response = co_await environment_.transfers().send({.url = settings_.url,
+                                                          .headers = {"Accept: application/json"},
+                                                          .trusted_certificates = std::move(*trusted),
+                                                          .follows_redirects = true,
+                                                          .timeout_ms = 10'000,
+                                                          .max_response_bytes = max_jwks_bytes,
+                                                          .stop = stopping_});
+  if (!response) co_return fail("did not respond: " + response.error().message);
   if (response->status != 200) co_return fail(fmt::format("returned HTTP status {}", response->status));
-  co_return std::move(response->body);
+  co_return std::string(as_text(response->body));
 }
 
 }  // namespace moldau::oauth

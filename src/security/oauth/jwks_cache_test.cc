@@ -12,8 +12,8 @@ namespace moldau::oauth {
 namespace {
 
 using runtime::task;
-using runtime::WebRequest;
-using runtime::WebResponse;
+using runtime::TransferRequest;
+using runtime::TransferResponse;
 
 constexpr int64_t second_us = 1'000'000;
 constexpr int64_t hour_us = 3600 * second_us;
@@ -36,11 +36,11 @@ struct JwksCacheTest : testing::Test {
   runtime::Signal test_finished;
 
   void SetUp() override {
-    node.web_handler = [this](const WebRequest& request) -> result<WebResponse, std::string> {
+    node.web_handler = [this](const TransferRequest& request) -> runtime::TransferResult {
       EXPECT_EQ(request.url, "https://id.example/keys");
       ++requests;
-      if (!is_provider_up) return fail(std::string("Connection refused"));
-      return WebResponse{.status = 200, .body = key_set};
+      if (!is_provider_up) return fail(runtime::TransferError{.message = "Connection refused"});
+      return TransferResponse{.status = 200, .body = to_bytes(key_set)};
     };
   }
   void start(Settings::Map settings = provider_settings()) {

@@ -40,10 +40,7 @@ class NodeEnvironment final : public runtime::Environment, private runtime::Netw
   runtime::task<void> run_low_priority(runtime::Job work) override {
     return process_.run_low_priority(std::move(work));
   }
-  [[nodiscard]] runtime::Transfers* transfers() override { return process_.transfers(); }
-  runtime::task<result<runtime::WebResponse, std::string>> fetch(runtime::WebRequest request) override {
-    return process_.fetch(std::move(request));
-  }
+  [[nodiscard]] runtime::Transfers& transfers() override { return process_.transfers(); }
 
  private:
   class OutgoingConnection;
