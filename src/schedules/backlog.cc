@@ -85,12 +85,12 @@ AsyncResult<Backlog::DueBatches> Backlog::build(const OffsetSet& offsets, DueRec
     co_await context_.run_maybe_off_shard(records.is_expensive(), [&] { batches = records.build(); });
   size_t size_bytes = 0;
   for (const delivery::DueBatch& batch : batches) size_bytes += batch.bytes.capacity();
-  co_return DueBatches{std::move(batches), 0, TransferBudget::Reservation(context_.transfer_budget, size_bytes)};
+  co_return DueBatches{std::move(batches), 0, context_.transfer_bytes.consume(size_bytes)};
 }
 
 AsyncResult<Backlog::DueBatches> Backlog::take_due(int64_t max_count) {
   const runtime::Mutex::Guard guard = co_await context_.read_mutex.lock();
-  co_await context_.transfer_budget.wait_for_capacity();
+  (void)co_await context_.transfer_bytes.acquire();  // the size is known only afterward
   const int64_t now_ms = source_.now_ms();
   const std::vector<PendingRange> due_ranges =
       pending_records_.take_due(std::min(now_ms, caught_up_ms_), std::min(max_count, max_records_per_take_));
@@ -118,7 +118,7 @@ AsyncResult<Backlog::DueBatches> Backlog::take_due(int64_t max_count) {
 
 AsyncResult<Backlog::DueBatches> Backlog::rebuild(const OffsetSet& offsets) {
   const runtime::Mutex::Guard guard = co_await context_.read_mutex.lock();
-  co_await context_.transfer_budget.wait_for_capacity();
+  (void)co_await context_.transfer_bytes.acquire();  // the size is known only afterward
   DueRecords records(options_, source_.now_ms(), true);
   co_return co_await build(offsets, records);
 }

@@ -33,7 +33,7 @@ class Backlog {
   struct DueBatches {
     std::vector<delivery::DueBatch> all;
     int64_t expired = 0;  // number of expired records, which are already marked as done
-    TransferBudget::Reservation reservation;
+    runtime::Semaphore::Units reservation;
   };
   // Takes up to `max_count` due records. The caller must mark each one as done or undeliverable, or requeue it.
   [[nodiscard]] AsyncResult<DueBatches> take_due(int64_t max_count);

@@ -8,6 +8,7 @@
 #include "coordinators/peer_connections.h"
 #include "coordinators/share_coordinators.h"
 #include "replicas/replicas.h"
+#include "runtime/semaphore.h"
 #include "runtime/signal.h"
 
 namespace moldau::schedules {
@@ -20,42 +21,15 @@ struct ScheduleError {
 template <class Value = void>
 using AsyncResult = runtime::task<result<Value, ScheduleError>>;
 
-// Limits the bytes of requests and responses that are in flight.
-class TransferBudget {
- public:
-  class Reservation {
-   public:
-    Reservation(TransferBudget& budget, size_t bytes) : budget_(&budget), bytes_(bytes) { budget.used_bytes_ += bytes; }
-    Reservation(Reservation&& other) noexcept : budget_(other.budget_), bytes_(std::exchange(other.bytes_, 0)) {}
-    ~Reservation() {
-      budget_->used_bytes_ -= bytes_;
-      if (bytes_ > 0) budget_->released_.notify_all();
-    }
-
-   private:
-    TransferBudget* budget_;
-    size_t bytes_;
-  };
-
-  // Waits until usage is below the limit. The caller must not hold a reservation while waiting, or it could deadlock.
-  [[nodiscard]] runtime::task<void> wait_for_capacity() {
-    while (used_bytes_ >= 8 << 20) co_await released_.wait();
-  }
-
- private:
-  size_t used_bytes_ = 0;
-  runtime::Signal released_;
-};
-
 struct ScheduleContext {
   replicas::ReplicaShard& shard;
   coordinators::PeerConnections& peers;
   coordinators::GroupCoordinators& groups;
   coordinators::ShareCoordinators& shares;
   const coordinators::CreateTopic& create_topic;
-  std::atomic<size_t>& pending_bytes;  // memory used to track pending records, across the whole node
-  runtime::Mutex read_mutex{};         // held while decompressed records are in memory
-  TransferBudget transfer_budget{};
+  std::atomic<size_t>& pending_bytes;          // memory used to track pending records, across the whole node
+  runtime::Mutex read_mutex{};                 // held while decompressed records are in memory
+  runtime::Semaphore transfer_bytes{8 << 20};  // of requests and responses in flight
   bool is_creating_journal = false;
 
   // Runs `work` off the shard if `is_expensive`, and inline otherwise.

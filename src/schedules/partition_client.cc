@@ -210,9 +210,8 @@ AsyncResult<PartitionClient::FetchedRecords> PartitionClient::fetch(int64_t offs
 AsyncResult<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stopped, BatchCallback on_batch) const {
   MOLDAU_CO_TRY(const int64_t log_start, co_await log_start_offset());
   for (from = std::max(from, log_start); from < end; co_await runtime::yield()) {
-    co_await context_->transfer_budget.wait_for_capacity();
+    const auto reservation = co_await context_->transfer_bytes.acquire(fetch_bytes);
     if (is_stopped) co_return fail(make_error(ErrorCode::not_leader_or_follower));
-    const TransferBudget::Reservation reservation(context_->transfer_budget, fetch_bytes);
     const auto fetched = co_await fetch(from);
     if (!fetched && fetched.error().code != ErrorCode::corrupt_message) co_return fail(ScheduleError(fetched.error()));
     if (fetched && fetched->high_watermark < end) co_return fail(make_error(ErrorCode::offset_not_available));

@@ -63,7 +63,7 @@ log_result<SegmentMapPtr> BlockCache::find_map(const RemoteSegmentPtr& segment, 
     return entry->map;
   }
   if (context_.is_stopping) return fail(interrupted_error());
-  if ((demand == Demand::read || map_slots_.has_free()) && make_room(maps_, min_map_cost, demand)) {
+  if ((demand == Demand::read || map_slots_.has_room(1)) && make_room(maps_, min_map_cost, demand)) {
     maps_.entries[key].cost = min_map_cost;
     tasks_.spawn(load_map(segment));
   }
@@ -79,7 +79,7 @@ log_result<BlockPtr> BlockCache::find_block(const RemoteSegmentPtr& segment, con
   }
   if (context_.is_stopping) return fail(interrupted_error());
   const uint64_t cost = std::max<uint64_t>(map->blocks[index].size_bytes(), min_block_cost_);
-  if ((demand == Demand::read || block_slots_.has_free()) && make_room(blocks_, cost, demand)) {
+  if ((demand == Demand::read || block_slots_.has_room(1)) && make_room(blocks_, cost, demand)) {
     blocks_.entries[key] = {.cost = cost, .is_sequential = demand == Demand::read_ahead};
     tasks_.spawn(load_block(segment, map, index));
   }
@@ -188,7 +188,7 @@ task<void> BlockCache::finish(Entry& entry, RemoteSegmentPtr segment, std::optio
 }
 
 task<void> BlockCache::load_map(RemoteSegmentPtr segment) {
-  const Slots::Guard slot = co_await map_slots_.acquire();
+  const auto slot = co_await map_slots_.acquire();
   log_result<SegmentIndexes> indexes = co_await get_indexes(*context_.store, *segment);
   result<SegmentMap, std::string> map;
   if (indexes)
@@ -209,7 +209,7 @@ task<void> BlockCache::load_map(RemoteSegmentPtr segment) {
 }
 
 task<void> BlockCache::load_block(RemoteSegmentPtr segment, SegmentMapPtr map, size_t index) {
-  const Slots::Guard slot = co_await block_slots_.acquire();
+  const auto slot = co_await block_slots_.acquire();
   log_result<Block> block = co_await download(*segment, *map, index);
   // The corruption may have happened in transit.
   if (block && !block->contents.corruption.empty()) block = co_await download(*segment, *map, index);

@@ -79,8 +79,8 @@ class BlockCache {
   Pool maps_;                // the cost is memory
   Pool blocks_;              // the cost is disk space
   uint64_t min_block_cost_;  // bounds the number of open files
-  Slots map_slots_;
-  Slots block_slots_;  // bounds the memory of running downloads
+  runtime::Semaphore map_slots_;
+  runtime::Semaphore block_slots_;  // bounds the memory of running downloads
   runtime::Mutex file_mutex_;
   runtime::Scope tasks_;
   uint64_t error_count_ = 0;

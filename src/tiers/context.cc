@@ -61,13 +61,6 @@ std::vector<std::string> Problems::summary() const {
   return summary_.with([](const std::vector<std::string>& summary) { return summary; });
 }
 
-task<Slots::Guard> Slots::acquire() {
-  if (--free_ < 0) co_await released_.wait();
-  co_return Guard(this, [](Slots* slots) {
-    if (++slots->free_ <= 0) slots->released_.notify_one();
-  });
-}
-
 bool Context::is_image_current() const {
   return replicas.metadata_caught_up_us >= now_us() - int64_t{replicas.config.quorum.broker_session_timeout_ms} * 1000;
 }

@@ -10,6 +10,7 @@
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
 #include "runtime/guarded.h"
+#include "runtime/semaphore.h"
 #include "tiers/catalog/remote_segment.h"
 #include "tiers/tiering_options.h"
 
@@ -41,19 +42,6 @@ class Problems {
   };
   std::map<std::string, Problem> by_subject_;
   mutable runtime::Guarded<std::vector<std::string>> summary_;
-};
-
-// Limits how many tasks do something at the same time; the others wait in order.
-class Slots {
- public:
-  explicit Slots(int count) : free_(count) {}
-  using Guard = std::unique_ptr<Slots, void (*)(Slots*)>;
-  [[nodiscard]] runtime::task<Guard> acquire();
-  [[nodiscard]] bool has_free() const { return free_ > 0; }
-
- private:
-  int free_;  // negative while tasks wait
-  runtime::Signal released_;
 };
 
 struct Context {

@@ -151,7 +151,7 @@ task<replicas::RemoteTier::PendingPrefix> RemoteReads::load_prefix(Partition& pa
 }
 
 task<void> RemoteReads::run_prefix_load(FollowerQuery query, PendingPrefix pending) {
-  const Slots::Guard slot = co_await prefix_slots_.acquire();
+  const auto slot = co_await prefix_slots_.acquire();
   log_result<storage::RemotePrefix> prefix = co_await find_follower_start(context_, metadata_, leaders_, query);
   co_await runtime::call_on(context_.replicas.shard_of(query.partition.topic_id, query.partition.index).shard, [&] {
     *pending = std::move(prefix);

@@ -41,7 +41,7 @@ class RemoteReads final : public replicas::RemoteTier {
   MetadataTopic& metadata_;
   ColdReader reader_;
   coordinators::PeerConnections leaders_;
-  Slots prefix_slots_{8};
+  runtime::Semaphore prefix_slots_{8};
   runtime::Scope prefix_loads_;
 };
 

@@ -15,9 +15,9 @@ struct TieringServices {
   Context& context;
   MetadataTopic& metadata;
   Ownership& ownership;
-  Slots upload_slots{8};
-  Slots request_slots{16};  // for rounds of small requests
-  Slots verification_slots{4};
+  runtime::Semaphore upload_slots{8};
+  runtime::Semaphore request_slots{16};  // for rounds of small requests
+  runtime::Semaphore verification_slots{4};
 };
 
 // The complete segments in the store that end after `from` and are not recorded as copied, by base offset.

@@ -59,7 +59,7 @@ task<log_result<>> TieredReplica::delete_remote_segments() {
 }
 
 task<log_result<>> TieredReplica::mark_deleted(std::vector<RemoteSegmentPtr> segments) {
-  const Slots::Guard slot = co_await services_.request_slots.acquire();
+  const auto slot = co_await services_.request_slots.acquire();
   MOLDAU_CO_CHECK(co_await confirm_leadership());
   // Tiering may have been switched on again in the meantime.
   const bool was_tiered = view_.policy.is_tiered;
@@ -96,7 +96,7 @@ task<log_result<>> TieredReplica::delete_local_segments() {
   const Offset wanted = boundary_below(spans.empty() ? view_.local_start : spans.back().to);
   if (wanted <= view_.local_start) co_return log_result<>{};
 
-  const Slots::Guard slot = co_await services_.verification_slots.acquire();
+  const auto slot = co_await services_.verification_slots.acquire();
   // A cluster that was restored from this store may delete the objects.
   MOLDAU_CO_CHECK(co_await services_.ownership.check_for_writing());
   // The records say what was uploaded, but not that it is intact, nor that this broker can reach it: a directory may
@@ -142,7 +142,7 @@ task<log_result<>> TieredReplica::sweep_orphans() {
     next_sweep_us_ = context_.now_us() +
                      static_cast<int64_t>(context_.environment().random() % static_cast<uint64_t>(interval_us / 4));
   if (context_.now_us() < *next_sweep_us_) co_return log_result<>{};
-  const Slots::Guard slot = co_await services_.request_slots.acquire();
+  const auto slot = co_await services_.request_slots.acquire();
   MOLDAU_CO_TRY(const objects::Listing listing,
                 to_log_result(co_await context_.store->list(partition_prefix(view_.topic, partition_),
                                                             objects::ListDepth::recursive)));

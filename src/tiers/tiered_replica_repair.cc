@@ -44,7 +44,7 @@ task<log_result<>> TieredReplica::repair_gaps() {
 
 task<log_result<std::vector<RemoteSegment>>> find_unrecorded_segments(TieringServices& services, std::string topic,
                                                                       PartitionId partition, Offset from) {
-  const Slots::Guard slot = co_await services.request_slots.acquire();
+  const auto slot = co_await services.request_slots.acquire();
   objects::ObjectStore& store = *services.context.store;
   MOLDAU_CO_TRY(const objects::Listing listing,
                 to_log_result(co_await store.list(partition_prefix(topic, partition), objects::ListDepth::recursive)));

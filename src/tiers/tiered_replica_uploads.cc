@@ -36,7 +36,7 @@ static task<log_result<SegmentUpload>> prepare_as_leader(const replicas::Replica
 }
 
 task<log_result<>> TieredReplica::copy_segment(Upload& upload) {
-  const Slots::Guard slot = co_await services_.upload_slots.acquire();
+  const auto slot = co_await services_.upload_slots.acquire();
   MOLDAU_CO_CHECK(co_await services_.ownership.check_for_writing());
   std::optional<std::weak_ptr<storage::Segment>> verified;
   const auto prepare = [&, epoch = view_.leader_epoch](ReplicaShard& shard, Partition& partition) {

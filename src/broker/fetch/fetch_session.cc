@@ -187,9 +187,7 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
 // minutes, or be at least two minutes old and have lower priority than the new session. Follower sessions outrank
 // consumer sessions, and then larger sessions outrank smaller sessions. Returns whether the new session fits.
 bool FetchSessionCache::make_room(bool privileged, size_t item_count, size_t bytes, int64_t now_us) {
-  const auto has_room = [&] {
-    return sessions_.size() < slots_ && memory_->used_bytes + bytes <= memory_->limit_bytes;
-  };
+  const auto has_room = [&] { return sessions_.size() < slots_ && memory_->bytes.has_room(bytes); };
   if (bytes > memory_->max_session_bytes) return false;
   if (has_room()) return true;
   if (sessions_.empty()) return false;

@@ -45,7 +45,7 @@ struct FetchItemKey {
 
 // A sessionless request uses a temporary session with id 0.
 struct FetchSession {
-  explicit FetchSession(std::shared_ptr<SessionMemory> memory) : memory_charge(std::move(memory)) {}
+  explicit FetchSession(std::shared_ptr<SessionBudget> memory) : memory_charge(std::move(memory)) {}
 
   SessionMemoryCharge memory_charge;
   int32_t id = 0;
@@ -86,7 +86,7 @@ class FetchSessionCache {
   // Keeps at most `slots` sessions within `memory`; further clients fetch without a session. Give each shard a
   // different `seed`, so that their session ids differ.
   FetchSessionCache(size_t slots, uint64_t seed, SessionMemory memory = {})
-      : slots_(slots), memory_(std::make_shared<SessionMemory>(memory)), next_random_(seed) {}
+      : slots_(slots), memory_(std::make_shared<SessionBudget>(memory)), next_random_(seed) {}
 
   // Creates, continues or closes a session, depending on the request's session epoch. `caller` is the client's
   // principal. The result's `error` may be FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH or
@@ -106,7 +106,7 @@ class FetchSessionCache {
   [[nodiscard]] int32_t new_id();
 
   size_t slots_;
-  std::shared_ptr<SessionMemory> memory_;
+  std::shared_ptr<SessionBudget> memory_;
   uint64_t next_random_;
   std::unordered_map<int32_t, std::shared_ptr<FetchSession>> sessions_;
 };

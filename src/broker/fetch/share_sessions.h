@@ -28,7 +28,7 @@ struct TopicIdPartition {
 
 class ShareSession {
  public:
-  ShareSession(share::LockHolderPtr lock_holder, std::shared_ptr<SessionMemory> memory)
+  ShareSession(share::LockHolderPtr lock_holder, std::shared_ptr<SessionBudget> memory)
       : holder(std::move(lock_holder)), memory_charge(std::move(memory)) {}
 
   const share::LockHolderPtr holder;
@@ -57,7 +57,7 @@ class ShareSessions {
   // Keeps at most `max_sessions` sessions. `shard` makes connection ids unique across shards.
   ShareSessions(size_t max_sessions, int shard, SessionMemory memory = {})
       : max_sessions_(max_sessions),
-        memory_(std::make_shared<SessionMemory>(memory)),
+        memory_(std::make_shared<SessionBudget>(memory)),
         next_connection_id_((static_cast<uint64_t>(shard) << 48) + 1) {}
 
   // Opens, continues or closes the member's session, depending on `epoch`. `connection` is any pointer that identifies
@@ -75,7 +75,7 @@ class ShareSessions {
     std::map<std::pair<std::string, std::string>, ShareSessionPtr> sessions;  // by group and member
   };
   size_t max_sessions_;
-  std::shared_ptr<SessionMemory> memory_;
+  std::shared_ptr<SessionBudget> memory_;
   size_t session_count_ = 0;
   uint64_t next_connection_id_;
   std::map<const void*, Connection> connections_;

@@ -16,9 +16,9 @@
 #include "console/api/page_files.h"
 #include "console/api/record_json.h"
 #include "console/api/report_cache.h"
-#include "console/api/request_budget.h"
 #include "console/api/sessions.h"
 #include "runtime/real/environment.h"
+#include "runtime/semaphore.h"
 #include "security/tls/context.h"
 
 namespace moldau::console {
@@ -213,7 +213,7 @@ class Console final : public http::PageHandler {
     // with the console's whole memory budget.
     if (!response && response.error().code == protocol::ErrorCode::message_too_large && request.is_read_only())
       response = co_await execute(access, credentials, api_request, request.body,
-                                  RequestBudget::total_bytes - decoded_records_bytes);
+                                  request_memory_bytes - decoded_records_bytes);
     co_return response ? *std::move(response) : error_response(response.error());
   }
 
@@ -244,8 +244,7 @@ class Console final : public http::PageHandler {
     if (route->long_poll != nullptr) co_await route->long_poll(cluster, api_request);
     const size_t extra_bytes = cluster.options().connection.response_max_bytes - default_response_max_bytes +
                                json_expansion_factor * body.size();
-    const auto reservation =
-        co_await budget_.reserve(std::min(route->memory_bytes + extra_bytes, RequestBudget::total_bytes));
+    const auto reservation = co_await request_memory_.acquire(route->memory_bytes + extra_bytes);
     // Skip a read if the client has disconnected. Writes are still applied, because the client may only have
     // half-closed the connection.
     if (api_request.method == "GET" && api_request.canceled.stop_requested())
@@ -298,7 +297,7 @@ class Console final : public http::PageHandler {
   Sessions sessions_;
   History history_;
   bool is_sampling_ = false;
-  RequestBudget budget_;
+  runtime::Semaphore request_memory_{request_memory_bytes};  // each request reserves the most that its route can use
   ReportCache reports_;
 };
 

@@ -187,7 +187,7 @@ static broker::Rejection diagnose_invalid_frame(ByteView bytes, FrameError error
 task<bool> ClientSession::wait_for_slot(bool is_concurrent) {
   while (!closed_ && !is_closing_) {
     const bool may_start = is_concurrent ? exclusive_in_flight_ == 0 : in_flight_ == 0;
-    const bool has_memory = slots_.empty() || (memory_.can_start_request() && budget_.has_room());
+    const bool has_memory = slots_.empty() || (memory_.can_start_request() && budget_.bytes.has_room(0));
     if (may_start && slots_.size() < limits_.max_in_flight_requests && has_memory) co_return true;
     co_await changed_.wait();
   }
@@ -280,7 +280,7 @@ task<void> ClientSession::read_requests() {
       break;
     }
     buffer_.commit_read(*read);
-    counters_.memory_used_bytes->set(static_cast<int64_t>(budget_.used_bytes));
+    counters_.memory_used_bytes->set(static_cast<int64_t>(budget_.bytes.used()));
     counters_.bytes_in->add(*read);
     timers_.record_activity();
   }

@@ -12,23 +12,18 @@ static constexpr size_t min_read_bytes = 2048;              // a smaller read is
 
 Block::Block(MemoryBudget& budget, size_t capacity, bool overcommits)
     : budget_(budget), capacity_(capacity), overcommits_(overcommits) {
-  data_ = budget_.cache.acquire(capacity_);
-  if (!overcommits) {
-    budget_.acquire(capacity_);
-    return;
-  }
-  MOLDAU_ASSERT(!budget_.is_overcommitted);
-  budget_.is_overcommitted = true;
+  data_ = budget_.pool.acquire(capacity_);
+  if (overcommits)
+    MOLDAU_ASSERT(!std::exchange(budget_.is_overcommitted, true));
+  else
+    charge_.grow(capacity_);
 }
 
 Block::~Block() {
-  budget_.cache.release(std::move(data_), capacity_);
-  if (!overcommits_) {
-    budget_.release(capacity_);
-    return;
-  }
-  budget_.is_overcommitted = false;
-  budget_.freed.notify_all();
+  budget_.pool.release(std::move(data_), capacity_);
+  charge_.shrink(charge_.count());
+  if (overcommits_) budget_.is_overcommitted = false;
+  if (overcommits_ || budget_.bytes.has_room(0)) budget_.freed.notify_all();
 }
 
 FrameBuffer::FrameBuffer(MemoryBudget& budget, uint32_t max_frame_bytes)
@@ -54,12 +49,13 @@ size_t FrameBuffer::target_capacity() const {
   // A large frame is usually followed by another large frame. Start the next frame in a small block, because the bytes
   // that arrive before the frame size is known must be copied to the frame's own block.
   const bool has_many_small_frames = busy_ && last_frame_bytes_ <= default_block_bytes;
-  const size_t base_capacity = has_many_small_frames && budget_->has_room() ? default_block_bytes : initial_block_bytes;
+  const size_t base_capacity =
+      has_many_small_frames && budget_->bytes.has_room(0) ? default_block_bytes : initial_block_bytes;
   if (next_frame_bytes_ <= base_capacity) return base_capacity;
   // The block for a large frame grows as data arrives: the block has room for twice the bytes received so far, up to
   // the frame size.
   const size_t preallocation_bytes =
-      budget_->has_room(max_preallocation_bytes) ? std::min(2 * last_frame_bytes_, max_preallocation_bytes) : 0;
+      budget_->bytes.has_room(max_preallocation_bytes) ? std::min(2 * last_frame_bytes_, max_preallocation_bytes) : 0;
   return std::min(next_frame_bytes_, std::max({4 * default_block_bytes, 2 * pending_bytes(), preallocation_bytes}));
 }
 
@@ -75,7 +71,7 @@ bool FrameBuffer::has_room() const {
 }
 
 bool FrameBuffer::exceeds_budget() const {
-  return next_frame_bytes_ > initial_block_bytes && !budget_->has_room(target_capacity());
+  return next_frame_bytes_ > initial_block_bytes && !budget_->bytes.has_room(target_capacity());
 }
 
 bool FrameBuffer::lacks_memory() const { return budget_->is_overcommitted && would_overcommit(); }

@@ -32,6 +32,7 @@ class Block {
 
  private:
   MemoryBudget& budget_;
+  runtime::Semaphore::Units charge_ = budget_.bytes.consume(0);
   std::unique_ptr<std::byte[]> data_;
   size_t capacity_;
   bool overcommits_;

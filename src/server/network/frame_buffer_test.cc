@@ -76,7 +76,7 @@ TEST(FrameBuffer, does_not_allocate_declared_frame_size) {
   feed(buffer, from_hex("05f5e100"));
   ASSERT_FALSE(buffer.next()->has_value());
   (void)buffer.space();
-  EXPECT_LE(budget.used_bytes, 512U << 10);
+  EXPECT_LE(budget.bytes.used(), 512U << 10);
 }
 
 TEST(FrameBuffer, preallocates_for_frame_as_large_as_previous) {
@@ -103,7 +103,7 @@ TEST(FrameBuffer, keeps_no_large_block_between_requests) {
   feed(buffer, frame_of(1'000'000, 1));
   ASSERT_TRUE(buffer.next()->has_value());
   (void)buffer.space();
-  EXPECT_LE(budget.used_bytes, FrameBuffer::default_block_bytes);
+  EXPECT_LE(budget.bytes.used(), FrameBuffer::default_block_bytes);
 }
 
 TEST(FrameBuffer, frame_after_a_large_frame_starts_in_a_new_block) {
@@ -114,8 +114,8 @@ TEST(FrameBuffer, frame_after_a_large_frame_starts_in_a_new_block) {
   EXPECT_LE(buffer.space().size(), 100'004U);
 }
 
-TEST(BlockCache, keeps_blocks_of_useful_size_up_to_its_limit) {
-  BlockCache cache;
+TEST(BufferPool, keeps_blocks_of_useful_size_up_to_its_limit) {
+  BufferPool cache;
   size_t capacity = 1'000'000;
   auto memory = cache.acquire(capacity);
   EXPECT_EQ(capacity, 1U << 20);
@@ -130,7 +130,7 @@ TEST(BlockCache, keeps_blocks_of_useful_size_up_to_its_limit) {
   EXPECT_EQ(capacity, 1U << 20);
   cache.release(std::move(memory), capacity);
   for (int i = 0; i < 10; ++i) cache.release(std::make_unique<std::byte[]>(700'000), 700'000);
-  EXPECT_LE(cache.cached_bytes(), BlockCache::max_cached_bytes);
+  EXPECT_LE(cache.cached_bytes(), BufferPool::max_cached_bytes);
   cache.release(std::make_unique<std::byte[]>(3 << 20), 3 << 20);
   cache.release(std::make_unique<std::byte[]>(1000), 1000);
   EXPECT_EQ(cache.cached_bytes(), 1'400'000U);
@@ -144,7 +144,7 @@ TEST(FrameBuffer, releases_its_memory) {
     auto frame = buffer.next();
     ASSERT_TRUE(frame.has_value() && frame->has_value());
   }
-  EXPECT_EQ(budget.used_bytes, 0U);
+  EXPECT_EQ(budget.bytes.used(), 0U);
 }
 
 TEST(FrameBuffer, copies_a_large_frame_that_arrives_in_pieces_less_than_twice) {

@@ -4,7 +4,7 @@
 
 namespace moldau::server {
 
-std::unique_ptr<std::byte[]> BlockCache::acquire(size_t& capacity) {
+std::unique_ptr<std::byte[]> BufferPool::acquire(size_t& capacity) {
   if (capacity >= min_block_bytes) {
     const auto fits = [&](const CachedBlock& block) {
       return block.capacity >= capacity && block.capacity / 2 <= capacity;
@@ -22,7 +22,7 @@ std::unique_ptr<std::byte[]> BlockCache::acquire(size_t& capacity) {
   return std::make_unique_for_overwrite<std::byte[]>(capacity);
 }
 
-void BlockCache::release(std::unique_ptr<std::byte[]> memory, size_t capacity) {
+void BufferPool::release(std::unique_ptr<std::byte[]> memory, size_t capacity) {
   if (capacity < min_block_bytes || capacity > max_cached_bytes) return;
   // Evict the oldest blocks first: the newest block is still in the CPU cache, and matches the current request size.
   while (cached_bytes_ + capacity > max_cached_bytes) {

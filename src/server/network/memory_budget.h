@@ -11,13 +11,13 @@
 #include <memory>
 #include <vector>
 
-#include "runtime/signal.h"
+#include "runtime/semaphore.h"
 
 namespace moldau::server {
 
 // Caches a few large blocks for reuse. The kernel must zero fresh pages, which accounts for a sixth of the CPU time
 // spent receiving a 1 MB produce request.
-class BlockCache {
+class BufferPool {
  public:
   static constexpr size_t min_block_bytes = 256 << 10;
   static constexpr size_t max_cached_bytes = 2 << 20;
@@ -37,21 +37,12 @@ class BlockCache {
 };
 
 struct MemoryBudget {
-  explicit MemoryBudget(size_t limit) : limit_bytes(limit) {}
+  explicit MemoryBudget(size_t limit_bytes) : bytes(limit_bytes) {}
 
-  size_t limit_bytes;
-  size_t used_bytes = 0;
-  bool is_overcommitted = false;  // one block, not counted in `used_bytes`, exceeds the budget
-  BlockCache cache;               // cached blocks are not counted in `used_bytes`
+  runtime::Semaphore bytes;       // without the cached blocks and the one that overcommits
+  bool is_overcommitted = false;  // one block exceeds the budget
+  BufferPool pool;
   runtime::Signal freed;
-
-  void acquire(size_t bytes) { used_bytes += bytes; }
-  void release(size_t bytes) {
-    MOLDAU_ASSERT(used_bytes >= bytes);
-    used_bytes -= bytes;
-    if (used_bytes <= limit_bytes) freed.notify_all();
-  }
-  [[nodiscard]] bool has_room(size_t bytes = 0) const { return used_bytes + bytes <= limit_bytes; }
 };
 
 }  // namespace moldau::server

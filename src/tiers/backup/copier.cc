@@ -37,7 +37,7 @@ task<log_result<LogSnapshot::Chunk>> Copier::read(const CopyOrder& order, Offset
       order, [offsets, max_bytes](LogSnapshot& snapshot) { return snapshot.read(offsets, max_bytes); });
 }
 
-task<void> Copier::upload(Uuid id, Bytes bytes, Slots::Guard) {
+task<void> Copier::upload(Uuid id, Bytes bytes, runtime::Semaphore::Units) {
   if (!co_await context_.throttle(context_.copy_throttle, bytes.size())) cancel();
   if (!outcome_) co_return;
   const auto put = co_await context_.patient_store->put(object_key(request_.history_id, id), std::move(bytes));
@@ -46,7 +46,7 @@ task<void> Copier::upload(Uuid id, Bytes bytes, Slots::Guard) {
 
 task<void> Copier::close(OpenPack& pack) {
   if (pack.index < 0) co_return;
-  Slots::Guard slot = co_await upload_slots_.acquire();
+  runtime::Semaphore::Units slot = co_await upload_slots_.acquire();
   auto& description = response_.packs[static_cast<size_t>(std::exchange(pack.index, -1))];
   description.size_bytes = static_cast<uint32_t>(pack.bytes.size());
   uploads_.spawn(upload(description.pack_id, std::exchange(pack.bytes, {}), std::move(slot)));

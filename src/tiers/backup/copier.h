@@ -38,7 +38,7 @@ class Copier {
   runtime::task<log_result<>> copy_range(const CopyOrder& order, OffsetRange offsets, Age age, Extents& extents);
   runtime::task<void> add(Offset from, LogSnapshot::Chunk chunk, Age age, Extents& extents);
   runtime::task<void> close(OpenPack& pack);
-  runtime::task<void> upload(Uuid id, Bytes bytes, Slots::Guard slot);
+  runtime::task<void> upload(Uuid id, Bytes bytes, runtime::Semaphore::Units slot);
 
   Context& context_;
   runtime::PerShard<ShardSnapshots>& snapshots_;
@@ -47,7 +47,7 @@ class Copier {
   int64_t deadline_us_ = 0;
   uint64_t copied_bytes_ = 0;
   std::array<OpenPack, 3> open_packs_;  // by age
-  Slots upload_slots_{3};
+  runtime::Semaphore upload_slots_{3};
   runtime::Scope uploads_;
   log_result<> outcome_;
 };

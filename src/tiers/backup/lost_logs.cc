@@ -178,7 +178,7 @@ task<log_result<>> LostLogs::append_from_point(Recovery& recovery, const LoadedP
   log_warning(
       "{}-{}: the local log ends at offset {}, but the restore point of {} has records up to offset {}; copying them",
       recovery.topic, id.index, recovery.history.end, format_timestamp(point.point.name.time_ms), backup.end - 1);
-  const Slots::Guard slot = co_await download_slots_.acquire();
+  const auto slot = co_await download_slots_.acquire();
   const bool starts_over = recovery.may_lack_tombstones || from > recovery.history.end;
   if (starts_over) from = std::max(recovery.log_start, backup.log_start);
   recovery.has_restored = true;

@@ -46,7 +46,7 @@ class LostLogs {
   bool is_loading_ = false;
   int64_t complete_point_ms_ = -1;
   runtime::Signal load_ended_;
-  Slots download_slots_{4};
+  runtime::Semaphore download_slots_{4};
   runtime::Scope tasks_;
 };
 
