@@ -9,6 +9,7 @@
 #include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/metadata_request.h"
 #include "protocol/topic_name.h"
+#include "runtime/backoff.h"
 
 namespace moldau::client {
 
@@ -27,14 +28,13 @@ int64_t Cluster::retry_deadline_us() const {
 }
 
 task<bool> Cluster::back_off(int64_t deadline_us) {
-  if (is_canceled_ || runtime::Shard::current().now_us() + options_.retry_backoff_ms * 1000 >= deadline_us)
-    co_return false;
-  co_await runtime::sleep_ms(options_.retry_backoff_ms);
-  co_return !is_canceled_;
+  runtime::Backoff backoff({options_.retry_backoff_ms, options_.retry_backoff_ms}, &stop_, deadline_us);
+  co_return co_await backoff.wait();
 }
 
 task<client_result<BrokerPtr>> Cluster::connect(runtime::Address address) {
-  if (is_canceled_) co_return fail(Error{.kind = Error::Kind::disconnected, .message = "the command was stopped"});
+  if (stop_.is_stopping())
+    co_return fail(Error{.kind = Error::Kind::disconnected, .message = "the command was stopped"});
   co_return co_await BrokerConnection::open(environment_, reader_tasks_, std::move(address), options_.connection);
 }
 
@@ -275,7 +275,7 @@ task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_c
 }
 
 void Cluster::cancel() {
-  is_canceled_ = true;
+  stop_.request_stop();
   close_connections();
 }
 

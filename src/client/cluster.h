@@ -14,6 +14,7 @@
 
 #include "client/connection.h"
 #include "protocol/messages/metadata_response.h"
+#include "runtime/stop_token.h"
 
 namespace moldau::client {
 
@@ -139,7 +140,7 @@ class Cluster {
   std::map<std::string, TopicPtr> last_seen_metadata_;  // retains leader epochs even after a topic is invalidated
   std::map<CoordinatorKey, int32_t> coordinators_;
   runtime::Mutex connect_mutex_;
-  bool is_canceled_ = false;
+  runtime::StopToken stop_;
 };
 
 }  // namespace moldau::client

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "coordinators/coordinator_appender.h"
 #include "coordinators/log_replay.h"
+#include "runtime/backoff.h"
 #include "runtime/environment.h"
 
 namespace moldau::coordinators {
@@ -118,8 +119,6 @@ class CoordinatorHost final : private CoordinatorAppender::Listener, private Rep
   std::optional<CoordinatorAppender::Id> uncommitted_load_id_;
   std::vector<Event> deferred_events_;
   bool is_loaded_ = false;
-  bool is_unloaded_ = false;
-  runtime::Signal unloaded_;
   runtime::TimerId timer_ = runtime::no_timer;
   int64_t timer_deadline_ms_ = 0;
   bool was_timer_late_ = false;
@@ -128,23 +127,21 @@ class CoordinatorHost final : private CoordinatorAppender::Listener, private Rep
 
 template <class StateMachine>
 runtime::task<void> CoordinatorHost<StateMachine>::load() {
-  constexpr int64_t max_backoff_ms = 60'000;
   runtime::Shard& shard = runtime::Shard::current();
-  for (int64_t backoff_ms = 100; !is_unloaded_; backoff_ms = std::min(backoff_ms * 2, max_backoff_ms)) {
+  for (runtime::Backoff backoff({.initial_ms = 100, .max_ms = 60'000}, &background_); !background_.is_stopping();) {
     const int64_t load_start_us = shard.now_us();
-    const auto replayed = co_await replay_log(partition_, *this, is_unloaded_);
-    if (is_unloaded_) co_return;
+    const auto replayed = co_await replay_log(partition_, *this, background_);
+    if (background_.is_stopping()) co_return;
     if (replayed) {
       if (replayed->records > 0)
         log_info("loaded {} records from {}-{} in {} ms", replayed->records, partition_.topic(), partition_.index(),
                  (shard.now_us() - load_start_us) / 1000);
       co_return finish_loading(*replayed);
     }
-    log_error("cannot load {}-{}: {}. Retrying in {} ms", partition_.topic(), partition_.index(),
-              replayed.error().message, backoff_ms);
+    log_error("cannot load {}-{}: {}. Retrying", partition_.topic(), partition_.index(), replayed.error().message);
     state_machine_ = factory_();
     uncommitted_load_id_.reset();
-    (void)co_await unloaded_.wait_until(shard.now_us() + backoff_ms * 1000);
+    co_await backoff.wait();
   }
 }
 
@@ -178,8 +175,7 @@ void CoordinatorHost<StateMachine>::handle(Event event) {
 
 template <class StateMachine>
 void CoordinatorHost<StateMachine>::unload() {
-  is_unloaded_ = true;
-  unloaded_.notify_all();
+  background_.request_stop();
   process_output(state_machine_.unload());
 }
 
@@ -211,7 +207,7 @@ void CoordinatorHost<StateMachine>::process_output(Output output) {
 template <class StateMachine>
 void CoordinatorHost<StateMachine>::arm_timer() {
   runtime::Shard& shard = runtime::Shard::current();
-  const std::optional<int64_t> deadline_ms = is_unloaded_ ? std::nullopt : state_machine_.next_deadline();
+  const std::optional<int64_t> deadline_ms = background_.is_stopping() ? std::nullopt : state_machine_.next_deadline();
   // Keep a timer that fires no later than the new deadline; on_timer() then re-arms it.
   if (timer_ != runtime::no_timer && deadline_ms && *deadline_ms >= timer_deadline_ms_) return;
   if (timer_ != runtime::no_timer) shard.cancel(std::exchange(timer_, runtime::no_timer));

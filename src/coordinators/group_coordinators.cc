@@ -9,6 +9,7 @@
 #include "coordinators/surviving_ends.h"
 #include "protocol/topic_name.h"
 #include "replicas/partition.h"
+#include "runtime/backoff.h"
 
 namespace moldau::coordinators {
 
@@ -103,14 +104,13 @@ task<void> GroupCoordinators::check_offsets(ReplicaShard& shard, int32_t partiti
                                             metadata::MetadataImagePtr before) {
   // A partition that stays without a leader must not keep a group from the others.
   constexpr int64_t max_withheld_ms = 30'000;
-  constexpr int64_t max_backoff_ms = 1000;
   hosts_.find(partition)->handle([](groups::CoordinatorShard& coordinator, int64_t now_ms) {
     coordinator.suspect_offsets(now_ms + max_withheld_ms);
     return groups::Output{};
   });
   bool has_rewound = false;
-  for (int64_t backoff_ms = 5; Hosts::Host* host = find_host(partition, epoch);
-       backoff_ms = std::min(2 * backoff_ms, max_backoff_ms)) {
+  runtime::Backoff backoff({.initial_ms = 5, .max_ms = 1000});
+  while (Hosts::Host* host = find_host(partition, epoch)) {
     if (std::optional<groups::SurvivingEnds> suspects = host->machine().suspect_partitions()) {
       // After another power loss, nothing would show that an unflushed correction is missing.
       const std::shared_ptr<storage::Log> log = host->partition().shared_log();
@@ -124,7 +124,7 @@ task<void> GroupCoordinators::check_offsets(ReplicaShard& shard, int32_t partiti
         return output;
       });
     }
-    co_await runtime::sleep_ms(backoff_ms);
+    co_await backoff.wait();
   }
 }
 

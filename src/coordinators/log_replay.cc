@@ -39,21 +39,21 @@ static uint64_t replay_batch(ByteView batch, ReplayTarget& target) {
 }
 
 task<storage::log_result<LogReplayResult>> replay_log(const replicas::Partition& partition, ReplayTarget& target,
-                                                      const bool& is_canceled) {
+                                                      const runtime::StopToken& stop) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   LogReplayResult replayed{.end = log->log_end_offset()};
   Offset next = log->log_start_offset();
   bool is_committed = true;
   Bytes buffer;
-  while (next < replayed.end && !is_canceled) {
+  while (next < replayed.end && !stop.is_stopping()) {
     MOLDAU_CO_CHECK(co_await storage::read_log_bytes(*log, next, replay_read_bytes, buffer));
-    if (is_canceled) break;
+    if (stop.is_stopping()) break;
     if (buffer.empty()) break;  // compaction has removed the last records
     const Offset before = next;
     protocol::BatchCursor batches(buffer);
     while (true) {
       if (runtime::Shard::current().should_yield()) co_await runtime::yield();  // decompressing batches can be slow
-      if (is_canceled) co_return replayed;
+      if (stop.is_stopping()) co_return replayed;
       const auto batch = batches.next();
       if (!batch) co_return fail(storage::Error(ErrorCode::corrupt_message, batch.error().message));
       if (!*batch) break;

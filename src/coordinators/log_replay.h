@@ -25,8 +25,8 @@ struct LogReplayResult {
   Offset end{0};
 };
 
-// Replays up to the current log end offset. Once `is_canceled` is true, returns without calling `target` again.
+// Replays up to the current log end offset. Once a stop is requested, returns without calling `target` again.
 runtime::task<storage::log_result<LogReplayResult>> replay_log(const replicas::Partition& partition,
-                                                               ReplayTarget& target, const bool& is_canceled);
+                                                               ReplayTarget& target, const runtime::StopToken& stop);
 
 }  // namespace moldau::coordinators

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "objects/s3_responses.h"
+#include "runtime/backoff.h"
 
 namespace moldau::objects {
 namespace {
 
 constexpr int max_attempts = 3;
-constexpr int64_t first_backoff_ms = 100;
 
 std::string region_of(const metadata::RemoteStoreConfig& config, const runtime::Transfers& transfers) {
   for (const std::string& region : {config.region, transfers.environment_variable("AWS_REGION"),
@@ -45,15 +45,13 @@ S3Client::S3Client(runtime::Environment& environment, runtime::Transfers& transf
       credentials_({environment, transfers, config, region_, stop}) {}
 
 runtime::task<store_result<>> S3Client::send(const S3Request& request) {
-  int64_t backoff_ms = first_backoff_ms;
-  for (int attempts = 1; !*stop; ++attempts, backoff_ms *= 4) {
+  for (runtime::Backoff backoff({.initial_ms = 150, .max_ms = 300}); !*stop;) {
     auto outcome = co_await attempt(request);
     if (outcome) co_return store_result<>{};
     counters.count_failure(outcome.error().error);
-    if (!outcome.error().is_worth_repeating || attempts == max_attempts)
+    if (!outcome.error().is_retriable || backoff.retries() + 1 == max_attempts)
       co_return fail(std::move(outcome.error().error));
-    const auto jitter_ms = static_cast<int64_t>(environment_.random() % static_cast<uint64_t>(backoff_ms / 2));
-    co_await runtime::sleep_ms(backoff_ms - jitter_ms);
+    co_await backoff.wait();
   }
   co_return fail(Error{ErrorKind::canceled, "the store is stopped"});
 }
@@ -98,10 +96,10 @@ runtime::task<result<void, S3Client::Failure>> S3Client::attempt(const S3Request
   } else {
     failure.error = explain_response(*response, region_, environment_.wall_clock_ms());
     const std::string code = error_code(*response);
-    failure.is_worth_repeating = code == "ExpiredToken" || code == "TokenRefreshRequired";
-    if (failure.is_worth_repeating) credentials_.discard(*credentials);
+    failure.is_retriable = code == "ExpiredToken" || code == "TokenRefreshRequired";
+    if (failure.is_retriable) credentials_.discard(*credentials);
   }
-  if (failure.error.kind == ErrorKind::unavailable) failure.is_worth_repeating = true;
+  if (failure.error.kind == ErrorKind::unavailable) failure.is_retriable = true;
   failure.error.message = safe_to_log(std::move(failure.error.message), *credentials, transfer.headers);
   co_return fail(std::move(failure));
 }

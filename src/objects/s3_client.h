@@ -37,7 +37,7 @@ class S3Client {
  private:
   struct Failure {
     Error error;
-    bool is_worth_repeating = false;
+    bool is_retriable = false;
   };
   runtime::task<result<void, Failure>> attempt(const S3Request& request);
   [[nodiscard]] runtime::TransferRequest prepare(const S3Request& request, const Credentials& credentials) const;

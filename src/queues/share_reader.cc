@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "metadata/config/iso_duration.h"
 #include "queues/dead_letters.h"
+#include "runtime/backoff.h"
 
 namespace moldau::queues {
 
@@ -52,7 +53,7 @@ task<share::StateResult> ShareReader::forget_lost_records(share::StateResult sto
   share::StoredState& state = stored.state;
   const int64_t state_end =
       std::max(state.start_offset, state.batches.empty() ? 0 : state.batches.back().last_offset + 1);
-  if (state_end <= end || is_stopped_) co_return stored;
+  if (state_end <= end || background_.is_stopping()) co_return stored;
   if (!partition_->may_serve_as_leader()) co_return share::StateResult{.error = ErrorCode::fenced_leader_epoch};
 
   ++state.state_epoch;
@@ -100,7 +101,7 @@ task<share::StateResult> ShareReader::check_earlier_state() {
 
 task<ShareError> ShareReader::load() {
   const runtime::Mutex::Guard lock = co_await load_mutex_.lock();
-  if (is_stopped_) co_return ShareError{ErrorCode::not_leader_or_follower, {}};
+  if (background_.is_stopping()) co_return ShareError{ErrorCode::not_leader_or_follower, {}};
   if (state_) co_return ShareError{};
   const AlarmLevel alarm = partition_->log().environment().memory_alarm();
   if (alarm == AlarmLevel::no_growth && load_count_ == 0)
@@ -131,7 +132,7 @@ task<ShareError> ShareReader::load() {
         .update = {
             .leader_epoch = leader_epoch_, .start_offset = *first, .delivery_complete_count = 0, .batches = {}}});
   }
-  if (is_stopped_) co_return ShareError{ErrorCode::not_leader_or_follower, {}};
+  if (background_.is_stopping()) co_return ShareError{ErrorCode::not_leader_or_follower, {}};
   if (response.error != ErrorCode::none) {
     log_warning("share group {}: cannot load share-partition state for {}-{}: {} {}", group_, partition_->topic(),
                 partition_->index(), protocol::error_name(response.error), response.message);
@@ -171,12 +172,12 @@ void ShareReader::complete_waiters(share::WriteId id, ErrorCode outcome) {
 
 void ShareReader::schedule_persist() {
   arm_timer();
-  if (!is_persisting_ && !is_stopped_) background_.spawn(persist_changes());
+  if (!is_persisting_ && !background_.is_stopping()) background_.spawn(persist_changes());
 }
 
 task<void> ShareReader::persist_changes() {
   is_persisting_ = true;
-  while (state_ && !is_stopped_) {
+  while (state_ && !background_.is_stopping()) {
     const auto write = state_->take_write();
     if (!write) break;
     const share::StateResult response = co_await coordinators_.send(
@@ -208,9 +209,9 @@ task<void> ShareReader::persist_changes() {
 // Records in the archiving state stay in flight until their dead letters are written, so that no record is lost if the
 // dead-letter topic is unavailable.
 task<void> ShareReader::send_dead_letters() {
-  constexpr int64_t min_backoff_ms = 100, max_backoff_ms = 30'000;
+  runtime::Backoff backoff({.initial_ms = 100, .max_ms = 30'000}, &background_);
   is_sending_dead_letters_ = true;
-  for (int64_t backoff_ms = min_backoff_ms; state_ && !is_stopped_;) {
+  while (state_ && !background_.is_stopping()) {
     const std::vector<share::StateBatch> pending = state_->dead_letters();
     if (pending.empty()) break;
     const share::StateBatch next = pending.front();
@@ -223,17 +224,16 @@ task<void> ShareReader::send_dead_letters() {
     const auto written =
         co_await write_dead_letters(coordinators_.local_replicas(), coordinators_.peers(),
                                     coordinators_.topic_creator(), group_, partition_, next, was_rejected);
-    if (!state_ || is_stopped_) break;
+    if (!state_ || background_.is_stopping()) break;
     if (written) {
       state_->mark_dead_lettered(next.first_offset, *written - 1);
       schedule_persist();
-      backoff_ms = min_backoff_ms;
+      backoff.reset();
       continue;
     }
     log_warning("share group {}: dead-letter writes are blocked at offset {} of {}-{}: {}", group_, next.first_offset,
                 partition_->topic(), partition_->index(), written.error());
-    (void)co_await stopped_.wait_until(runtime::Shard::current().now_us() + backoff_ms * 1000);
-    backoff_ms = std::min(backoff_ms * 4, max_backoff_ms);
+    co_await backoff.wait();
   }
   is_sending_dead_letters_ = false;
 }
@@ -261,7 +261,7 @@ task<ShareReadResult> ShareReader::read(share::LockHolderPtr holder, share::Acqu
   ShareReadResult result;
   int64_t min_offset = 0;
   int empty_scans = 0;
-  while (state_ && !is_stopped_) {
+  while (state_ && !background_.is_stopping()) {
     const Settings settings = settings_();
     const int64_t load = load_count_;
     if (state_->advance_log_start(partition_->log().log_start_offset().value())) {
@@ -278,7 +278,7 @@ task<ShareReadResult> ShareReader::read(share::LockHolderPtr holder, share::Acqu
                                 .read_committed = settings.read_committed,
                                 .needs_keys = needs_keys};
     const ShareLogSlice slice = co_await read_share_log(*partition_, read);
-    if (!state_ || is_stopped_) break;
+    if (!state_ || background_.is_stopping()) break;
     if (load != load_count_) {  // the state was reloaded during the read, which invalidates the acquired locks
       result = {};
       min_offset = 0;
@@ -308,7 +308,7 @@ task<ShareReadResult> ShareReader::read(share::LockHolderPtr holder, share::Acqu
     if (!may_have_more || is_scan_exhausted || result.batches.size_bytes() >= max_bytes) co_return result;
     min_offset = result.acquired.empty() ? 0 : slice.batches.back().last_offset + 1;
   }
-  co_return ShareReadResult{.error = is_stopped_ ? ErrorCode::not_leader_or_follower : ErrorCode::none};
+  co_return ShareReadResult{.error = background_.is_stopping() ? ErrorCode::not_leader_or_follower : ErrorCode::none};
 }
 
 task<ShareError> ShareReader::acknowledge(share::LockHolderPtr holder, std::vector<share::Acknowledgement> batches) {
@@ -346,7 +346,8 @@ void ShareReader::release_connection(uint64_t connection, bool was_sent) {
 
 void ShareReader::arm_timer() {
   runtime::Shard& shard = runtime::Shard::current();
-  const std::optional<int64_t> deadline_ms = is_stopped_ || !state_ ? std::nullopt : state_->next_deadline();
+  const std::optional<int64_t> deadline_ms =
+      background_.is_stopping() || !state_ ? std::nullopt : state_->next_deadline();
   // Keep a timer that fires no later than the new deadline; on_timer() then re-arms it.
   if (timer_ != runtime::no_timer && deadline_ms && *deadline_ms >= timer_deadline_ms_) return;
   if (timer_ != runtime::no_timer) shard.cancel(std::exchange(timer_, runtime::no_timer));
@@ -363,12 +364,11 @@ void ShareReader::on_timer() {
 }
 
 task<void> ShareReader::stop() {
-  is_stopped_ = true;
+  background_.request_stop();
   for (const auto& [id, waiter] : std::exchange(waiters_, {})) {
     waiter->outcome = ErrorCode::not_leader_or_follower;
     waiter->completed.notify_all();
   }
-  stopped_.notify_all();
   fire_watches();
   arm_timer();
   co_await background_.join();

@@ -102,8 +102,6 @@ class ShareReader {
   std::vector<std::shared_ptr<replicas::FetchWatch>> watches_;
   bool is_persisting_ = false;
   bool is_sending_dead_letters_ = false;
-  runtime::Signal stopped_;
-  bool is_stopped_ = false;
   runtime::TimerId timer_ = runtime::no_timer;
   int64_t timer_deadline_ms_ = 0;
   runtime::Scope background_;

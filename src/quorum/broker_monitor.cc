@@ -4,23 +4,24 @@
 #include <array>
 #include <cerrno>
 
+#include "runtime/backoff.h"
+
 namespace moldau::quorum {
 
 using runtime::task;
 
 static constexpr int64_t connect_timeout_ms = 2000;
-static constexpr int64_t min_reconnect_backoff_ms = 10;
-static constexpr int64_t max_reconnect_backoff_ms = 1000;
+static constexpr BackoffPolicy reconnect_backoff{.initial_ms = 10, .max_ms = 1000};
 static constexpr int64_t renewal_interval_ms = 12'000;
 
 void BrokerMonitor::cancel(WatchedBroker& broker) {
-  broker.is_canceled = true;
+  broker.stop.request_stop();
   for (const auto* connection : {&broker.connection, &broker.next_connection})
     if (*connection != nullptr) (*connection)->close();
 }
 
 void BrokerMonitor::update(const metadata::MetadataImage& image) {
-  if (stopping_) return;
+  if (background_.is_stopping()) return;
   std::erase_if(brokers_, [&](const auto& entry) {
     const metadata::Broker* current = image.find_broker(entry.first);
     const bool is_watched = current != nullptr && !current->fenced && current->epoch == entry.second->epoch;
@@ -30,10 +31,7 @@ void BrokerMonitor::update(const metadata::MetadataImage& image) {
   for (const auto& [id, broker] : image.brokers) {
     if (id == local_id_ || broker->fenced || broker->endpoints.empty() || brokers_.contains(id)) continue;
     const metadata::Endpoint& endpoint = broker->endpoints.front();
-    const auto watched = std::make_shared<WatchedBroker>(WatchedBroker{.epoch = broker->epoch,
-                                                                       .address = {endpoint.host, endpoint.port},
-                                                                       .connection = nullptr,
-                                                                       .next_connection = nullptr});
+    const auto watched = std::make_shared<WatchedBroker>(broker->epoch, runtime::Address{endpoint.host, endpoint.port});
     brokers_.emplace(id, watched);
     background_.spawn(watch(id, watched));
     background_.spawn(renew_connection(watched));
@@ -50,10 +48,10 @@ void BrokerMonitor::transition_to(WatchedBroker& broker, State state) {
 }
 
 task<void> BrokerMonitor::watch(int32_t id, std::shared_ptr<WatchedBroker> broker) {
-  int64_t backoff_ms = min_reconnect_backoff_ms;
-  while (!broker->is_canceled) {
+  runtime::Backoff backoff(reconnect_backoff, &broker->stop);
+  while (!broker->stop.is_stopping()) {
     auto opened = co_await environment_.network().connect(broker->address, connect_timeout_ms);
-    if (broker->is_canceled) break;
+    if (broker->stop.is_stopping()) break;
     if (opened) {
       broker->state = State::connected;  // a successful reconnect also shows that the process is alive
       broker->connection = std::move(*opened);
@@ -65,18 +63,14 @@ task<void> BrokerMonitor::watch(int32_t id, std::shared_ptr<WatchedBroker> broke
         (void)co_await broker->connection->read(buffer);
         broker->connection = std::exchange(broker->next_connection, nullptr);
       }
-      if (broker->is_canceled) break;
-      if (runtime::Shard::current().now_ms() - connected_at_ms > max_reconnect_backoff_ms)
-        backoff_ms = min_reconnect_backoff_ms;
+      if (broker->stop.is_stopping()) break;
+      if (runtime::Shard::current().now_ms() - connected_at_ms > reconnect_backoff.max_ms) backoff.reset();
       transition_to(*broker, State::disconnected);
     } else if (opened.error().error_number == ECONNREFUSED && last_addresses_.contains(id) &&
                last_addresses_.at(id) == broker->address) {
       transition_to(*broker, State::dead);
     }
-    const int64_t until_us = runtime::Shard::current().now_us() + backoff_ms * 1000;
-    while (!broker->is_canceled && runtime::Shard::current().now_us() < until_us)
-      (void)co_await stop_requested_.wait_until(until_us);
-    backoff_ms = std::min(2 * backoff_ms, max_reconnect_backoff_ms);
+    co_await backoff.wait();
   }
 }
 
@@ -84,23 +78,19 @@ task<void> BrokerMonitor::watch(int32_t id, std::shared_ptr<WatchedBroker> broke
 // seconds, which would look like a broker failure. The new connection is opened before the old connection is closed,
 // which proves that both lead to the same broker process.
 task<void> BrokerMonitor::renew_connection(std::shared_ptr<WatchedBroker> broker) {
-  while (!broker->is_canceled) {
-    const int64_t until_us = runtime::Shard::current().now_us() + renewal_interval_ms * 1000;
-    while (!broker->is_canceled && runtime::Shard::current().now_us() < until_us)
-      (void)co_await stop_requested_.wait_until(until_us);
-    if (broker->is_canceled || broker->connection == nullptr) continue;
+  while (co_await broker->stop.sleep_ms(renewal_interval_ms)) {
+    if (broker->connection == nullptr) continue;
     auto opened = co_await environment_.network().connect(broker->address, connect_timeout_ms);
     co_await runtime::yield();  // let watch() notice if the old connection closed in the meantime
-    if (!opened || broker->is_canceled || broker->connection == nullptr) continue;
+    if (!opened || broker->stop.is_stopping() || broker->connection == nullptr) continue;
     broker->next_connection = std::move(*opened);
     broker->connection->close();
   }
 }
 
 task<void> BrokerMonitor::stop() {
-  stopping_ = true;
+  background_.request_stop();
   for (auto& [id, broker] : brokers_) cancel(*broker);
-  stop_requested_.notify_all();
   co_await background_.join();
 }
 

@@ -41,7 +41,7 @@ class BrokerMonitor {
     State state = State::unknown;
     std::unique_ptr<runtime::Connection> connection;
     std::unique_ptr<runtime::Connection> next_connection;  // replaces `connection`, and is opened before that is closed
-    bool is_canceled = false;
+    runtime::StopToken stop;
   };
   runtime::task<void> watch(int32_t id, std::shared_ptr<WatchedBroker> broker);
   runtime::task<void> renew_connection(std::shared_ptr<WatchedBroker> broker);
@@ -53,8 +53,6 @@ class BrokerMonitor {
   std::function<void()> on_change_;
   std::map<int32_t, std::shared_ptr<WatchedBroker>> brokers_;
   std::map<int32_t, runtime::Address> last_addresses_;  // by broker ID: the address of the last successful connection
-  runtime::Signal stop_requested_;
-  bool stopping_ = false;
   runtime::Scope background_;
 };
 

@@ -16,7 +16,8 @@ using protocol::ErrorCode;
 using runtime::task;
 
 bool Membership::is_follower_in(LeaderEpoch epoch) const {
-  return !stopping_ && quorum_.epoch() == epoch && quorum_.elections().role() == raft::Elections::Role::follower;
+  return !stop_.is_stopping() && quorum_.epoch() == epoch &&
+         quorum_.elections().role() == raft::Elections::Role::follower;
 }
 
 // Whether the voter set in the log has this voter's current endpoints.
@@ -37,9 +38,7 @@ task<void> Membership::reconcile(LeaderEpoch epoch) {
       else if (co_await send_update_voter(leader))
         co_return;
     }
-    const int64_t until_us = runtime::Shard::current().now_us() + options_.retry_interval_ms * 1000;
-    while (is_follower_in(epoch) && runtime::Shard::current().now_us() < until_us)
-      (void)co_await stop_requested_.wait_until(until_us);
+    if (is_follower_in(epoch)) co_await stop_.sleep_ms(options_.retry_interval_ms);
   }
 }
 
@@ -96,9 +95,6 @@ task<void> Membership::join_voter_set(raft::Server leader) {
              add_response->error_message.value_or(std::string(protocol::error_message(add_response->error_code))));
 }
 
-void Membership::stop() {
-  stopping_ = true;
-  stop_requested_.notify_all();
-}
+void Membership::stop() { stop_.request_stop(); }
 
 }  // namespace moldau::quorum

@@ -8,6 +8,7 @@
 
 #include "quorum/raft/quorum.h"
 #include "quorum/voter_peers.h"
+#include "runtime/stop_token.h"
 
 namespace moldau::quorum {
 
@@ -39,8 +40,7 @@ class Membership {
   const raft::Quorum& quorum_;
   VoterPeers& peers_;
   MembershipOptions options_;
-  runtime::Signal stop_requested_;
-  bool stopping_ = false;
+  runtime::StopToken stop_;
 };
 
 }  // namespace moldau::quorum

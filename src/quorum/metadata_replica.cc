@@ -39,7 +39,7 @@ MetadataReplica::MetadataReplica(runtime::Environment& environment, MetadataStat
                                 .security = options_.security}) {}
 
 task<bool> MetadataReplica::wait_until_caught_up(int64_t deadline_us) {
-  while (!has_caught_up_ && !stopping_)
+  while (!has_caught_up_ && !background_.is_stopping())
     if (!co_await advanced_.wait_until(deadline_us)) break;
   co_return has_caught_up_;
 }
@@ -47,7 +47,7 @@ task<bool> MetadataReplica::wait_until_caught_up(int64_t deadline_us) {
 // --- fetching ---
 
 task<void> MetadataReplica::fetch_until_stopped() {
-  while (!stopping_) {
+  while (!background_.is_stopping()) {
     if (options_.fetch_listener != nullptr) {
       const LeaderEpoch epoch = co_await options_.fetch_listener->wait_until_not_leader();
       observer_.observe_epoch(epoch, options_.fetch_listener->leader());
@@ -56,14 +56,14 @@ task<void> MetadataReplica::fetch_until_stopped() {
       observer_.set_bootstrap_servers(options_.fetch_listener != nullptr ? options_.fetch_listener->servers()
                                                                          : known_servers());
     const auto connection = co_await connection_.connect_to(observer_.server());
-    if (stopping_) break;
+    if (background_.is_stopping()) break;
     if (!connection) {
       on_leader_lost();
       co_await back_off(connection.error().message);
       continue;
     }
     if (const Status fetched = co_await fetch_once(*connection); !fetched) {
-      if (stopping_) break;
+      if (background_.is_stopping()) break;
       log_error("this node can no longer replicate the metadata log: {}", fetched.error());
       options_.on_fatal_error(fetched.error());
       co_return;
@@ -319,18 +319,17 @@ task<Status> MetadataReplica::handle_failure(AppendFailure failure) {
 
 task<void> MetadataReplica::back_off(std::string reason) {
   const runtime::Shard& shard = runtime::Shard::current();
-  if (!stopping_ && reason != logged_error_ && shard.now_us() >= next_warning_us_) {
+  if (!background_.is_stopping() && reason != logged_error_ && shard.now_us() >= next_warning_us_) {
     logged_error_ = reason;
     log_warning("cannot fetch the metadata log; retrying: {}", reason);
     next_warning_us_ = shard.now_us() + warning_interval_us;
   }
   last_error_ = std::move(reason);
-  if (!stopping_) (void)co_await stop_requested_.wait_until(shard.now_us() + options_.retry_backoff_ms * 1000);
+  co_await background_.sleep_ms(options_.retry_backoff_ms);
 }
 
 task<void> MetadataReplica::stop() {
-  stopping_ = true;
-  stop_requested_.notify_all();
+  background_.request_stop();
   advanced_.notify_all();
   connection_.close();
   co_await background_.join();

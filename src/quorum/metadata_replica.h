@@ -84,8 +84,6 @@ class MetadataReplica {
   std::string logged_error_;
   int64_t next_warning_us_ = 0;
   runtime::Signal advanced_;
-  runtime::Signal stop_requested_;
-  bool stopping_ = false;
   runtime::Scope background_;
 };
 

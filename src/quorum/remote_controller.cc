@@ -25,7 +25,7 @@ ControllerConnection& RemoteController::channel_for(ApiKey key) {
 
 task<ControllerConnection::ConnectResult> RemoteController::connect(ControllerConnection& channel) {
   std::optional<raft::Server> leader = leader_();
-  if (stopping_ || !leader)
+  if (stop_.is_stopping() || !leader)
     co_return fail(Error{.kind = Error::Kind::cannot_connect, .message = "the active controller is not known"});
   co_return co_await channel.connect_to(*std::move(leader));
 }
@@ -50,8 +50,8 @@ task<client_result<RawResponse>> RemoteController::exchange(client::AnyRequest r
       channel_for(request.key).disconnect();
     }
     const int64_t deadline_us = std::min(request_deadline_us, retry_deadline_us_);
-    if (stopping_ || shard.now_us() >= deadline_us) co_return fail(std::move(last_error));
-    (void)co_await stop_requested_.wait_until(std::min(shard.now_us() + options_.retry_backoff_ms * 1000, deadline_us));
+    if (stop_.is_stopping() || shard.now_us() >= deadline_us) co_return fail(std::move(last_error));
+    co_await stop_.sleep_until(std::min(shard.now_us() + options_.retry_backoff_ms * 1000, deadline_us));
   }
 }
 
@@ -60,8 +60,7 @@ void RemoteController::stop_retrying_after(int64_t wait_ms) {
 }
 
 task<void> RemoteController::stop() {
-  stopping_ = true;
-  stop_requested_.notify_all();
+  stop_.request_stop();
   for (ControllerConnection& channel : channels_) channel.close();
   for (ControllerConnection& channel : channels_) co_await channel.join();
 }

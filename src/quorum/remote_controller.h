@@ -13,6 +13,7 @@
 #include "quorum/controller_connection.h"
 #include "runtime/environment.h"
 #include "runtime/scope.h"
+#include "runtime/stop_token.h"
 
 namespace moldau::quorum {
 
@@ -61,9 +62,8 @@ class RemoteController {
   RemoteControllerOptions options_;
   std::function<std::optional<raft::Server>()> leader_;
   std::array<ControllerConnection, 3> channels_;
-  runtime::Signal stop_requested_;
   int64_t retry_deadline_us_ = INT64_MAX;  // see stop_retrying_after()
-  bool stopping_ = false;
+  runtime::StopToken stop_;
 };
 
 }  // namespace moldau::quorum

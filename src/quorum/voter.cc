@@ -57,13 +57,13 @@ task<Status> Voter::start() {
 }
 
 task<void> Voter::run() {
-  while (!stopping_) {
+  while (!background_.is_stopping()) {
     const int64_t next_tick_ms = is_leader() ? now_ms() + options_.fetch_timeout_ms / 8 : elections().next_tick_ms();
     if (next_tick_ms == INT64_MAX || controller_.has_failed())
       co_await changed_.wait();
     else if (next_tick_ms > now_ms())
       (void)co_await changed_.wait_until(next_tick_ms * 1000);
-    if (stopping_) break;
+    if (background_.is_stopping()) break;
     update_candidacy();
     // A leader removed from the voter set resigns only once the removal is committed (Raft dissertation, section
     // 4.2.2).
@@ -119,7 +119,7 @@ void Voter::check_quorum() {
 
 task<void> Voter::back_off(int64_t ms) {
   const int64_t deadline_us = runtime::Shard::current().now_us() + ms * 1000;
-  while (!stopping_ && runtime::Shard::current().now_us() < deadline_us)
+  while (!background_.is_stopping() && runtime::Shard::current().now_us() < deadline_us)
     (void)co_await changed_.wait_until(deadline_us);
 }
 
@@ -158,7 +158,7 @@ task<bool> Voter::persist_and_apply() {
 }
 
 void Voter::apply_election_state() {
-  if (stopping_) return;
+  if (background_.is_stopping()) return;
   changed_.notify_all();
   if (const auto vote_round = elections().vote_round(); vote_round && vote_round->number != last_sent_vote_round_) {
     last_sent_vote_round_ = vote_round->number;
@@ -200,8 +200,9 @@ void Voter::broadcast_begin_quorum_epoch(LeaderEpoch epoch) {
 // --- FetchListener ---
 
 task<LeaderEpoch> Voter::wait_until_not_leader() {
-  while (!stopping_ && now_ms() < fetch_start_ms_) (void)co_await changed_.wait_until(fetch_start_ms_ * 1000);
-  while (!stopping_ && is_leader()) co_await changed_.wait();
+  while (!background_.is_stopping() && now_ms() < fetch_start_ms_)
+    (void)co_await changed_.wait_until(fetch_start_ms_ * 1000);
+  while (!background_.is_stopping() && is_leader()) co_await changed_.wait();
   co_return elections().epoch();
 }
 
@@ -301,7 +302,7 @@ static auto& add_metadata_partition(auto& message) {
 }
 
 task<void> Voter::request_vote(raft::Elections::VoteRound vote_round, int32_t voter) {
-  while (!stopping_ && elections().vote_round() == vote_round) {
+  while (!background_.is_stopping() && elections().vote_round() == vote_round) {
     const raft::EpochEnd log_end = quorum_.log_end();
     VoteRequest request;
     request.cluster_id = options_.cluster_id;
@@ -337,7 +338,7 @@ task<void> Voter::request_vote(raft::Elections::VoteRound vote_round, int32_t vo
 // voter is not fetching.
 task<void> Voter::send_begin_quorum_epoch(LeaderEpoch epoch, int32_t voter) {
   const auto should_continue = [&] {
-    return !stopping_ && is_leader() && elections().epoch() == epoch &&
+    return !background_.is_stopping() && is_leader() && elections().epoch() == epoch &&
            std::ranges::find(elections().voters(), voter, &raft::ReplicaKey::id) != elections().voters().end();
   };
   while (should_continue()) {
@@ -409,7 +410,7 @@ task<VoteResponse> Voter::serve(VoteRequest request, std::string listener_name) 
     outcome.error = ErrorCode::invalid_request;
   } else if (!is_addressed_to(elections().self(), request)) {
     outcome.error = ErrorCode::invalid_voter_key;
-  } else if (controller_.has_failed() || stopping_) {
+  } else if (controller_.has_failed() || background_.is_stopping()) {
     outcome.error = ErrorCode::broker_not_available;
   } else {
     outcome = elections().vote(
@@ -531,7 +532,7 @@ task<void> Voter::transfer_leadership() {
 task<void> Voter::stop() {
   if (is_leader() && !quorum_.is_only_voter() && !controller_.has_failed()) co_await transfer_leadership();
   elections().resign(now_ms());  // this node may have been reelected while it waited for EndQuorumEpoch responses
-  stopping_ = true;
+  background_.request_stop();
   changed_.notify_all();
   membership_.stop();
   co_await peers_.stop();

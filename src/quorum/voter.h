@@ -131,7 +131,6 @@ class Voter final : public FetchListener {
   LeaderEpoch last_follower_epoch_{-1};                          // the last epoch in which this node was a follower
   std::set<std::pair<LeaderEpoch, int32_t>> begin_epoch_tasks_;  // running BeginQuorumEpoch loops, by epoch and voter
   runtime::Signal changed_;                                      // signaled on election state changes and on shutdown
-  bool stopping_ = false;
   runtime::Scope background_;
 };
 

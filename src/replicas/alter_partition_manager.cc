@@ -42,23 +42,21 @@ task<void> AlterPartitionManager::start() {
 
 task<void> AlterPartitionManager::stop() {
   co_await isr_checks_.on_all([](runtime::PeriodicWork& checks) { return checks.stop(); });
-  stopping_ = true;
-  stop_requested_.notify_all();
-  co_await background_.join();
+  co_await background_.stop();
 }
 
 void AlterPartitionManager::propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal) {
-  if (stopping_) return;
+  if (background_.is_stopping()) return;
   unsent_.insert_or_assign(key, PendingProposal{&owner, std::move(proposal)});
   if (!std::exchange(is_sending_, true)) background_.spawn(send_all());
 }
 
 task<void> AlterPartitionManager::send_all() {
-  while (!stopping_ && !unsent_.empty()) {
+  while (!background_.is_stopping() && !unsent_.empty()) {
     const Proposals proposals = std::exchange(unsent_, {});
     const bool was_sent = co_await send(proposals);
-    if (was_sent || stopping_) continue;
-    (void)co_await stop_requested_.wait_until(runtime::Shard::current().now_us() + isr_update_retry_ms * 1000);
+    if (was_sent || background_.is_stopping()) continue;
+    co_await background_.sleep_ms(isr_update_retry_ms);
   }
   is_sending_ = false;
 }

@@ -41,8 +41,6 @@ class AlterPartitionManager {
   quorum::ControllerChannel& controller_;
   Proposals unsent_;
   bool is_sending_ = false;
-  bool stopping_ = false;
-  runtime::Signal stop_requested_;
   runtime::Scope background_;
   runtime::PerShard<runtime::PeriodicWork> isr_checks_;
 };

@@ -17,27 +17,15 @@ class PeriodicWork {
   }
 
   // Stops all jobs; returns when none is running.
-  [[nodiscard]] task<void> stop() {
-    stopping_ = true;
-    stop_requested_.notify_all();
-    co_await loops_.join();
-  }
+  [[nodiscard]] task<void> stop() { return loops_.stop(); }
 
  private:
   template <class Work>
   task<void> repeat(int64_t interval_ms, Work work) {
     if (interval_ms <= 0 || interval_ms > INT64_MAX / 2000) co_return;
-    Shard& shard = Shard::current();
-    while (true) {
-      const int64_t deadline_us = shard.now_us() + interval_ms * 1000;
-      while (!stopping_ && shard.now_us() < deadline_us) (void)co_await stop_requested_.wait_until(deadline_us);
-      if (stopping_) co_return;
-      co_await work();
-    }
+    while (co_await loops_.sleep_ms(interval_ms)) co_await work();
   }
 
-  bool stopping_ = false;
-  Signal stop_requested_;
   Scope loops_;
 };
 

@@ -1,16 +1,16 @@
 // Scope: the owner of background tasks. `spawn` starts a task now; `join` waits for all of them.
 //
 // Use a Scope for tasks that outlive the function that starts them (a connection's reader, a retention loop). The
-// scope's owner first signals the tasks to stop, for example by closing the connection or setting a flag, and then
+// scope's owner first tells the tasks to end, with request_stop() or by closing their connection, and then
 // awaits join(). Destroying a scope with running tasks fails an assertion. A scope must be used on a single shard.
 #pragma once
 
-#include "runtime/signal.h"
+#include "runtime/stop_token.h"
 #include "runtime/task.h"
 
 namespace moldau::runtime {
 
-class Scope {
+class Scope : public StopToken {
  public:
   Scope() = default;
   Scope(const Scope&) = delete;
@@ -28,6 +28,10 @@ class Scope {
   // Returns when no task is running, including tasks spawned during the wait.
   [[nodiscard]] task<void> join() {
     while (running_ > 0) co_await finished_.wait();
+  }
+  [[nodiscard]] task<void> stop() {
+    request_stop();
+    return join();
   }
 
  private:

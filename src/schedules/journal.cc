@@ -196,7 +196,7 @@ AsyncResult<> Journal::read(EntryCallback on_entry) {
     }
     return runtime::ready();
   };
-  MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.is_stopped(), on_batch));
+  MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.stop_token(), on_batch));
   if (!is_supported)
     co_return fail(ScheduleError{
         fmt::format("{} contains entries written by a newer release. Upgrade this broker", client_->name())});

@@ -207,11 +207,12 @@ AsyncResult<PartitionClient::FetchedRecords> PartitionClient::fetch(int64_t offs
   co_return FetchedRecords{Bytes(records.begin(), records.end()), select(wire_response.message)->high_watermark};
 }
 
-AsyncResult<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stopped, BatchCallback on_batch) const {
+AsyncResult<> PartitionClient::scan(int64_t from, int64_t end, const runtime::StopToken& stop,
+                                    BatchCallback on_batch) const {
   MOLDAU_CO_TRY(const int64_t log_start, co_await log_start_offset());
   for (from = std::max(from, log_start); from < end; co_await runtime::yield()) {
     const auto reservation = co_await context_->transfer_bytes.acquire(fetch_bytes);
-    if (is_stopped) co_return fail(make_error(ErrorCode::not_leader_or_follower));
+    if (stop.is_stopping()) co_return fail(make_error(ErrorCode::not_leader_or_follower));
     const auto fetched = co_await fetch(from);
     if (!fetched && fetched.error().code != ErrorCode::corrupt_message) co_return fail(ScheduleError(fetched.error()));
     if (fetched && fetched->high_watermark < end) co_return fail(make_error(ErrorCode::offset_not_available));

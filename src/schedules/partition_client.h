@@ -35,7 +35,8 @@ class PartitionClient {
   using BatchCallback = std::function<runtime::task<void>(ByteView batch, int32_t leader_epoch)>;
   // Reads the v2 batches from `from` (or the log start offset, if higher) up to `end`, which must not exceed the high
   // watermark. Skips irreparably corrupt ranges. Fails once `is_stopped` is set.
-  [[nodiscard]] AsyncResult<> scan(int64_t from, int64_t end, const bool& is_stopped, BatchCallback on_batch) const;
+  [[nodiscard]] AsyncResult<> scan(int64_t from, int64_t end, const runtime::StopToken& stop,
+                                   BatchCallback on_batch) const;
 
  private:
   struct FetchedRecords {

@@ -111,7 +111,7 @@ AsyncResult<> Schedule::scan_target(const PartitionClient& target, int64_t end,
     is_complete = is_complete || (leader_epoch >= 0 && position == position_after(batch, leader_epoch));
     return record_delivery(batch, leader_epoch);
   };
-  MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.is_stopped(), on_batch));
+  MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.stop_token(), on_batch));
   // If the scan did not find the producer's last batch, that batch was either deleted or is not committed yet. A slow
   // follower drops out of the ISR within twice replica.lag.time.max.ms, so wait that long.
   const int64_t grace_period_us = int64_t{2'000} * context_.shard.replicas.config.replication.lag_time_max_ms;

@@ -21,7 +21,7 @@ static OffsetRange take_below(OffsetSet::Cursor& cursor, int64_t end) {
 }
 
 runtime::task<void> SourcePartition::stop() {
-  is_stopped_ = true;
+  stop_.request_stop();
   // Disable retention: a follower deletes records only when the leader's log start offset advances.
   log().allow_retention_before(Offset(0));
   const runtime::Mutex::Guard guard = co_await mutex_.lock();
@@ -51,7 +51,7 @@ ScheduleError SourcePartition::read_error(int64_t offset, ErrorCode code) const 
 AsyncResult<SourcePartition::Chunk> SourcePartition::read(OffsetSet::Cursor& cursor) {
   const runtime::Mutex::Guard guard = co_await mutex_.lock();
   const Offset from(cursor->first);
-  if (is_stopped_) co_return fail(read_error(from.value(), ErrorCode::not_leader_or_follower));
+  if (stop_.is_stopping()) co_return fail(read_error(from.value(), ErrorCode::not_leader_or_follower));
   Chunk chunk;
   if (from < log().log_start_offset()) {
     chunk.skipped.add(take_below(cursor, log().log_start_offset().value()));
@@ -111,7 +111,7 @@ AsyncResult<> SourcePartition::slice(Chunk& chunk, OffsetSet::Cursor& cursor) {
   }
   last_read_ = {from, end};
   if (end > from) co_return result<void, ScheduleError>();
-  const storage::SegmentVerificationOptions options{.should_stop = [this] { return is_stopped_; }};
+  const storage::SegmentVerificationOptions options{.should_stop = [this] { return stop_.is_stopping(); }};
   for (const storage::SegmentPtr& segment : segments) (void)co_await log->verify_segment(segment, options);
   co_return fail(read_error(from, ErrorCode::corrupt_message));
 }

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "replicas/partition.h"
+#include "runtime/stop_token.h"
 #include "schedules/context.h"
 #include "schedules/delivery/due_records.h"
 #include "schedules/delivery/schedule_producer.h"
@@ -21,9 +22,11 @@ class SourcePartition {
 
   // Returns once the log's files are no longer in use. Later reads fail.
   [[nodiscard]] runtime::task<void> stop();
-  [[nodiscard]] const bool& is_stopped() const { return is_stopped_; }
+  [[nodiscard]] const runtime::StopToken& stop_token() const { return stop_; }
+  [[nodiscard]] bool is_stopped() const { return stop_.is_stopping(); }
   [[nodiscard]] bool may_serve_as_leader() const {
-    return !is_stopped_ && partition_->is_leader_in(LeaderEpoch(leader_epoch_)) && partition_->may_serve_as_leader();
+    return !stop_.is_stopping() && partition_->is_leader_in(LeaderEpoch(leader_epoch_)) &&
+           partition_->may_serve_as_leader();
   }
 
   [[nodiscard]] replicas::Partition& partition() const { return *partition_; }
@@ -71,7 +74,7 @@ class SourcePartition {
   std::map<int32_t, int64_t> previous_epoch_starts_;
   delivery::OffsetRange last_read_;
   uint64_t readahead_bytes_ = 0;
-  bool is_stopped_ = false;
+  runtime::StopToken stop_;
   runtime::Mutex mutex_;
 };
 

@@ -18,16 +18,13 @@ void HungShutdown::start(Steps steps) {
   if (!std::exchange(is_started_, true)) background_.spawn(run(std::move(steps)));
 }
 
-task<void> HungShutdown::stop() {
-  is_stopped_ = true;
-  stopped_.notify_all();
-  co_await background_.join();
-}
+task<void> HungShutdown::stop() { return background_.stop(); }
 
 task<void> HungShutdown::wait_until(std::function<bool()> is_done, int64_t timeout_ms) {
   const runtime::Shard& shard = runtime::Shard::current();
-  for (const int64_t start_ms = shard.now_ms(); !is_stopped_ && !is_done() && shard.now_ms() - start_ms < timeout_ms;)
-    (void)co_await stopped_.wait_until(shard.now_us() + hung_poll_interval_us);
+  for (const int64_t start_ms = shard.now_ms();
+       !background_.is_stopping() && !is_done() && shard.now_ms() - start_ms < timeout_ms;)
+    co_await background_.sleep_until(shard.now_us() + hung_poll_interval_us);
 }
 
 static task<void> flush_directory(storage::LogDirectory& directory) {
@@ -48,16 +45,16 @@ task<void> HungShutdown::run(Steps steps) {
   const int64_t step_timeout_ms = replicas_.config.quorum.broker_session_timeout_ms;
   do {
     co_await wait_until([&] { return !stalled_paths().empty(); }, INT64_MAX);
-    if (is_stopped_) co_return;
+    if (background_.is_stopping()) co_return;
     log_warning("the shutdown waits for log directory {}, which is hung", fmt::join(stalled_paths(), ", "));
     background_.spawn(steps.hand_over());
     co_await wait_until([this] { return background_.running() == 1; }, step_timeout_ms);
     co_await wait_until([] { return false; }, orderly_grace_ms);
-    if (is_stopped_ || !steps.exit) co_return;
+    if (background_.is_stopping() || !steps.exit) co_return;
     const int running = background_.running();
     for (replicas::LogDir* directory : responsive_directories()) background_.spawn(flush_directory(*directory->files));
     co_await wait_until([&] { return background_.running() <= running; }, step_timeout_ms);
-  } while (is_stopped_ || stalled_paths().empty());
+  } while (background_.is_stopping() || stalled_paths().empty());
   // The kernel keeps the process, and so its locks, for as long as a thread waits for the disk. That thread may still
   // write, so its directory stays locked.
   for (replicas::LogDir* directory : responsive_directories()) directory->files->unlock();

@@ -32,8 +32,6 @@ class HungShutdown {
 
   replicas::Replicas& replicas_;
   bool is_started_ = false;
-  bool is_stopped_ = false;
-  runtime::Signal stopped_;
   runtime::Scope background_;
 };
 

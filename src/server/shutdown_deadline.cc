@@ -30,7 +30,7 @@ task<void> ShutdownDeadline::run() {
   co_await shard.enter();
   int64_t contact_us = shard.now_us();
   while (true) {
-    if (is_stopped_) co_return;
+    if (background_.is_stopping()) co_return;
     const int64_t now_us = shard.now_us();
     contact_us = std::max(contact_us, lifecycle_.last_response_us());
     // INT64_MAX until the first contact. A sole voter reports a time in the future.
@@ -54,7 +54,7 @@ task<void> ShutdownDeadline::run() {
 }
 
 task<void> ShutdownDeadline::stop() {
-  is_stopped_ = true;
+  background_.request_stop();
   changed_.notify_all();
   co_await background_.join();
 }

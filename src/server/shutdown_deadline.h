@@ -31,7 +31,6 @@ class ShutdownDeadline {
   quorum::ControllerChannel& controller_;
   int64_t latest_deadline_us_ = INT64_MAX;
   bool is_started_ = false;
-  bool is_stopped_ = false;
   runtime::Signal changed_;
   runtime::Scope background_;
 };

@@ -31,6 +31,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/backoff_policy.h"
 #include "base/result.h"
 #include "protocol/error_code.h"
 #include "share/acquired_range.h"
@@ -55,8 +56,7 @@ struct DeliveryLimits {
 
   // The redelivery backoff after `delivery_count` failed deliveries.
   [[nodiscard]] int64_t backoff_ms(int16_t delivery_count) const {
-    const int doublings = std::clamp(delivery_count - 1, 0, 30);
-    return retry_backoff_ms > retry_backoff_max_ms >> doublings ? retry_backoff_max_ms : retry_backoff_ms << doublings;
+    return BackoffPolicy{retry_backoff_ms, retry_backoff_max_ms}.delay_ms(delivery_count - 1);
   }
 };
 

@@ -62,7 +62,7 @@ log_result<SegmentMapPtr> BlockCache::find_map(const RemoteSegmentPtr& segment, 
     if (entry->error) return fail(storage::Error(*entry->error));
     return entry->map;
   }
-  if (context_.is_stopping) return fail(interrupted_error());
+  if (context_.stop.is_stopping()) return fail(interrupted_error());
   if ((demand == Demand::read || map_slots_.has_room(1)) && make_room(maps_, min_map_cost, demand)) {
     maps_.entries[key].cost = min_map_cost;
     tasks_.spawn(load_map(segment));
@@ -77,7 +77,7 @@ log_result<BlockPtr> BlockCache::find_block(const RemoteSegmentPtr& segment, con
     if (entry->error) return fail(storage::Error(*entry->error));
     return entry->block;
   }
-  if (context_.is_stopping) return fail(interrupted_error());
+  if (context_.stop.is_stopping()) return fail(interrupted_error());
   const uint64_t cost = std::max<uint64_t>(map->blocks[index].size_bytes(), min_block_cost_);
   if ((demand == Demand::read || block_slots_.has_room(1)) && make_room(blocks_, cost, demand)) {
     blocks_.entries[key] = {.cost = cost, .is_sequential = demand == Demand::read_ahead};
@@ -132,7 +132,7 @@ void BlockCache::erase(Pool& pool, std::map<Key, Entry>::iterator entry) {
   MOLDAU_ASSERT(!entry->second.is_loading);
   pool.cost -= entry->second.cost;
   // Closing the file frees its pages, which takes milliseconds.
-  if (entry->second.block != nullptr && !context_.is_stopping)
+  if (entry->second.block != nullptr && !context_.stop.is_stopping())
     tasks_.spawn(
         context_.environment().run_low_priority([block = std::move(entry->second.block)]() mutable { block.reset(); }));
   pool.entries.erase(entry);
@@ -176,7 +176,7 @@ task<void> BlockCache::finish(Entry& entry, RemoteSegmentPtr segment, std::optio
     entry.expires_us =
         entry.used_us + (error->code == ErrorCode::corrupt_message ? corruption_lifetime_us : failure_lifetime_us);
     ++error_count_;
-    if (!context_.is_stopping) context_.problems.report_briefly(reading_subject(*segment), error->message);
+    if (!context_.stop.is_stopping()) context_.problems.report_briefly(reading_subject(*segment), error->message);
     if (entry.block == nullptr) entry.error = std::move(error);
   } else {
     entry.protected_until_us = entry.used_us + (entry.block != nullptr ? first_use_timeout_us : failure_lifetime_us);

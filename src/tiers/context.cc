@@ -65,17 +65,11 @@ bool Context::is_image_current() const {
   return replicas.metadata_caught_up_us >= now_us() - int64_t{replicas.config.quorum.broker_session_timeout_ms} * 1000;
 }
 
-task<bool> Context::sleep_ms(int64_t duration_ms) {
-  const int64_t deadline_us = now_us() + duration_ms * 1000;
-  while (!is_stopping && now_us() < deadline_us) (void)co_await interrupted.wait_until(deadline_us);
-  co_return !is_stopping;
-}
-
 task<bool> Context::throttle(replicas::IoThrottle& limit, uint64_t bytes) {
   const replicas::IoThrottle::Delay delay = limit.delay_for(bytes, now_us());
-  while (!is_stopping && !is_making_final_point && !limit.has_elapsed(delay, now_us()))
+  while (!stop.is_stopping() && !is_making_final_point && !limit.has_elapsed(delay, now_us()))
     (void)co_await interrupted.wait_until(delay.until_us);
-  co_return !is_stopping;
+  co_return !stop.is_stopping();
 }
 
 storage::Error interrupted_error() {

@@ -11,6 +11,7 @@
 #include "replicas/replicas.h"
 #include "runtime/guarded.h"
 #include "runtime/semaphore.h"
+#include "runtime/stop_token.h"
 #include "tiers/catalog/remote_segment.h"
 #include "tiers/tiering_options.h"
 
@@ -49,11 +50,11 @@ struct Context {
   metadata::TieringConfig config;
   TieringOptions options;
   objects::StorePtr store;              // null if tiered storage is off
-  objects::StorePtr patient_store;      // the same, but it repeats requests that fail
+  objects::StorePtr retrying_store;     // the same, but it repeats requests that fail
   replicas::IoThrottle copy_throttle;   // remote.log.manager.copy.max.bytes.per.second
   replicas::IoThrottle fetch_throttle;  // remote.log.manager.fetch.max.bytes.per.second
   Problems problems;
-  bool is_stopping = false;
+  runtime::StopToken stop;
   bool is_making_final_point = false;  // no throttle applies
   runtime::Signal interrupted;         // by a shutdown or a new rate
 
@@ -64,8 +65,7 @@ struct Context {
   // Whether the image was up to date within the last broker.session.timeout.ms.
   [[nodiscard]] bool is_image_current() const;
 
-  // Both return false if the node is stopping.
-  [[nodiscard]] runtime::task<bool> sleep_ms(int64_t duration_ms);
+  // Returns false if the node is stopping.
   [[nodiscard]] runtime::task<bool> throttle(replicas::IoThrottle& limit, uint64_t bytes);
 
   // Runs `work(shard, partition)`, which returns a task of a log_result, on the partition's shard. Fails with

@@ -12,14 +12,14 @@ static constexpr size_t max_records_per_batch = 200;
 
 task<void> Housekeeper::run() {
   while (true) {
-    if (!co_await context_.sleep_ms(context_.config.task_interval_ms)) co_return;
+    if (!co_await context_.stop.sleep_ms(context_.config.task_interval_ms)) co_return;
     log_result<> trimmed;
     for (int32_t index = 0; index < metadata_.partition_count(); ++index) {
       if (!metadata_.is_leader_of(index)) continue;
       if (const log_result<> outcome = co_await trim(index); !outcome) trimmed = outcome;
     }
     notice_deleted_topics();
-    if (context_.is_stopping) co_return;
+    if (context_.stop.is_stopping()) co_return;
     context_.problems.update(fmt::format("trimming {}", remote_log_metadata_topic), trimmed);
   }
 }

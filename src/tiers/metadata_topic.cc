@@ -105,7 +105,7 @@ log_result<const RemoteLog*> MetadataTopic::log_of(const PartitionId& partition)
 task<void> MetadataTopic::run() {
   runtime::Scope readers;
   int64_t loaded_us = context_.now_us();
-  for (int64_t next_creation_us = 0; !context_.is_stopping;) {
+  for (int64_t next_creation_us = 0; !context_.stop.is_stopping();) {
     const metadata::MetadataImagePtr image = context_.image();
     const metadata::Topic* topic = image->find_topic(remote_log_metadata_topic);
     if (const Uuid id = topic == nullptr ? zero_uuid : topic->id; std::exchange(topic_id_, id) != id)
@@ -124,7 +124,7 @@ task<void> MetadataTopic::run() {
     context_.problems.update(
         fmt::format("loading {}", remote_log_metadata_topic),
         !is_overdue ? log_result<>{} : fail(topic == nullptr ? missing_topic_error() : metadata_loading_error()));
-    (void)co_await context_.sleep_ms(topic_check_interval_ms);
+    co_await context_.stop.sleep_ms(topic_check_interval_ms);
   }
   co_await readers.join();
 }
@@ -147,7 +147,7 @@ MetadataTopic::Read MetadataTopic::next_read(int32_t index) const {
 task<void> MetadataTopic::read_from(int32_t broker) {
   const std::string subject = fmt::format("reading {} from node {}", remote_log_metadata_topic, broker);
   const bool is_local = broker == context_.node_id();
-  while (!context_.is_stopping) {
+  while (!context_.stop.is_stopping()) {
     const Uuid topic_id = topic_id_;
     std::vector<Read> reads;
     for (int32_t index = 0; index < partition_count(); ++index)
@@ -174,8 +174,8 @@ task<void> MetadataTopic::read_from(int32_t broker) {
     if (has_more)
       co_await runtime::yield();
     else if (has_failed)
-      (void)co_await context_.sleep_ms(metadata_backoff_ms);
-    else if (is_local && !context_.is_stopping)
+      co_await context_.stop.sleep_ms(metadata_backoff_ms);
+    else if (is_local && !context_.stop.is_stopping())
       co_await watch->wait_until(context_.now_us() + local_read_interval_ms * 1000);
     watch->cancel();
   }
@@ -306,7 +306,7 @@ template <class Condition>
 task<log_result<>> MetadataTopic::wait_for_replay(int32_t index, Condition condition) {
   const Uuid topic_id = topic_id_;
   const int64_t deadline_us = context_.now_us() + metadata_timeout_ms * 1000;
-  while (!context_.is_stopping) {
+  while (!context_.stop.is_stopping()) {
     if (index < 0 || topic_id != topic_id_ || context_.now_us() >= deadline_us)
       co_return fail(metadata_loading_error());
     if (condition(partitions_[static_cast<size_t>(index)])) co_return log_result<>{};
@@ -362,7 +362,7 @@ task<log_result<>> MetadataTopic::publish(std::vector<Change> changes) {
           index, [offset = *appended](const PartitionState& state) { return state.catalog.next_offset() > offset; });
     if (context_.now_us() >= deadline_us)
       co_return fail(storage::Error(ErrorCode::replica_not_available, "cannot write to " + appended.error().message));
-    if (!co_await context_.sleep_ms(metadata_backoff_ms)) co_return fail(interrupted_error());
+    if (!co_await context_.stop.sleep_ms(metadata_backoff_ms)) co_return fail(interrupted_error());
   }
 }
 

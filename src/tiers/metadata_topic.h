@@ -21,7 +21,7 @@ class MetadataTopic {
 
   // Creates the topic if it is missing, and reads it until the node stops.
   [[nodiscard]] runtime::task<void> run();
-  // Makes all calls return promptly. Call after setting Context::is_stopping.
+  // Makes all calls return promptly. Call once Context::stop is requested.
   [[nodiscard]] runtime::task<void> stop();
 
   // Zero while the topic does not exist.

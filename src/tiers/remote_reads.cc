@@ -143,7 +143,7 @@ task<replicas::RemoteTier::PendingPrefix> RemoteReads::load_prefix(Partition& pa
                             .leader_epoch = partition.leader_epoch(),
                             .skips_uploaded = skips_uploaded_segments(shard.config)};
   const log_result<> started = co_await on_first_shard([&] {
-    if (!context_.is_stopping) prefix_loads_.spawn(run_prefix_load(query, pending));
+    if (!context_.stop.is_stopping()) prefix_loads_.spawn(run_prefix_load(query, pending));
     return runtime::ready(log_result<>{});
   });
   if (!started) *pending = fail(started.error());

@@ -27,7 +27,7 @@ class RemoteReads final : public replicas::RemoteTier {
   runtime::task<int64_t> segment_timestamp_ms(replicas::Partition& partition, Offset offset) override;
   runtime::task<PendingPrefix> load_prefix(replicas::Partition& partition) override;
 
-  // Call on shard 0, after setting Context::is_stopping.
+  // Call on shard 0, once Context::stop is requested.
   [[nodiscard]] runtime::task<void> stop();
 
  private:

@@ -1,5 +1,7 @@
 #include "tiers/round_scheduler.h"
 
+#include "base/backoff_policy.h"
+
 namespace moldau::tiers {
 
 using runtime::task;
@@ -46,7 +48,7 @@ task<void> RoundScheduler::tick() {
   std::map<PartitionId, Fingerprint> partitions;
   auto by_shard = co_await context.replicas.shards.on_all(&tiered_partitions);
   for (auto& of_shard : by_shard) partitions.merge(of_shard);
-  if (context.is_stopping) co_return;
+  if (context.stop.is_stopping()) co_return;
   add_formerly_tiered(partitions);
   std::erase_if(entries_,
                 [&](const auto& entry) { return !entry.second.is_running && !partitions.contains(entry.first); });
@@ -61,8 +63,6 @@ task<void> RoundScheduler::tick() {
 }
 
 task<void> RoundScheduler::run_rounds(Entry& entry) {
-  constexpr int64_t min_backoff_ms = 500;
-  constexpr int64_t max_backoff_ms = 30'000;
   entry.is_running = true;
   TieredReplica::Outcome outcome = TieredReplica::Outcome::has_more_work;
   while (outcome == TieredReplica::Outcome::has_more_work) {
@@ -72,7 +72,8 @@ task<void> RoundScheduler::run_rounds(Entry& entry) {
   entry.failures = outcome == TieredReplica::Outcome::failed ? std::min(entry.failures + 1, 10) : 0;
   const int64_t interval_ms = std::min<int64_t>(services_.context.config.task_interval_ms, INT32_MAX);
   const int64_t delay_ms =
-      entry.failures > 0 ? std::min({min_backoff_ms << entry.failures, max_backoff_ms, 10 * interval_ms}) : interval_ms;
+      entry.failures > 0 ? BackoffPolicy{500, std::min<int64_t>(30'000, 10 * interval_ms)}.delay_ms(entry.failures)
+                         : interval_ms;
   entry.due_us = services_.context.now_us() + delay_ms * 1000;
   entry.is_running = false;
 }

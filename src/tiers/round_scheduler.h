@@ -16,7 +16,7 @@ class RoundScheduler {
 
   // Starts the rounds that are due. Call every second.
   [[nodiscard]] runtime::task<void> tick();
-  // Returns when no round is running. Set Context::is_stopping first.
+  // Returns when no round is running. Request Context::stop first.
   [[nodiscard]] runtime::task<void> join() { return rounds_.join(); }
   [[nodiscard]] std::vector<TieringStatus> statuses() const;
 

@@ -17,7 +17,7 @@ std::string TieredReplica::subject(std::string_view action) const {
 }
 
 task<log_result<>> TieredReplica::refresh() {
-  if (context_.is_stopping) co_return fail(interrupted_error());
+  if (context_.stop.is_stopping()) co_return fail(interrupted_error());
   MOLDAU_CO_TRY(view_, co_await view_replica(context_, partition_));
   if (!view_.is_leader || caught_up_epoch_ == view_.leader_epoch) co_return log_result<>{};
   MOLDAU_CO_CHECK(co_await services_.metadata.catch_up(partition_));
@@ -42,7 +42,7 @@ task<log_result<>> TieredReplica::confirm_leadership() const {
 
 task<bool> TieredReplica::run_step(std::string_view action, Step step) {
   const log_result<> outcome = co_await (this->*step)();
-  if (context_.is_stopping) co_return false;
+  if (context_.stop.is_stopping()) co_return false;
   if (!outcome) subjects_.insert(subject(action));
   if (!outcome || subjects_.erase(subject(action)) > 0) context_.problems.update(subject(action), outcome);
   co_return outcome.has_value();
@@ -66,7 +66,7 @@ task<TieredReplica::Outcome> TieredReplica::run_round() {
       {"deleting local segments of", &TieredReplica::delete_local_segments},
       {"deleting orphaned objects of", &TieredReplica::sweep_orphans}};
   for (const auto& [action, step] : steps) {
-    if (context_.is_stopping) co_return Outcome::failed;
+    if (context_.stop.is_stopping()) co_return Outcome::failed;
     if (!co_await run_step(action, step)) has_succeeded = false;
   }
   update_status();

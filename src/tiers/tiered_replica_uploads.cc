@@ -101,7 +101,7 @@ task<log_result<>> TieredReplica::upload_segments() {
   }
   const log_result<> published = co_await services_.metadata.publish(copied, SegmentState::copied);
   // A new leader may be recording the abandoned segments from their manifests, so then they are left to it.
-  if (!abandoned.empty() && !context_.is_stopping) (void)co_await delete_abandoned_uploads(std::move(abandoned));
+  if (!abandoned.empty() && !context_.stop.is_stopping()) (void)co_await delete_abandoned_uploads(std::move(abandoned));
   MOLDAU_CO_CHECK(log_result<>(published));
   for (const RemoteSegmentPtr& segment : copied)
     log_info("{}-{}: uploaded offsets {} to {} ({} bytes) as remote segment {}", view_.topic, partition_.index,

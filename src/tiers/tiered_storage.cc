@@ -6,7 +6,7 @@
 #include "tiers/backup/backup.h"
 #include "tiers/backup/lost_logs.h"
 #include "tiers/backup/restore_records.h"
-#include "tiers/bucket/patient_store.h"
+#include "tiers/bucket/retrying_store.h"
 #include "tiers/housekeeper.h"
 #include "tiers/points/metadata_snapshot.h"
 #include "tiers/remote_reads.h"
@@ -29,7 +29,7 @@ struct TieredStorage::Parts {
     if (!context.config.store) return;
     context.store = context.options.store ? context.options.store
                                           : objects::open_store(replicas.environment, *context.config.store);
-    context.patient_store = make_patient_store(context.store, StoreAccess::read_write);
+    context.retrying_store = make_retrying_store(context.store, StoreAccess::read_write);
   }
 
   task<void> run_ticks();
@@ -53,20 +53,20 @@ struct TieredStorage::Parts {
 
 task<void> TieredStorage::Parts::run_ticks() {
   const int64_t interval_ms = std::min<int64_t>(context.config.task_interval_ms, 1000);
-  while (!context.is_stopping) {
+  while (!context.stop.is_stopping()) {
     co_await cache.maintain();
     co_await scheduler.tick();
     backup.check_age();
     lost_logs.release_memory();
     context.problems.publish();
-    (void)co_await context.sleep_ms(interval_ms);
+    co_await context.stop.sleep_ms(interval_ms);
   }
 }
 
 task<void> TieredStorage::Parts::end_abandoned_rounds() {
   constexpr int64_t interval_ms = 10'000;
   for (bool is_running = true; is_running;) {
-    is_running = co_await context.sleep_ms(interval_ms);
+    is_running = co_await context.stop.sleep_ms(interval_ms);
     co_await participant.end_abandoned_round();
   }
 }
@@ -76,7 +76,7 @@ task<void> TieredStorage::Parts::check_store() {
   constexpr int64_t retry_interval_ms = 10'000;
   for (int64_t delay_ms = 100; !context.config.is_read_only;
        delay_ms = ownership.has_checked() ? retry_interval_ms : 250) {
-    if (!co_await context.sleep_ms(delay_ms)) co_return;
+    if (!co_await context.stop.sleep_ms(delay_ms)) co_return;
     if (metadata.is_loaded() && !ownership.has_succeeded()) (void)co_await ownership.check_for_writing();
   }
 }
@@ -124,10 +124,10 @@ task<void> TieredStorage::make_final_point(std::function<task<void>()> close_cli
 
 task<void> TieredStorage::stop() {
   Parts& parts = *parts_;
-  parts.context.is_stopping = true;
+  parts.context.stop.request_stop();
   parts.context.interrupted.notify_all();
   if (parts.context.store == nullptr) co_return;
-  parts.context.patient_store->stop();
+  parts.context.retrying_store->stop();
   co_await parts.backup.stop();
   co_await parts.metadata.stop();
   co_await parts.reads.stop();

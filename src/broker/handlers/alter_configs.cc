@@ -21,6 +21,7 @@
 #include "broker/validate_broker_configs.h"
 #include "metadata/config/config_value.h"
 #include "replicas/directories/directory_set.h"
+#include "runtime/backoff.h"
 
 namespace moldau::broker {
 
@@ -162,8 +163,9 @@ task<void> wait_for_cordoned_log_dirs(const RequestContext& context, std::option
       return directory->is_cordoned == (std::ranges::count(reported, directory->id) > 0);
     });
   };
-  for (int64_t backoff_ms = 1; backoff_ms < 2000 && !is_applied(); backoff_ms *= 2)
-    co_await runtime::sleep_ms(backoff_ms);
+  runtime::Backoff backoff({.initial_ms = 1, .max_ms = 500}, nullptr, runtime::Shard::current().now_us() + 2'500'000);
+  while (!is_applied())
+    if (!co_await backoff.wait()) break;
 }
 
 // Results are returned in request order.

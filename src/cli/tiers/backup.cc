@@ -9,7 +9,7 @@
 #include "cli/commands.h"
 #include "cli/tiers/store_config.h"
 #include "tiers/bucket/client_results.h"
-#include "tiers/bucket/patient_store.h"
+#include "tiers/bucket/retrying_store.h"
 #include "tiers/bucket/stored_points.h"
 #include "tooling/table.h"
 
@@ -103,7 +103,7 @@ void print_points(const std::vector<ListedPoint>& points, bool lists_all, int64_
 }
 
 task<ExitCode> list_backup(const Context& context, bool lists_all, client::Cluster& cluster, objects::StorePtr store) {
-  store = tiers::make_patient_store(std::move(store), tiers::StoreAccess::read);
+  store = tiers::make_retrying_store(std::move(store), tiers::StoreAccess::read);
   const auto points = tiers::to_client_result(co_await list_restore_points(*store));
   if (!points) co_return fail_with(context, points.error());
   if (points->empty()) {

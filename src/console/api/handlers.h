@@ -8,6 +8,7 @@ namespace moldau::console {
 
 // The maximum size of one broker response, which is included in a route's memory reservation. Fits a 10 MiB batch, a
 // common max.message.bytes.
+inline constexpr size_t request_memory_bytes = 64 << 20;  // for all requests together
 inline constexpr size_t default_response_max_bytes = 12 << 20;
 // Memory for one poll's records (client::for_preview) and for the records in the API response.
 inline constexpr size_t decoded_records_bytes = 8 << 20;

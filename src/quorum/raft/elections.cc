@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/backoff_policy.h"
 
 namespace moldau::raft {
 
@@ -108,7 +109,7 @@ void Elections::tally_votes(int64_t now_ms) {
     failed_rounds_ = 0;
     lost_leader_ = -1;
   } else if (!has_pending_votes()) {
-    const int64_t backoff_ms = std::min(options_.backoff_max_ms, initial_backoff_ms << std::min(failed_rounds_++, 20));
+    const int64_t backoff_ms = BackoffPolicy{initial_backoff_ms, options_.backoff_max_ms}.delay_ms(failed_rounds_++);
     deadline_ms_ = std::min(deadline_ms_, now_ms + with_jitter(std::max<int64_t>(backoff_ms / 2, 1)));
   }
 }

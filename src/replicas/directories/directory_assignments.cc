@@ -27,21 +27,17 @@ task<void> DirectoryAssignments::opened(ReplicaShard&, Partition& partition, con
 
 void DirectoryAssignments::enqueue(PartitionKey key, Uuid directory) {
   pending_[key] = directory;
-  if (stopping_ || std::exchange(is_running_, true)) return;
+  if (background_.is_stopping() || std::exchange(is_running_, true)) return;
   background_.spawn(send_until_done());
 }
 
-task<void> DirectoryAssignments::stop() {
-  stopping_ = true;
-  stop_requested_.notify_all();
-  co_await background_.join();
-}
+task<void> DirectoryAssignments::stop() { return background_.stop(); }
 
 task<void> DirectoryAssignments::send_until_done() {
   co_await runtime::yield();  // batch the assignments of this event loop iteration into one request
-  while (!stopping_ && !pending_.empty()) {
+  while (!background_.is_stopping() && !pending_.empty()) {
     if (co_await send()) continue;
-    (void)co_await stop_requested_.wait_until(replicas_.first_shard().shard.now_us() + retry_ms * 1000);
+    co_await background_.sleep_ms(retry_ms);
   }
   is_running_ = false;
 }

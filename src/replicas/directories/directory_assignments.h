@@ -35,9 +35,7 @@ class DirectoryAssignments final : public Subscriber {
   quorum::ControllerChannel& controller_;
   std::unordered_map<PartitionKey, Uuid, PartitionKeyHash> pending_;
   runtime::Mutex send_mutex_;
-  runtime::Signal stop_requested_;
   bool is_running_ = false;
-  bool stopping_ = false;
   runtime::Scope background_;
 };
 

@@ -58,7 +58,7 @@ void ReplicaFetcher::request_exchange(Shard& owner, FollowedPartitions& partitio
 }
 
 task<void> ReplicaFetcher::stop() {
-  stopping_ = true;
+  background_.request_stop();
   changed_.notify_all();
   if (connection_ != nullptr) connection_->close();
   co_await background_.join();
@@ -67,9 +67,9 @@ task<void> ReplicaFetcher::stop() {
 // --- the loop ---
 
 task<void> ReplicaFetcher::run() {
-  while (!stopping_) {
+  while (!background_.is_stopping()) {
     co_await exchange();
-    if (stopping_) break;
+    if (background_.is_stopping()) break;
     if (wrong_peer_detector_.should_reconnect()) {
       disconnect({.message = "the node at its address keeps responding that it is not the leader"});
     } else if (connection_ == nullptr || !connection_->is_open()) {
@@ -115,7 +115,7 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
   if (may_interrupt_) request.max_wait_ms = config.fetch_wait_max_ms;
   auto response = co_await connection_->call<FetchResponse>(std::move(request), config.fetch_wait_max_ms);
   may_interrupt_ = false;
-  if (stopping_) co_return;
+  if (background_.is_stopping()) co_return;
   if (!response) {
     disconnect(response.error());
     co_return co_await wait_for_work(config.fetch_backoff_ms / 4);
@@ -139,7 +139,7 @@ task<void> ReplicaFetcher::interrupt_delayed_fetch() {
 }
 
 task<void> ReplicaFetcher::wait_for_work(int64_t timeout_ms) {
-  if (!stopping_ && !is_exchange_requested())
+  if (!background_.is_stopping() && !is_exchange_requested())
     (void)co_await changed_.wait_until(Shard::current().now_us() + timeout_ms * 1000);
 }
 
@@ -198,7 +198,7 @@ task<void> ReplicaFetcher::connect() {
   connection_ = *opened;
   wrong_peer_detector_ = {};
   last_error_.clear();
-  if (stopping_) connection_->close();
+  if (background_.is_stopping()) connection_->close();
 }
 
 void ReplicaFetcher::disconnect(const client::Error& error) {
@@ -206,7 +206,7 @@ void ReplicaFetcher::disconnect(const client::Error& error) {
   session_epoch_ = 0;
   wrong_peer_detector_ = {};
   const size_t count = sum_over_shards(&FetchExchange::followed_count);
-  if (std::exchange(last_error_, error.message) != error.message && !stopping_ && count > 0)
+  if (std::exchange(last_error_, error.message) != error.message && !background_.is_stopping() && count > 0)
     log_warning("cannot replicate {} partitions from broker {}; retrying: {}", count, leader_, error.message);
 }
 

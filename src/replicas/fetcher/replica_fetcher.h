@@ -70,7 +70,6 @@ class ReplicaFetcher {
   std::string last_error_;     // empty while connected
   runtime::Signal changed_;
   bool may_interrupt_ = false;  // a fetch is in flight, and may be waiting at the leader
-  bool stopping_ = false;
   runtime::Scope background_;
 };
 

@@ -27,14 +27,14 @@ task<void> Cleaner::start() {
 }
 
 task<void> Cleaner::stop() {
-  stopping_ = true;
+  workers_.request_stop();
   wake_.notify_all();
   co_await per_shard_.on_all([](ShardCleaner& cleaner) { return cleaner.stop(); });
   co_await workers_.join();
 }
 
 task<void> Cleaner::broker_settings_changed(const metadata::MetadataImage& image) {
-  if (!started_ || stopping_) co_return;
+  if (!started_ || workers_.is_stopping()) co_return;
   apply_settings(image);
   co_await per_shard_.on_all([](ShardCleaner& cleaner) { cleaner.throttle_changed(); });
 }
@@ -54,14 +54,14 @@ void Cleaner::start_missing_workers() {
 
 // After log.cleaner.threads is lowered, the workers with the highest indexes exit.
 task<void> Cleaner::run_worker(int64_t index) {
-  while (!stopping_ && index < settings_.workers) {
+  while (!workers_.is_stopping() && index < settings_.workers) {
     if (co_await clean_dirtiest()) continue;
     const runtime::Shard& shard = replicas_.first_shard().shard;
     const int64_t deadline_us = shard.now_us() + std::clamp<int64_t>(settings_.backoff_ms, 1, INT64_MAX / 4000) * 1000;
-    if (!stopping_ && index < settings_.workers) (void)co_await wake_.wait_until(deadline_us);
+    if (!workers_.is_stopping() && index < settings_.workers) (void)co_await wake_.wait_until(deadline_us);
   }
   --running_workers_;
-  if (!stopping_) start_missing_workers();
+  if (!workers_.is_stopping()) start_missing_workers();
 }
 
 // The round must start even if the disk is already hung, because only its end releases the log.
@@ -88,11 +88,11 @@ task<bool> Cleaner::clean_dirtiest() {
       max_compaction_delay_ms_ = std::max(max_compaction_delay_ms_, scan.max_delay_ms);
       if (scan.dirtiest && (!dirtiest || scan.dirtiest->dirty_ratio > dirtiest->dirty_ratio)) dirtiest = scan.dirtiest;
     }
-    if (!dirtiest || stopping_) co_return false;
+    if (!dirtiest || workers_.is_stopping()) co_return false;
     ReplicaShard& owner = replicas_.shard_of(dirtiest->key.topic_id, dirtiest->key.partition);
     const bool is_reserved =
         co_await runtime::call_on(owner.shard, [&] { return runtime::ready(for_shard(owner).reserve(dirtiest->key)); });
-    if (!is_reserved) co_return !stopping_;
+    if (!is_reserved) co_return !workers_.is_stopping();
   }
   storage::CleaningOptions options;
   options.offset_map = settings_.offset_map_limits();

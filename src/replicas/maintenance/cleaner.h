@@ -50,7 +50,6 @@ class Cleaner final : public Subscriber {
   CleanerSettings settings_;
   int64_t running_workers_ = 0;
   bool started_ = false;
-  bool stopping_ = false;
   runtime::Signal wake_;
   runtime::Mutex selection_mutex_;
   runtime::Scope workers_;

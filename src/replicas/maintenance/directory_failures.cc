@@ -27,14 +27,10 @@ task<void> DirectoryFailures::start() {
     if (directory->is_offline() && !directory->id.is_reserved_directory()) co_await handle_failure(*directory);
 }
 
-task<void> DirectoryFailures::stop() {
-  stopping_ = true;
-  stop_requested_.notify_all();
-  co_await background_.join();
-}
+task<void> DirectoryFailures::stop() { return background_.stop(); }
 
 void DirectoryFailures::on_failure(LogDir& directory) {
-  if (is_started_ && !stopping_) background_.spawn(handle_failure(directory));
+  if (is_started_ && !background_.is_stopping()) background_.spawn(handle_failure(directory));
 }
 
 task<void> DirectoryFailures::notify_partitions(ReplicaShard& shard, const LogDir& directory) {
@@ -63,14 +59,14 @@ task<void> DirectoryFailures::handle_failure(LogDir& directory) {
   co_await replicas_.shards.on_all([&](ReplicaShard& shard) { return notify_partitions(shard, directory); });
   const runtime::Shard& shard = replicas_.first_shard().shard;
   const int64_t deadline_us = shard.now_us() + replicas_.config.logs.log_dir_failure_timeout_ms * 1000;
-  while (!stopping_) {
+  while (!background_.is_stopping()) {
     if (co_await notify_controller()) co_return;
     if (shard.now_us() >= deadline_us) {
       shut_down_node_("could not report a failed log directory to the controller within log.dir.failure.timeout.ms: " +
                       directory.path());
       co_return;
     }
-    (void)co_await stop_requested_.wait_until(shard.now_us() + report_retry_ms * 1000);
+    co_await background_.sleep_ms(report_retry_ms);
   }
 }
 

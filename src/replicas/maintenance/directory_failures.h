@@ -49,8 +49,6 @@ class DirectoryFailures {
   std::function<void(const std::string&)> shut_down_node_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   bool is_started_ = false;
-  bool stopping_ = false;
-  runtime::Signal stop_requested_;
   runtime::Scope background_;
 };
 

@@ -49,7 +49,7 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
   if (std::ranges::any_of(shard_.disks_of(key), &storage::DirectoryHealth::is_hung))
     co_return ErrorCode::kafka_storage_error;
   const auto lock = co_await request_mutex_.lock(key);
-  if (stopping_ || shard_.find(key.topic_id, key.partition) != partition.get())
+  if (loop_.is_stopping() || shard_.find(key.topic_id, key.partition) != partition.get())
     co_return ErrorCode::replica_not_available;
   if (target.is_offline() || partition->log().is_offline()) co_return ErrorCode::kafka_storage_error;
   if (const auto found = moves_.find(key); found != moves_.end()) {
@@ -147,13 +147,13 @@ task<void> ShardMover::directory_failed(const LogDir& directory) {
 void ShardMover::start() { loop_.spawn(run()); }
 
 task<void> ShardMover::stop() {
-  stopping_ = true;
+  loop_.request_stop();
   changed_.notify_all();
   co_await loop_.join();
 }
 
 task<void> ShardMover::run() {
-  while (!stopping_) {
+  while (!loop_.is_stopping()) {
     if (queue_.empty()) {
       spare_buffer_ = Bytes();
       co_await changed_.wait();
@@ -185,7 +185,7 @@ task<void> ShardMover::take_turn(PartitionKey key, Move& move) {
 
 task<void> ShardMover::wait_for_throttle(const Move& move, uint64_t bytes) {
   const IoThrottle::Delay delay = throttle_.delay_for(bytes, shard_.shard.now_us());
-  while (!stopping_ && !move.cancel_requested && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
+  while (!loop_.is_stopping() && !move.cancel_requested && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
     (void)co_await changed_.wait_until(delay.until_us);
 }
 
@@ -209,13 +209,13 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
     move.has_failed = true;  // directory_failed() removes the move
     co_return;
   }
-  for (int i = 0; i < max_chunks_per_step && !stopping_ && !move.cancel_requested; ++i) {
+  for (int i = 0; i < max_chunks_per_step && !loop_.is_stopping() && !move.cancel_requested; ++i) {
     const Offset end_offset = current->log_end_offset();
     const auto copied = co_await copy_chunk(*partition, *future, move);
     if (!copied) co_return fail_move(move, *future, copied.error());
     counters_.copied_bytes->add(*copied);
     co_await wait_for_throttle(move, *copied);
-    if (stopping_ || move.cancel_requested) co_return;
+    if (loop_.is_stopping() || move.cancel_requested) co_return;
     // Under constant load the future log never fully catches up. Promote it once it has every record that existed
     // before this chunk was copied, and copy the remaining records while appends are blocked.
     if (future->log_end_offset() >= end_offset) co_return co_await promote(partition, future, move);

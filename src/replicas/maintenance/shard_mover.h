@@ -99,7 +99,6 @@ class ShardMover {
   std::unordered_map<PartitionKey, Move, PartitionKeyHash> moves_;
   std::deque<PartitionKey> queue_;
   Bytes spare_buffer_;
-  bool stopping_ = false;
   runtime::KeyedMutex<PartitionKey> request_mutex_;  // serializes requests to start or cancel moves
   runtime::Signal changed_;  // signaled on step completion, cancellation, a new move, or shutdown
   runtime::Scope loop_;

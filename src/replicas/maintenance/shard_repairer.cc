@@ -34,13 +34,13 @@ ShardRepairer::ShardRepairer(ReplicaShard& shard, Cleaner& cleaner) : shard_(sha
 }
 
 task<void> ShardRepairer::stop() {
-  stopping_ = true;
+  work_.request_stop();
   shard_.corruption_found.notify_all();
   co_await work_.join();
 }
 
 task<void> ShardRepairer::run() {
-  while (!stopping_) {
+  while (!work_.is_stopping()) {
     // Poll while any partition has retry state. That state must be cleared once the corruption is gone, and there is no
     // signal for that event.
     const int64_t deadline_us = retry_states_.empty() ? INT64_MAX : shard_.shard.now_us() + repair_check_interval_us;
@@ -53,7 +53,7 @@ task<void> ShardRepairer::run() {
       return std::ranges::find(corrupt_partitions, retry_state.first) == corrupt_partitions.end();
     });
     for (const PartitionKey& key : corrupt_partitions)
-      if (!stopping_ && shard_.shard.now_us() >= retry_states_[key].not_before_us)
+      if (!work_.is_stopping() && shard_.shard.now_us() >= retry_states_[key].not_before_us)
         co_await wait_unless_hung(work_, shard_.disks_of(key), repair(key));
   }
 }
@@ -89,7 +89,7 @@ task<void> ShardRepairer::repair(PartitionKey key) {
   if (problem.empty()) retry_state.last_error.clear();
   retry_state.not_before_us =
       shard_.shard.now_us() + (retry_state.last_error.empty() ? repair_check_interval_us : retry_interval_us);
-  if (problem.empty() || stopping_) co_return;
+  if (problem.empty() || work_.is_stopping()) co_return;
   counters_.failed->add();
   if (std::exchange(retry_state.last_error, problem) != problem)
     log_warning("{}-{}: cannot repair corrupt records yet, will retry: {}", log->topic(), log->partition(), problem);
@@ -137,7 +137,7 @@ task<log_result<ShardRepairer::SourceCheck>> ShardRepairer::verify_source(Partit
   for (const auto& [begin, end] : gaps) starts.insert({begin, end - 1});
   const Offset end = log.log_end_offset();
   for (Offset next = starts.empty() ? end + 1 : *starts.begin(); next <= end;) {
-    if (stopping_ || cleaner_.for_shard(shard_).should_abort(key))
+    if (work_.is_stopping() || cleaner_.for_shard(shard_).should_abort(key))
       co_return fail(storage::Error(ErrorCode::operation_not_attempted, "the repair was interrupted"));
     const auto records = co_await fetch(key, source, next);
     if (!records && records.error().code == ErrorCode::offset_out_of_range) {
@@ -234,9 +234,10 @@ task<std::string> ShardRepairer::repair_from_any_replica(PartitionKey key, std::
         if (!records) fetch_error = records.error().code;
         co_return records;
       };
-      const auto outcome = co_await storage::repair_log(
-          *log, {.read = read,
-                 .should_stop = [this, key] { return stopping_ || cleaner_.for_shard(shard_).should_abort(key); }});
+      const auto outcome = co_await storage::repair_log(*log, {.read = read, .should_stop = [this, key] {
+                                                                 return work_.is_stopping() ||
+                                                                        cleaner_.for_shard(shard_).should_abort(key);
+                                                               }});
       source->close();
       if (outcome)
         report_repair(*log, broker, *outcome);

@@ -60,7 +60,6 @@ class ShardRepairer {
   ReplicaShard& shard_;
   Cleaner& cleaner_;
   std::unordered_map<PartitionKey, RetryState, PartitionKeyHash> retry_states_;  // partitions with an unfinished repair
-  bool stopping_ = false;
   runtime::Scope work_;
   struct Counters {
     Counter *repaired, *bytes, *failed;

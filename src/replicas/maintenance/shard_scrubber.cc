@@ -26,7 +26,7 @@ ShardScrubber::ShardScrubber(ReplicaShard& shard, IoThrottle& throttle)
 void ShardScrubber::start() { work_.spawn(run()); }
 
 task<void> ShardScrubber::stop() {
-  stopping_ = true;
+  work_.request_stop();
   changed_.notify_all();
   co_await work_.join();
 }
@@ -37,8 +37,8 @@ void ShardScrubber::apply_settings(ScrubSettings settings) {
 }
 
 task<void> ShardScrubber::run() {
-  const auto is_enabled = [this] { return !stopping_ && settings_.bytes_per_second > 0; };
-  while (!stopping_) {
+  const auto is_enabled = [this] { return !work_.is_stopping() && settings_.bytes_per_second > 0; };
+  while (!work_.is_stopping()) {
     if (!is_enabled()) {
       (void)co_await changed_.wait();
       continue;
@@ -68,7 +68,7 @@ task<bool> ShardScrubber::run_pass() {
     std::vector<Cursor> remaining;
     for (const Cursor& cursor : cursors) {
       const auto base_offset = co_await scrub_next_segment(cursor.key, cursor.after);
-      if (stopping_ || settings_.bytes_per_second <= 0) co_return false;
+      if (work_.is_stopping() || settings_.bytes_per_second <= 0) co_return false;
       if (base_offset) remaining.push_back({cursor.key, *base_offset});
       co_await runtime::yield();
     }

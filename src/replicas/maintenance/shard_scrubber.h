@@ -43,7 +43,7 @@ class ShardScrubber {
   runtime::task<std::optional<Offset>> scrub_next_segment(PartitionKey key, Offset after);
   runtime::task<void> verify(PartitionKey key, std::shared_ptr<storage::Log> log, storage::SegmentPtr segment);
   [[nodiscard]] bool should_abort(PartitionKey key) const {
-    return stopping_ || settings_.bytes_per_second <= 0 || verifications_.at(key).is_released;
+    return work_.is_stopping() || settings_.bytes_per_second <= 0 || verifications_.at(key).is_released;
   }
   runtime::task<void> wait_for_throttle(PartitionKey key, uint64_t bytes);
 
@@ -51,7 +51,6 @@ class ShardScrubber {
   IoThrottle& throttle_;
   ScrubSettings settings_;
   int64_t last_pass_ms_;
-  bool stopping_ = false;
   struct Verification {
     bool is_released = false;  // release() is waiting for it
   };

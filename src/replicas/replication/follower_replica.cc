@@ -1,5 +1,7 @@
 #include "replicas/replication/follower_replica.h"
 
+#include "base/backoff_policy.h"
+
 namespace moldau::replication {
 
 using protocol::ErrorCode;
@@ -55,10 +57,8 @@ Step FollowerReplica::on_leader_offsets(Offset leader_start, Offset leader_end, 
 
 BackOff FollowerReplica::back_off(ErrorCode reason, int64_t now_ms) {
   // Start with a short backoff: followers often fetch a few milliseconds before a new leader learns of its election.
-  const int64_t backoff_ms =
-      std::min(options_.max_backoff_ms, initial_backoff_ms << std::min(consecutive_failures_, 10));
-  ++consecutive_failures_;
-  return {now_ms + backoff_ms, reason};
+  return {now_ms + BackoffPolicy{initial_backoff_ms, options_.max_backoff_ms}.delay_ms(consecutive_failures_++),
+          reason};
 }
 
 Offset truncation_offset(const EpochEnd& diverging, const LogView& log) {

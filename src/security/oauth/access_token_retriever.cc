@@ -13,6 +13,7 @@
 
 #include "base/base64.h"
 #include "base/human_readable.h"
+#include "runtime/backoff.h"
 #include "security/sasl/crypto.h"
 #include "security/sasl/jwt_signing.h"
 
@@ -153,14 +154,14 @@ task<result<std::string, std::string>> AccessTokenRetriever::retrieve() {
   std::string form;
   const auto request = co_await make_request(form);
   if (!request) co_return fail(std::string(request.error()));
-  const int64_t begin_us = runtime::Shard::current().now_us();
-  for (int64_t backoff_ms = std::max<int64_t>(settings_.retry_backoff_ms, 1);; backoff_ms *= 2) {
+  const int64_t timeout_ms = std::min<int64_t>(settings_.retry_backoff_max_ms, INT32_MAX);
+  runtime::Backoff backoff({settings_.retry_backoff_ms, timeout_ms}, nullptr,
+                           runtime::Shard::current().now_us() + timeout_ms * 1000);
+  while (true) {
     auto token = co_await request_token(*request);
     if (token) co_return std::move(*token);
-    const int64_t elapsed_ms = (runtime::Shard::current().now_us() - begin_us) / 1000;
-    if (token.error().is_fatal || elapsed_ms + backoff_ms > settings_.retry_backoff_max_ms)
+    if (token.error().is_fatal || !co_await backoff.wait())
       co_return fail(fmt::format("{}: {} {}", endpoint_key, without_userinfo(settings_.url), token.error().reason));
-    co_await runtime::sleep_ms(backoff_ms);
   }
 }
 

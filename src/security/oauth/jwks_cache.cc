@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff_policy.h"
 #include "base/log.h"
 #include "runtime/transfers.h"
 
@@ -110,8 +111,10 @@ void JwksCache::request_refresh() {
 
 int64_t JwksCache::next_refresh_us() const {
   // Cap the interval so that the conversion to microseconds cannot overflow.
+  const BackoffPolicy backoff{std::max<int64_t>(settings_.retry_backoff_ms, 1),
+                              std::max(settings_.retry_backoff_max_ms, settings_.retry_backoff_ms)};
   const int64_t interval_ms =
-      std::min<int64_t>(retry_backoff_ms_ > 0 ? retry_backoff_ms_ : settings_.refresh_ms, 1LL << 40);
+      std::min<int64_t>(failures_ > 0 ? backoff.delay_ms(failures_ - 1) : settings_.refresh_ms, 1LL << 40);
   const int64_t scheduled_us = last_refresh_us_ + std::max<int64_t>(interval_ms, 1) * 1000;
   return is_refresh_requested_ ? std::min(scheduled_us, last_refresh_us_ + min_refresh_interval_us) : scheduled_us;
 }
@@ -133,14 +136,11 @@ task<result<void, std::string>> JwksCache::refresh() {
   if (!keys) {
     std::string problem = fmt::format("{}: {} {}", url_key, without_userinfo(settings_.url), keys.error());
     // Log once per outage, not once per attempt.
-    if (retry_backoff_ms_ == 0) log_error("{}; the cached keys remain valid", problem);
-    retry_backoff_ms_ = std::clamp(retry_backoff_ms_ * 2, std::max<int64_t>(settings_.retry_backoff_ms, 1),
-                                   std::max<int64_t>({settings_.retry_backoff_max_ms, settings_.retry_backoff_ms, 1}));
+    if (failures_++ == 0) log_error("{}; the cached keys remain valid", problem);
     co_return fail(std::move(problem));
   }
-  if (retry_backoff_ms_ > 0)
+  if (std::exchange(failures_, 0) > 0)
     log_info("{}: JWKS refresh from {} succeeded after earlier failures", url_key, without_userinfo(settings_.url));
-  retry_backoff_ms_ = 0;
   const auto shared = std::make_shared<const sasl::JsonWebKeys>(std::move(*keys));
   co_await shard_keys_.on_all([&shared](ShardKeys& shard) { shard.replace(shared); });
   co_return result<void, std::string>{};

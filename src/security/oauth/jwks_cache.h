@@ -62,7 +62,7 @@ class JwksCache {
   runtime::Signal changed_;
   runtime::Scope refresh_scope_;
   int64_t last_refresh_us_ = 0;
-  int64_t retry_backoff_ms_ = 0;  // current retry backoff; 0 if the last refresh succeeded
+  int64_t failures_ = 0;  // since the last successful refresh
   bool is_refresh_requested_ = false;
 };
 

@@ -34,7 +34,7 @@ ShardSessions::ShardSessions(broker::Broker& broker, broker::ApiShard& shard, co
 
 void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::string listener_name) {
   ListenerSecurityPtr security = security_.for_listener(listener_name);
-  if (stopping_ || security == nullptr) {
+  if (sessions_.is_stopping() || security == nullptr) {
     connection->close();
     return;
   }
@@ -80,7 +80,7 @@ void ShardSessions::close_if(const std::function<bool(const ClientSession&)>& ma
 }
 
 task<void> ShardSessions::stop() {
-  stopping_ = true;
+  sessions_.request_stop();
   close_if([](const ClientSession&) { return true; }, "the node is stopping");
   co_await sessions_.join();
 }

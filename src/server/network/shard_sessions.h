@@ -45,7 +45,6 @@ class ShardSessions {
   SessionCounters counters_;
   std::map<uint64_t, ClientSession*> open_;  // keyed by sequence number, in arrival order
   uint64_t next_session_id_ = 0;
-  bool stopping_ = false;
   runtime::Scope sessions_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <ranges>
 
+#include "base/backoff_policy.h"
 #include "base/human_readable.h"
 #include "base/log.h"
 
@@ -58,21 +59,21 @@ bool Backup::may_coordinate() const {
 // New topics do not wait for a whole interval, and neither does the next attempt after a setback.
 int64_t Backup::next_round_us() {
   constexpr int64_t min_interval_us = 10'000'000;
-  constexpr int64_t min_backoff_us = 250'000;
   const metadata::MetadataImagePtr image = context_.image();
   const std::pair counts(image->topics_by_id.size(), image->partition_count);
   if (std::exchange(topic_counts_, counts) != counts) topics_changed_us_ = context_.now_us();
   if (!last_round_us_) return 0;
   int64_t interval_us = std::min<int64_t>(context_.config.backup_interval_ms, INT32_MAX) * 1000;
   interval_us = std::min(interval_us, std::max(min_interval_us, 2 * (*last_round_us_ - topics_changed_us_)));
-  return *last_round_us_ + (setbacks_ == 0 ? interval_us : std::min(interval_us, min_backoff_us << setbacks_));
+  return *last_round_us_ +
+         (setbacks_ == 0 ? interval_us : BackoffPolicy{250, interval_us / 1000}.delay_ms(setbacks_) * 1000);
 }
 
 task<void> Backup::run() {
   constexpr int64_t tick_us = 500'000;
   known_since_us_ = context_.now_us();
   first_ticket_ = last_ticket_ = served_ticket_ = static_cast<int64_t>(context_.environment().random() / 4);
-  for (int64_t next_removal_us = 0; !context_.is_stopping;) {
+  for (int64_t next_removal_us = 0; !context_.stop.is_stopping();) {
     int64_t wake_us = context_.now_us() + tick_us;
     if (coordinator_id() != context_.node_id()) {
       keeper_.forget();
@@ -85,14 +86,14 @@ task<void> Backup::run() {
     } else if (may_coordinate() && !metadata_.topic_id().is_zero()) {
       if (is_on() && (demand_ || context_.now_us() >= next_round_us()))
         co_await run_rounds(std::exchange(demand_, std::nullopt).value_or(Demand{}));
-      if (context_.now_us() >= next_removal_us && !context_.is_stopping) {
+      if (context_.now_us() >= next_removal_us && !context_.stop.is_stopping()) {
         next_removal_us = context_.now_us() + std::min<int64_t>(context_.config.task_interval_ms, INT32_MAX) * 1000;
         const log_result<> removed = co_await remove_segments(false);
         context_.problems.update(std::string(removal_subject), removed);
       }
       if (is_on()) wake_us = std::min(wake_us, demand_ ? 0 : next_round_us());
     }
-    if (!context_.is_stopping) (void)co_await changed_.wait_until(std::max(wake_us, context_.now_us() + 1000));
+    if (!context_.stop.is_stopping()) (void)co_await changed_.wait_until(std::max(wake_us, context_.now_us() + 1000));
   }
 }
 
@@ -108,7 +109,7 @@ task<void> Backup::run_rounds(Demand demand) {
   last_round_us_ = context_.now_us();
   log_result<> outcome = co_await make_point(demand.needs_audit, false);
   if (outcome && demand.is_purge) outcome = co_await make_point(true, true);
-  if (context_.is_stopping) co_return;
+  if (context_.stop.is_stopping()) co_return;
   context_.problems.update(std::string(round_subject), outcome);
   last_error_ = outcome ? "" : outcome.error().message;
   setbacks_ = outcome && keeper_.newest().point.name.is_complete ? 0 : std::min(setbacks_ + 1, max_setbacks);
@@ -150,7 +151,7 @@ task<log_result<>> Backup::make_point(bool needs_audit, bool is_purge) {
 }
 
 task<log_result<>> Backup::finish_point(PointName name, RoundOutput round, bool is_purge) {
-  if (context_.is_stopping || !may_coordinate()) co_return fail(interrupted_error());
+  if (context_.stop.is_stopping() || !may_coordinate()) co_return fail(interrupted_error());
   if (is_purge && !round.lacks.empty())
     co_return fail(storage::Error(
         ErrorCode::leader_not_available,
@@ -257,7 +258,7 @@ task<ManageBackupResponse> Backup::serve(ManageBackupRequest request) {
     co_return refuse(ErrorCode::invalid_config, context_.config.is_read_only
                                                     ? "this cluster only reads its store"
                                                     : "the backup is off: moldau.remote.backup.interval.ms is 0");
-  if (context_.is_stopping || !may_coordinate() || metadata_.topic_id().is_zero() || first_ticket_ == 0)
+  if (context_.stop.is_stopping() || !may_coordinate() || metadata_.topic_id().is_zero() || first_ticket_ == 0)
     co_return refuse(
         ErrorCode::not_coordinator,
         !is_coordinator ? "this broker is not the backup coordinator"
@@ -274,7 +275,7 @@ task<ManageBackupResponse> Backup::serve(ManageBackupRequest request) {
     changed_.notify_all();
   }
   const int64_t deadline_us = context_.now_us() + std::clamp<int64_t>(request.max_wait_ms, 0, max_wait_ms) * 1000;
-  while (served_ticket_ < request.ticket && !context_.is_stopping && context_.now_us() < deadline_us)
+  while (served_ticket_ < request.ticket && !context_.stop.is_stopping() && context_.now_us() < deadline_us)
     (void)co_await changed_.wait_until(deadline_us);
   ManageBackupResponse response = describe();
   if (served_ticket_ < request.ticket || request.ticket <= first_ticket_) response.ticket = request.ticket;
@@ -308,7 +309,7 @@ task<void> Backup::make_final_point() {
       break;
     }
     request.ticket = response ? response->ticket : 0;
-    if (!response) (void)co_await context_.sleep_ms(wait_ms);
+    if (!response) co_await context_.stop.sleep_ms(wait_ms);
     const uint64_t uploaded_bytes = context_.store->request_counts().uploaded_bytes;
     if (uploaded_bytes != progress.first) progress = {uploaded_bytes, context_.now_us()};
   }

@@ -19,7 +19,7 @@ class Backup {
 
   // Runs until the node stops.
   [[nodiscard]] runtime::task<void> run();
-  // Makes all calls return promptly. Call after setting Context::is_stopping.
+  // Makes all calls return promptly. Call once Context::stop is requested.
   [[nodiscard]] runtime::task<void> stop();
   // Updates the health check. Call every second.
   void check_age();

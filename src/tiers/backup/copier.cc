@@ -40,7 +40,7 @@ task<log_result<LogSnapshot::Chunk>> Copier::read(const CopyOrder& order, Offset
 task<void> Copier::upload(Uuid id, Bytes bytes, runtime::Semaphore::Units) {
   if (!co_await context_.throttle(context_.copy_throttle, bytes.size())) cancel();
   if (!outcome_) co_return;
-  const auto put = co_await context_.patient_store->put(object_key(request_.history_id, id), std::move(bytes));
+  const auto put = co_await context_.retrying_store->put(object_key(request_.history_id, id), std::move(bytes));
   if (!put) outcome_ = to_log_result(put);
 }
 

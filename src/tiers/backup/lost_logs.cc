@@ -37,13 +37,13 @@ task<log_result<LostLogs::PointPtr>> LostLogs::load_newest() {
   const metadata::MetadataImagePtr image = context_.image();
   const metadata::Topic* const topic = image->find_topic(remote_log_metadata_topic);
   if (topic == nullptr) co_return std::make_shared<const LoadedPoint>();
-  MOLDAU_CO_TRY(std::vector<PointName> names, co_await list_points(*context_.patient_store));
+  MOLDAU_CO_TRY(std::vector<PointName> names, co_await list_points(*context_.retrying_store));
   std::erase_if(names, [&](const PointName& name) { return name.history != topic->id; });
   for (const PointName& name : names)
     if (name.is_complete) complete_point_ms_ = name.time_ms;
   for (; !names.empty(); names.pop_back()) {
     if (loaded_ && *loaded_ != nullptr && (*loaded_)->point.name == names.back()) co_return *loaded_;
-    auto point = co_await load_point(context_.environment(), *context_.patient_store, names.back());
+    auto point = co_await load_point(context_.environment(), *context_.retrying_store, names.back());
     if (point) co_return std::make_shared<const LoadedPoint>(std::move(*point));
     if (!is_lost_object(point.error())) co_return fail(std::move(point.error()));
   }
@@ -62,7 +62,7 @@ task<void> LostLogs::load() {
 }
 
 task<log_result<LostLogs::PointPtr>> LostLogs::newest_point(int64_t since_us, int64_t deadline_us) {
-  while (!context_.is_stopping && (!loaded_us_ || *loaded_us_ < since_us)) {
+  while (!context_.stop.is_stopping() && (!loaded_us_ || *loaded_us_ < since_us)) {
     if (context_.now_us() >= deadline_us)
       co_return fail(
           storage::Error(protocol::ErrorCode::kafka_storage_error,
@@ -70,7 +70,7 @@ task<log_result<LostLogs::PointPtr>> LostLogs::newest_point(int64_t since_us, in
     if (!is_loading_) tasks_.spawn(load());
     if (is_loading_) (void)co_await load_ended_.wait_until(deadline_us);
   }
-  if (context_.is_stopping) co_return fail(interrupted_error());
+  if (context_.stop.is_stopping()) co_return fail(interrupted_error());
   co_return loaded_;
 }
 
@@ -96,7 +96,7 @@ task<int64_t> LostLogs::compare_with_backup() {
 }
 
 void LostLogs::start(PartitionId partition, LeaderEpoch epoch) {
-  if (!context_.is_stopping) tasks_.spawn(recover(partition, epoch));
+  if (!context_.stop.is_stopping()) tasks_.spawn(recover(partition, epoch));
 }
 
 task<void> LostLogs::stop() {
@@ -188,7 +188,7 @@ task<log_result<>> LostLogs::append_from_point(Recovery& recovery, const LoadedP
     return starts_over ? partition.restart_after(nothing, recovery.epoch)
                        : partition.truncate_for_restore(from, recovery.epoch);
   }));
-  BackupReader reader(context_.environment(), *context_.patient_store, point);
+  BackupReader reader(context_.environment(), *context_.retrying_store, point);
   const log_result<> copied = co_await reader.read(recovery.topic, id, from, [&](Bytes batches) {
     return append_lost_batches(context_, id, recovery.epoch, std::move(batches));
   });
@@ -220,7 +220,7 @@ task<log_result<>> LostLogs::attempt(Recovery& recovery) {
     log_result<PointPtr> newest = co_await newest_point(now_us, deadline_us);
     if (newest)
       point = std::move(*newest);
-    else if (must_wait || context_.is_stopping || context_.now_us() < deadline_us)
+    else if (must_wait || context_.stop.is_stopping() || context_.now_us() < deadline_us)
       co_return fail(std::move(newest.error()));
     else
       context_.problems.report_briefly(
@@ -241,7 +241,7 @@ task<void> LostLogs::recover(PartitionId partition, LeaderEpoch epoch) {
   constexpr int64_t backoff_ms = 500;
   Recovery recovery{.partition = partition, .epoch = epoch, .since_us = context_.now_us()};
   const auto subject = [&] { return fmt::format("recovering the lost log of {}-{}", recovery.topic, partition.index); };
-  while (!context_.is_stopping) {
+  while (!context_.stop.is_stopping()) {
     if (!co_await look_at_log(recovery)) break;
     log_result<> outcome = co_await attempt(recovery);
     if (outcome) break;
@@ -249,7 +249,7 @@ task<void> LostLogs::recover(PartitionId partition, LeaderEpoch epoch) {
       outcome.error().message +=
           ". To go on without the rest of the records, set moldau.backup.enable=false for a moment";
     context_.problems.update(subject(), outcome);
-    (void)co_await context_.sleep_ms(backoff_ms);
+    co_await context_.stop.sleep_ms(backoff_ms);
   }
   context_.problems.clear(subject());
 }

@@ -20,7 +20,7 @@ class LostLogs {
   void start(PartitionId partition, LeaderEpoch epoch);
   // Call periodically.
   void release_memory();
-  // Call after setting Context::is_stopping.
+  // Call once Context::stop is requested.
   [[nodiscard]] runtime::task<void> stop();
 
  private:

@@ -50,7 +50,7 @@ task<Participant::Response> Participant::serve(BackupRoundRequest request) {
 
 task<log_result<Participant::Response>> Participant::run_step(BackupRoundRequest request) {
   const auto step = static_cast<RoundStep>(request.step);
-  if (context_.is_stopping) co_return round_error("it is stopping");
+  if (context_.stop.is_stopping()) co_return round_error("it is stopping");
   if (step == RoundStep::begin) {
     co_await end_round();
     round_id_ = request.round_id;
@@ -161,9 +161,9 @@ task<void> Participant::end_round() {
 task<void> Participant::end_abandoned_round() {
   constexpr int64_t max_silence_us = 60'000'000;
   const auto is_abandoned = [this] {
-    return context_.is_stopping || context_.now_us() - last_step_us_ > max_silence_us;
+    return context_.stop.is_stopping() || context_.now_us() - last_step_us_ > max_silence_us;
   };
-  if (!context_.is_stopping && (!round_id_ || !is_abandoned())) co_return;
+  if (!context_.stop.is_stopping() && (!round_id_ || !is_abandoned())) co_return;
   const runtime::Mutex::Guard lock = co_await mutex_.lock();
   if (is_abandoned()) co_await end_round();
 }

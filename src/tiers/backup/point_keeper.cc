@@ -41,7 +41,7 @@ void PointKeeper::note_unknown_past() { state_.newest.point.unknown_past_since_m
 
 // Without its tables, a point is still kept, and the next one starts over.
 task<log_result<>> PointKeeper::load(std::vector<PointName> own) {
-  log_result<LoadedPoint> loaded = co_await load_point(context_.environment(), *context_.patient_store, own.back());
+  log_result<LoadedPoint> loaded = co_await load_point(context_.environment(), *context_.retrying_store, own.back());
   if (!loaded && !is_lost_object(loaded.error())) co_return fail(std::move(loaded.error()));
   state_.has_tables = loaded.has_value();
   if (loaded) {
@@ -60,7 +60,7 @@ task<log_result<>> PointKeeper::load(std::vector<PointName> own) {
 
 task<log_result<>> PointKeeper::refresh() {
   MOLDAU_CO_CHECK(co_await ownership_.check_for_writing());
-  MOLDAU_CO_TRY(std::vector<PointName> listed, co_await list_points(*context_.patient_store));
+  MOLDAU_CO_TRY(std::vector<PointName> listed, co_await list_points(*context_.retrying_store));
   std::vector<PointName> own = listed;
   std::erase_if(own, [this](const PointName& name) { return name.history != metadata_.topic_id(); });
   const PointName known = newest().point.name;
@@ -101,7 +101,7 @@ task<log_result<>> PointKeeper::audit_segments() {
     if (topic == nullptr || backup->segments.empty()) continue;
     if (std::exchange(listed_topic, id.topic_id) != id.topic_id) {
       const std::string prefix = fmt::format("{}-{}/", topic->name, topic->id);
-      MOLDAU_CO_TRY(listing, to_log_result(co_await context_.patient_store->list(prefix, ListDepth::recursive)));
+      MOLDAU_CO_TRY(listing, to_log_result(co_await context_.retrying_store->list(prefix, ListDepth::recursive)));
     }
     for (const SegmentRef& segment : backup->segments)
       if (!has_all_objects({.topic = topic->name,
@@ -126,7 +126,7 @@ static task<log_result<>> note_if_lost(task<log_result<Bytes>> download, Uuid id
 // Up to a hundred later points build on each table, so a damaged one must not go unnoticed.
 task<log_result<>> PointKeeper::audit_contents() {
   constexpr size_t max_packs = 32;
-  objects::ObjectStore& store = *context_.patient_store;
+  objects::ObjectStore& store = *context_.retrying_store;
   const auto& [point, table] = newest();
   std::vector<ObjectRef> objects = point.tables;
   if (!objects.empty()) objects.push_back(point.metadata);
@@ -152,7 +152,7 @@ task<log_result<>> PointKeeper::audit_contents() {
 }
 
 task<log_result<>> PointKeeper::audit() {
-  MOLDAU_CO_TRY(const objects::Listing listing, to_log_result(co_await context_.patient_store->list(
+  MOLDAU_CO_TRY(const objects::Listing listing, to_log_result(co_await context_.retrying_store->list(
                                                     std::string(all_objects_prefix), ListDepth::recursive)));
   const Point& point = state_.newest.point;
   std::map<Uuid, uint64_t> expected;
@@ -196,7 +196,7 @@ task<log_result<ObjectRef>> PointKeeper::put(int64_t sequence, Bytes object) {
                          static_cast<uint32_t>(object.size()),
                          crc32c(object)};
   MOLDAU_CO_CHECK(to_log_result(
-      co_await context_.patient_store->put(object_key(metadata_.topic_id(), stored.id), std::move(object))));
+      co_await context_.retrying_store->put(object_key(metadata_.topic_id(), stored.id), std::move(object))));
   co_return stored;
 }
 
@@ -272,7 +272,7 @@ task<log_result<>> PointKeeper::write(PointName name, RoundOutput round, bool is
   }
   Bytes object = encode_point(point);
   MOLDAU_CO_CHECK(co_await ownership_.check_for_deleting());
-  MOLDAU_CO_CHECK(to_log_result(co_await context_.patient_store->put(point.name.key(), std::move(object))));
+  MOLDAU_CO_CHECK(to_log_result(co_await context_.retrying_store->put(point.name.key(), std::move(object))));
   // A point that starts over has taken its segments from __remote_log_metadata, which no audit has compared yet.
   if (previous.point.tables.empty()) next_audit_us_ = 0;
   state_.newest = {std::move(point), std::move(table)};
@@ -283,7 +283,7 @@ task<log_result<>> PointKeeper::write(PointName name, RoundOutput round, bool is
 
 task<log_result<>> PointKeeper::remove(std::string key) {
   MOLDAU_CO_CHECK(co_await ownership_.check_for_deleting());
-  co_return to_log_result(co_await context_.patient_store->remove(std::move(key)));
+  co_return to_log_result(co_await context_.retrying_store->remove(std::move(key)));
 }
 
 task<log_result<>> PointKeeper::remove_all(std::vector<std::string> keys) {
@@ -299,7 +299,7 @@ task<log_result<>> PointKeeper::remove_unused_segments(PartitionId partition, co
   if (!has_topic) {  // it may belong to a cluster of Apache Kafka's, which knows no owners
     const auto found = std::ranges::find_if(stored.objects, is_manifest_key, &objects::ObjectInfo::key);
     if (found == stored.objects.end()) co_return log_result<>{};
-    log_result<Manifest> manifest = co_await get_manifest(*context_.patient_store, found->key);
+    log_result<Manifest> manifest = co_await get_manifest(*context_.retrying_store, found->key);
     if (!manifest && !is_lost_object(manifest.error())) co_return fail(std::move(manifest.error()));
     if (!manifest || !manifest->indexes_crc32c) co_return log_result<>{};
   }
@@ -348,7 +348,7 @@ task<log_result<>> PointKeeper::collect(bool is_purge) {
   MOLDAU_CO_CHECK(co_await remove_all(std::move(keys)));
   for (const Uuid& id : unneeded) state_.newest.table.retired.erase(id);
   if (keeps_past || (point.unknown_past_since_ms < 0 && !is_purge)) co_return log_result<>{};
-  MOLDAU_CO_TRY(const Inventory inventory, co_await take_inventory(*context_.patient_store));
+  MOLDAU_CO_TRY(const Inventory inventory, co_await take_inventory(*context_.retrying_store));
   for (const auto& [partition, stored] : inventory.partitions)
     MOLDAU_CO_CHECK(co_await remove_unused_segments(partition, stored));
   point.unknown_past_since_ms = -1;

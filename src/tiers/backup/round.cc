@@ -69,7 +69,7 @@ task<log_result<>> Round::confirm_metadata(int64_t since_us) {
     if (context_.now_us() > deadline_us)
       co_return fail(
           storage::Error(ErrorCode::not_controller, "no active controller confirms who leads the partitions"));
-    if (!co_await context_.sleep_ms(poll_interval_ms)) co_return fail(interrupted_error());
+    if (!co_await context_.stop.sleep_ms(poll_interval_ms)) co_return fail(interrupted_error());
   }
   output_.image = context_.image();
   co_return log_result<>{};
@@ -165,7 +165,7 @@ task<void> Round::copy_on(int32_t broker) {
   while (member.failure.empty() && !member.response.is_done) co_await send(broker, RoundStep::poll, {});
   if (broker == context_.node_id() || !member.failure.empty() || member.response.packs.empty()) co_return;
   const std::string key = object_key(input_.name.history, member.response.packs.front().pack_id);
-  if (const auto seen = co_await context_.patient_store->head(key); !seen)
+  if (const auto seen = co_await context_.retrying_store->head(key); !seen)
     member.failure = fmt::format("{}. Check that broker {} has the same store as broker {}", seen.error().message,
                                  broker, context_.node_id());
 }
@@ -212,7 +212,7 @@ task<log_result<RoundOutput>> Round::run() {
     // A new lack is mostly a leader change, which is over in a moment.
     if (input_.is_last_broker || output_.lacks.size() <= input_.previous.point.lacks.size() || ++unsettled_cuts == 3)
       break;
-    if (!co_await context_.sleep_ms(settling_ms)) co_return fail(interrupted_error());
+    if (!co_await context_.stop.sleep_ms(settling_ms)) co_return fail(interrupted_error());
   }
   runtime::Scope copies;
   for (const auto& [broker, member] : members_)

@@ -5,7 +5,7 @@
 #include <random>
 
 #include "base/human_readable.h"
-#include "tiers/bucket/patient_store.h"
+#include "tiers/bucket/retrying_store.h"
 #include "tiers/catalog/metadata_records.h"
 #include "tiers/restore/cluster_plan.h"
 #include "tiers/restore/former_cluster.h"
@@ -39,7 +39,7 @@ class ClusterRestore {
         config_(config),
         node_id_(config.node.node_id.value()),
         options_(std::move(options)),
-        store_(make_patient_store(std::move(store), takes_over() ? StoreAccess::read_write : StoreAccess::read)),
+        store_(make_retrying_store(std::move(store), takes_over() ? StoreAccess::read_write : StoreAccess::read)),
         directories_(environment, config.node) {}
 
   task<log_result<RestoreReport>> run();

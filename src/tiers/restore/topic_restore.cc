@@ -10,7 +10,7 @@
 #include "protocol/messages/restore_records_response.h"
 #include "protocol/topic_name.h"
 #include "tiers/bucket/client_results.h"
-#include "tiers/bucket/patient_store.h"
+#include "tiers/bucket/retrying_store.h"
 #include "tiers/restore/former_settings.h"
 #include "tiers/restore/positions.h"
 #include "tiers/restore/source.h"
@@ -70,7 +70,7 @@ class TopicRestore {
  public:
   TopicRestore(client::Cluster& cluster, objects::StorePtr store, TopicRestoreOptions options)
       : cluster_(cluster),
-        store_(make_patient_store(std::move(store), StoreAccess::read)),
+        store_(make_retrying_store(std::move(store), StoreAccess::read)),
         options_(std::move(options)) {}
 
   task<client_result<RestoreReport>> run();

@@ -8,7 +8,7 @@
 #include "client/producer.h"
 #include "storage/log/log_types.h"
 #include "tiers/bucket/client_results.h"
-#include "tiers/bucket/patient_store.h"
+#include "tiers/bucket/retrying_store.h"
 #include "tiers/catalog/plans.h"
 #include "tiers/verify/point_check.h"
 
@@ -252,7 +252,7 @@ task<client_result<>> VerifyPass::check_bytes() {
 task<client_result<Verification>> verify_store(client::Cluster& cluster, objects::StorePtr store,
                                                VerifyOptions options) {
   constexpr int64_t confirmation_delay_ms = 500;
-  store = make_patient_store(std::move(store), StoreAccess::read);
+  store = make_retrying_store(std::move(store), StoreAccess::read);
   std::optional<VerifyPass> pass(std::in_place, cluster, *store, options);
   MOLDAU_CO_CHECK(co_await pass->run());
   // A listing is not atomic, and a new leader needs a moment. So a finding counts only if a second pass repeats it.

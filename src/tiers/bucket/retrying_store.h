@@ -7,7 +7,8 @@ namespace moldau::tiers {
 
 enum class StoreAccess : uint8_t { read, read_write };
 
-// Repeats each operation of `store` for some seconds while the store is unavailable. Bodies must be in memory.
-[[nodiscard]] objects::StorePtr make_patient_store(objects::StorePtr store, StoreAccess access);
+// Retries each operation of `store` for up to ten seconds while the store is unavailable. Bodies must be in memory. Use
+// the result on one shard only.
+[[nodiscard]] objects::StorePtr make_retrying_store(objects::StorePtr store, StoreAccess access);
 
 }  // namespace moldau::tiers
