@@ -14,10 +14,11 @@ template <class Request>
                                                                                           security::Authorized access,
                                                                                           Request request) {
   quorum::ControllerChannel& controller = context.broker.controller;
-  const controller::Requester requester{context.connection.principal.name, context.client_id};
+  const controller::Requester client{context.connection.principal.name, context.client_id};
+  const controller::Requester* const requester = context.connection.is_node ? nullptr : &client;  // for the quota
   if (context.connection.role != ListenerRole::controller)
-    co_return co_await controller.send(access, std::move(request), context.version, &requester);
-  auto response = co_await controller.serve(access, std::move(request), context.version, &requester);
+    co_return co_await controller.send(access, std::move(request), context.version, requester);
+  auto response = co_await controller.serve(access, std::move(request), context.version, requester);
   context.connection.failed_with_not_controller = quorum::ControllerChannel::has_not_controller_error(response);
   co_return response;
 }

@@ -7,6 +7,7 @@
 #include "broker/process_sasl_token.h"
 #include "broker/reply.h"
 #include "protocol/messages/api_versions_response.h"
+#include "protocol/node_identity.h"
 #include "replicas/directories/directory_set.h"
 
 namespace moldau::broker {
@@ -117,6 +118,18 @@ static bool would_misdirect_client(const RequestContext& context) {
          context.image()->brokers.size() > 1;
 }
 
+// A node says that it is one, uses a listener for nodes, and has ClusterAction. Without an authorizer anybody can claim
+// that, but can also delete the quotas that it would escape. A forwarded request is its client's.
+static bool is_from_node(const RequestContext& context) {
+  const ClientConnection& connection = context.connection;
+  if (connection.software_name != protocol::node_software_name || connection.is_forwarded) return false;
+  return (connection.role == ListenerRole::controller ||
+          connection.listener_name == context.broker.config.network.inter_broker_listener_name) &&
+         context.shard.authorizer->may(
+             caller_of(connection),
+             {security::Operation::cluster_action, security::ResourceType::cluster, security::cluster_name, false});
+}
+
 task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView frame,
                           std::shared_ptr<void> frame_owner) {
   RequestContext context{
@@ -161,6 +174,7 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   if (reader.failed())
     co_return reject(RejectionKind::header, fmt::format("malformed request header: {}", reader.error().to_string()));
   context.body = reader.rest();
+  connection.is_node = is_from_node(context);
 
   const bool should_forward =
       is_forwarded_unchanged(api) && connection.role == ListenerRole::broker && broker.controller.is_remote();
@@ -170,7 +184,8 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   // Quotas apply only after authentication. Otherwise an unauthenticated client could consume another client's quota,
   // or fill memory with quota state for arbitrary client ids.
   const bool is_authenticated = connection.sasl == nullptr || connection.sasl->is_authenticated();
-  const bool has_quotas = is_authenticated && !shard.image()->client_quotas.empty() && !api.is_cluster_action;
+  const bool has_quotas =
+      is_authenticated && !shard.image()->client_quotas.empty() && !api.is_cluster_action && !connection.is_node;
   auto reply = has_quotas ? co_await serve_with_quotas(context, std::move(work)) : co_await std::move(work);
   ApiMetrics& metrics = shard.api_metrics(context.api_key);
   metrics.latency->record_us(shard.shard.read_clock_us() - started_us);

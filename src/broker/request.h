@@ -59,12 +59,13 @@ struct ClientConnection {
   uint64_t follower_fetch_count = 0;
   std::weak_ptr<replicas::FetchWatch> parked_fetch;
   bool is_forwarded = false;                // a broker forwarded the request in an Envelope
+  bool is_node = false;                     // the latest request came from a node of this cluster; see dispatch.cc
   bool failed_with_not_controller = false;  // the last request failed with NOT_CONTROLLER
   int64_t throttled_until_us = 0;           // a quota mutes the connection until this time
 };
 
 [[nodiscard]] inline security::Caller caller_of(const ClientConnection& connection) {
-  return {.principal = &connection.principal, .host = connection.peer.host};
+  return {.principal = &connection.principal, .host = connection.peer.host, .is_node = connection.is_node};
 }
 
 struct RequestContext {

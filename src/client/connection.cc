@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "client/diagnose_rejection.h"
 #include "protocol/messages/api_versions_request.h"
+#include "protocol/node_identity.h"
 #include "security/tls/context.h"
 
 namespace moldau::client {
@@ -267,7 +268,7 @@ task<client_result<>> BrokerConnection::negotiate_api_versions() {
   using Request = protocol::ApiVersionsRequest;
   using Response = protocol::ApiVersionsResponse;
   Request request;
-  request.client_software_name = "moldau";
+  request.client_software_name = options_.is_node ? protocol::node_software_name : "moldau";
   request.client_software_version = program_version;
   int16_t version = Request::valid_versions.max;
   while (true) {

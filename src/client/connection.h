@@ -37,6 +37,7 @@ struct ConnectionOptions {
   // Whether to probe for the expected security protocol when a listener rejects this client. Costs one or two extra
   // connections.
   bool probe_security_protocol = false;
+  bool is_node = false;  // the connection is a node's own; see protocol/node_identity.h
 };
 
 class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {

@@ -13,6 +13,7 @@ task<ControllerConnection::ConnectResult> ControllerConnection::connect_to(raft:
     co_return fail(client::Error{.kind = client::Error::Kind::cannot_connect, .message = "the node is shutting down"});
   if (connection_ != nullptr && connection_->is_open() && server_ == server) co_return connection_;
   if (connection_ != nullptr) std::exchange(connection_, nullptr)->close();
+  options_.is_node = true;
   auto opened = co_await BrokerConnection::open(environment_, reader_tasks_, {server.host, server.port}, options_);
   if (!opened) co_return fail(std::move(opened).error());
   connection_ = *opened;

@@ -6,6 +6,7 @@
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/offset_for_leader_epoch_request.h"
 #include "protocol/messages/offset_for_leader_epoch_response.h"
+#include "protocol/node_identity.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/replicas.h"
 
@@ -30,7 +31,7 @@ task<client::client_result<>> check_identity(client::BrokerConnection& connectio
   if (!connection.choose_version(protocol::ApiKey::api_versions, versions_with_node_id))
     co_return client::client_result<>{};
   protocol::ApiVersionsRequest request;
-  request.client_software_name = "moldau";
+  request.client_software_name = protocol::node_software_name;
   request.client_software_version = program_version;
   request.cluster_id = std::move(cluster_id);
   request.node_id = broker;

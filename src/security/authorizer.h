@@ -20,6 +20,7 @@ struct Caller {
   const Principal* principal = nullptr;
   std::string_view host;                             // the client's address
   protocol::ApiKey api = protocol::ApiKey::produce;  // the request's API; set by the Gate
+  bool is_node = false;  // a node of this cluster, whose ClusterAction permission has been checked
 };
 
 struct Action {

@@ -82,6 +82,12 @@ class Gate {
     return may<operation, ResourceType::cluster>(cluster_name, log_if_denied);
   }
 
+  // Gives the caller the rights of a node, for a request that only nodes send. Fails without ClusterAction.
+  [[nodiscard]] bool admit_as_node() {
+    caller_.is_node = may_on_cluster<Operation::cluster_action>().has_value();
+    return caller_.is_node;
+  }
+
   template <Operation operation, ResourceType type>
   [[nodiscard]] bool authorize_by_resource_type() const {
     static_assert(is_check_declared(operation, type), "schema/access.table does not list this check for this API");

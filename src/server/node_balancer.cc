@@ -50,7 +50,8 @@ std::optional<client::ClusterOptions> broker_client_options(const replicas::Repl
                              : upper_case(metadata::node_string(replicas.static_config, "inter.broker.listener.name"));
 
   client::ClusterOptions options{.bootstrap = {}, .retry_timeout_ms = 1000};
-  options.connection = {.client_id = "moldau-balancer", .connect_timeout_ms = 3000, .request_timeout_ms = 10'000};
+  options.connection = {
+      .client_id = "moldau-balancer", .connect_timeout_ms = 3000, .request_timeout_ms = 10'000, .is_node = true};
   for (const auto& [id, broker] : replicas.first_shard().image->brokers)
     for (const metadata::Endpoint& endpoint : broker->endpoints) {
       if (broker->fenced || (!listener.empty() && endpoint.name != listener)) continue;

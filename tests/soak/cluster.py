@@ -205,8 +205,6 @@ class Site:
             self.start(others[:1])
         for machine in (*others, self.spare):
             self.follow("Admit a broker", machine)
-            for target in schedule_targets:
-                self.follow("Admit a schedule", machine, TARGET=target)
         self.start([machine for machine in others if not machine.running()])
         self.follow("Default quotas", controllers[0])
 

@@ -19,16 +19,4 @@ class KnownFailure:
     seconds: int = TIMEOUT  # after which the evidence is conclusive, even before the check's own deadline
 
 
-def are_followers_denied(soak, _):
-    return soak.site.status().get("under_replicated") and any(broker.metric("moldau_denied_total") for broker in soak.site.brokers)
-
-
-def grant_read(soak):
-    for machine in (*soak.site.machines, soak.site.spare):
-        if not machine.is_controller:
-            soak.site.run(f"moldau acl add {machine.host} read --topic '*'")
-
-
-KNOWN_FAILURES = [
-    KnownFailure("replication-needs-read", ("start",), (NO_SERVICE, NO_RECOVERY), are_followers_denied, grant_read, seconds=15),
-]
+KNOWN_FAILURES: list[KnownFailure] = []

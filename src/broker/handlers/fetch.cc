@@ -17,8 +17,6 @@ using protocol::ErrorCode;
 using protocol::FetchRequest;
 using protocol::FetchResponse;
 using runtime::task;
-using security::Operation;
-using security::ResourceType;
 
 namespace {
 
@@ -200,7 +198,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     co_return make_reply(context, error_response);
   }
   if (throttle_ms > 0) co_return make_throttled_reply(context, fetch.session->id, throttle_ms);
-  if (is_follower && !gate.may_on_cluster<Operation::cluster_action>()) co_return reject_follower(context, fetch);
+  if (is_follower && !gate.admit_as_node()) co_return reject_follower(context, fetch);
   FetchOptions options{.version = context.version,
                        .read_committed = request.isolation_level == 1,
                        .is_debugging_consumer = request.replica_id == replicas::debugging_consumer_id ||

@@ -25,8 +25,19 @@ bool AclAuthorizer::is_super_user(const Principal& principal) const {
   return std::ranges::find(super_users_, principal) != super_users_.end();
 }
 
+// What brokers do for each other: replicate, deliver, write dead letters, create internal topics and sample offsets.
+// ClusterAction implies no less in Kafka, where its holder can forward requests in anybody's name (KIP-590).
+static bool is_work_of_nodes(const Action& action) {
+  using enum Operation;
+  const Operation operation = action.operation;
+  if (action.resource == ResourceType::topic && (operation == write || operation == create)) return true;
+  return (action.resource == ResourceType::topic || action.resource == ResourceType::group ||
+          action.resource == ResourceType::cluster) &&
+         (operation == read || operation == describe);
+}
+
 bool AclAuthorizer::may(const Caller& caller, const Action& action) const {
-  if (is_super_user(*caller.principal)) return true;
+  if (is_super_user(*caller.principal) || (caller.is_node && is_work_of_nodes(action))) return true;
   if (acls_ != nullptr) {
     const Verdict verdict = acls_->decide(caller, action);
     if (verdict == Verdict::allowed || (verdict == Verdict::no_acls && allow_everyone_if_no_acl_found_)) return true;

@@ -48,7 +48,8 @@ std::vector<std::string> find_lockouts(const metadata::NodeConfig& config, const
     problems.emplace_back(
         "no principal is authorized to administer this cluster or add ACLs: super.users is empty. Set "
         "super.users=User:NAME");
-  if (!has_other_nodes(config, image)) return problems;
+  // A broker's copy of the ACLs may be older than its own admission. If it is denied, its registration says so.
+  if (!config.is_controller || !has_other_nodes(config, image)) return problems;
   for (const security::Principal& node : nodes) {
     if (is_authorized(node, Operation::cluster_action)) continue;
     const std::string name = fmt::format("{}:{}", node.type, node.name);
