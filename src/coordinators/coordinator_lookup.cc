@@ -18,20 +18,11 @@ const metadata::Broker* coordinator_of(const metadata::MetadataImage& image, std
   return partition == nullptr ? nullptr : image.find_broker(partition->leader);
 }
 
-std::optional<runtime::Address> inter_broker_address(const replicas::Replicas& replicas, int32_t broker) {
-  const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
-  const metadata::Broker* found = image->find_broker(broker);
-  const metadata::Endpoint* endpoint =
-      found == nullptr ? nullptr : found->find_endpoint(replicas.config.network.inter_broker_listener_name);
-  if (endpoint == nullptr) return std::nullopt;
-  return runtime::Address{endpoint->host, endpoint->port};
-}
-
-std::optional<runtime::Address> transaction_coordinator_address(const replicas::Replicas& replicas,
-                                                                std::string_view transactional_id) {
+std::optional<int32_t> transaction_coordinator_id(const replicas::Replicas& replicas,
+                                                  std::string_view transactional_id) {
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
   const metadata::Broker* broker = coordinator_of(*image, protocol::transaction_state_topic, transactional_id);
-  return broker == nullptr ? std::nullopt : inter_broker_address(replicas, broker->id);
+  return broker == nullptr ? std::nullopt : std::optional(broker->id);
 }
 
 }  // namespace moldau::coordinators

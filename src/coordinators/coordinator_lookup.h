@@ -7,7 +7,6 @@
 
 #include "metadata/image.h"
 #include "replicas/replicas.h"
-#include "runtime/network.h"
 
 namespace moldau::coordinators {
 
@@ -20,10 +19,8 @@ namespace moldau::coordinators {
 [[nodiscard]] const metadata::Broker* coordinator_of(const metadata::MetadataImage& image, std::string_view topic,
                                                      std::string_view id);
 
-// A broker's inter-broker listener address, from the calling shard's latest metadata; null if unknown.
-[[nodiscard]] std::optional<runtime::Address> inter_broker_address(const replicas::Replicas& replicas, int32_t broker);
-// The inter-broker address of a transactional id's coordinator; null if unknown.
-[[nodiscard]] std::optional<runtime::Address> transaction_coordinator_address(const replicas::Replicas& replicas,
-                                                                              std::string_view transactional_id);
+// The broker that coordinates a transactional id, from the calling shard's latest metadata; null if unknown.
+[[nodiscard]] std::optional<int32_t> transaction_coordinator_id(const replicas::Replicas& replicas,
+                                                                std::string_view transactional_id);
 
 }  // namespace moldau::coordinators

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/log.h"
-#include "client/wrong_peer_detector.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"
 #include "protocol/messages/add_partitions_to_txn_response.h"
 
@@ -66,10 +65,9 @@ ErrorCode error_of(const AddPartitionsToTxnResponse& response, const Transaction
 }  // namespace
 
 // One shard's verification queue for one broker.
-class RemoteVerifier::Peer {
+class RemoteVerifier::Queue {
  public:
-  Peer(runtime::Environment& environment, runtime::Address address, const client::ConnectionOptions& options)
-      : environment_(environment), address_(std::move(address)), options_(options) {}
+  Queue(replicas::PeerConnections& peers, int32_t broker) : peers_(peers), broker_(broker) {}
 
   [[nodiscard]] task<ErrorCode> verify(TransactionPartition txn_partition) {
     Verification verification;
@@ -79,11 +77,7 @@ class RemoteVerifier::Peer {
     while (!verification.error) co_await verification.completed.wait();
     co_return error_for_client(*verification.error, verification.txn_partition.client_support);
   }
-  [[nodiscard]] task<void> stop() {
-    is_stopped_ = true;
-    if (connection_) connection_->close();
-    co_await background_.join();
-  }
+  [[nodiscard]] task<void> stop() { return background_.stop(); }
 
  private:
   struct Verification {
@@ -98,19 +92,15 @@ class RemoteVerifier::Peer {
   task<client::client_result<Response>> send_request(AddPartitionsToTxnRequest request);
   void update_reachability(const client::client_result<Response>& response);
 
-  runtime::Environment& environment_;
-  const runtime::Address address_;
-  const client::ConnectionOptions& options_;
-  std::shared_ptr<client::BrokerConnection> connection_;
-  client::WrongPeerDetector wrong_peer_detector_;
+  replicas::PeerConnections& peers_;
+  const int32_t broker_;
   Verifications pending_;
   bool is_sending_ = false;
-  bool is_stopped_ = false;
   bool is_reachable_ = true;
   runtime::Scope background_;
 };
 
-task<void> RemoteVerifier::Peer::send_all() {
+task<void> RemoteVerifier::Queue::send_all() {
   is_sending_ = true;
   while (!pending_.empty()) {
     co_await runtime::yield();  // let the other partitions of the same Produce request join this batch
@@ -126,7 +116,7 @@ task<void> RemoteVerifier::Peer::send_all() {
       else  // skip verification if the coordinator does not support it
         verification->error =
             response.error().kind == client::Error::Kind::unsupported ? ErrorCode::none : ErrorCode::network_exception;
-      wrong_peer_detector_.record(*verification->error, runtime::Shard::current().now_ms());
+      peers_.record_result(broker_, *verification->error);
       verification->completed.notify_all();
     }
     pending_.insert(pending_.begin(), deferred.begin(), deferred.end());
@@ -134,57 +124,46 @@ task<void> RemoteVerifier::Peer::send_all() {
   is_sending_ = false;
 }
 
-task<client::client_result<RemoteVerifier::Peer::Response>> RemoteVerifier::Peer::send_request(
+task<client::client_result<RemoteVerifier::Queue::Response>> RemoteVerifier::Queue::send_request(
     AddPartitionsToTxnRequest request) {
-  if (is_stopped_) co_return fail(client::Error{.kind = client::Error::Kind::disconnected, .message = "stopped"});
-  if (wrong_peer_detector_.should_reconnect()) {
-    log_warning("reconnecting to {}: the node there keeps responding that it is not the transaction coordinator",
-                address_.to_string());
-    connection_->close();
-  }
-  if (!connection_ || !connection_->is_open()) {
-    wrong_peer_detector_ = {};
-    MOLDAU_CO_TRY(connection_, co_await client::BrokerConnection::open(environment_, background_, address_, options_));
-    if (is_stopped_) connection_->close();
-  }
+  const auto connection = co_await peers_.connect(broker_);
+  if (!connection)
+    co_return fail(client::Error{.kind = client::Error::Kind::cannot_connect, .message = connection.error()});
   client::AnyRequest any(std::move(request));
   any.versions.min = first_inter_broker_version;
-  co_return co_await connection_->call<AddPartitionsToTxnResponse>(std::move(any));
+  co_return co_await (*connection)->call<AddPartitionsToTxnResponse>(std::move(any));
 }
 
-void RemoteVerifier::Peer::update_reachability(const client::client_result<Response>& response) {
-  if (is_stopped_ || response.has_value() == is_reachable_) return;
+void RemoteVerifier::Queue::update_reachability(const client::client_result<Response>& response) {
+  if (peers_.is_stopped() || response.has_value() == is_reachable_) return;
   is_reachable_ = response.has_value();
   if (is_reachable_)
-    log_info("the transaction coordinator at {} is reachable again", address_.to_string());
+    log_info("the transaction coordinator on broker {} is reachable again", broker_);
   else
     log_warning("cannot verify transactions: {}", response.error().message);
 }
 
-RemoteVerifier::RemoteVerifier(runtime::Environment& environment, CoordinatorLocator locate_coordinator,
-                               client::ConnectionOptions options)
-    : environment_(environment),
-      locate_coordinator_(std::move(locate_coordinator)),
-      options_(std::move(options)),
-      peers_(environment.shards(), [](const runtime::Shard&) { return std::make_unique<Peers>(); }) {}
+RemoteVerifier::RemoteVerifier(replicas::Peers peers, CoordinatorLocator locate_coordinator)
+    : locate_coordinator_(std::move(locate_coordinator)),
+      queues_(peers.environment.shards(), [](const runtime::Shard&) { return std::make_unique<Queues>(); }),
+      peers_(std::move(peers)) {}
 
 RemoteVerifier::~RemoteVerifier() = default;
 
 task<ErrorCode> RemoteVerifier::verify(TransactionPartition txn_partition) {
-  const std::optional<runtime::Address> address = locate_coordinator_(txn_partition.transactional_id);
-  if (!address) return runtime::ready(ErrorCode::coordinator_not_available);
-  Peers& peers = peers_.of(runtime::Shard::current());
-  if (peers.is_stopped) return runtime::ready(ErrorCode::network_exception);
-  std::unique_ptr<Peer>& peer = peers.by_address[address->to_string()];
-  if (!peer) peer = std::make_unique<Peer>(environment_, *address, options_);
-  return peer->verify(std::move(txn_partition));
+  const std::optional<int32_t> broker = locate_coordinator_(txn_partition.transactional_id);
+  if (!broker) return runtime::ready(ErrorCode::coordinator_not_available);
+  if (peers_.is_stopped()) return runtime::ready(ErrorCode::network_exception);
+  std::unique_ptr<Queue>& queue = queues_.of(runtime::Shard::current())[*broker];
+  if (!queue) queue = std::make_unique<Queue>(peers_, *broker);
+  return queue->verify(std::move(txn_partition));
 }
 
-task<void> RemoteVerifier::stop_peers(Peers& peers) {
-  peers.is_stopped = true;
-  for (const auto& [address, peer] : peers.by_address) co_await peer->stop();
+task<void> RemoteVerifier::stop() {
+  co_await peers_.stop();
+  co_await queues_.on_all([](Queues& queues) -> task<void> {
+    for (const auto& [broker, queue] : queues) co_await queue->stop();
+  });
 }
-
-task<void> RemoteVerifier::stop() { co_await peers_.on_all(stop_peers); }
 
 }  // namespace moldau::coordinators

@@ -13,19 +13,18 @@
 #include <optional>
 #include <string>
 
-#include "client/connection.h"
 #include "coordinators/transaction_verifier.h"
+#include "replicas/peer_connections.h"
 #include "runtime/per_shard.h"
 
 namespace moldau::coordinators {
 
 class RemoteVerifier final : public TransactionVerifier {
  public:
-  // Returns the address of a transactional id's coordinator; null if there is none. Called on any shard.
-  using CoordinatorLocator = std::function<std::optional<runtime::Address>(std::string_view transactional_id)>;
+  // Returns a transactional id's coordinator; null if there is none. Called on any shard.
+  using CoordinatorLocator = std::function<std::optional<int32_t>(std::string_view transactional_id)>;
 
-  RemoteVerifier(runtime::Environment& environment, CoordinatorLocator locate_coordinator,
-                 client::ConnectionOptions options = {});
+  RemoteVerifier(replicas::Peers peers, CoordinatorLocator locate_coordinator);
   ~RemoteVerifier() override;
 
   [[nodiscard]] runtime::task<protocol::ErrorCode> verify(TransactionPartition txn_partition) override;
@@ -33,17 +32,12 @@ class RemoteVerifier final : public TransactionVerifier {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  class Peer;
-  struct Peers {
-    std::map<std::string, std::unique_ptr<Peer>> by_address;
-    bool is_stopped = false;
-  };
-  static runtime::task<void> stop_peers(Peers& peers);
+  class Queue;
+  using Queues = std::map<int32_t, std::unique_ptr<Queue>>;  // by broker
 
-  runtime::Environment& environment_;
   CoordinatorLocator locate_coordinator_;
-  client::ConnectionOptions options_;
-  runtime::PerShard<Peers> peers_;
+  runtime::PerShard<Queues> queues_;
+  replicas::PeerConnections peers_;
 };
 
 }  // namespace moldau::coordinators

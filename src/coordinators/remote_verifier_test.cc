@@ -65,15 +65,18 @@ struct FakeCoordinator {
   }
 };
 
+replicas::Peers scripted_peers(runtime::Environment& environment) {
+  return {environment, [](int32_t) { return runtime::Address{"script", 9092}; }, {}};
+}
+
 task<void> verify_one(RemoteVerifier& verifier, TransactionPartition txn_partition, ErrorCode& error) {
   error = co_await verifier.verify(std::move(txn_partition));
 }
 
 task<void> verify_all(runtime::Environment& environment, const TransactionPartitions& txn_partitions,
                       const FakeCoordinator& coordinator, Errors& errors) {
-  RemoteVerifier verifier(environment, [](std::string_view id) {
-    return id == "lost" ? std::nullopt : std::optional(runtime::Address{"script", 9092});
-  });
+  RemoteVerifier verifier(scripted_peers(environment),
+                          [](std::string_view id) { return id == "lost" ? std::nullopt : std::optional(1); });
   runtime::Scope scope;
   for (size_t i = 0; i < txn_partitions.size(); ++i) scope.spawn(verify_one(verifier, txn_partitions[i], errors[i]));
   if (coordinator.is_unresponsive) {
@@ -120,7 +123,7 @@ TEST(RemoteVerifier, reconnects_after_repeated_not_coordinator_errors) {
   client::ScriptedEnvironment environment(
       [&](ScriptedConnection& connection, const ScriptedRequest& request) { coordinator(connection, request); });
   const auto verify_every_second = [&]() -> task<void> {
-    RemoteVerifier verifier(environment, [](std::string_view) { return runtime::Address{"script", 9092}; });
+    RemoteVerifier verifier(scripted_peers(environment), [](std::string_view) { return 1; });
     for (int second = 0; second < 15; ++second) {
       coordinator.partition_error = second < 10 && second % 2 == 1 ? ErrorCode::none : ErrorCode::not_coordinator;
       EXPECT_LE(environment.connections, 1) << second;

@@ -5,8 +5,6 @@
 #include "coordinators/share_state_messages.h"
 #include "protocol/messages/delete_share_group_state_response.h"
 #include "protocol/messages/initialize_share_group_state_response.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
 #include "protocol/messages/read_share_group_state_response.h"
 #include "protocol/messages/read_share_group_state_summary_response.h"
 #include "protocol/messages/share_acknowledge_request.h"
@@ -16,6 +14,7 @@
 #include "protocol/messages/write_share_group_state_response.h"
 #include "protocol/topic_name.h"
 #include "replicas/partition.h"
+#include "replicas/partition_client.h"
 
 namespace moldau::coordinators {
 
@@ -41,20 +40,15 @@ static StateResult state_error(ErrorCode error, std::string message = "") {
   return {.error = error, .message = std::move(message), .state = {}};
 }
 
-// Shortens the request timeout, because a share coordinator that does not respond within
-// share.coordinator.write.timeout.ms is stalled or unreachable.
-static client::ConnectionOptions with_short_timeout(client::ConnectionOptions options, int32_t write_timeout_ms) {
-  constexpr int64_t network_margin_ms = 1'000;
-  options.request_timeout_ms = write_timeout_ms + network_margin_ms;
-  return options;
-}
+// A share coordinator that has not responded this long after share.coordinator.write.timeout.ms is stalled or
+// unreachable.
+static constexpr int64_t network_margin_ms = 1'000;
 
-ShareCoordinators::ShareCoordinators(replicas::Replicas& replicas, CreateTopic create_topic,
-                                     client::ConnectionOptions options)
+ShareCoordinators::ShareCoordinators(replicas::Replicas& replicas, CreateTopic create_topic)
     : replicas_(replicas),
       create_topic_(std::move(create_topic)),
       hosts_(replicas, protocol::share_group_state_topic),
-      peers_(replicas, with_short_timeout(std::move(options), replicas.config.groups.share.write_timeout_ms)),
+      peers_(replicas::Peers::of(replicas, replicas.config.groups.share.write_timeout_ms + network_margin_ms)),
       background_(replicas.environment.shards(),
                   [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
 
@@ -117,7 +111,7 @@ namespace {
 
 // Sends a request to a share coordinator on another broker.
 struct RemoteStateSender {
-  PeerConnections& peers;
+  replicas::PeerConnections& peers;
   int32_t broker;
 
   template <class Response, class Request, class Fill>
@@ -180,33 +174,15 @@ task<std::optional<int64_t>> ShareCoordinators::end_offset(std::string name, int
   const metadata::Topic* topic = image->find_topic(name);
   const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(index);
   if (state == nullptr || state->leader < 0) co_return std::nullopt;
-  if (state->leader == replicas_.config.node_id.value()) {
-    ReplicaShard& owning_shard = replicas_.shard_of(topic->id, index);
-    co_return co_await runtime::call_on(owning_shard.shard, [&owning_shard, id = topic->id, index] {
-      Partition* const partition = owning_shard.find(id, index);
-      return runtime::ready(partition == nullptr ? std::nullopt
-                                                 : std::optional(partition->log().high_watermark().value()));
-    });
-  }
-  protocol::ListOffsetsRequest request;
-  request.replica_id = -1;
-  auto& request_topic = request.topics.emplace_back();
-  request_topic.name = name;
-  auto& partition = request_topic.partitions.emplace_back();
-  partition.partition_index = index;
-  partition.timestamp = storage::latest_timestamp;
-  const auto response = co_await peers_.send<protocol::ListOffsetsResponse>(state->leader, std::move(request));
-  if (!response || response->topics.size() != 1 || response->topics.front().partitions.size() != 1)
-    co_return std::nullopt;
-  const auto& outcome = response->topics.front().partitions.front();
-  peers_.record_result(state->leader, outcome.error_code);
-  co_return outcome.error_code == ErrorCode::none ? std::optional(outcome.offset) : std::nullopt;
+  const replicas::PartitionClient client(replicas_, peers_, *topic, index);
+  const auto end = co_await client.high_watermark();
+  co_return end ? std::optional(*end) : std::nullopt;
 }
 
 // Makes a remote partition leader load the share-partition state and write its pending dead letters. No API does this
 // directly, but any ShareAcknowledge triggers the load. The acknowledgement sent here is a no-op, because its member
 // has acquired no records.
-static task<void> wake_remote_leader(PeerConnections& peers, int32_t leader, share::SharePartitionKey key) {
+static task<void> wake_remote_leader(replicas::PeerConnections& peers, int32_t leader, share::SharePartitionKey key) {
   protocol::ShareFetchRequest open;
   open.group_id = key.group;
   open.member_id = "dead-letters";

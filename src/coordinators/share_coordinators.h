@@ -8,7 +8,7 @@
 #include <functional>
 
 #include "coordinators/coordinator_hosts.h"
-#include "coordinators/peer_connections.h"
+#include "replicas/peer_connections.h"
 #include "security/gate.h"
 #include "share/state_coordinator.h"
 
@@ -20,7 +20,7 @@ using CreateTopic = std::function<runtime::task<void>(std::string name)>;
 class ShareCoordinators final : public replicas::Subscriber {
  public:
   using Hosts = CoordinatorHosts<share::StateCoordinator>;
-  ShareCoordinators(replicas::Replicas& replicas, CreateTopic create_topic, client::ConnectionOptions options);
+  ShareCoordinators(replicas::Replicas& replicas, CreateTopic create_topic);
 
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
@@ -35,7 +35,7 @@ class ShareCoordinators final : public replicas::Subscriber {
                                                                share::StateRequest request);
 
   // The inter-broker connections. The dead-letter writer shares them, so that stop() fails its requests too.
-  [[nodiscard]] PeerConnections& peers() { return peers_; }
+  [[nodiscard]] replicas::PeerConnections& peers() { return peers_; }
   [[nodiscard]] const CreateTopic& topic_creator() const { return create_topic_; }
   [[nodiscard]] const replicas::Replicas& local_replicas() const { return replicas_; }
   // A partition's high watermark, obtained from its leader; null if the leader is unavailable.
@@ -51,7 +51,7 @@ class ShareCoordinators final : public replicas::Subscriber {
   replicas::Replicas& replicas_;
   CreateTopic create_topic_;
   Hosts hosts_;
-  PeerConnections peers_;
+  replicas::PeerConnections peers_;
   runtime::PerShard<runtime::Scope> background_;  // prunes the state logs and wakes share-partition leaders
   std::atomic<bool> is_stopped_{false};
 };

@@ -38,12 +38,12 @@ static transactions::TransactionsConfig to_coordinator_config(const metadata::Tr
 }
 
 TransactionCoordinators::TransactionCoordinators(replicas::Replicas& replicas, TransactionVerifier& remote_verifier,
-                                                 Services services, client::ConnectionOptions options)
+                                                 Services services)
     : replicas_(replicas),
       remote_verifier_(remote_verifier),
       services_(std::move(services)),
       hosts_(replicas, protocol::transaction_state_topic),
-      peers_(replicas, std::move(options)),
+      peers_(replicas::Peers::of(replicas)),
       marker_writes_(replicas.environment.shards(),
                      [](const runtime::Shard&) { return std::make_unique<MarkerWrites>(); }) {}
 TransactionCoordinators::~TransactionCoordinators() = default;

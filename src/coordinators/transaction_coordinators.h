@@ -11,10 +11,10 @@
 #include <string>
 
 #include "coordinators/coordinator_hosts.h"
-#include "coordinators/peer_connections.h"
 #include "coordinators/transaction_verifier.h"
 #include "protocol/messages/write_txn_markers_request.h"
 #include "protocol/messages/write_txn_markers_response.h"
+#include "replicas/peer_connections.h"
 #include "security/gate.h"
 #include "transactions/coordinator.h"
 
@@ -31,8 +31,7 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   };
 
   // `remote_verifier` verifies transactions that other brokers coordinate. Both references must outlive this object.
-  TransactionCoordinators(replicas::Replicas& replicas, TransactionVerifier& remote_verifier, Services services,
-                          client::ConnectionOptions options);
+  TransactionCoordinators(replicas::Replicas& replicas, TransactionVerifier& remote_verifier, Services services);
   ~TransactionCoordinators() override;
 
   // Finds out when this node last lost power, and saves that for later runs, because a producer may return much later.
@@ -89,7 +88,7 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   Services services_;
   int64_t power_loss_ms_ = INT64_MIN;
   Hosts hosts_;
-  PeerConnections peers_;
+  replicas::PeerConnections peers_;
   runtime::PerShard<MarkerWrites> marker_writes_;
   std::atomic<bool> is_stopped_{false};
 };

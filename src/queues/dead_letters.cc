@@ -5,9 +5,8 @@
 #include "metadata/group_settings.h"
 #include "protocol/batch_builder.h"
 #include "protocol/legacy_batch.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/produce_response.h"
 #include "protocol/record_timestamp_iterator.h"
+#include "replicas/partition_client.h"
 #include "schedules/delivery/record_times.h"
 
 namespace moldau::queues {
@@ -20,13 +19,9 @@ namespace {
 
 constexpr uint64_t max_source_read_bytes = 1 << 20;
 constexpr size_t max_dead_letter_batch_bytes = 512 << 10;
-constexpr int32_t produce_timeout_ms = 10'000;
 
 struct Destination {
-  std::string topic;
-  Uuid topic_id;
-  int32_t partition = 0;
-  int32_t leader = -1;
+  replicas::PartitionClient client;
   bool copies_records = false;
   protocol::Codec codec = protocol::Codec::none;
 };
@@ -37,7 +32,8 @@ const metadata::EffectiveConfig& effective_config(const replicas::Replicas& repl
 
 // Resolves the group's dead-letter partition, or returns a configuration error. Kafka drops the records in all these
 // error cases.
-result<Destination, std::string> resolve_destination(const replicas::Replicas& replicas, const std::string& group,
+result<Destination, std::string> resolve_destination(const replicas::Replicas& replicas,
+                                                     replicas::PeerConnections& peers, const std::string& group,
                                                      int32_t source) {
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
   const auto setting = [&](const std::string& name) { return metadata::group_setting(*image, group, name, ""); };
@@ -63,8 +59,7 @@ result<Destination, std::string> resolve_destination(const replicas::Replicas& r
                     "errors.deadletterqueue.group.enable=true",
                     topic));
   const metadata::Partition& partition = found->partitions[static_cast<size_t>(source) % found->partitions.size()];
-  if (partition.leader < 0) return fail(fmt::format("{}-{} has no leader", topic, partition.index));
-  return Destination{topic, found->id, partition.index, partition.leader,
+  return Destination{{replicas, peers, *found, partition.index},
                      setting("errors.deadletterqueue.copy.record.enable") == "true"};
 }
 
@@ -78,35 +73,6 @@ std::optional<std::string> topic_to_create(const replicas::Replicas& replicas, c
   if (!may_create || !topic.starts_with(prefix) || topic.starts_with("__") || image->find_topic(topic) != nullptr)
     return std::nullopt;
   return topic;
-}
-
-task<ErrorCode> produce(const replicas::Replicas& replicas, coordinators::PeerConnections& peers,
-                        const Destination& target, Bytes batch) {
-  if (target.leader == replicas.config.node_id.value()) {
-    replicas::ReplicaShard& owner = replicas.shard_of(target.topic_id, target.partition);
-    // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
-    co_return co_await runtime::call_on(owner.shard, [&]() -> task<ErrorCode> {
-      replicas::Partition* const partition = owner.find(target.topic_id, target.partition);
-      if (partition == nullptr || !partition->is_leader()) co_return ErrorCode::not_leader_or_follower;
-      co_return (co_await partition->append_as_local_producer(std::move(batch), produce_timeout_ms)).error;
-    });
-  }
-  protocol::ProduceRequest request;
-  request.acks = -1;
-  request.timeout_ms = produce_timeout_ms;
-  auto& topic = request.topic_data.emplace_back();
-  topic.name = target.topic;
-  topic.topic_id = target.topic_id;
-  auto& partition = topic.partition_data.emplace_back();
-  partition.index = target.partition;
-  partition.records = protocol::Records(batch);
-  const auto response =
-      co_await peers.send<protocol::ProduceResponse>(target.leader, std::move(request), produce_timeout_ms);
-  if (!response || response->responses.size() != 1 || response->responses.front().partition_responses.size() != 1)
-    co_return ErrorCode::network_exception;
-  const ErrorCode error = response->responses.front().partition_responses.front().error_code;
-  peers.record_result(target.leader, error);
-  co_return error;
 }
 
 protocol::HeadersBuilder dead_letter_headers(const std::string& group, const replicas::Partition& source,
@@ -186,12 +152,12 @@ result<protocol::BatchBuilder, std::string> build_dead_letters(ByteView bytes, c
 }  // namespace
 
 task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& replicas,
-                                                      coordinators::PeerConnections& peers,
+                                                      replicas::PeerConnections& peers,
                                                       const coordinators::CreateTopic& create_topic, std::string group,
                                                       std::shared_ptr<replicas::Partition> partition,
                                                       share::StateBatch records, bool was_rejected) {
   if (const auto missing = topic_to_create(replicas, group)) co_await create_topic(*missing);
-  MOLDAU_CO_TRY(Destination target, resolve_destination(replicas, group, partition->index()));
+  MOLDAU_CO_TRY(Destination target, resolve_destination(replicas, peers, group, partition->index()));
   const replicas::ReadResult read = co_await partition->read(
       Offset(records.first_offset), {.max_bytes = max_source_read_bytes, .min_one_batch = true});
   const int64_t log_start = partition->log().log_start_offset().value();
@@ -219,16 +185,17 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
     if (count == 0) co_return next;  // the records were compacted away
     Bytes batch;
     co_await replicas.environment.run_off_shard([&] { batch = builder.finish(); });
-    const ErrorCode error = co_await produce(replicas, peers, target, std::move(batch));
-    if (error == ErrorCode::none) co_return next;
+    const auto appended =
+        co_await target.client.append(std::move(batch), replicas.config.groups.share.write_timeout_ms);
+    if (appended) co_return next;
+    const ErrorCode error = appended.error().code;
     if (error == ErrorCode::message_too_large && count > 1) continue;
     // The record may have fit in its source topic only because it was compressed. Retry with gzip, which every client
     // supports.
     if (error == ErrorCode::message_too_large &&
         std::exchange(target.codec, protocol::Codec::gzip) == protocol::Codec::none)
       continue;
-    co_return fail(fmt::format("cannot write to {}-{}: {}{}", target.topic, target.partition,
-                               protocol::error_name(error),
+    co_return fail(fmt::format("cannot write to {}{}", appended.error().message,
                                error == ErrorCode::message_too_large ? ". Raise its max.message.bytes" : ""));
   }
 }

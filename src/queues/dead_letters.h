@@ -19,8 +19,7 @@ namespace moldau::queues {
 //
 // Call on the partition's owning shard. Writes are at-least-once: a retry after a failure may produce duplicates.
 [[nodiscard]] runtime::task<result<int64_t, std::string>> write_dead_letters(
-    const replicas::Replicas& replicas, coordinators::PeerConnections& peers,
-    const coordinators::CreateTopic& create_topic, std::string group, std::shared_ptr<replicas::Partition> partition,
-    share::StateBatch records, bool was_rejected);
+    const replicas::Replicas& replicas, replicas::PeerConnections& peers, const coordinators::CreateTopic& create_topic,
+    std::string group, std::shared_ptr<replicas::Partition> partition, share::StateBatch records, bool was_rejected);
 
 }  // namespace moldau::queues

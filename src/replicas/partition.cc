@@ -326,11 +326,13 @@ task<AppendResult> Partition::append(MutableByteView records, AppendOptions opti
     outcome.message = std::move(batch.error().message);
     co_return outcome;
   }
+  const protocol::RecordsCheck check = make_records_check_ ? make_records_check_() : nullptr;
+  const protocol::RecordsCheck* const records_check = check ? &check : nullptr;
   auto appended_info = co_await append_to_log({.records = records.first(batch->size()),
                                                .leader_epoch = LeaderEpoch(leader_epoch_),
                                                .verification_guard = options.verification_guard,
                                                .needs_known_producer = options.needs_known_producer,
-                                               .records_check = options.records_check});
+                                               .records_check = records_check});
   if (!appended_info) {
     outcome.error = appended_info.error().code;
     outcome.message = std::move(appended_info.error().message);

@@ -8,7 +8,7 @@
 #include "protocol/messages/offset_for_leader_epoch_response.h"
 #include "protocol/node_identity.h"
 #include "replicas/directories/directory_set.h"
-#include "replicas/replicas.h"
+#include "replicas/peer_connections.h"
 
 namespace moldau::replicas {
 
@@ -20,7 +20,6 @@ namespace {
 
 constexpr int32_t fetch_bytes = 4 << 20;
 constexpr int32_t fetch_wait_ms = 200;
-constexpr int64_t connect_timeout_ms = 3000;
 constexpr int64_t request_timeout_ms = 5000;  // short, because closing the log waits for the request
 
 // With stale DNS, a broker's address can lead to another node, or to this one. A log that was compared with the wrong
@@ -44,17 +43,8 @@ task<client::client_result<>> check_identity(client::BrokerConnection& connectio
 
 task<client::client_result<PeerReplica>> PeerReplica::connect(ReplicaShard& shard, runtime::Scope& scope,
                                                               int32_t broker) {
-  const metadata::NodeConfig& config = shard.replicas.config;
-  const metadata::Broker* registration = shard.image->find_broker(broker);
-  const metadata::Endpoint* endpoint =
-      registration == nullptr ? nullptr : registration->find_endpoint(config.network.inter_broker_listener_name);
-  if (endpoint == nullptr) co_return fail(client::Error{.message = "the broker is not registered"});
-  MOLDAU_CO_TRY(auto connection, co_await client::BrokerConnection::open(
-                                     shard.replicas.environment, scope, {endpoint->host, endpoint->port},
-                                     {.client_id = fmt::format("broker-{}-repairs", config.node_id),
-                                      .connect_timeout_ms = connect_timeout_ms,
-                                      .request_timeout_ms = request_timeout_ms,
-                                      .security = shard.replicas.inter_broker_security}));
+  const Peers peers = Peers::of(shard.replicas, request_timeout_ms);
+  MOLDAU_CO_TRY(auto connection, co_await peers.open(scope, broker));
   auto identity = co_await check_identity(*connection, shard.replicas.directories->cluster_id(), broker);
   if (!identity) {
     connection->close();

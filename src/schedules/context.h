@@ -5,25 +5,22 @@
 #include <string>
 
 #include "coordinators/group_coordinators.h"
-#include "coordinators/peer_connections.h"
 #include "coordinators/share_coordinators.h"
+#include "replicas/partition_client.h"
 #include "replicas/replicas.h"
 #include "runtime/semaphore.h"
 #include "runtime/signal.h"
 
 namespace moldau::schedules {
 
-struct ScheduleError {
-  std::string message;  // shown to operators
-  protocol::ErrorCode code = protocol::ErrorCode::none;
-  bool is_outcome_unknown = false;  // appends only: the batch may have been written, or may still be
-};
+using replicas::is_record_error;
+using ScheduleError = replicas::LeaderError;
 template <class Value = void>
 using AsyncResult = runtime::task<result<Value, ScheduleError>>;
 
 struct ScheduleContext {
   replicas::ReplicaShard& shard;
-  coordinators::PeerConnections& peers;
+  replicas::PeerConnections& peers;
   coordinators::GroupCoordinators& groups;
   coordinators::ShareCoordinators& shares;
   const coordinators::CreateTopic& create_topic;

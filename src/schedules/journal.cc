@@ -56,7 +56,7 @@ AsyncResult<> Journal::connect() {
   const ScheduleProducer producer = source_.producer();
   const int32_t epoch = source_.leader_epoch();
   const size_t partitions = std::min<size_t>(topic->partitions.size(), delivery::journal_partitions);
-  const PartitionClient client(context_, producer, *topic, static_cast<int32_t>(producer.hash() % partitions));
+  const ScheduleClient client(context_, producer, *topic, static_cast<int32_t>(producer.hash() % partitions));
   MOLDAU_CO_TRY(const auto position, co_await client.position());
   if (epoch >= ScheduleProducer::epochs_per_id) {  // a previous leader may have used the preceding producer id
     protocol::BatchBuilder fence({});
@@ -182,8 +182,10 @@ AsyncResult<> Journal::read(EntryCallback on_entry) {
   MOLDAU_CO_CHECK(co_await connect());
   MOLDAU_CO_TRY(const int64_t end, co_await append(make_batch(claim_part, std::nullopt)));
   bool is_supported = true;
-  const auto on_batch = [&](ByteView batch, int32_t leader_epoch) {
+  const auto on_batch = [&](ByteView batch) {
     protocol::RecordIterator records(batch, 4 * max_part_bytes);
+    const int32_t leader_epoch =
+        source_.producer().leader_epoch(records.header().producer_id, records.header().producer_epoch);
     for (auto record = records.next(); record && *record != nullptr; record = records.next()) {
       const auto key = delivery::decode_journal_key((*record)->key.value_or(ByteView()));
       if (key && key->topic_id != source_.topic_id()) {
@@ -196,7 +198,7 @@ AsyncResult<> Journal::read(EntryCallback on_entry) {
     }
     return runtime::ready();
   };
-  MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.stop_token(), on_batch));
+  MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.stop_token(), context_.transfer_bytes, on_batch));
   if (!is_supported)
     co_return fail(ScheduleError{
         fmt::format("{} contains entries written by a newer release. Upgrade this broker", client_->name())});

@@ -8,7 +8,7 @@
 #include <set>
 
 #include "schedules/delivery/journal_entry.h"
-#include "schedules/partition_client.h"
+#include "schedules/schedule_client.h"
 #include "schedules/source_partition.h"
 
 namespace moldau::schedules {
@@ -52,7 +52,7 @@ class Journal {
 
   ScheduleContext& context_;
   SourcePartition& source_;
-  std::optional<PartitionClient> client_;
+  std::optional<ScheduleClient> client_;
   int32_t sequence_ = 0;
   Bytes unconfirmed_batch_;  // the batch at sequence_, if its append failed
 

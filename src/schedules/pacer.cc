@@ -52,7 +52,7 @@ AsyncResult<int64_t> Pacer::committed_offset(Uuid topic_id) const {
   co_return has_offset ? offsets.topics[0].partitions[0].committed_offset : -1;
 }
 
-AsyncResult<int64_t> Pacer::capacity(const PartitionClient& target) {
+AsyncResult<int64_t> Pacer::capacity(const ScheduleClient& target) {
   if (!is_full() || context_.shard.shard.now_us() < next_poll_us_) co_return cached_capacity();
   MOLDAU_CO_TRY(int64_t committed, co_await committed_offset(target.topic_id()));
   int64_t acknowledged = 0;

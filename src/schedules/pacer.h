@@ -6,7 +6,7 @@
 #pragma once
 
 #include "schedules/delivery/offset_set.h"
-#include "schedules/partition_client.h"
+#include "schedules/schedule_client.h"
 
 namespace moldau::schedules {
 
@@ -21,7 +21,7 @@ class Pacer {
   void add_delivered(delivery::OffsetRange offsets) { uncommitted_.add(offsets); }
   // Returns how many more records may be delivered. If the limit has been reached, fetches the group's offset from its
   // coordinator, but not before next_poll_us().
-  [[nodiscard]] AsyncResult<int64_t> capacity(const PartitionClient& target);
+  [[nodiscard]] AsyncResult<int64_t> capacity(const ScheduleClient& target);
   [[nodiscard]] bool is_full() const { return cached_capacity() == 0; }
   [[nodiscard]] int64_t next_poll_us() const { return next_poll_us_; }
 

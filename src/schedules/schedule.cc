@@ -63,6 +63,7 @@ void Schedule::wake() {
 }
 
 task<void> Schedule::stop() {
+  source_.partition().set_records_check(nullptr);
   wake();
   return source_.stop();
 }

@@ -18,7 +18,9 @@ using ScheduleStatus = protocol::DescribeProducersResponse::Schedule;
 class Schedule {
  public:
   Schedule(ScheduleContext& context, std::shared_ptr<replicas::Partition> partition)
-      : context_(context), source_(std::move(partition)), journal_(context, source_) {}
+      : context_(context), source_(std::move(partition)), journal_(context, source_) {
+    source_.partition().set_records_check([this] { return records_check(); });
+  }
 
   // Runs the delivery loop. Returns after stop(), once the last in-flight request has completed.
   [[nodiscard]] runtime::task<void> run();
@@ -33,8 +35,6 @@ class Schedule {
   // Records before this offset may be deleted.
   [[nodiscard]] Offset first_needed_offset() const;
   [[nodiscard]] ScheduleStatus status() const;
-  // Returns the produce-time validation for new batches, based on the current config.
-  [[nodiscard]] protocol::RecordsCheck records_check();
   [[nodiscard]] const replicas::Partition& partition() const { return source_.partition(); }
 
  private:
@@ -43,12 +43,14 @@ class Schedule {
     metadata::ScheduleConfig config;
     delivery::DeliveryOptions options;
     metadata::TopicConfig target_config;
-    std::optional<PartitionClient> target;
+    std::optional<ScheduleClient> target;
     int32_t target_leader_epoch = -1;
     std::string target_error;  // why `target` is unset
   };
   [[nodiscard]] const Settings& latest_settings();
   void apply_settings();
+  // Returns the produce-time validation for new batches, based on the current config.
+  [[nodiscard]] protocol::RecordsCheck records_check();
 
   [[nodiscard]] AsyncResult<> run_delivery_round();
   [[nodiscard]] AsyncResult<> load();
@@ -63,14 +65,14 @@ class Schedule {
 
   // schedule_recovery.cc
   [[nodiscard]] AsyncResult<> recover();
-  [[nodiscard]] AsyncResult<> reconcile(const PartitionClient& target);
-  [[nodiscard]] AsyncResult<> redeliver_lost(const PartitionClient& target,
+  [[nodiscard]] AsyncResult<> reconcile(const ScheduleClient& target);
+  [[nodiscard]] AsyncResult<> redeliver_lost(const ScheduleClient& target,
                                              std::function<bool(const delivery::TargetProgress&)> is_lost);
-  [[nodiscard]] AsyncResult<> scan_target(const PartitionClient& target, int64_t end,
+  [[nodiscard]] AsyncResult<> scan_target(const ScheduleClient& target, int64_t end,
                                           std::optional<delivery::ProducerPosition> position);
   [[nodiscard]] bool has_pending_from_previous_leader() const;
   [[nodiscard]] runtime::task<void> record_delivery(ByteView batch, int32_t leader_epoch);
-  [[nodiscard]] AsyncResult<> resend_intent_batch(const PartitionClient& target, bool was_appended);
+  [[nodiscard]] AsyncResult<> resend_intent_batch(const ScheduleClient& target, bool was_appended);
 
   ScheduleContext& context_;
   SourcePartition source_;

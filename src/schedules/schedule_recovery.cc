@@ -25,7 +25,7 @@ AsyncResult<> Schedule::recover() {
   if (!is_same_target && !progress.intent_offsets.empty()) {
     if (const metadata::Topic* previous_target = context_.shard.image->find_topic(progress.topic_id))
       MOLDAU_CO_CHECK(
-          co_await reconcile(PartitionClient(context_, source_.producer(), *previous_target, source_.index())));
+          co_await reconcile(ScheduleClient(context_, source_.producer(), *previous_target, source_.index())));
     else
       drop_intent_record();
   }
@@ -41,7 +41,7 @@ AsyncResult<> Schedule::recover() {
   co_return result<void, ScheduleError>();
 }
 
-AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
+AsyncResult<> Schedule::reconcile(const ScheduleClient& target) {
   // Update the journal once other producers have appended this many records to the target, because the next leader may
   // have to scan them.
   constexpr int64_t max_unjournaled_records = 10'000;
@@ -82,7 +82,7 @@ AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
   co_return result<void, ScheduleError>();
 }
 
-AsyncResult<> Schedule::redeliver_lost(const PartitionClient& target,
+AsyncResult<> Schedule::redeliver_lost(const ScheduleClient& target,
                                        std::function<bool(const TargetProgress&)> is_lost) {
   // Wait before redelivering, because a stale leader of the target also appears to have lost records until our metadata
   // catches up.
@@ -103,15 +103,17 @@ AsyncResult<> Schedule::redeliver_lost(const PartitionClient& target,
 
 // Scans the target for deliveries made since the last journal entry. `position` is the producer's position in the
 // target.
-AsyncResult<> Schedule::scan_target(const PartitionClient& target, int64_t end,
+AsyncResult<> Schedule::scan_target(const ScheduleClient& target, int64_t end,
                                     std::optional<delivery::ProducerPosition> position) {
   const int64_t from = journal_.target_progress().scan_start_offset;
   bool is_complete = !position || from == INT64_MAX;
-  const auto on_batch = [&](ByteView batch, int32_t leader_epoch) {
+  const auto on_batch = [&](ByteView batch) {
+    const protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
+    const int32_t leader_epoch = source_.producer().leader_epoch(header.producer_id, header.producer_epoch);
     is_complete = is_complete || (leader_epoch >= 0 && position == position_after(batch, leader_epoch));
     return record_delivery(batch, leader_epoch);
   };
-  MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.stop_token(), on_batch));
+  MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.stop_token(), context_.transfer_bytes, on_batch));
   // If the scan did not find the producer's last batch, that batch was either deleted or is not committed yet. A slow
   // follower drops out of the ISR within twice replica.lag.time.max.ms, so wait that long.
   const int64_t grace_period_us = int64_t{2'000} * context_.shard.replicas.config.replication.lag_time_max_ms;
@@ -153,7 +155,7 @@ runtime::task<void> Schedule::record_delivery(ByteView batch, int32_t leader_epo
 
 // Resends the batch in the intent record with its original producer epoch and sequence, so that the target deduplicates
 // it. The batch is resent even if `was_appended`, because the response confirms that the batch is committed.
-AsyncResult<> Schedule::resend_intent_batch(const PartitionClient& target, bool was_appended) {
+AsyncResult<> Schedule::resend_intent_batch(const ScheduleClient& target, bool was_appended) {
   const TargetProgress& progress = journal_.target_progress();
   if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);
   const OffsetSet offsets = source_.untruncated_offsets(progress.intent_offsets, progress.intent_leader_epoch);

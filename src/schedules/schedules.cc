@@ -22,11 +22,7 @@ struct Schedules::ShardState {
 Schedules::Schedules(replicas::Replicas& replicas, coordinators::GroupCoordinators& groups,
                      coordinators::ShareCoordinators& shares, coordinators::CreateTopic create_topic)
     : create_topic_(std::move(create_topic)),
-      peers_(replicas, {.client_id = "__admin_client",  // the only client id that may produce to internal topics
-                        .connect_timeout_ms = 3'000,
-                        .request_timeout_ms = 10'000,
-                        .max_in_flight = 100,
-                        .security = replicas.inter_broker_security}),
+      peers_(replicas::Peers::of(replicas, 10'000)),
       shards_(replicas.environment.shards(), [&](const runtime::Shard& shard) {
         return std::unique_ptr<ShardState>(
             new ShardState{{replicas.shards.of(shard), peers_, groups, shares, create_topic_, pending_bytes_}});

@@ -37,7 +37,7 @@ class Schedules final : public replicas::Subscriber {
   struct ShardState;
 
   coordinators::CreateTopic create_topic_;
-  coordinators::PeerConnections peers_;
+  replicas::PeerConnections peers_;
   std::atomic<size_t> pending_bytes_{0};
   runtime::PerShard<ShardState> shards_;
 };

@@ -38,20 +38,16 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config, tie
       mover_(replicas_, {cleaner_, scrubber_, assignments_}),
       directory_failures_(replicas_, mover_, assignments_, lifecycle_,
                           [this](const std::string& reason) { on_fatal_error(reason); }),
-      remote_verifier_(
-          environment_,
-          [this](std::string_view id) { return coordinators::transaction_coordinator_address(replicas_, id); },
-          inter_broker_options()),
+      remote_verifier_(replicas::Peers::of(replicas_),
+                       [this](std::string_view id) { return coordinators::transaction_coordinator_id(replicas_, id); }),
       transactions_(replicas_, remote_verifier_,
                     {.new_producer_id = [this] { return broker_.producer_ids.next(); },
                      .write_markers =
                          [this](protocol::WriteTxnMarkersRequest request) {
                            return broker::write_markers(broker_, security::Authorized::as_node(), std::move(request));
-                         }},
-                    inter_broker_options()),
-      shares_(
-          replicas_, [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
-          inter_broker_options()),
+                         }}),
+      shares_(replicas_,
+              [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); }),
       share_readers_(replicas_, shares_),
       groups_(replicas_, transactions_, shares_),
       schedules_(replicas_, groups_, shares_,
@@ -59,7 +55,7 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config, tie
       tiers_(
           replicas_, transactions_,
           [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
-          inter_broker_options(), std::move(tiering)),
+          std::move(tiering)),
       broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_, schedules_, tiers_),
       listeners_(environment_, config_, security_, replicas_.first_shard().metrics, session_callbacks()) {
   broker_.validate_config = [this](metadata::ConfigMap effective) {
@@ -77,12 +73,6 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config, tie
 }
 
 Node::~Node() = default;
-
-client::ConnectionOptions Node::inter_broker_options() {
-  return {.connect_timeout_ms = 3000,
-          .request_timeout_ms = config_.node.network.request_timeout_ms,
-          .security = security_.to_brokers()};
-}
 
 void Node::on_fatal_error(const std::string& reason) {
   log_error("shutting down after a fatal error: {}", reason);
@@ -348,7 +338,7 @@ void Node::sample_offsets(SampleCallback callback) {
   });
 }
 
-task<void> Node::collect_sample(SampleCallback callback) { callback(co_await sampler_.sample(security_.to_brokers())); }
+task<void> Node::collect_sample(SampleCallback callback) { callback(co_await sampler_.sample()); }
 
 // --- shutdown ---
 
@@ -389,7 +379,7 @@ task<void> Node::stop() {
 task<void> Node::stop_components() {
   listeners_.stop_updates();
   balancer_.request_stop();
-  sampler_.cancel();
+  co_await sampler_.stop();
   co_await tiers_.make_final_point([this] { return close_clients(); });
   co_await tiers_.stop();
   co_await directory_failures_.stop();
@@ -423,7 +413,6 @@ task<void> Node::stop_components() {
   co_await sessions_.stop();
   co_await balancer_.join();
   co_await background_.join();
-  co_await sampler_.close();
   // Stop the quorum before closing logs, since metadata changes open and remove partitions.
   if (replicas_.directories) co_await quorum_.stop();
   co_await shutdown_deadline_.stop();

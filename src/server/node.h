@@ -114,7 +114,6 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] result<void, std::string> bind();
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   [[nodiscard]] NodeListeners::SessionCallbacks session_callbacks();
-  [[nodiscard]] client::ConnectionOptions inter_broker_options();
   void on_fatal_error(const std::string& reason);
   [[nodiscard]] runtime::task<void> on_hung_disk();
   void begin_shutdown();

@@ -157,9 +157,17 @@ task<client_result<>> sample_peer_groups(client::BrokerPtr peer, bool only_share
   co_return client_result<>{};
 }
 
+replicas::Peers sampled_peers(const replicas::Replicas& replicas) {
+  replicas::Peers peers = replicas::Peers::of(replicas, peer_timeout_ms);
+  peers.options.response_max_bytes = 12 << 20;
+  return peers;
+}
+
 }  // namespace
 
-task<OffsetSample> OffsetSampler::sample(client::SecurityPtr security) {
+OffsetSampler::OffsetSampler(broker::Broker& broker) : broker_(broker), peers_(sampled_peers(broker.replicas)) {}
+
+task<OffsetSample> OffsetSampler::sample() {
   OffsetSample sample{.image = broker_.replicas.first_shard().image};
   const metadata::MetadataImage& image = *sample.image;
   const size_t shard_bytes =
@@ -177,54 +185,25 @@ task<OffsetSample> OffsetSampler::sample(client::SecurityPtr security) {
   runtime::Scope requests;
   for (const auto& [id, peer] : image.brokers)
     if (!peer->fenced && (id != broker_.config.node_id.value() || has_share_groups))
-      requests.spawn(sample_peer(id, security, sample));
+      requests.spawn(sample_peer(id, sample));
   co_await requests.join();
   co_return sample;
 }
 
-task<void> OffsetSampler::sample_peer(int32_t id, client::SecurityPtr security, OffsetSample& sample) {
-  const metadata::Endpoint* endpoint =
-      sample.image->find_broker(id)->find_endpoint(broker_.config.network.inter_broker_listener_name);
-  Peer& peer = peers_[id];
-  const int64_t now_us = runtime::Shard::current().now_us();
-  if (endpoint == nullptr || now_us < peer.denied_until_us || is_canceled_) {
-    sample.is_complete = false;
-    co_return;
-  }
-  if (peer.client == nullptr) {
-    client::ClusterOptions options{.bootstrap = {{endpoint->host, endpoint->port}},
-                                   .connection = {.client_id = "moldau-history",
-                                                  .connect_timeout_ms = peer_timeout_ms,
-                                                  .request_timeout_ms = peer_timeout_ms,
-                                                  .response_max_bytes = 12 << 20,
-                                                  .security = std::move(security)}};
-    peer.client = std::make_unique<client::Cluster>(broker_.replicas.environment, std::move(options));
-  }
+task<void> OffsetSampler::sample_peer(int32_t id, OffsetSample& sample) {
   const bool is_self = id == broker_.config.node_id.value();
   const size_t max_bytes = sample_max_bytes(broker_) / sample.image->brokers.size();
-  const auto connection = co_await peer.client->any_broker();
+  const int64_t now_us = runtime::Shard::current().now_us();
+  result<client::BrokerPtr, std::string> connection = fail(std::string());
+  if (now_us >= denied_until_us_[id]) connection = co_await peers_.connect(id);
   client_result<> outcome;
-  if (!connection) outcome = fail(client::Error(connection.error()));
+  if (!connection) outcome = fail(client::Error{});
   if (outcome && !is_self) outcome = co_await sample_peer_logs(*connection, id, sample);
   if (outcome) outcome = co_await sample_peer_groups(*connection, is_self, max_bytes, sample);
   if (outcome) co_return;
   sample.is_complete = false;
   if (outcome.error().code == protocol::ErrorCode::topic_authorization_failed)
-    peer.denied_until_us = now_us + denied_backoff_us;
-  // The broker may come back at another address.
-  co_await peer.client->close();
-  peer.client.reset();
-}
-
-void OffsetSampler::cancel() {
-  is_canceled_ = true;
-  for (auto& [id, peer] : peers_)
-    if (peer.client != nullptr) peer.client->cancel();
-}
-
-task<void> OffsetSampler::close() {
-  for (auto& [id, peer] : peers_)
-    if (peer.client != nullptr) co_await peer.client->close();
+    denied_until_us_[id] = now_us + denied_backoff_us;
 }
 
 }  // namespace moldau::server

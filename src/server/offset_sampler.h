@@ -6,10 +6,9 @@
 #pragma once
 
 #include <map>
-#include <memory>
 
 #include "broker/broker.h"
-#include "client/cluster.h"
+#include "replicas/peer_connections.h"
 #include "server/offset_sample.h"
 
 namespace moldau::server {
@@ -17,26 +16,19 @@ namespace moldau::server {
 class OffsetSampler {
  public:
   // `broker` must outlive this object.
-  explicit OffsetSampler(broker::Broker& broker) : broker_(broker) {}
+  explicit OffsetSampler(broker::Broker& broker);
 
-  // Takes one sample; calls must not overlap. `security` is that of inter-broker connections.
-  [[nodiscard]] runtime::task<OffsetSample> sample(client::SecurityPtr security);
+  // Takes one sample; calls must not overlap.
+  [[nodiscard]] runtime::task<OffsetSample> sample();
   // Ends the requests of a sample in progress, and prevents new ones.
-  void cancel();
-  // Closes the connections. Call when no sample is in progress.
-  [[nodiscard]] runtime::task<void> close();
+  [[nodiscard]] runtime::task<void> stop() { return peers_.stop(); }
 
  private:
-  struct Peer {
-    std::unique_ptr<client::Cluster> client;
-    int64_t denied_until_us = 0;
-  };
-
-  runtime::task<void> sample_peer(int32_t id, client::SecurityPtr security, OffsetSample& sample);
+  runtime::task<void> sample_peer(int32_t id, OffsetSample& sample);
 
   broker::Broker& broker_;
-  std::map<int32_t, Peer> peers_;
-  bool is_canceled_ = false;
+  replicas::PeerConnections peers_;
+  std::map<int32_t, int64_t> denied_until_us_;  // by broker; Apache Kafka's may need more than ClusterAction
 };
 
 }  // namespace moldau::server

@@ -8,8 +8,8 @@
 
 namespace moldau::tiers {
 
-using coordinators::PeerConnections;
 using protocol::ErrorCode;
+using replicas::PeerConnections;
 using runtime::task;
 
 namespace {

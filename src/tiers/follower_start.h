@@ -17,7 +17,7 @@ struct FollowerQuery {
 // Asks the leader where its local log starts, and returns the leader epochs and producers at the end of the first
 // remote segment that reaches that offset and belongs to the leader's history. Call on shard 0.
 runtime::task<log_result<storage::RemotePrefix>> find_follower_start(Context& context, MetadataTopic& metadata,
-                                                                     coordinators::PeerConnections& peers,
+                                                                     replicas::PeerConnections& peers,
                                                                      FollowerQuery query);
 
 }  // namespace moldau::tiers

@@ -2,18 +2,10 @@
 
 #include "base/log.h"
 #include "protocol/batch_builder.h"
-#include "protocol/messages/fetch_request.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/messages/list_offsets_request.h"
-#include "protocol/messages/list_offsets_response.h"
-#include "protocol/messages/produce_request.h"
-#include "protocol/messages/produce_response.h"
 
 namespace moldau::tiers {
 
 using protocol::ErrorCode;
-using replicas::Partition;
-using replicas::ReplicaShard;
 using runtime::task;
 
 namespace {
@@ -28,14 +20,6 @@ constexpr int64_t local_read_interval_ms = 5'000;
 constexpr int64_t corruption_probe_interval_ms = 5'000;
 constexpr int32_t metadata_read_bytes = 128 << 10;
 
-storage::Error metadata_error(int32_t index, ErrorCode code) {
-  const std::string_view advice = code == ErrorCode::topic_authorization_failed
-                                      ? "allow the brokers' principal to read and write this topic"
-                                      : protocol::error_message(code);
-  return {ErrorCode::replica_not_available,
-          fmt::format("{}-{}: {} ({})", remote_log_metadata_topic, index, protocol::error_name(code), advice)};
-}
-
 storage::Error metadata_loading_error() {
   return {
       ErrorCode::replica_not_available,
@@ -48,20 +32,13 @@ storage::Error missing_topic_error() {
           "offsets.topic.replication.factor or rlmm.config.remote.log.metadata.topic.replication.factor"};
 }
 
-task<log_result<Offset>> append_as_leader(Partition& partition, Bytes batch) {
-  const auto appended = co_await partition.append_as_local_producer(std::move(batch), metadata_append_timeout_ms);
-  if (appended.error != ErrorCode::none) co_return fail(metadata_error(partition.index(), appended.error));
-  co_return Offset(appended.base_offset);
-}
-
 }  // namespace
 
-MetadataTopic::MetadataTopic(Context& context, coordinators::CreateTopic create_topic,
-                             const client::ConnectionOptions& options)
+MetadataTopic::MetadataTopic(Context& context, coordinators::CreateTopic create_topic)
     : context_(context),
       create_topic_(std::move(create_topic)),
-      readers_(context.replicas, options),
-      writers_(context.replicas, options) {}
+      readers_(replicas::Peers::of(context.replicas)),
+      writers_(replicas::Peers::of(context.replicas)) {}
 
 int32_t MetadataTopic::leader_of(int32_t index) const {
   const metadata::Topic* topic = context_.image()->find_topic(topic_id_);
@@ -136,11 +113,12 @@ task<void> MetadataTopic::stop() {
   co_await writers_.stop();
 }
 
-MetadataTopic::Read MetadataTopic::next_read(int32_t index) const {
-  const PartitionState& state = partitions_[static_cast<size_t>(index)];
-  if (!state.skipped.empty() && context_.now_us() >= state.next_probe_us)
-    return {.index = index, .offset = state.skipped.front(), .is_probe = true};
-  return {.index = index, .offset = state.catalog.next_offset(), .last_epoch = state.catalog.last_epoch()};
+// Null while the topic does not exist.
+std::optional<replicas::PartitionClient> MetadataTopic::client_of(replicas::PeerConnections& peers,
+                                                                  int32_t index) const {
+  const metadata::Topic* topic = context_.image()->find_topic(topic_id_);
+  if (topic == nullptr) return std::nullopt;
+  return replicas::PartitionClient(context_.replicas, peers, *topic, index);
 }
 
 // Reads the partitions that `broker` leads, for as long as there are any.
@@ -150,24 +128,31 @@ task<void> MetadataTopic::read_from(int32_t broker) {
   while (!context_.stop.is_stopping()) {
     const Uuid topic_id = topic_id_;
     std::vector<Read> reads;
-    for (int32_t index = 0; index < partition_count(); ++index)
-      if (leader_of(index) == broker) reads.push_back(next_read(index));
+    std::set<int32_t> probes;
+    for (int32_t index = 0; index < partition_count(); ++index) {
+      if (leader_of(index) != broker) continue;
+      const PartitionState& state = partitions_[static_cast<size_t>(index)];
+      reads.push_back({index, state.catalog.next_offset(), state.catalog.last_epoch(), metadata_read_bytes});
+      if (state.skipped.empty() || context_.now_us() < state.next_probe_us) continue;
+      reads.back() = {index, state.skipped.front(), no_leader_epoch, metadata_read_bytes};
+      probes.insert(index);
+    }
     if (reads.empty()) break;
     const int64_t started_us = context_.now_us();
     const auto watch = std::make_shared<replicas::FetchWatch>(runtime::Shard::current());
-    if (is_local) {
-      local_watch_ = watch;
-      co_await read_local(reads, watch);
-    } else {
-      co_await read_remote(broker, reads);
-    }
+    if (is_local) local_watch_ = watch;
+    const replicas::PartitionClient client = *client_of(readers_, reads.front().index);
+    co_await client.fetch(reads, metadata_fetch_wait_ms, watch);
     bool has_more = false;
     bool has_failed = false;
     log_result<> outcome;
     for (const Read& read : reads) {
-      if (topic_id == topic_id_ && apply(read, started_us)) has_more = true;
+      if (topic_id != topic_id_) break;
+      if (probes.contains(read.index)) apply_probe(read);
+      if (probes.contains(read.index) || apply(read, started_us)) has_more = true;
       has_failed = has_failed || read.error != ErrorCode::none;
-      if (read.error == ErrorCode::topic_authorization_failed) outcome = fail(metadata_error(read.index, read.error));
+      if (read.error == ErrorCode::topic_authorization_failed)
+        outcome = fail(storage::Error(ErrorCode::replica_not_available, client.make_error(read.error).message));
     }
     context_.problems.update(subject, outcome);
     replayed_.notify_all();
@@ -181,79 +166,6 @@ task<void> MetadataTopic::read_from(int32_t broker) {
   }
   context_.problems.clear(subject);
   read_brokers_.erase(broker);
-}
-
-task<log_result<>> MetadataTopic::read_log(Partition& partition, Read& read,
-                                           std::shared_ptr<replicas::FetchWatch> watch) {
-  if (!partition.may_serve_as_leader() || !partition.is_high_watermark_current()) co_return log_result<>{};
-  partition.add_watch(std::move(watch), false);
-  const replicas::ReadResult result = co_await partition.read(
-      read.offset,
-      {.last_fetched_epoch = read.last_epoch.value(), .max_bytes = metadata_read_bytes, .min_one_batch = true});
-  read.error = partition.error_for_consumer(result.error);
-  read.high_watermark = Offset(result.high_watermark);
-  read.log_start = partition.log().log_start_offset();
-  read.has_diverged = result.diverging_epoch.has_value();
-  read.records.resize(result.size_bytes);
-  if (result.file == nullptr) co_return log_result<>{};
-  if ((co_await result.file->read_at(result.position, read.records)) != result.size_bytes)
-    read.error = ErrorCode::kafka_storage_error;
-  co_return log_result<>{};
-}
-
-task<void> MetadataTopic::read_local(std::vector<Read>& reads, std::shared_ptr<replicas::FetchWatch> watch) {
-  for (Read& read : reads) {
-    const auto read_one = [&](ReplicaShard&, Partition& partition) { return read_log(partition, read, watch); };
-    (void)co_await context_.on_partition({topic_id_, read.index}, read_one);
-  }
-}
-
-task<void> MetadataTopic::read_remote(int32_t broker, std::vector<Read>& reads) {
-  const metadata::MetadataImagePtr image = context_.image();
-  const metadata::Topic& topic = *image->find_topic(topic_id_);
-  protocol::FetchRequest request;
-  request.replica_id = -1;
-  request.max_wait_ms = metadata_fetch_wait_ms;
-  request.min_bytes = 1;
-  request.session_epoch = -1;
-  request.topics.push_back({.topic = topic.name, .topic_id = topic.id});
-  for (const Read& read : reads) {
-    auto& partition = request.topics[0].partitions.emplace_back();
-    partition.partition = read.index;
-    partition.current_leader_epoch = topic.find(read.index)->leader_epoch;
-    partition.fetch_offset = read.offset.value();
-    partition.last_fetched_epoch = read.last_epoch.value();
-    partition.partition_max_bytes = metadata_read_bytes;
-  }
-  const auto connection = co_await readers_.connect(broker);
-  if (!connection) co_return;  // an unreachable broker is reported elsewhere
-  const auto response =
-      co_await (*connection)->call<protocol::FetchResponse>(std::move(request), metadata_fetch_wait_ms);
-  if (!response || response->message.responses.empty()) co_return;
-  for (const auto& data : response->message.responses[0].partitions) {
-    const auto read = std::ranges::find(reads, data.partition_index, &Read::index);
-    if (read == reads.end()) continue;
-    readers_.record_result(broker, data.error_code);
-    read->error = data.error_code;
-    read->records = to_bytes(data.records.bytes);
-    read->high_watermark = Offset(data.high_watermark);
-    read->has_diverged = data.diverging_epoch.epoch >= 0;
-    read->log_start = Offset(data.log_start_offset);
-    if (read->error != ErrorCode::offset_out_of_range) continue;
-    co_await find_log_start(broker, *read);
-    // A follower serves consumers too, so only ListOffsets shows that a stale address has led to the wrong broker.
-    if (read->error == ErrorCode::not_leader_or_follower) (*connection)->close();
-  }
-}
-
-task<void> MetadataTopic::find_log_start(int32_t broker, Read& read) {
-  protocol::ListOffsetsRequest request{.replica_id = -1};
-  request.topics.push_back({.name = std::string(remote_log_metadata_topic),
-                            .partitions = {{.partition_index = read.index, .timestamp = storage::earliest_timestamp}}});
-  const auto response = co_await readers_.send<protocol::ListOffsetsResponse>(broker, std::move(request));
-  const bool is_complete = response && response->topics.size() == 1 && response->topics[0].partitions.size() == 1;
-  read.log_start = is_complete ? Offset(response->topics[0].partitions[0].offset) : no_offset;
-  if (read.log_start < Offset(0)) read.error = ErrorCode::not_leader_or_follower;
 }
 
 void MetadataTopic::apply_probe(const Read& read) {
@@ -271,10 +183,6 @@ void MetadataTopic::apply_probe(const Read& read) {
 }
 
 bool MetadataTopic::apply(const Read& read, int64_t started_us) {
-  if (read.is_probe) {
-    apply_probe(read);
-    return true;
-  }
   PartitionState& state = partitions_[static_cast<size_t>(read.index)];
   if (state.catalog.next_offset() != read.offset) return false;  // another leader's response came first
   if (read.error == ErrorCode::offset_out_of_range || (read.error == ErrorCode::none && read.has_diverged)) {
@@ -325,26 +233,6 @@ task<log_result<>> MetadataTopic::catch_up(PartitionId partition) {
 
 // --- writing ---
 
-task<log_result<Offset>> MetadataTopic::append(int32_t index, Bytes batch) {
-  const int32_t leader = leader_of(index);
-  if (leader == metadata::no_leader) co_return fail(metadata_error(index, ErrorCode::leader_not_available));
-  if (leader == context_.node_id())
-    co_return co_await context_.on_partition({topic_id_, index}, [&batch](ReplicaShard&, Partition& partition) {
-      return append_as_leader(partition, batch);
-    });
-  protocol::ProduceRequest request{.acks = -1, .timeout_ms = metadata_append_timeout_ms};
-  request.topic_data.push_back({.name = std::string(remote_log_metadata_topic),
-                                .topic_id = topic_id_,
-                                .partition_data = {{.index = index, .records = protocol::Records(batch)}}});
-  const auto response = co_await writers_.send<protocol::ProduceResponse>(leader, std::move(request));
-  if (!response || response->responses.size() != 1 || response->responses[0].partition_responses.size() != 1)
-    co_return fail(metadata_error(index, ErrorCode::network_exception));
-  const auto& appended = response->responses[0].partition_responses[0];
-  writers_.record_result(leader, appended.error_code);
-  if (appended.error_code != ErrorCode::none) co_return fail(metadata_error(index, appended.error_code));
-  co_return Offset(appended.base_offset);
-}
-
 // Retries may write duplicates, which a replay ignores.
 task<log_result<>> MetadataTopic::publish(std::vector<Change> changes) {
   if (changes.empty()) co_return log_result<>{};
@@ -356,10 +244,13 @@ task<log_result<>> MetadataTopic::publish(std::vector<Change> changes) {
     builder.append(now_ms, std::nullopt, encode_metadata_record(*segment, state, context_.node_id(), now_ms));
   const Bytes batch = builder.finish();
   for (const int64_t deadline_us = context_.now_us() + metadata_timeout_ms * 1000;;) {
-    const log_result<Offset> appended = co_await append(index, batch);
+    const auto client = client_of(writers_, index);
+    if (!client) co_return fail(metadata_loading_error());
+    const auto appended = co_await client->append(batch, metadata_append_timeout_ms);
     if (appended)
-      co_return co_await wait_for_replay(
-          index, [offset = *appended](const PartitionState& state) { return state.catalog.next_offset() > offset; });
+      co_return co_await wait_for_replay(index, [offset = Offset(*appended)](const PartitionState& state) {
+        return state.catalog.next_offset() > offset;
+      });
     if (context_.now_us() >= deadline_us)
       co_return fail(storage::Error(ErrorCode::replica_not_available, "cannot write to " + appended.error().message));
     if (!co_await context_.stop.sleep_ms(metadata_backoff_ms)) co_return fail(interrupted_error());

@@ -8,8 +8,8 @@
 #include <set>
 #include <vector>
 
-#include "coordinators/peer_connections.h"
 #include "coordinators/share_coordinators.h"
+#include "replicas/partition_client.h"
 #include "tiers/catalog/catalog.h"
 #include "tiers/context.h"
 
@@ -17,7 +17,7 @@ namespace moldau::tiers {
 
 class MetadataTopic {
  public:
-  MetadataTopic(Context& context, coordinators::CreateTopic create_topic, const client::ConnectionOptions& options);
+  MetadataTopic(Context& context, coordinators::CreateTopic create_topic);
 
   // Creates the topic if it is missing, and reads it until the node stops.
   [[nodiscard]] runtime::task<void> run();
@@ -59,39 +59,23 @@ class MetadataTopic {
     Offset last_skipped_end = no_offset;
     int64_t next_probe_us = 0;
   };
-  struct Read {
-    int32_t index = 0;
-    Offset offset;
-    LeaderEpoch last_epoch = no_leader_epoch;
-    bool is_probe = false;
-    // The result:
-    protocol::ErrorCode error = protocol::ErrorCode::not_leader_or_follower;
-    Bytes records;
-    Offset high_watermark;
-    Offset log_start;
-    bool has_diverged = false;
-  };
+  using Read = replicas::PartitionFetch;
 
   [[nodiscard]] int32_t leader_of(int32_t index) const;
   [[nodiscard]] int32_t index_of(const PartitionId& partition) const;
-  [[nodiscard]] Read next_read(int32_t index) const;
+  [[nodiscard]] std::optional<replicas::PartitionClient> client_of(replicas::PeerConnections& peers,
+                                                                   int32_t index) const;
   runtime::task<void> read_from(int32_t broker);
-  static runtime::task<log_result<>> read_log(replicas::Partition& partition, Read& read,
-                                              std::shared_ptr<replicas::FetchWatch> watch);
-  runtime::task<void> read_local(std::vector<Read>& reads, std::shared_ptr<replicas::FetchWatch> watch);
-  runtime::task<void> read_remote(int32_t broker, std::vector<Read>& reads);
-  runtime::task<void> find_log_start(int32_t broker, Read& read);
   // Returns whether to read again at once.
   bool apply(const Read& read, int64_t started_us);
   void apply_probe(const Read& read);
-  runtime::task<log_result<Offset>> append(int32_t index, Bytes batch);
   template <class Condition>
   runtime::task<log_result<>> wait_for_replay(int32_t index, Condition condition);
 
   Context& context_;
   coordinators::CreateTopic create_topic_;
-  coordinators::PeerConnections readers_;  // separate, because a long poll blocks its connection
-  coordinators::PeerConnections writers_;
+  replicas::PeerConnections readers_;  // separate, because a long poll blocks its connection
+  replicas::PeerConnections writers_;
   Uuid topic_id_;
   std::vector<PartitionState> partitions_;
   std::set<int32_t> read_brokers_;

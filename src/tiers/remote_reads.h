@@ -9,12 +9,11 @@ namespace moldau::tiers {
 
 class RemoteReads final : public replicas::RemoteTier {
  public:
-  RemoteReads(Context& context, MetadataTopic& metadata, BlockCache& cache,
-              const client::ConnectionOptions& peer_options)
+  RemoteReads(Context& context, MetadataTopic& metadata, BlockCache& cache)
       : context_(context),
         metadata_(metadata),
         reader_(context, metadata, cache),
-        leaders_(context.replicas, peer_options) {}
+        leaders_(replicas::Peers::of(context.replicas)) {}
 
   [[nodiscard]] bool has_store() const override { return context_.store != nullptr; }
   [[nodiscard]] bool has_backup() const override { return has_store() && context_.config.backup_interval_ms > 0; }
@@ -40,7 +39,7 @@ class RemoteReads final : public replicas::RemoteTier {
   Context& context_;
   MetadataTopic& metadata_;
   ColdReader reader_;
-  coordinators::PeerConnections leaders_;
+  replicas::PeerConnections leaders_;
   runtime::Semaphore prefix_slots_{8};
   runtime::Scope prefix_loads_;
 };

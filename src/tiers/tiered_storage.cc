@@ -19,13 +19,13 @@ using runtime::task;
 
 struct TieredStorage::Parts {
   Parts(replicas::Replicas& replicas, coordinators::TransactionCoordinators& transactions,
-        coordinators::CreateTopic create_topic, const client::ConnectionOptions& peer_options, TieringOptions options)
+        coordinators::CreateTopic create_topic, TieringOptions options)
       // The settings were validated when the configuration was loaded.
       : context{replicas, metadata::tiering_config(replicas.static_config).value(), std::move(options)},
-        metadata(context, std::move(create_topic), peer_options),
-        reads(context, metadata, cache, peer_options),
+        metadata(context, std::move(create_topic)),
+        reads(context, metadata, cache),
         participant(context, metadata, ownership, transactions),
-        backup(context, metadata, ownership, housekeeper, participant, peer_options) {
+        backup(context, metadata, ownership, housekeeper, participant) {
     if (!context.config.store) return;
     context.store = context.options.store ? context.options.store
                                           : objects::open_store(replicas.environment, *context.config.store);
@@ -82,10 +82,8 @@ task<void> TieredStorage::Parts::check_store() {
 }
 
 TieredStorage::TieredStorage(replicas::Replicas& replicas, coordinators::TransactionCoordinators& transactions,
-                             coordinators::CreateTopic create_topic, const client::ConnectionOptions& peer_options,
-                             TieringOptions options)
-    : parts_(
-          std::make_unique<Parts>(replicas, transactions, std::move(create_topic), peer_options, std::move(options))) {
+                             coordinators::CreateTopic create_topic, TieringOptions options)
+    : parts_(std::make_unique<Parts>(replicas, transactions, std::move(create_topic), std::move(options))) {
   for (const auto& shard : replicas.shards) shard->leadership.remote_tier = &parts_->reads;
 }
 

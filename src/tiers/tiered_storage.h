@@ -24,8 +24,7 @@ class TieredStorage final : public replicas::Subscriber, public replicas::Backup
  public:
   // Registers itself as the RemoteTier of every shard. `create_topic` creates an internal topic by name.
   TieredStorage(replicas::Replicas& replicas, coordinators::TransactionCoordinators& transactions,
-                std::function<runtime::task<void>(std::string)> create_topic,
-                const client::ConnectionOptions& peer_options, TieringOptions options);
+                std::function<runtime::task<void>(std::string)> create_topic, TieringOptions options);
   ~TieredStorage() override;
 
   // Call once the logs are open, and before the broker can be elected. Waits for a few seconds at most.

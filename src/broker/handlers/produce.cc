@@ -15,7 +15,6 @@
 #include "protocol/messages/produce_response.h"
 #include "protocol/record_batch.h"
 #include "protocol/topic_name.h"
-#include "schedules/schedule.h"
 
 namespace moldau::broker {
 
@@ -36,7 +35,6 @@ struct ProduceOptions {
   int16_t acks = 0;
   int16_t version = 0;
   int64_t deadline_us = INT64_MAX;
-  const schedules::Schedules* schedules = nullptr;
   bool internal_topics_allowed = false;  // the admin client may write to internal topics
   // Non-null if the coordinator must verify the transaction before its first batch is appended to a partition.
   // Otherwise a late batch could start a hanging transaction (KIP-890).
@@ -157,12 +155,6 @@ task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
     }
     options.verification_guard = *guard;
   }
-  protocol::RecordsCheck records_check;
-  if (const auto schedule =
-          partition.log().config().is_schedule_topic ? call.options->schedules->find(partition) : nullptr) {
-    records_check = schedule->records_check();
-    options.records_check = &records_check;
-  }
   replicas::AppendResult append_result = co_await partition.append(writable(call.data->records.bytes), options);
   ProduceResponse::PartitionProduceResponse& result = *call.result;
   result.error_code = append_result.error;
@@ -247,7 +239,6 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   ProduceOptions options{.acks = request.acks,
                          .version = context.version,
                          .deadline_us = context.received_us + int64_t{std::max(request.timeout_ms, 0)} * 1000,
-                         .schedules = &context.broker.schedules,
                          .internal_topics_allowed = context.client_id == "__admin_client"};
   if (request.transactional_id &&
       coordinators::must_verify(context.shard.replicas, coordinators::produce_transaction_support(context.version))) {

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "protocol/messages/list_offsets_response.h"
+#include "replicas/peer_connections.h"
 
 namespace moldau::replicas {
 
@@ -179,18 +180,10 @@ task<void> ReplicaFetcher::connect() {
   }
   expect_response();
   const metadata::NodeConfig& config = shard_.replicas.config;
-  const metadata::Broker* broker = find_leader(shard_, leader_);
-  const metadata::Endpoint* endpoint =
-      broker == nullptr ? nullptr : broker->find_endpoint(config.network.inter_broker_listener_name);
-  client::client_result<std::shared_ptr<client::BrokerConnection>> opened = fail(client::Error{
-      .message = fmt::format("node {} has no listener {}", leader_, config.network.inter_broker_listener_name)});
-  if (endpoint != nullptr)
-    opened = co_await client::BrokerConnection::open(
-        shard_.replicas.environment, background_, {endpoint->host, endpoint->port},
-        {.client_id = fmt::format("broker-{}-fetcher-{}", config.node_id, shard_.shard.index()),
-         .connect_timeout_ms = leader_connect_timeout_ms,
-         .request_timeout_ms = config.replication.socket_timeout_ms,
-         .security = shard_.replicas.inter_broker_security});
+  Peers peers = Peers::of(shard_.replicas, config.replication.socket_timeout_ms);
+  peers.options.client_id = fmt::format("broker-{}-fetcher-{}", config.node_id, shard_.shard.index());  // as in Kafka
+  peers.options.connect_timeout_ms = leader_connect_timeout_ms;
+  const auto opened = co_await peers.open(background_, leader_);
   if (!opened) {
     disconnect(opened.error());
     co_return co_await wait_for_work(config.replication.fetch_backoff_ms / 4);

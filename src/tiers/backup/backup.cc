@@ -17,20 +17,14 @@ using runtime::task;
 static constexpr std::string_view round_subject = "making a restore point";
 static constexpr std::string_view removal_subject = "deleting remote segments";
 
-static client::ConnectionOptions with_timeout(client::ConnectionOptions options, int32_t timeout_ms) {
-  options.connect_timeout_ms = std::min<int64_t>(options.connect_timeout_ms, timeout_ms);
-  options.request_timeout_ms = timeout_ms;
-  return options;
-}
-
 Backup::Backup(Context& context, MetadataTopic& metadata, Ownership& ownership, Housekeeper& housekeeper,
-               Participant& participant, const client::ConnectionOptions& peer_options)
+               Participant& participant)
     : context_(context),
       metadata_(metadata),
       housekeeper_(housekeeper),
       participant_(participant),
-      peers_(context.replicas, with_timeout(peer_options, 10'000)),
-      final_peers_(context.replicas, with_timeout(peer_options, 2'000)),
+      peers_(replicas::Peers::of(context.replicas, 10'000)),
+      final_peers_(replicas::Peers::of(context.replicas, 2'000)),
       keeper_(context, metadata, ownership) {}
 
 // The active broker with the lowest id among those that make backups, or else among those that have a store.

@@ -15,7 +15,7 @@ namespace moldau::tiers {
 class Backup {
  public:
   Backup(Context& context, MetadataTopic& metadata, Ownership& ownership, Housekeeper& housekeeper,
-         Participant& participant, const client::ConnectionOptions& peer_options);
+         Participant& participant);
 
   // Runs until the node stops.
   [[nodiscard]] runtime::task<void> run();
@@ -56,8 +56,8 @@ class Backup {
   MetadataTopic& metadata_;
   Housekeeper& housekeeper_;
   Participant& participant_;
-  coordinators::PeerConnections peers_;
-  coordinators::PeerConnections final_peers_;  // with a timeout that does not hold up a shutdown
+  replicas::PeerConnections peers_;
+  replicas::PeerConnections final_peers_;  // with a timeout that does not hold up a shutdown
   PointKeeper keeper_;
   int64_t known_point_ms_ = -1;  // the newest complete point, as of check_age()
   int64_t known_since_us_ = 0;

@@ -11,7 +11,7 @@ struct RoundServices {
   Context& context;
   MetadataTopic& metadata;
   Participant& participant;  // this broker's
-  coordinators::PeerConnections& peers;
+  replicas::PeerConnections& peers;
 };
 
 struct RoundInput {

@@ -1,6 +1,5 @@
-// PeerConnections: the coordinators' inter-broker connections, one per broker and shard.
-//
-// Call stop() before destroying this object.
+// A broker's connections to the other brokers, on the inter-broker listener. All of them are opened here, and so have
+// one identity, which needs only ClusterAction and has no quota (docs/internals/access.md).
 #pragma once
 
 #include <atomic>
@@ -15,11 +14,26 @@
 #include "runtime/keyed_mutex.h"
 #include "runtime/per_shard.h"
 
-namespace moldau::coordinators {
+namespace moldau::replicas {
 
+// Where the other brokers are, and how to connect to them. Usable on any shard.
+struct Peers {
+  runtime::Environment& environment;
+  std::function<std::optional<runtime::Address>(int32_t broker)> address_of;  // null if unknown
+  client::ConnectionOptions options;
+
+  // `request_timeout_ms` defaults to request.timeout.ms.
+  [[nodiscard]] static Peers of(const Replicas& replicas, std::optional<int64_t> request_timeout_ms = {});
+  // Opens a connection that only the caller uses. Close it before joining `scope`.
+  [[nodiscard]] runtime::task<client::client_result<std::shared_ptr<client::BrokerConnection>>> open(
+      runtime::Scope& scope, int32_t broker) const;
+};
+
+// Keeps one connection for each broker and shard. A broker serves a connection's requests in order, so requests that
+// must not wait for each other need separate objects. Call stop() before destroying it.
 class PeerConnections {
  public:
-  PeerConnections(const replicas::Replicas& replicas, client::ConnectionOptions options);
+  explicit PeerConnections(Peers peers);
 
   // Sends a request to a broker and returns the response or an error message. For `extra_timeout_ms`, see
   // client::BrokerConnection::call.
@@ -39,6 +53,7 @@ class PeerConnections {
   void record_result(int32_t broker, protocol::ErrorCode error);
   // Closes the connections. In-flight and later requests fail.
   [[nodiscard]] runtime::task<void> stop();
+  [[nodiscard]] bool is_stopped() const { return is_stopped_; }
 
  private:
   struct Peer {
@@ -51,10 +66,9 @@ class PeerConnections {
     runtime::Scope tasks;
   };
 
-  const replicas::Replicas& replicas_;
-  client::ConnectionOptions options_;
+  const Peers peers_;
   runtime::PerShard<Connections> connections_;
   std::atomic<bool> is_stopped_{false};
 };
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::replicas
