@@ -10,6 +10,7 @@
 #include "replicas/replicas.h"
 #include "runtime/semaphore.h"
 #include "runtime/signal.h"
+#include "schedules/journal_reader.h"
 
 namespace moldau::schedules {
 
@@ -21,6 +22,7 @@ using AsyncResult = runtime::task<result<Value, ScheduleError>>;
 struct ScheduleContext {
   replicas::ReplicaShard& shard;
   replicas::PeerConnections& peers;
+  JournalReader& journal_reader;
   coordinators::GroupCoordinators& groups;
   coordinators::ShareCoordinators& shares;
   const coordinators::CreateTopic& create_topic;

@@ -165,43 +165,14 @@ AsyncResult<> Journal::commit() {
 
 // --- reading ---
 
-// Queues a tombstone for a journal entry of a deleted schedule topic, which has no leader left to clean up its entries.
-void Journal::track_orphaned_entry(const JournalKey& key, const protocol::Record& record) {
-  const metadata::MetadataImage& image = *context_.shard.image;
-  if (image.find_topic(key.topic_id) != nullptr) return;
-  const auto value = record.value ? delivery::decode_journal_value(*record.value) : std::nullopt;
-  if (!value)
-    obsolete_keys_.erase(key);
-  else if (value->metadata_offset <= image.offset.value() && obsolete_keys_.size() < max_tombstones)
-    obsolete_keys_.insert(key);
-}
-
 // Appends a claim record and reads the journal up to that record. The claim carries our producer epoch and so fences
 // previous leaders, which could otherwise append entries after we have finished reading.
-AsyncResult<> Journal::read(EntryCallback on_entry) {
+AsyncResult<> Journal::read(JournalReader::EntryCallback on_entry) {
   MOLDAU_CO_CHECK(co_await connect());
   MOLDAU_CO_TRY(const int64_t end, co_await append(make_batch(claim_part, std::nullopt)));
-  bool is_supported = true;
-  const auto on_batch = [&](ByteView batch) {
-    protocol::RecordIterator records(batch, 4 * max_part_bytes);
-    const int32_t leader_epoch =
-        source_.producer().leader_epoch(records.header().producer_id, records.header().producer_epoch);
-    for (auto record = records.next(); record && *record != nullptr; record = records.next()) {
-      const auto key = delivery::decode_journal_key((*record)->key.value_or(ByteView()));
-      if (key && key->topic_id != source_.topic_id()) {
-        track_orphaned_entry(*key, **record);
-      } else if (leader_epoch >= 0) {
-        auto value = (*record)->value ? delivery::decode_journal_value(*(*record)->value) : std::nullopt;
-        is_supported = is_supported && key && value.has_value() == (*record)->value.has_value();
-        if (key) on_entry(key->part, std::move(value), leader_epoch);
-      }
-    }
-    return runtime::ready();
-  };
-  MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.stop_token(), context_.transfer_bytes, on_batch));
-  if (!is_supported)
-    co_return fail(ScheduleError{
-        fmt::format("{} contains entries written by a newer release. Upgrade this broker", client_->name())});
+  JournalReader::Request request{*client_, source_.producer(), end, std::move(on_entry)};
+  MOLDAU_CO_TRY(auto orphans, co_await context_.journal_reader.read(std::move(request)));
+  obsolete_keys_.merge(orphans);
   co_return result<void, ScheduleError>();
 }
 
@@ -213,16 +184,19 @@ AsyncResult<> Journal::load() {
   std::map<int64_t, Part> parts;
   JournalValue head{.first_part = claim_part + 1};
   int64_t head_part = claim_part;
+  std::map<int32_t, int64_t> epoch_starts;
   const auto on_entry = [&](int64_t part, std::optional<JournalValue> value, int32_t leader_epoch) {
     parts.erase(part);
     if (!value) return;
-    source_.record_previous_epoch(leader_epoch, value->epoch_start);
+    epoch_starts[leader_epoch] = value->epoch_start;
     parts[part] = {std::exchange(value->done_offsets, {}), leader_epoch};
     if (value->first_part > part) return;  // not the last part of a snapshot
     head = std::move(*value);
     head_part = part;
   };
   MOLDAU_CO_CHECK(co_await read(on_entry));
+  expectation_.reset();
+  for (const auto& [leader_epoch, start] : epoch_starts) source_.record_previous_epoch(leader_epoch, start);
   const metadata::MetadataImage& image = *context_.shard.image;
   if (image.find_topic(head.target.topic_id) == nullptr && image.offset.value() < head.metadata_offset)
     co_return fail(ScheduleError{"this broker's metadata is older than the previous leader's"});
@@ -250,22 +224,28 @@ AsyncResult<> Journal::load() {
 
 AsyncResult<int64_t> Journal::roll_back(std::function<bool(const TargetProgress&)> is_lost) {
   MOLDAU_CO_CHECK(co_await commit());
-  OffsetSet lost;
+  std::map<int32_t, OffsetSet> lost_by_epoch;
   TargetProgress previous;
   delivery::ProducerPosition position;  // after the last delivery that has survived
   int64_t scan_start_offset = 0;
   const auto on_entry = [&](int64_t, std::optional<JournalValue> value, int32_t) {
     if (!value || value->target.topic_id != head_.target.topic_id) return;
     if (!is_lost(value->target)) {
-      lost = {};
+      lost_by_epoch.clear();
       position = value->target.position;
       scan_start_offset = value->target.delivered_end_offset;
     } else if (previous.position_after_intent() == value->target.position) {
-      lost.add(source_.untruncated_offsets(previous.intent_offsets, previous.intent_leader_epoch));
+      lost_by_epoch[previous.intent_leader_epoch].add(previous.intent_offsets);
     }
     previous = std::move(value->target);
   };
-  MOLDAU_CO_CHECK(co_await read(on_entry));
+  expectation_ = context_.journal_reader.expect(source_.producer());
+  const auto outcome = co_await read(on_entry);
+  expectation_.reset();
+  MOLDAU_CO_CHECK(outcome);
+  OffsetSet lost;
+  for (const auto& [leader_epoch, offsets] : lost_by_epoch)
+    lost.add(source_.untruncated_offsets(offsets, leader_epoch));
   done_offsets_ = done_offsets_.without(lost);
   mutable_target_progress() = {
       .topic_id = head_.target.topic_id, .position = position, .scan_start_offset = scan_start_offset};

@@ -38,11 +38,7 @@ class Journal {
   [[nodiscard]] AsyncResult<int64_t> roll_back(std::function<bool(const delivery::TargetProgress&)> is_lost);
 
  private:
-  // `value` is null for a tombstone.
-  using EntryCallback =
-      std::function<void(int64_t part, std::optional<delivery::JournalValue> value, int32_t leader_epoch)>;
-  [[nodiscard]] AsyncResult<> read(EntryCallback on_entry);
-  void track_orphaned_entry(const delivery::JournalKey& key, const protocol::Record& record);
+  [[nodiscard]] AsyncResult<> read(JournalReader::EntryCallback on_entry);
   [[nodiscard]] AsyncResult<> connect();
   [[nodiscard]] AsyncResult<> write_snapshot();
   [[nodiscard]] AsyncResult<> write_head();
@@ -53,6 +49,7 @@ class Journal {
   ScheduleContext& context_;
   SourcePartition& source_;
   std::optional<ScheduleClient> client_;
+  JournalReader::Expectation expectation_ = context_.journal_reader.expect(source_.producer());  // until it is loaded
   int32_t sequence_ = 0;
   Bytes unconfirmed_batch_;  // the batch at sequence_, if its append failed
 

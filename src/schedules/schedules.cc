@@ -23,9 +23,10 @@ Schedules::Schedules(replicas::Replicas& replicas, coordinators::GroupCoordinato
                      coordinators::ShareCoordinators& shares, coordinators::CreateTopic create_topic)
     : create_topic_(std::move(create_topic)),
       peers_(replicas::Peers::of(replicas, 10'000)),
+      journal_reader_(replicas),
       shards_(replicas.environment.shards(), [&](const runtime::Shard& shard) {
-        return std::unique_ptr<ShardState>(
-            new ShardState{{replicas.shards.of(shard), peers_, groups, shares, create_topic_, pending_bytes_}});
+        return std::unique_ptr<ShardState>(new ShardState{
+            {replicas.shards.of(shard), peers_, journal_reader_, groups, shares, create_topic_, pending_bytes_}});
       }) {}
 
 Schedules::~Schedules() = default;
@@ -64,7 +65,9 @@ task<void> Schedules::stop() {
     state.schedules.clear();
   });
   co_await peers_.stop();
+  co_await journal_reader_.stop();
   co_await shards_.on_all([](ShardState& state) { return state.running.join(); });
+  co_await journal_reader_.stop();  // a schedule may have begun a read meanwhile
 }
 
 std::shared_ptr<Schedule> Schedules::find(const Partition& partition) const {

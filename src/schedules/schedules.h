@@ -10,6 +10,7 @@
 #include "base/metrics.h"
 #include "coordinators/group_coordinators.h"
 #include "replicas/subscriber.h"
+#include "schedules/journal_reader.h"
 
 namespace moldau::schedules {
 
@@ -38,6 +39,7 @@ class Schedules final : public replicas::Subscriber {
 
   coordinators::CreateTopic create_topic_;
   replicas::PeerConnections peers_;
+  JournalReader journal_reader_;
   std::atomic<size_t> pending_bytes_{0};
   runtime::PerShard<ShardState> shards_;
 };

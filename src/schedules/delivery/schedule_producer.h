@@ -40,6 +40,10 @@ class ScheduleProducer {
   [[nodiscard]] static bool is_schedule_id(ProducerId id) { return id.value() >= first_id; }
 
   [[nodiscard]] uint64_t hash() const { return hash_; }
+  // The hash() of the producer with this id, if it is a schedule partition's.
+  [[nodiscard]] static uint64_t hash_of(ProducerId id) {
+    return (static_cast<uint64_t>(id.value()) - first_id) >> epoch_overflow_bits;
+  }
   [[nodiscard]] ProducerId id(int32_t leader_epoch) const {
     return ProducerId(first_id + static_cast<int64_t>(hash_ << epoch_overflow_bits) + leader_epoch / epochs_per_id);
   }
