@@ -3,7 +3,8 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/text.h"
 
 namespace moldau {
 
@@ -69,10 +70,8 @@ std::optional<Subnet> parse_subnet(std::string_view text) {
   if (slash == std::string_view::npos) return std::nullopt;
   const auto address = parse_ip_address(text.substr(0, slash));
   if (!address) return std::nullopt;
-  uint8_t bits = 0;
-  const auto [end, error] = std::from_chars(text.data() + slash + 1, text.data() + text.size(), bits);
-  if (error != std::errc{} || end != text.data() + text.size() || bits > address->size * 8) return std::nullopt;
-  return Subnet{*address, bits};
+  const auto bits = parse_number<uint8_t>(text.substr(slash + 1), 0, static_cast<uint8_t>(address->size * 8));
+  return bits ? std::optional(Subnet{*address, *bits}) : std::nullopt;
 }
 
 }  // namespace moldau

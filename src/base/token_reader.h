@@ -3,9 +3,10 @@
 #pragma once
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <string_view>
+
+#include "base/text.h"
 
 namespace moldau {
 
@@ -28,11 +29,9 @@ class TokenReader {
 
   template <class Integer = int64_t>
   Integer number() {
-    const std::string_view text = token();
-    Integer value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    failed_ = failed_ || error != std::errc{} || end != text.data() + text.size();
-    return value;
+    const auto value = parse_number<Integer>(token());
+    failed_ = failed_ || !value;
+    return value.value_or(0);
   }
 
   void expect(std::string_view expected) { failed_ = token() != expected || failed_; }

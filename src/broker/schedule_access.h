@@ -18,7 +18,7 @@ namespace moldau::broker {
   constexpr int8_t delete_operation = 1;
   if constexpr (requires { config.config_operation; })
     if (config.config_operation == delete_operation) return {};
-  return config.name == key && config.value ? metadata::trimmed(*config.value) : std::string_view();
+  return config.name == key && config.value ? trimmed(*config.value) : std::string_view();
 }
 
 // Returns an error if the caller is not authorized to create a topic with these configs, otherwise null.

@@ -8,7 +8,7 @@
 #include <ranges>
 #include <utility>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "cli/help.h"
 #include "cli/normalize_arguments.h"
 

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "cli/client_keys.h"
 #include "cli/client_settings.h"
 #include "cli/config_providers.h"

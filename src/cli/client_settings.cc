@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <span>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "cli/client_keys.h"
 #include "cli/key_value.h"
 

@@ -95,7 +95,7 @@ result<ConfigProvider, std::string> environment_provider(const std::string& allo
 ConfigProviders take_providers(metadata::ResolvedConfig& config) {
   const auto take = [&config](const std::string& key) {
     const auto entry = config.values.extract(key);
-    return entry ? std::optional<std::string>(metadata::trimmed(entry.mapped())) : std::nullopt;
+    return entry ? std::optional<std::string>(trimmed(entry.mapped())) : std::nullopt;
   };
   ConfigProviders providers;
   for (const std::string& name : metadata::split_list(take("config.providers").value_or(""))) {

@@ -3,18 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 
+#include "base/text.h"
 #include "cli/units.h"
 
 namespace moldau::cli {
 
 static std::optional<int64_t> parse_digits(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.starts_with('-') || error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return text.starts_with('-') ? std::nullopt : parse_number(text);
 }
 
 int64_t current_time_ms() {

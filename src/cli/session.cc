@@ -22,7 +22,7 @@ client::client_result<ClusterOptions> cluster_options(const Context& context) {
   std::string_view rest = context.bootstrap;
   while (!rest.empty()) {
     const size_t comma = rest.find(',');
-    const std::string_view address = metadata::trimmed(rest.substr(0, comma));
+    const std::string_view address = trimmed(rest.substr(0, comma));
     rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
     if (address.empty()) continue;
     const auto parsed = parse_host_port(address);

@@ -2,22 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <map>
 #include <optional>
 
 #include "base/human_readable.h"
+#include "base/text.h"
 
 namespace moldau::client {
 
 constexpr size_t max_header_bytes = 300;  // longer than any valid topic name
-
-template <class Number>
-static std::optional<Number> parse_number(std::string_view text) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() && number >= 0 ? std::optional(number) : std::nullopt;
-}
 
 client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, const FetchedRecord& record) {
   DeadLetter dead_letter{.topic = partition, .offset = record.offset, .timestamp_ms = record.timestamp_ms};
@@ -29,8 +22,8 @@ client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, cons
     else
       dead_letter.record.headers.emplace_back(name, value);
   }
-  const auto source_partition = parse_number<int32_t>(error_headers["partition"]);
-  const auto source_offset = parse_number<int64_t>(error_headers["offset"]);
+  const auto source_partition = parse_number<int32_t>(error_headers["partition"], 0);
+  const auto source_offset = parse_number<int64_t>(error_headers["offset"], 0);
   if (error_headers["topic"].empty() || !source_partition || !source_offset)
     return fail(
         Error{.kind = Error::Kind::invalid,

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "groups/group_kinds.h"
 #include "groups/operations.h"
 
@@ -12,13 +12,6 @@ namespace moldau::groups {
 namespace {
 
 using protocol::ListGroupsResponse;
-
-std::string trimmed(std::string_view text) {
-  // Like Java's String.trim(), strips leading and trailing characters up to U+0020.
-  while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ') text.remove_prefix(1);
-  while (!text.empty() && static_cast<unsigned char>(text.back()) <= ' ') text.remove_suffix(1);
-  return std::string(text);
-}
 
 bool passes_filter(const std::set<std::string>& filter, std::string_view name) {
   return filter.empty() || filter.contains(lower_case(name));

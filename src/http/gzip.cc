@@ -5,8 +5,8 @@
 #include <array>
 #include <ranges>
 
-#include "base/ascii_case.h"
 #include "base/assert.h"
+#include "base/text.h"
 
 namespace moldau::http {
 

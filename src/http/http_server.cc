@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/ascii_case.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "http/connection_limits.h"
 #include "http/gzip.h"
 #include "http/http_response.h"

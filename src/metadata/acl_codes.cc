@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 
 namespace moldau::metadata {
 

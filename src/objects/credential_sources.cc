@@ -6,7 +6,7 @@
 #include <boost/json/parse.hpp>
 #include <pugixml.hpp>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "objects/s3_address.h"
 #include "objects/s3_responses.h"
 #include "objects/time_formats.h"
@@ -22,10 +22,7 @@ std::string variable(const CredentialSources& sources, const char* name, std::st
   return value.empty() ? fallback : value;
 }
 
-std::string without_spaces(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
-  return std::string(text.substr(0, text.find_last_not_of(" \t\r\n") + 1));
-}
+std::string without_spaces(std::string_view text) { return std::string(trimmed(text)); }
 
 std::unexpected<Error> unusable(std::string_view source, std::string_view reason,
                                 ErrorKind kind = ErrorKind::misconfigured) {

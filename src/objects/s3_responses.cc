@@ -6,6 +6,7 @@
 #include <charconv>
 #include <pugixml.hpp>
 
+#include "base/text.h"
 #include "objects/time_formats.h"
 
 namespace moldau::objects {
@@ -55,12 +56,6 @@ struct ErrorDocument {
     if (region.empty()) region = error.child_value("Region");
   }
 };
-
-std::optional<uint64_t> parse_count(std::string_view text) {
-  uint64_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(count) : std::nullopt;
-}
 
 // With encoding-type=url, S3 writes a space as '+'.
 std::string form_decode(std::string_view text) {
@@ -154,13 +149,13 @@ store_result<> trim_to_range(runtime::TransferResponse& response, ByteRange rang
   Bytes& body = response.body;
   const std::string_view header = response.header("content-range");
   if (header.empty()) {  // the whole object
-    if (response.status != 200 || parse_count(response.header("content-length")) != body.size())
+    if (response.status != 200 || parse_number<uint64_t>(response.header("content-length")) != body.size())
       return malformed("the response has neither a Content-Range nor the length of the object");
     body.erase(body.begin(), body.begin() + static_cast<ptrdiff_t>(std::min<uint64_t>(range.position, body.size())));
     body.resize(std::min<uint64_t>(range.size_bytes, body.size()));
     return {};
   }
-  const std::optional<uint64_t> total = parse_count(header.substr(header.rfind('/') + 1));
+  const std::optional<uint64_t> total = parse_number<uint64_t>(header.substr(header.rfind('/') + 1));
   if (total && *total <= range.position && body.empty()) return {};
   const uint64_t last = std::min(last_position(range), total.value_or(UINT64_MAX) - 1);
   if (!header.starts_with(fmt::format("bytes {}-{}/", range.position, last)) ||
@@ -171,7 +166,7 @@ store_result<> trim_to_range(runtime::TransferResponse& response, ByteRange rang
 }
 
 store_result<ObjectInfo> parse_head(const runtime::TransferResponse& response) {
-  const std::optional<uint64_t> size_bytes = parse_count(response.header("content-length"));
+  const std::optional<uint64_t> size_bytes = parse_number<uint64_t>(response.header("content-length"));
   const std::optional<int64_t> modified_ms = from_http_time(response.header("last-modified"));
   if (!size_bytes || !modified_ms)
     return malformed(fmt::format("the response lacks Content-Length or Last-Modified; {}", check_endpoint));
@@ -189,7 +184,7 @@ store_result<ListingPage> parse_listing(ByteView body, std::string_view prefix) 
   ListingPage page;
   for (const pugi::xml_node object : root.children("Contents")) {
     std::string key = decode(object.child_value("Key"));
-    const std::optional<uint64_t> size_bytes = parse_count(object.child_value("Size"));
+    const std::optional<uint64_t> size_bytes = parse_number<uint64_t>(object.child_value("Size"));
     const std::optional<int64_t> modified_ms = from_iso_time(object.child_value("LastModified"));
     if (!key.starts_with(prefix) || !size_bytes || !modified_ms) return malformed("the listing has an invalid object");
     if (key.ends_with('/')) continue;  // a "folder" that someone made in a web console

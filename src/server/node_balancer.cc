@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "balancer/continuous_balancer.h"
-#include "base/ascii_case.h"
 #include "base/log.h"
+#include "base/text.h"
 
 namespace moldau::server {
 

@@ -3,19 +3,12 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
-#include <charconv>
 #include <optional>
+
+#include "base/text.h"
 
 namespace moldau::storage {
 namespace {
-
-template <class Integer>
-std::optional<Integer> parse_number(std::string_view text) {
-  Integer value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 // Removes and returns the first line of `rest`. Returns null if `rest` is empty.
 std::optional<std::string_view> next_line(std::string_view& rest) {

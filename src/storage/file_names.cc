@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <charconv>
 
 #include "base/assert.h"
+#include "base/text.h"
 
 namespace moldau::storage {
 namespace {
@@ -58,10 +58,9 @@ std::string file_path(std::string_view directory, Offset base_offset, FileKind k
 std::optional<SegmentFileName> parse_file_name(std::string_view name) {
   if (name.size() <= offset_digits) return std::nullopt;
   SegmentFileName parsed;
-  int64_t base = 0;
-  const auto [end, error] = std::from_chars(name.begin(), name.begin() + offset_digits, base);
-  if (error != std::errc{} || end != name.data() + offset_digits || base < 0) return std::nullopt;
-  parsed.base_offset = Offset(base);
+  const auto base = parse_number(name.substr(0, offset_digits), 0);
+  if (!base) return std::nullopt;
+  parsed.base_offset = Offset(*base);
   std::string_view rest = name.substr(offset_digits);
   for (const FileStage stage : suffixed_stages) {
     if (rest.ends_with(suffix(stage))) {

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/assert.h"
+#include "base/text.h"
 
 namespace moldau::storage {
 namespace {
@@ -53,9 +53,8 @@ std::optional<PartitionDirectory> parse_partition_directory(std::string_view nam
   }
   const size_t dash = name.rfind('-');
   if (dash == std::string_view::npos || dash == 0) return std::nullopt;
-  const std::string_view number = name.substr(dash + 1);
-  const auto [end, error] = std::from_chars(number.data(), number.data() + number.size(), parsed.partition);
-  if (error != std::errc{} || end != number.data() + number.size() || parsed.partition < 0) return std::nullopt;
+  parsed.partition = parse_number<int32_t>(name.substr(dash + 1)).value_or(-1);
+  if (parsed.partition < 0) return std::nullopt;
   parsed.topic = name.substr(0, dash);
   return parsed;
 }

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 
 #include "base/log.h"
 #include "base/sidecar.h"
+#include "base/text.h"
 
 namespace moldau::storage {
 
@@ -39,11 +39,7 @@ std::string_view value_of(std::string_view text, std::string_view key) {
   return {};
 }
 
-int64_t parse_number_or(std::string_view text, int64_t fallback) {
-  int64_t number = fallback;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && end == text.data() + text.size() ? number : fallback;
-}
+int64_t parse_number_or(std::string_view text, int64_t fallback) { return parse_number(text).value_or(fallback); }
 
 task<io_result<>> write_in_place(FilePtr file, std::string text) {
   const ByteView parts[] = {as_bytes(text)};

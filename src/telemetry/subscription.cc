@@ -12,7 +12,7 @@ namespace moldau::telemetry {
 
 namespace {
 
-using metadata::trimmed;
+using trimmed;
 
 std::string property_of(const Client& client, std::string_view name) {
   if (name == "client_instance_id") return client.instance_id.to_string();

@@ -1,7 +1,7 @@
 #include "tiers/tiered_storage.h"
 
-#include "base/ascii_case.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "objects/open_store.h"
 #include "tiers/backup/backup.h"
 #include "tiers/backup/lost_logs.h"

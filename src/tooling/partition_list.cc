@@ -1,8 +1,9 @@
 #include "tooling/partition_list.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
+
+#include "base/text.h"
 
 namespace moldau::tooling {
 
@@ -11,11 +12,7 @@ namespace {
 constexpr int32_t max_partition_list_size = 1'000'000;
 
 std::optional<int32_t> parse_index(std::string_view text) {
-  int32_t index = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), index);
-  if (error != std::errc{} || end != text.data() + text.size() || index < 0 || index >= max_partition_list_size)
-    return std::nullopt;
-  return index;
+  return parse_number<int32_t>(text, 0, max_partition_list_size - 1);
 }
 
 }  // namespace

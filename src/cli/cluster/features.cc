@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <boost/json/object.hpp>
-#include <charconv>
 #include <memory>
 
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/key_value.h"
 #include "cli/session.h"
@@ -45,13 +45,8 @@ std::optional<std::vector<client::FeatureUpdate>> parse_levels(const Context& co
   std::vector<client::FeatureUpdate> changes;
   for (const std::string& text : options.set) {
     const auto parsed = parse_key_value(text);
-    int level = -1;
-    if (parsed) {
-      const auto [end, error] =
-          std::from_chars(parsed->second.data(), parsed->second.data() + parsed->second.size(), level);
-      if (error != std::errc{} || end != parsed->second.data() + parsed->second.size()) level = -1;
-    }
-    if (level < 0 || level > INT16_MAX) {
+    const int level = parsed ? parse_number<int16_t>(parsed->second).value_or(-1) : -1;
+    if (level < 0) {
       print_error(context, fmt::format("invalid level '{}'", text),
                   "Use --set NAME=LEVEL, such as --set kraft.version=1");
       return std::nullopt;

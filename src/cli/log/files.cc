@@ -7,11 +7,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 #include <filesystem>
 #include <tuple>
 #include <utility>
+
+#include "base/text.h"
 
 namespace moldau::cli {
 
@@ -36,14 +37,6 @@ constexpr std::string_view text_file_names[] = {"meta.properties",
                                                 "cleaner-offset-checkpoint",
                                                 ".kafka_cleanshutdown"};
 
-template <class Number>
-std::optional<Number> parse_file_number(std::string_view text) {
-  Number number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 // Sets topic and partition from a directory name such as "orders-3".
 void parse_partition_directory(std::string_view directory, LogFile& file) {
   // Strip the suffix from deleted, stray and future log directories, such as "orders-3.0123...cdef-delete".
@@ -51,7 +44,7 @@ void parse_partition_directory(std::string_view directory, LogFile& file) {
     directory = directory.substr(0, directory.rfind('.'));
   const size_t dash = directory.rfind('-');
   if (dash == std::string_view::npos) return;
-  const auto partition = parse_file_number<int32_t>(directory.substr(dash + 1));
+  const auto partition = parse_number<int32_t>(directory.substr(dash + 1));
   if (!partition || dash == 0) return;
   file.topic = directory.substr(0, dash);
   file.partition = *partition;
@@ -74,7 +67,7 @@ std::optional<LogFile> log_file_of(const std::string& path) {
       file.topic = "__cluster_metadata";
       return file;
     }
-    const auto base_offset = parse_file_number<int64_t>(stem.substr(0, std::min<size_t>(stem.size(), 20)));
+    const auto base_offset = parse_number<int64_t>(stem.substr(0, std::min<size_t>(stem.size(), 20)));
     if (stem.size() < 20 || !base_offset) return std::nullopt;
     file.base_offset = *base_offset;
     return file;

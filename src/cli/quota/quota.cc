@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <boost/json/object.hpp>
-#include <charconv>
 #include <memory>
 
+#include "base/text.h"
 #include "cli/key_value.h"
 #include "cli/session.h"
 #include "cli/units.h"
@@ -65,9 +65,7 @@ std::optional<double> parse_value(const std::string& key, const std::string& tex
     const auto bytes = parse_size(text);
     return bytes ? std::optional(static_cast<double>(*bytes)) : std::nullopt;
   }
-  double value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc{} && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
+  return parse_number<double>(text);
 }
 
 bool validate_quota_key(const Context& context, const client::QuotaEntity& entity, const std::string& key) {

@@ -2,8 +2,8 @@
 
 #include <unistd.h>
 
-#include "base/ascii_case.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "base/version.h"
 #include "console/api/console.h"
 #include "http/http_server.h"

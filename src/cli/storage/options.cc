@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "base/text.h"
 #include "cli/scram_user.h"
 #include "metadata/config/host_port.h"
 #include "metadata/new_cluster.h"
@@ -21,11 +21,9 @@ result<Levels, std::string> parse_features(const std::vector<std::string>& args)
   Levels levels;
   for (const std::string& text : args) {
     const size_t equals = std::min(text.find('='), text.size());
-    const char* const end = text.data() + text.size();
-    int16_t level = -1;
-    if (equals == text.size() || std::from_chars(text.data() + equals + 1, end, level).ptr != end || level < 0)
-      return fail(fmt::format("--feature {}: expected NAME=LEVEL, such as group.version=1", text));
-    levels[text.substr(0, equals)] = level;
+    const auto level = parse_number<int16_t>(text.substr(std::min(equals + 1, text.size())), 0);
+    if (!level) return fail(fmt::format("--feature {}: expected NAME=LEVEL, such as group.version=1", text));
+    levels[text.substr(0, equals)] = *level;
   }
   return levels;
 }

@@ -1,10 +1,10 @@
 #include <fmt/format.h>
 
-#include <charconv>
 #include <memory>
 #include <ranges>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/progress.h"
 #include "cli/scram_user.h"
@@ -50,11 +50,9 @@ result<void, std::string> check_restored_store(const RestoreArguments& arguments
 result<void, std::string> check_restore_arguments(RestoreArguments& arguments, const StoreConfig& config) {
   MOLDAU_CHECK(check_restored_store(arguments, *config.tiering.store));
   for (const auto part : std::views::split(arguments.brokers, ',')) {
-    const std::string_view text(part.begin(), part.end());
-    int32_t id = -1;
-    if (std::from_chars(text.data(), text.data() + text.size(), id).ptr != text.data() + text.size() || id < 0)
-      return fail(fmt::format("invalid --brokers '{}': use node ids, such as 1,2,3", arguments.brokers));
-    arguments.options.brokers.insert(id);
+    const auto id = parse_number<int32_t>(std::string_view(part), 0);
+    if (!id) return fail(fmt::format("invalid --brokers '{}': use node ids, such as 1,2,3", arguments.brokers));
+    arguments.options.brokers.insert(*id);
   }
   if (arguments.first_voter >= 0) arguments.options.first_voter = arguments.first_voter;
   const auto quiet_ms = parse_duration_ms(arguments.quiet_time);

@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
+#include "base/text.h"
 #include "protocol/messages/describe_configs_request.h"
 #include "protocol/messages/describe_configs_response.h"
 #include "protocol/messages/incremental_alter_configs_request.h"
@@ -94,10 +93,7 @@ task<client_result<BrokerPtr>> config_broker(Cluster& cluster, std::optional<int
 std::optional<int64_t> config_as_number(const ConfigEntries& entries, const std::string& name) {
   const auto entry = entries.find(name);
   if (entry == entries.end() || !entry->second.value) return std::nullopt;
-  const std::string& text = *entry->second.value;
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
+  return parse_number(*entry->second.value);
 }
 
 task<client_result<std::map<std::string, ConfigEntries>>> describe_topic_configs(Cluster& cluster,

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "client/admin/configs.h"
 #include "client/admin/nodes.h"
 #include "protocol/messages/add_raft_voter_request.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "security/login/make_sasl_listener.h"
 #include "security/tls/settings.h"
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <boost/url/pct_string_view.hpp>
-#include <charconv>
 #include <ranges>
 
+#include "base/text.h"
 #include "tooling/config_units.h"
 
 namespace moldau::console {
@@ -47,11 +47,8 @@ std::string_view ApiRequest::query_parameter(std::string_view name) const {
 
 int64_t ApiRequest::int_query_parameter(std::string_view name, int64_t fallback, int64_t min_value,
                                         int64_t max_value) const {
-  const std::string_view text = query_parameter(name);
-  int64_t value = fallback;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return fallback;
-  return std::clamp(value, min_value, max_value);
+  const auto value = parse_number(query_parameter(name));
+  return value ? std::clamp(*value, min_value, max_value) : fallback;
 }
 
 std::optional<std::string> ApiRequest::body_string(std::string_view name) const {

@@ -1,6 +1,7 @@
 #include <boost/json/array.hpp>
 #include <ranges>
 
+#include "base/text.h"
 #include "client/admin/configs.h"
 #include "client/admin/log_directories.h"
 #include "client/admin/nodes.h"
@@ -87,10 +88,8 @@ task<ApiResult> show_cluster(client::Cluster& cluster, const ApiRequest&) {
 }
 
 task<ApiResult> show_broker_settings(client::Cluster& cluster, const ApiRequest& request) {
-  int32_t id = -1;
-  const std::string& text = request.path[1];
-  if (std::from_chars(text.data(), text.data() + text.size(), id).ec != std::errc())
-    co_return fail(bad_request("the broker id must be a number"));
+  const int32_t id = parse_number<int32_t>(request.path[1]).value_or(-1);
+  if (id < 0) co_return fail(bad_request("the broker id must be a number"));
   MOLDAU_CO_TRY(const auto entries, co_await client::describe_broker_configs(cluster, id, std::nullopt));
   co_return boost::json::value(
       boost::json::object{{"broker", id}, {"settings", tooling::settings_json(std::views::values(entries))}});

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 
 namespace moldau::console {
 

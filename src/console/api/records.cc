@@ -5,12 +5,12 @@
 
 #include <algorithm>
 #include <boost/json/array.hpp>
-#include <charconv>
 #include <chrono>
 #include <map>
 #include <tuple>
 #include <utility>
 
+#include "base/text.h"
 #include "client/fetcher.h"
 #include "client/offsets.h"
 #include "console/api/handlers.h"
@@ -41,15 +41,10 @@ std::optional<Positions> parse_positions(std::string_view text) {
     const size_t end = std::min(text.find(','), text.size());
     const std::string_view entry = text.substr(0, end);
     const size_t colon = entry.find(':');
-    int32_t partition = -1;
-    int64_t offset = -1;
-    if (colon == std::string_view::npos ||
-        std::from_chars(entry.begin(), entry.begin() + colon, partition).ptr != entry.data() + colon ||
-        std::from_chars(entry.data() + colon + 1, entry.data() + entry.size(), offset).ptr !=
-            entry.data() + entry.size() ||
-        partition < 0 || offset < 0)
-      return std::nullopt;
-    positions[partition] = offset;
+    const auto partition = parse_number<int32_t>(entry.substr(0, colon), 0);
+    const auto offset = parse_number(entry.substr(colon + 1), 0);
+    if (colon == std::string_view::npos || !partition || !offset) return std::nullopt;
+    positions[*partition] = *offset;
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   return positions;
@@ -410,10 +405,8 @@ task<ApiResult> read_records(client::Cluster& cluster, const ApiRequest& request
   }
   MOLDAU_CO_TRY(Positions starts, co_await scanner.lookup_offsets(client::earliest_offset, partitions));
   if (from != "start") {
-    int64_t number = -1;
-    const std::string_view digits = from.substr(from.starts_with('@') ? 1 : 0);
-    if (std::from_chars(digits.data(), digits.data() + digits.size(), number).ptr != digits.data() + digits.size() ||
-        number < 0)
+    const int64_t number = parse_number(from.substr(from.starts_with('@') ? 1 : 0)).value_or(-1);
+    if (number < 0)
       co_return fail(bad_request("'from' must be start, a timestamp in milliseconds, or an offset such as @17"));
     MOLDAU_CO_TRY(const Positions ends, co_await scanner.lookup_offsets(client::latest_offset, partitions));
     Positions by_time;

@@ -9,8 +9,8 @@
 #include <cstdlib>
 #include <unordered_set>
 
-#include "base/ascii_case.h"
 #include "base/assert.h"
+#include "base/text.h"
 #include "metadata/config/host_port.h"
 #include "metadata/config/iso_duration.h"
 
@@ -176,13 +176,6 @@ std::optional<ConfigValue> parse_as_type(ConfigType type, std::string_view text)
 
 }  // namespace
 
-std::string_view trimmed(std::string_view text) {
-  const auto is_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
-}
-
 std::vector<std::string> split_list(std::string_view text) {
   text = trimmed(text);
   std::vector<std::string> entries;
@@ -197,10 +190,7 @@ std::vector<std::string> split_list(std::string_view text) {
 
 std::optional<int64_t> parse_integer(std::string_view text, int64_t min, int64_t max) {
   if (text.size() > 1 && text.front() == '+' && is_digit(text[1])) text.remove_prefix(1);
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || value < min || value > max) return std::nullopt;
-  return value;
+  return parse_number(text, min, max);
 }
 
 result<ConfigValue, ConfigError> parse_config_value(const ConfigKey& key, std::string_view text) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "metadata/config/config_key.h"
 
 namespace moldau::metadata {
@@ -38,9 +39,6 @@ struct ConfigError {
 
 // Formats a number like Java's Double.toString().
 [[nodiscard]] std::string format_java_double(double value);
-
-// Strips leading and trailing characters up to U+0020, like Java's String.trim.
-[[nodiscard]] std::string_view trimmed(std::string_view text);
 
 // Splits on commas and trims each entry; a blank string yields an empty list.
 [[nodiscard]] std::vector<std::string> split_list(std::string_view text);

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/ascii_case.h"
 #include "base/assert.h"
+#include "base/text.h"
 #include "metadata/config/listeners.h"
 
 namespace moldau::metadata {

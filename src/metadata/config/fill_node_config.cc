@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <concepts>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "metadata/config/host_port.h"
 #include "metadata/config/node_config_rules.h"
 #include "metadata/config/topic_defaults.h"

@@ -1,6 +1,6 @@
 #include "metadata/config/iso_duration.h"
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "metadata/config/config_value.h"
 
 namespace moldau::metadata {

@@ -7,7 +7,7 @@
 #include <map>
 #include <optional>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "metadata/config/host_port.h"
 #include "metadata/config/split_map.h"
 

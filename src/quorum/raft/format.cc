@@ -3,9 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <utility>
+
+#include "base/text.h"
 
 namespace moldau::raft {
 
@@ -21,26 +22,12 @@ std::string escape_property(std::string_view value) {
   return text;
 }
 
-std::string_view trim_whitespace(std::string_view text) {
-  constexpr std::string_view whitespace = " \t\r\f";
-  const size_t begin = text.find_first_not_of(whitespace);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(whitespace) - begin + 1);
-}
-
 std::string unescape_property(std::string_view text) {
   std::string value;
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '\\' && i + 1 < text.size()) ++i;
     value += text[i];
   }
-  return value;
-}
-
-std::optional<int32_t> parse_number(std::string_view text) {
-  int32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
   return value;
 }
 
@@ -70,14 +57,13 @@ result<MetaProperties, std::string> read_meta_properties(std::string_view text) 
   std::map<std::string, std::string, std::less<>> values;
   while (!text.empty()) {
     const size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = trim_whitespace(text.substr(0, end));
+    const std::string_view line = trimmed(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
     if (line.empty() || line.front() == '#' || line.front() == '!') continue;
     const size_t separator = line.find_first_of("=:");
     if (separator == std::string_view::npos)
       return fail(fmt::format("meta.properties has a line without '=': {}", line));
-    values[std::string(trim_whitespace(line.substr(0, separator)))] =
-        unescape_property(trim_whitespace(line.substr(separator + 1)));
+    values[std::string(trimmed(line.substr(0, separator)))] = unescape_property(trimmed(line.substr(separator + 1)));
   }
   const auto value = [&](std::string_view name) -> const std::string* {
     const auto found = values.find(name);
@@ -93,7 +79,7 @@ result<MetaProperties, std::string> read_meta_properties(std::string_view text) 
   if (const std::string* id = value("cluster.id")) properties.cluster_id = *id;
   if (properties.cluster_id.empty()) return fail(std::string("meta.properties has no cluster.id"));
   const std::string* node = value("node.id");
-  const auto node_id = node == nullptr ? std::nullopt : parse_number(*node);
+  const auto node_id = node == nullptr ? std::nullopt : parse_number<int32_t>(*node);
   if (!node_id || *node_id < 0) return fail(std::string("meta.properties has no node.id"));
   properties.node_id = *node_id;
   if (const std::string* directory = value("directory.id")) {

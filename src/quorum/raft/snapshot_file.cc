@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <utility>
 
+#include "base/text.h"
 #include "quorum/raft/metadata_batch.h"
 
 namespace moldau::raft {
@@ -17,14 +17,6 @@ constexpr size_t epoch_digits = 10;
 // Kafka reads snapshots through an 8 MiB buffer, which must hold a whole batch.
 constexpr size_t max_snapshot_batch_bytes = 1024 * 1024;
 
-template <class Number>
-std::optional<Number> parse_digits(std::string_view digits) {
-  Number value = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (error != std::errc{} || end != digits.data() + digits.size() || value < 0) return std::nullopt;
-  return value;
-}
-
 }  // namespace
 
 std::string snapshot_file_name(SnapshotId id) {
@@ -35,8 +27,8 @@ std::optional<SnapshotId> parse_snapshot_file_name(std::string_view name) {
   if (name.size() != offset_digits + 1 + epoch_digits + suffix.size() || !name.ends_with(suffix) ||
       name[offset_digits] != '-')
     return std::nullopt;
-  const auto offset = parse_digits<int64_t>(name.substr(0, offset_digits));
-  const auto epoch = parse_digits<int32_t>(name.substr(offset_digits + 1, epoch_digits));
+  const auto offset = parse_number<int64_t>(name.substr(0, offset_digits), 0);
+  const auto epoch = parse_number<int32_t>(name.substr(offset_digits + 1, epoch_digits), 0);
   if (!offset || !epoch) return std::nullopt;
   return SnapshotId{Offset(*offset), LeaderEpoch(*epoch)};
 }

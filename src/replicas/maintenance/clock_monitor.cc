@@ -1,10 +1,10 @@
 #include "replicas/maintenance/clock_monitor.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "storage/state_file.h"
 
 namespace moldau::replicas {
@@ -23,13 +23,6 @@ std::string_view value_of(std::string_view text, std::string_view key) {
   if (at == std::string_view::npos) return {};
   text.remove_prefix(at + key.size());
   return text.substr(0, text.find(' '));
-}
-
-std::optional<int64_t> parse_clock_value(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && end == text.data() + text.size() && !text.empty() ? std::optional(number)
-                                                                                   : std::nullopt;
 }
 
 }  // namespace
@@ -53,8 +46,8 @@ task<void> ClockMonitor::start() {
 }
 
 void ClockMonitor::restore(std::string_view contents) {
-  const auto wall_ms = parse_clock_value(value_of(contents, "wall.ms="));
-  const auto uptime_ms = parse_clock_value(value_of(contents, "uptime.ms="));
+  const auto wall_ms = parse_number(value_of(contents, "wall.ms="));
+  const auto uptime_ms = parse_number(value_of(contents, "uptime.ms="));
   if (!wall_ms || !uptime_ms)
     return log_warning("the time saved in {} cannot be read; trusting the current wall clock", directory_);
   const std::string_view boot_id = value_of(contents, "boot.id=");

@@ -7,7 +7,7 @@
 #include <charconv>
 #include <optional>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "runtime/real/curl_library.h"
 
 namespace moldau::runtime::real {
@@ -125,8 +125,8 @@ CURLcode configure(const Curl& curl, CURL* handle, Exchange& exchange) {
   set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   set(CURLOPT_NOSIGNAL, 1L);
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
-  (void)curl.easy_setopt(handle, CURLOPT_QUICK_EXIT,
-                         1L);  // otherwise a canceled transfer still waits for its DNS lookup
+  // Otherwise a canceled transfer still waits for its DNS lookup.
+  (void)curl.easy_setopt(handle, CURLOPT_QUICK_EXIT, 1L);
 #endif
   set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request.connect_timeout_ms));
   set(CURLOPT_LOW_SPEED_LIMIT, 1024L);
@@ -180,6 +180,7 @@ FailureKind kind_of(CURLcode code) {
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
     case CURLE_UNSUPPORTED_PROTOCOL:
+    case CURLE_BAD_FUNCTION_ARGUMENT:
     case CURLE_UNKNOWN_OPTION:
     case CURLE_NOT_BUILT_IN:
       return FailureKind::setup;
@@ -191,29 +192,30 @@ FailureKind kind_of(CURLcode code) {
 }  // namespace
 
 CurlSession::~CurlSession() {
-  if (easy_ != nullptr) loaded_curl().easy_cleanup(easy_);
   if (multi_ != nullptr) (void)loaded_curl().multi_cleanup(multi_);
 }
 
 TransferResult CurlSession::perform(const TransferRequest& request) {
   const Curl& curl = loaded_curl();
   if (!curl.load_error.empty()) return fail(TransferError{FailureKind::setup, curl.load_error});
-  if (easy_ == nullptr) easy_ = curl.easy_init();
+  // The connections stay in multi_. An easy handle is not reused: after some failures, a reset does not clear its
+  // state.
+  std::unique_ptr<CURL, decltype(curl.easy_cleanup)> easy(curl.easy_init(), curl.easy_cleanup);
   if (multi_ == nullptr) multi_ = curl.multi_init();
-  if (easy_ == nullptr || multi_ == nullptr)
+  if (easy == nullptr || multi_ == nullptr)
     return fail(TransferError{FailureKind::network, "libcurl is out of memory or file descriptors"});
 
   Exchange exchange{.request = request};
   std::array<char, CURL_ERROR_SIZE> reason{};
   const std::unique_ptr<curl_slist, decltype(curl.slist_free_all)> headers(header_list(curl, request),
                                                                            curl.slist_free_all);
-  CURLcode code = configure(curl, easy_, exchange);
-  (void)curl.easy_setopt(easy_, CURLOPT_HTTPHEADER, headers.get());
-  (void)curl.easy_setopt(easy_, CURLOPT_ERRORBUFFER, reason.data());
-  (void)curl.multi_add_handle(multi_, easy_);
+  CURLcode code = configure(curl, easy.get(), exchange);
+  (void)curl.easy_setopt(easy.get(), CURLOPT_HTTPHEADER, headers.get());
+  (void)curl.easy_setopt(easy.get(), CURLOPT_ERRORBUFFER, reason.data());
+  (void)curl.multi_add_handle(multi_, easy.get());
   if (code == CURLE_OK) code = drive(curl, multi_, exchange);
-  (void)curl.multi_remove_handle(multi_, easy_);
-  curl.easy_reset(easy_);  // forgets the pointers into this frame
+  (void)curl.multi_remove_handle(multi_, easy.get());
+  easy.reset();  // it points into this frame
 
   if (exchange.failure) return fail(std::move(*exchange.failure));
   if (code == CURLE_OK || exchange.is_cut_off) return std::move(exchange.response);

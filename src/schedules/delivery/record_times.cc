@@ -3,18 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/text.h"
 
 namespace moldau::delivery {
 
 using protocol::RecordHeader;
 
 static std::optional<int64_t> parse_header_number(const RecordHeader& header) {
-  const std::string_view text = as_text(header.value.value_or(ByteView()));
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number < 0) return std::nullopt;
-  return number;
+  return parse_number(as_text(header.value.value_or(ByteView())), 0);
 }
 
 static int64_t saturating_add_ms(int64_t time_ms, int64_t delta_ms) {

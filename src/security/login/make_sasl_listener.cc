@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/config_value.h"
 #include "security/login/token_login.h"

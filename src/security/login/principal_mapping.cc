@@ -5,7 +5,7 @@
 
 #include <span>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 
 namespace moldau::security {
 namespace {

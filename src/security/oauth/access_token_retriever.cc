@@ -13,6 +13,7 @@
 
 #include "base/base64.h"
 #include "base/human_readable.h"
+#include "base/text.h"
 #include "runtime/backoff.h"
 #include "security/sasl/crypto.h"
 #include "security/sasl/jwt_signing.h"
@@ -43,12 +44,6 @@ std::optional<boost::json::object> parse_object(std::string_view text) {
 std::string string_member(const boost::json::object& object, std::string_view name) {
   const auto* value = object.if_contains(name);
   return value && value->is_string() ? std::string(value->get_string()) : std::string();
-}
-
-std::string_view trimmed_token(std::string_view text) {
-  const auto begin = text.find_first_not_of(" \t\r\n");
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(" \t\r\n") + 1 - begin);
 }
 
 // Formats the provider's error response: {"error": "invalid_client", "error_description": ...} (RFC 6749, section 5.2).
@@ -178,8 +173,8 @@ task<result<std::string, AccessTokenRetriever::TokenError>> AccessTokenRetriever
   }
   if (const auto body = parse_object(as_text(response->body)))
     for (const std::string_view name : {"access_token", "id_token"})
-      if (const std::string text = string_member(*body, name); !trimmed_token(text).empty())
-        co_return std::string(trimmed_token(text));
+      if (const std::string text = string_member(*body, name); !trimmed(text).empty())
+        co_return std::string(trimmed(text));
   co_return fail(TokenError{"returned no access_token", true});
 }
 
@@ -252,7 +247,7 @@ task<result<std::string, std::string>> AccessTokenRetriever::make_assertion() {
 task<result<std::string, std::string>> AccessTokenRetriever::read_token_file(std::string_view key, std::string path) {
   const auto bytes = co_await environment_.files().read_external(std::move(path), max_file_bytes);
   if (!bytes) co_return fail(fmt::format("{}: {}", key, bytes.error().message()));
-  co_return std::string(trimmed_token(as_text(*bytes)));
+  co_return std::string(trimmed(as_text(*bytes)));
 }
 
 }  // namespace moldau::oauth

@@ -2,26 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
-#include "base/ascii_case.h"
+#include "base/text.h"
 
 namespace moldau::oauth {
-namespace {
-
-std::string_view trim_whitespace(std::string_view text) {
-  constexpr std::string_view whitespace = " \t\r\n";
-  const auto begin = text.find_first_not_of(whitespace);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(whitespace) + 1 - begin);
-}
-
-}  // namespace
+namespace {}  // namespace
 
 std::optional<std::string> Settings::get_string(std::string_view key) const {
   const auto found = configs_.find(key);
-  if (found == configs_.end() || trim_whitespace(found->second).empty()) return std::nullopt;
-  return std::string(trim_whitespace(found->second));
+  if (found == configs_.end() || trimmed(found->second).empty()) return std::nullopt;
+  return std::string(trimmed(found->second));
 }
 
 std::string Settings::get_string_or(std::string_view key, std::string_view default_value) const {
@@ -33,7 +22,7 @@ std::vector<std::string> Settings::get_list(std::string_view key) const {
   const std::string all = get_string_or(key, "");
   for (std::string_view rest = all; !rest.empty();) {
     const auto comma = std::min(rest.find(','), rest.size());
-    if (const auto entry = trim_whitespace(rest.substr(0, comma)); !entry.empty()) entries.emplace_back(entry);
+    if (const auto entry = trimmed(rest.substr(0, comma)); !entry.empty()) entries.emplace_back(entry);
     rest.remove_prefix(std::min(comma + 1, rest.size()));
   }
   return entries;
@@ -44,11 +33,8 @@ bool Settings::get_bool(std::string_view key) const { return lower_case(get_stri
 result<int64_t, std::string> Settings::get_int_or(std::string_view key, int64_t default_value) const {
   const auto raw = get_string(key);
   if (!raw) return default_value;
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(raw->data(), raw->data() + raw->size(), number);
-  if (error != std::errc() || end != raw->data() + raw->size() || number < 0)
-    return fail(fmt::format("{}: '{}' is not a non-negative integer", key, *raw));
-  return number;
+  if (const auto number = parse_number(*raw, 0)) return *number;
+  return fail(fmt::format("{}: '{}' is not a non-negative integer", key, *raw));
 }
 
 result<std::string, std::string> Settings::get_url(std::string_view key) const {

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 
 namespace moldau::sasl {
 namespace {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 
 namespace moldau::sasl {
 namespace {

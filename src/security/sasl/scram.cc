@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include "base/assert.h"
 #include "base/base64.h"
+#include "base/text.h"
 
 namespace moldau::sasl {
 
@@ -264,12 +264,8 @@ result<ClientStep, std::string> ScramClient::handle_server_first(std::string_vie
     return fail(std::string("the broker's first SCRAM message is malformed"));
   const std::string_view nonce = (*attributes)[0].value;
   const auto salt = from_base64((*attributes)[1].value);
-  const std::string_view iterations_text = (*attributes)[2].value;
-  int32_t iterations = 0;
-  const auto [end, error] =
-      std::from_chars(iterations_text.data(), iterations_text.data() + iterations_text.size(), iterations);
-  if (!salt || error != std::errc() || end != iterations_text.data() + iterations_text.size() ||
-      !nonce.starts_with(nonce_) || nonce.size() == nonce_.size())
+  const int32_t iterations = parse_number<int32_t>((*attributes)[2].value).value_or(-1);
+  if (!salt || iterations < 0 || !nonce.starts_with(nonce_) || nonce.size() == nonce_.size())
     return fail(std::string("the broker's first SCRAM message is malformed"));
   if (iterations < min_scram_iterations || iterations > max_accepted_iterations)
     return fail(fmt::format("the broker requested {} SCRAM iterations; the allowed range is {} to {}", iterations,

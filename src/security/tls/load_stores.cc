@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "security/tls/store.h"
 
 namespace moldau::tls {

@@ -1,14 +1,10 @@
 #include "security/tls/settings.h"
 
+#include "base/text.h"
+
 namespace moldau::tls {
 
 static constexpr std::string_view ssl_prefix = "ssl.";
-
-static std::string_view trim_whitespace(std::string_view text) {
-  const size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1);
-}
 
 Settings::Settings(const Map& configs, std::string_view prefix) {
   for (const auto& [configured_key, text] : configs)
@@ -37,8 +33,7 @@ std::vector<std::string> Settings::list(std::string_view key) const {
   std::string_view rest = text == nullptr ? std::string_view() : *text;
   while (!rest.empty()) {
     const size_t comma = rest.find(',');
-    if (const std::string_view entry = trim_whitespace(rest.substr(0, comma)); !entry.empty())
-      entries.emplace_back(entry);
+    if (const std::string_view entry = trimmed(rest.substr(0, comma)); !entry.empty()) entries.emplace_back(entry);
     rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
   }
   return entries;

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "base/ascii_case.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "metadata/config/config_map.h"
 #include "metadata/config/config_value.h"
 #include "metadata/config/ip_overrides.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/java_classes.h"
 #include "security/login/make_sasl_listener.h"

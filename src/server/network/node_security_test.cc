@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "runtime/simulated/world.h"
 #include "security/tls/certificates_for_test.h"

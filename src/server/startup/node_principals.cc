@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/ascii_case.h"
+#include "base/text.h"
 #include "metadata/config/config_value.h"
 #include "security/login/make_sasl_listener.h"
 #include "security/login/principal_mapping.h"

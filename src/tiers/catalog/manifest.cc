@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 #include <map>
 
 #include "base/crc32c.h"
+#include "base/text.h"
 
 namespace moldau::tiers {
 
@@ -93,8 +93,7 @@ class ManifestFields {
     std::map<int32_t, int64_t> sorted;
     if (value != nullptr && value->is_object())
       for (const auto& [key, start] : value->get_object()) {
-        int32_t epoch = -1;
-        std::from_chars(key.data(), key.data() + key.size(), epoch);
+        const int32_t epoch = parse_number<int32_t>(key).value_or(-1);
         if (epoch >= 0 && start.is_int64() && start.get_int64() >= 0) sorted[epoch] = start.get_int64();
       }
     LeaderEpochs parsed;

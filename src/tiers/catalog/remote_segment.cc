@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
+#include "base/text.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::tiers {
@@ -71,11 +71,8 @@ std::optional<ObjectName> parse_object_key(std::string_view key) {
   const auto segment_id = Uuid::parse(file.substr(base_offset_digits + 1, uuid_length));
   const auto* const suffix = std::ranges::find(object_suffixes, file.substr(base_offset_digits + 1 + uuid_length));
   if (!topic || !segment_id || suffix == object_suffixes.end()) return std::nullopt;
-  int32_t index = -1;
-  int64_t base_offset = -1;
-  std::from_chars(key.data() + topic_end + 1, key.data() + partition_end, index);
-  // NOLINTNEXTLINE(*-stringview-data-usage): the call is given both ends
-  std::from_chars(file.data(), file.data() + base_offset_digits, base_offset);
+  const int32_t index = parse_number<int32_t>(key.substr(topic_end + 1, partition_end - topic_end - 1)).value_or(-1);
+  const int64_t base_offset = parse_number(file.substr(0, base_offset_digits)).value_or(-1);
   ObjectName name{topic->name,
                   {topic->id, index},
                   Offset(base_offset),

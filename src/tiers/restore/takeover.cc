@@ -1,7 +1,6 @@
 #include "tiers/restore/takeover.h"
 
-#include <charconv>
-
+#include "base/text.h"
 #include "tiers/restore/source.h"
 
 namespace moldau::tiers {
@@ -36,9 +35,8 @@ task<log_result<std::optional<EarlierRestore>>> find_earlier_restore(ObjectStore
   EarlierRestore restore;
   for (const objects::ObjectInfo& object : listing.objects) {
     const std::string_view name = std::string_view(object.key).substr(prefix.size());
-    if (int32_t node = -1; name.starts_with(finished_node_name)) {
-      std::from_chars(name.data() + finished_node_name.size(), name.data() + name.size(), node);
-      restore.finished_nodes.insert(node);
+    if (name.starts_with(finished_node_name)) {
+      restore.finished_nodes.insert(parse_number<int32_t>(name.substr(finished_node_name.size())).value_or(-1));
     } else if (const auto point = PointName::parse(fmt::format("{}{}", all_points_prefix, name))) {
       restore.point = point;
     }
