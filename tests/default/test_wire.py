@@ -14,7 +14,7 @@ import subprocess
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from tests.harness import raw
+from tests.harness import messages, raw
 from tests.harness.checks import TIMEOUT, check, equal, shortened
 from tests.harness.node import BUILD, DATA
 from tests.harness.records import commit
@@ -145,3 +145,9 @@ def test_conversation(world):
             differences.append(f"{frame['case']} ({frame['note']}, {frame['listener']})\n"
                                f"  expected {shortened(json.dumps(expected), 600)}\n  actual   {shortened(json.dumps(actual), 600)}")
     check(len(frames) > 600 and not differences, f"{len(differences)} of {len(frames)} frames differ:\n" + "\n".join(differences[:20]))
+
+
+def test_malformed_share_coordinator_key(world):
+    """The key is GROUP:TOPIC_ID:PARTITION. kcl sends a bare group id, and retries for half a minute unless that is rejected."""
+    response = messages.call(world.node.port, "FindCoordinator", 6, {"keyType": 2, "coordinatorKeys": ["workers", "workers:x:0"]})
+    equal([each.get("errorCode") for each in response["coordinators"]], ["INVALID_REQUEST"] * 2, "the errors")

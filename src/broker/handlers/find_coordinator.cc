@@ -1,5 +1,6 @@
 // FindCoordinator: locates a group, transaction or share coordinator. Creates the coordinator's internal topic on first
 // use.
+#include "base/text.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/create_missing_topics.h"
@@ -38,6 +39,15 @@ static std::string_view topic_of(CoordinatorKeyType type) {
   return "";
 }
 
+// A share coordinator's key is GROUP:TOPIC_ID:PARTITION, where the group may contain colons (KIP-932).
+static bool is_valid_key(CoordinatorKeyType type, std::string_view key) {
+  if (type != CoordinatorKeyType::share) return true;
+  const size_t partition_at = key.rfind(':') + 1;
+  const size_t id_at = partition_at < 2 ? 0 : key.rfind(':', partition_at - 2) + 1;
+  return id_at > 1 && Uuid::parse(key.substr(id_at, partition_at - 1 - id_at)) &&
+         parse_number<int32_t>(key.substr(partition_at));
+}
+
 runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKey::find_coordinator> gate) {
   MOLDAU_DECODE(FindCoordinatorRequest, request, context);
   Broker& broker = context.broker;
@@ -67,7 +77,9 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
   // An unauthorized request must not auto-create the coordinator's internal topic.
   const auto type = static_cast<CoordinatorKeyType>(request.key_type);
   const std::string_view topic_name = topic_of(type);
-  const auto is_allowed = [&](const std::string& key) { return !topic_name.empty() && is_authorized(type, key); };
+  const auto is_allowed = [&](const std::string& key) {
+    return !topic_name.empty() && is_authorized(type, key) && is_valid_key(type, key);
+  };
   const bool any_allowed =
       context.version < 4 ? is_allowed(request.key) : std::ranges::any_of(request.coordinator_keys, is_allowed);
   if (any_allowed && context.image()->find_topic(topic_name) == nullptr)
@@ -75,6 +87,7 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
   const metadata::MetadataImagePtr image = context.image();
   const auto locate = [&](CoordinatorKeyType, const std::string& key) -> CoordinatorLocation {
     if (!is_authorized(type, key)) return authorization_error(type);
+    if (!is_valid_key(type, key)) return {.error = ErrorCode::invalid_request};
     const int32_t leader = leader_for(image->find_topic(topic_name), key);
     const metadata::Endpoint* endpoint =
         metadata::is_visible(*image, leader, context.connection.listener_name)
