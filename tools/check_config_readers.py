@@ -110,7 +110,8 @@ class Code:
 
     def reads_topic_key(self, key):
         table = "".join(d.text for d in self.all if d.path == TOPIC_FIELDS)
-        fields = re.findall(r"\bc\.(\w+)", re.search(rf'\{{"{re.escape(key)}",(.*?)\}},\n', table, re.S)[1])
+        statement = re.search(rf'<"{re.escape(key)}">[^;]*;', table)
+        fields = re.findall(r"\bc\.(\w+)", statement[0]) if statement else []
         return any(field in self.used_fields for field in fields) if fields else self.reads(key)
 
 

@@ -15,8 +15,8 @@ int32_t MeteredClient::max_fetch_bytes() const {
 
 MeteredClients::MeteredClients(SharedQuotaBuckets& buckets, const metadata::ConfigMap& config, MetricRegistry& metrics)
     : buckets_(buckets),
-      window_{.samples = static_cast<int32_t>(metadata::node_integer(config, "quota.window.num")),
-              .sample_duration_s = static_cast<int32_t>(metadata::node_integer(config, "quota.window.size.seconds"))},
+      window_{.samples = static_cast<int32_t>(metadata::node_value<"quota.window.num">(config)),
+              .sample_duration_s = static_cast<int32_t>(metadata::node_value<"quota.window.size.seconds">(config))},
       metrics_(metrics) {}
 
 MeteredClientPtr MeteredClients::find(const quotas::ClientQuotas& quotas, const std::string& user,

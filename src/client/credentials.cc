@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/text.h"
 #include "client/connection.h"
 #include "protocol/messages/sasl_authenticate_request.h"
 #include "protocol/messages/sasl_authenticate_response.h"
@@ -38,7 +39,7 @@ result<Credentials, std::string> make_credentials(const std::string& mechanism, 
     return credentials_with([user = std::string(*user), password = std::string(*password)]() -> ExchangePtr {
       return std::make_unique<sasl::PlainClient>(user, password);
     });
-  const bool is_token = login.option("tokenauth") == "true";
+  const bool is_token = lower_case(login.option("tokenauth").value_or("")) == "true";
   return credentials_with([=, user = std::string(*user), password = std::string(*password)]() -> ExchangePtr {
     return std::make_unique<sasl::ScramClient>(*scram, user, password, is_token);
   });

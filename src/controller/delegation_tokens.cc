@@ -75,9 +75,9 @@ ControllerResult<Response> token_error(ErrorCode error) {
 }  // namespace
 
 TokenConfig token_config(const metadata::ConfigMap& configs) {
-  return {.secret_key = metadata::node_string(configs, "delegation.token.secret.key"),
-          .max_lifetime_ms = metadata::node_integer(configs, "delegation.token.max.lifetime.ms"),
-          .expiry_time_ms = metadata::node_integer(configs, "delegation.token.expiry.time.ms")};
+  return {.secret_key = metadata::node_value<"delegation.token.secret.key">(configs),
+          .max_lifetime_ms = metadata::node_value<"delegation.token.max.lifetime.ms">(configs),
+          .expiry_time_ms = metadata::node_value<"delegation.token.expiry.time.ms">(configs)};
 }
 
 ControllerResult<protocol::CreateDelegationTokenResponse> create_token(

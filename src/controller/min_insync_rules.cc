@@ -3,10 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <string>
 #include <utility>
+
+#include "metadata/config/config.h"
 
 namespace moldau::controller {
 
@@ -15,24 +16,17 @@ using metadata::ResourceType;
 namespace {
 
 constexpr std::string_view min_insync_key = "min.insync.replicas";
-constexpr std::string_view unclean_key = "unclean.leader.election.enable";
 
-const std::string* effective_value(const metadata::MetadataImage& image, std::string_view topic, std::string_view key) {
-  const auto& topic_configs = image.find_configs(ResourceType::topic, topic);
-  if (const auto found = topic_configs.find(key); found != topic_configs.end()) return &found->second;
-  const auto& cluster_configs = image.find_configs(ResourceType::broker, "");
-  if (const auto found = cluster_configs.find(key); found != cluster_configs.end()) return &found->second;
-  return nullptr;
+template <metadata::KeyName key>
+auto effective_value(const metadata::MetadataImage& image, std::string_view topic, metadata::ValueOf<key> fallback) {
+  const auto own = image.config_of(ResourceType::topic, topic).template find<key>();
+  return own ? *own : image.config_of(ResourceType::broker, "").template find<key>().value_or(fallback);
 }
 
 }  // namespace
 
 int32_t effective_min_insync_replicas(const metadata::MetadataImage& image, std::string_view topic, int32_t fallback) {
-  const std::string* text = effective_value(image, topic, min_insync_key);
-  if (text == nullptr) return fallback;
-  int32_t value = fallback;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), value);
-  return error == std::errc{} && end == text->data() + text->size() ? value : fallback;
+  return static_cast<int32_t>(effective_value<"min.insync.replicas">(image, topic, fallback));
 }
 
 int16_t default_replication_factor(const metadata::MetadataImage& image, int32_t min_insync_fallback) {
@@ -42,8 +36,7 @@ int16_t default_replication_factor(const metadata::MetadataImage& image, int32_t
 }
 
 bool effective_unclean_leader_election(const metadata::MetadataImage& image, std::string_view topic, bool fallback) {
-  const std::string* text = effective_value(image, topic, unclean_key);
-  return text == nullptr ? fallback : *text == "true";
+  return effective_value<"unclean.leader.election.enable">(image, topic, fallback);
 }
 
 metadata::MetadataRecord cluster_min_insync_record(int32_t value) {

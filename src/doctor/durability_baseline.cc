@@ -6,6 +6,8 @@
 #include <array>
 #include <utility>
 
+#include "base/text.h"
+
 namespace moldau::doctor {
 
 static constexpr const char* min_insync_replicas = "min.insync.replicas";
@@ -68,7 +70,8 @@ std::vector<Deviation> new_topic_deviations(const client::CreatedTopic& defaults
   for (const client::ConfigEntry& entry : defaults.configs) {
     if (entry.name == min_insync_replicas && entry.value == "1")
       add_default_deviation(entry.name, "1", std::to_string(durable_min_insync_replicas));
-    if (entry.name == unclean_election && entry.value == "true") add_default_deviation(entry.name, "true", "false");
+    if (entry.name == unclean_election && lower_case(trimmed(entry.value.value_or(""))) == "true")
+      add_default_deviation(entry.name, "true", "false");
   }
   return found;
 }

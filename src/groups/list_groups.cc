@@ -31,7 +31,7 @@ ListGroupsResponse::ListedGroup to_listed_group(const Group& group) {
 }  // namespace
 
 GroupFilter::GroupFilter(const protocol::ListGroupsRequest& request) {
-  for (const std::string& state : request.states_filter) states_.insert(trimmed(lower_case(state)));
+  for (const std::string& state : request.states_filter) states_.emplace(trimmed(lower_case(state)));
   for (const std::string& type : request.types_filter) types_.insert(lower_case(type));
 }
 

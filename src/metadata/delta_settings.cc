@@ -19,7 +19,7 @@ MetadataDelta::ReplayResult MetadataDelta::replay(const protocol::ConfigRecord& 
   if (configs.empty()) {
     image_.configs.erase(resource);
   } else {
-    image_.configs.insert_or_assign(std::move(resource), std::make_shared<const ConfigMap>(std::move(configs)));
+    image_.configs.insert_or_assign(resource, make_config(resource.type, std::move(configs)));
   }
   return {};
 }

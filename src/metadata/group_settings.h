@@ -5,6 +5,7 @@
 #include <string>
 
 #include "metadata/config/bounded_setting.h"
+#include "metadata/config/config.h"
 #include "metadata/image.h"
 
 namespace moldau::metadata {
@@ -12,9 +13,4 @@ namespace moldau::metadata {
 // `name` is the group config key; the broker key has a `group.` prefix. The value is clamped to the broker's limits.
 [[nodiscard]] int32_t group_setting(const MetadataImage& image, const std::string& group_id, const std::string& name,
                                     const BoundedSetting& broker);
-// Overload for a group config that has no broker-level counterpart. Returns the group's override, or else
-// `default_value`.
-[[nodiscard]] std::string group_setting(const MetadataImage& image, const std::string& group_id,
-                                        const std::string& name, std::string default_value);
-
 }  // namespace moldau::metadata

@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "base/assert.h"
+#include "metadata/config/config.h"
 
 namespace moldau::metadata {
 
@@ -79,14 +80,26 @@ bool MetadataImage::is_active(int32_t broker) const {
   return found != nullptr && !found->fenced && !found->in_controlled_shutdown;
 }
 
+std::shared_ptr<const Config> make_config(ResourceType type, ConfigMap unparsed) {
+  const ConfigTable table = type == ResourceType::topic            ? ConfigTable::topic
+                            : type == ResourceType::group          ? ConfigTable::group
+                            : type == ResourceType::client_metrics ? ConfigTable::client_metrics
+                                                                   : ConfigTable::broker;
+  return std::make_shared<const Config>(table, std::move(unparsed));
+}
+
+const Config& MetadataImage::config_of(ResourceType type, std::string_view name) const {
+  if (const auto* found = configs.find(ConfigResource{type, std::string(name)})) return **found;
+  static const Config topic(ConfigTable::topic, {}), group(ConfigTable::group, {}), other(ConfigTable::broker, {});
+  return type == ResourceType::topic ? topic : type == ResourceType::group ? group : other;
+}
+
 const ConfigMap& MetadataImage::find_configs(const ConfigResource& resource) const {
-  static const ConfigMap none;
-  const auto* found = configs.find(resource);
-  return found == nullptr ? none : **found;
+  return find_configs(resource.type, resource.name);
 }
 
 const ConfigMap& MetadataImage::find_configs(ResourceType type, std::string_view name) const {
-  return find_configs(ConfigResource{type, std::string(name)});
+  return config_of(type, name).unparsed();
 }
 
 int16_t MetadataImage::feature_level(std::string_view name) const {

@@ -131,6 +131,7 @@ struct ConfigResource {
   std::string name;  // for a broker, its ID in decimal, or empty for the cluster-wide default
   friend auto operator<=>(const ConfigResource&, const ConfigResource&) = default;
 };
+class Config;
 using ConfigMap = std::map<std::string, std::string, std::less<>>;
 
 // The entity of a quota: maps "user", "client-id" or "ip" to a name; null is the default entity.
@@ -189,6 +190,8 @@ struct SectionBytes {
   int64_t operator[](Section section) const { return values[static_cast<size_t>(section)]; }
 };
 
+[[nodiscard]] std::shared_ptr<const Config> make_config(ResourceType type, ConfigMap unparsed);
+
 struct MetadataImage {
   // Offset, epoch and timestamp of the last record in this image; -1 if there is none.
   Offset offset{-1};
@@ -203,7 +206,7 @@ struct MetadataImage {
   PersistentMap<std::string, TopicPtr> topics_by_name;
   PersistentMap<Uuid, TopicPtr> topics_by_id;
   size_t partition_count = 0;
-  PersistentMap<ConfigResource, std::shared_ptr<const ConfigMap>> configs;  // never contains empty maps
+  PersistentMap<ConfigResource, std::shared_ptr<const Config>> configs;     // never contains empty maps
   PersistentMap<QuotaEntity, std::map<std::string, double>> client_quotas;  // never contains empty maps
   int64_t next_producer_id = -1;  // the first unallocated producer ID; -1 if none has been allocated
   PersistentMap<Uuid, Acl> acls;
@@ -220,6 +223,8 @@ struct MetadataImage {
   // The dynamic configuration of a resource; empty if there is none.
   [[nodiscard]] const ConfigMap& find_configs(const ConfigResource& resource) const;
   [[nodiscard]] const ConfigMap& find_configs(ResourceType type, std::string_view name) const;
+  // The same entries, parsed. Those are only for code that stores, validates or describes them.
+  [[nodiscard]] const Config& config_of(ResourceType type, std::string_view name) const;
   // The finalized level, including kraft.version; 0 if the feature is not finalized.
   [[nodiscard]] int16_t feature_level(std::string_view name) const;
   // The finalized metadata.version, or the minimum if none is finalized.

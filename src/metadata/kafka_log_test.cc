@@ -9,6 +9,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "metadata/config/config.h"
 #include "metadata/loader.h"
 #include "metadata/snapshot_records.h"
 #include "protocol/record_batch.h"
@@ -88,7 +89,7 @@ std::string dump_image(const MetadataImage& image) {
                                   format_ids(entry.eligible_leader_replicas)));
   }
   for (const auto& [resource, configs] : image.configs)
-    for (const auto& [key, value] : *configs)
+    for (const auto& [key, value] : configs->unparsed())
       lines.push_back(fmt::format("config {} {} {}={}", static_cast<int>(resource.type), resource.name, key, value));
   for (const auto& [id, acl] : image.acls)
     lines.push_back(fmt::format("acl {} {} {} {} {} {} {}", acl.resource_type, acl.resource_name, acl.pattern_type,

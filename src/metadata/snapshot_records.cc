@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "metadata/config/config.h"
+
 namespace moldau::metadata {
 
 MetadataRecord partition_record(const Uuid& topic_id, const Partition& partition, const MetadataVersion& version) {
@@ -88,7 +90,7 @@ MetadataRecords snapshot_records(const MetadataImage& image) {
   }
 
   for (const auto& [resource, configs] : image.configs) {
-    for (const auto& [name, value] : *configs) {
+    for (const auto& [name, value] : configs->unparsed()) {
       protocol::ConfigRecord record;
       record.resource_type = static_cast<int8_t>(resource.type);
       record.resource_name = resource.name;

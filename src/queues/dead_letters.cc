@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "metadata/group_settings.h"
 #include "protocol/batch_builder.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_timestamp_iterator.h"
@@ -36,10 +35,9 @@ result<Destination, std::string> resolve_destination(const replicas::Replicas& r
                                                      replicas::PeerConnections& peers, const std::string& group,
                                                      int32_t source) {
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
-  const auto setting = [&](const std::string& name) { return metadata::group_setting(*image, group, name, ""); };
-  const std::string topic = setting("errors.deadletterqueue.topic.name");
-  const std::string prefix =
-      metadata::node_string(effective_config(replicas), "errors.deadletterqueue.topic.name.prefix");
+  const metadata::Config& settings = image->config_of(metadata::ResourceType::group, group);
+  const std::string topic = settings.get<"errors.deadletterqueue.topic.name">();
+  const std::string prefix = effective_config(replicas).get<"errors.deadletterqueue.topic.name.prefix">();
   if (!topic.starts_with(prefix) || topic.starts_with("__"))
     return fail(
         fmt::format("errors.deadletterqueue.topic.name={}: the name must begin with '{}' "
@@ -51,25 +49,22 @@ result<Destination, std::string> resolve_destination(const replicas::Replicas& r
         fmt::format("topic {0} does not exist. Create it: moldau topic create {0} --set "
                     "errors.deadletterqueue.group.enable=true",
                     topic));
-  const metadata::ConfigMap& configs = image->find_configs(metadata::ResourceType::topic, topic);
-  const auto enabled = configs.find("errors.deadletterqueue.group.enable");
-  if (enabled == configs.end() || enabled->second != "true")
+  if (!image->config_of(metadata::ResourceType::topic, topic).get<"errors.deadletterqueue.group.enable">())
     return fail(
         fmt::format("topic {0} does not accept dead letters. Enable them: moldau topic alter {0} --set "
                     "errors.deadletterqueue.group.enable=true",
                     topic));
   const metadata::Partition& partition = found->partitions[static_cast<size_t>(source) % found->partitions.size()];
   return Destination{{replicas, peers, *found, partition.index},
-                     setting("errors.deadletterqueue.copy.record.enable") == "true"};
+                     settings.get<"errors.deadletterqueue.copy.record.enable">()};
 }
 
 std::optional<std::string> topic_to_create(const replicas::Replicas& replicas, const std::string& group) {
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
-  const std::string topic = metadata::group_setting(*image, group, "errors.deadletterqueue.topic.name", "");
-  const std::string prefix =
-      metadata::node_string(effective_config(replicas), "errors.deadletterqueue.topic.name.prefix");
-  const bool may_create =
-      metadata::node_boolean(effective_config(replicas), "errors.deadletterqueue.auto.create.topics.enable");
+  const std::string topic =
+      image->config_of(metadata::ResourceType::group, group).get<"errors.deadletterqueue.topic.name">();
+  const std::string prefix = effective_config(replicas).get<"errors.deadletterqueue.topic.name.prefix">();
+  const bool may_create = effective_config(replicas).get<"errors.deadletterqueue.auto.create.topics.enable">();
   if (!may_create || !topic.starts_with(prefix) || topic.starts_with("__") || image->find_topic(topic) != nullptr)
     return std::nullopt;
   return topic;

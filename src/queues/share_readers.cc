@@ -1,7 +1,6 @@
 #include "queues/share_readers.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "metadata/group_settings.h"
 #include "queues/share_reader.h"
@@ -15,25 +14,18 @@ static ShareReader::Settings settings_of(const metadata::MetadataImage& image,
   const auto bounded_config = [&](const std::string& name, const metadata::BoundedSetting& limits) {
     return metadata::group_setting(image, group, "share." + name, limits);
   };
-  const auto string_config = [&](const std::string& name, std::string fallback) {
-    return metadata::group_setting(image, group, name, std::move(fallback));
-  };
-  const auto number_config = [&](const std::string& name, int64_t fallback) {
-    const std::string value = string_config(name, "");
-    std::from_chars(value.data(), value.data() + value.size(), fallback);
-    return fallback;
-  };
+  const metadata::Config& config = image.config_of(metadata::ResourceType::group, group);
   return {
       .limits = {.max_delivery_count = bounded_config("delivery.count.limit", broker.delivery_count_limit),
                  .lock_duration_ms = bounded_config("record.lock.duration.ms", broker.record_lock_duration_ms),
                  .max_record_locks = bounded_config("partition.max.record.locks", broker.partition_max_record_locks),
-                 .may_renew = string_config("share.renew.acknowledge.enable", "true") == "true",
-                 .has_dead_letter_topic = !string_config("errors.deadletterqueue.topic.name", "").empty(),
-                 .is_key_ordered = string_config("moldau.share.order", "none") == "key",
-                 .retry_backoff_ms = number_config("moldau.share.retry.backoff.ms", 0),
-                 .retry_backoff_max_ms = number_config("moldau.share.retry.backoff.max.ms", 3'600'000)},
-      .read_committed = string_config("share.isolation.level", "") == "read_committed",
-      .auto_offset_reset = string_config("share.auto.offset.reset", "latest")};
+                 .may_renew = config.get<"share.renew.acknowledge.enable">(),
+                 .has_dead_letter_topic = !config.get<"errors.deadletterqueue.topic.name">().empty(),
+                 .is_key_ordered = config.get<"moldau.share.order">() == "key",
+                 .retry_backoff_ms = config.get<"moldau.share.retry.backoff.ms">(),
+                 .retry_backoff_max_ms = config.get<"moldau.share.retry.backoff.max.ms">()},
+      .read_committed = config.get<"share.isolation.level">() == "read_committed",
+      .auto_offset_reset = config.get<"share.auto.offset.reset">()};
 }
 
 ShareReaders::ShareReaders(replicas::Replicas& replicas, coordinators::ShareCoordinators& coordinators)

@@ -276,7 +276,7 @@ void ActiveController::start_periodic_work() {
   periodic_work_->every(options_.unclean_election_interval_ms,
                         [this] { return elect(&controller::Controller::elect_unclean_leaders); });
   periodic_work_->every(
-      metadata::node_integer(*options_.config.static_config, "delegation.token.expiry.check.interval.ms"),
+      metadata::node_value<"delegation.token.expiry.check.interval.ms">(*options_.config.static_config),
       [this] { return remove_expired_tokens(*this, wall_clock_ms()); });
 }
 

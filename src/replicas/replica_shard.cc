@@ -30,9 +30,8 @@ std::vector<storage::DirectoryHealthPtr> ReplicaShard::disks_of(const PartitionK
 void ReplicaShard::set_config(metadata::EffectiveConfig effective) {
   config = std::move(effective);
   topic_defaults = metadata::topic_defaults(config);
-  producer_state_config = {
-      .producer_id_expiration_ms = metadata::node_integer(config, "producer.id.expiration.ms"),
-      .verify_transactions = metadata::node_boolean(config, "transaction.partition.verification.enable")};
+  producer_state_config = {.producer_id_expiration_ms = config.get<"producer.id.expiration.ms">(),
+                           .verify_transactions = config.get<"transaction.partition.verification.enable">()};
   for (const auto& [key, partition] : partitions) partition->log().update_config(producer_state_config);
   for (const auto& [key, future] : future_logs) future->update_config(producer_state_config);
 }

@@ -12,7 +12,7 @@
 
 #include "base/metrics.h"
 #include "base/uuid.h"
-#include "metadata/config/effective_config.h"
+#include "metadata/config/config.h"
 #include "metadata/config/topic_config.h"
 #include "metadata/image.h"
 #include "protocol/error_code.h"

@@ -1,7 +1,5 @@
 #include "replicas/replicas.h"
 
-#include <charconv>
-
 #include "metadata/config/broker_layers.h"
 #include "metadata/config/topic_defaults.h"
 #include "replicas/directories/directory_set.h"
@@ -31,13 +29,10 @@ metadata::EffectiveConfig Replicas::effective_config(const metadata::MetadataIma
 }
 
 int64_t Replicas::dynamic_rate(const metadata::MetadataImage& image, std::string_view key) const {
-  int64_t rate = INT64_MAX;
-  for (const std::string& name : {std::string(), std::to_string(config.node_id.value())}) {
-    const auto& configs = image.find_configs(metadata::ResourceType::broker, name);
-    if (const auto found = configs.find(key); found != configs.end())
-      (void)std::from_chars(found->second.data(), found->second.data() + found->second.size(), rate);
-  }
-  return rate;
+  for (const std::string& name : {std::to_string(config.node_id.value()), std::string()})
+    if (const metadata::ConfigValue* rate = image.config_of(metadata::ResourceType::broker, name).find(key))
+      return std::get<int64_t>(*rate);
+  return INT64_MAX;
 }
 
 }  // namespace moldau::replicas

@@ -9,7 +9,7 @@ namespace moldau::replicas {
 metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::MetadataImage& image,
                                    const std::string& topic) {
   metadata::TopicConfig config =
-      metadata::topic_config(shard.topic_defaults, image.find_configs(metadata::ResourceType::topic, topic));
+      metadata::topic_config(shard.topic_defaults, image.config_of(metadata::ResourceType::topic, topic));
   if (!metadata::is_tierable_topic(topic)) config.remote_storage_enable = false;
   // A restore starts without transactional ids, and finds the remote segments in the store.
   if (topic == protocol::transaction_state_topic || topic == protocol::remote_log_metadata_topic)

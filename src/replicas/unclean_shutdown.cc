@@ -43,7 +43,7 @@ bool are_logs_durable_and_present(const Replicas& replicas, const metadata::Meta
   const metadata::TopicConfig defaults = metadata::topic_defaults(replicas.effective_config(image));
   for (const auto& [name, topic] : image.topics_by_name) {
     const metadata::TopicConfig config =
-        metadata::topic_config(defaults, image.find_configs(metadata::ResourceType::topic, topic->name));
+        metadata::topic_config(defaults, image.config_of(metadata::ResourceType::topic, topic->name));
     for (const metadata::Partition& partition : topic->partitions) {
       if (!partition.is_eligible(id)) continue;
       if (config.durable_acks && has_log_directory(replicas, *topic, partition.index)) continue;

@@ -245,7 +245,7 @@ Outcome Node::bind() {
 
 task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
   const metadata::EffectiveConfig effective = replicas_.effective_config(image);
-  replicas_.clock.set_max_jump_ms(metadata::node_integer(effective, "moldau.retention.clock.jump.max.ms"));
+  replicas_.clock.set_max_jump_ms(effective.get<"moldau.retention.clock.jump.max.ms">());
   // Update the listeners in the background. Reading a certificate from a hung mount would otherwise block metadata
   // updates.
   background_.spawn(listeners_.update(effective, image.client_quotas));

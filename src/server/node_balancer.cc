@@ -22,15 +22,14 @@ struct BalancerSettings : balancer::BalancerOptions {
 };
 
 BalancerSettings balancer_settings(const metadata::EffectiveConfig& config) {
-  using metadata::node_integer;
   BalancerSettings settings;
-  settings.is_enabled = metadata::node_boolean(config, "moldau.balancer.enable");
-  settings.interval_ms = node_integer(config, "moldau.balancer.interval.ms");
-  settings.policy = {.max_disk_percent = static_cast<int32_t>(node_integer(config, "moldau.balancer.max.disk.percent")),
-                     .broker_timeout_ms = node_integer(config, "moldau.balancer.broker.timeout.ms"),
-                     .cooldown_ms = node_integer(config, "moldau.balancer.cooldown.ms")};
-  settings.limits = {.max_moves = static_cast<int32_t>(node_integer(config, "moldau.balancer.max.moves")),
-                     .bytes_per_second = node_integer(config, "moldau.balancer.bytes.per.second")};
+  settings.is_enabled = config.get<"moldau.balancer.enable">();
+  settings.interval_ms = config.get<"moldau.balancer.interval.ms">();
+  settings.policy = {.max_disk_percent = static_cast<int32_t>(config.get<"moldau.balancer.max.disk.percent">()),
+                     .broker_timeout_ms = config.get<"moldau.balancer.broker.timeout.ms">(),
+                     .cooldown_ms = config.get<"moldau.balancer.cooldown.ms">()};
+  settings.limits = {.max_moves = static_cast<int32_t>(config.get<"moldau.balancer.max.moves">()),
+                     .bytes_per_second = config.get<"moldau.balancer.bytes.per.second">()};
   return settings;
 }
 
@@ -47,7 +46,7 @@ std::optional<client::ClusterOptions> broker_client_options(const replicas::Repl
   const metadata::NodeConfig& node = replicas.config;
   std::string listener = node.is_broker
                              ? node.network.inter_broker_listener_name
-                             : upper_case(metadata::node_string(replicas.static_config, "inter.broker.listener.name"));
+                             : upper_case(metadata::node_value<"inter.broker.listener.name">(replicas.static_config));
 
   client::ClusterOptions options{.bootstrap = {}, .retry_timeout_ms = 1000};
   options.connection = {

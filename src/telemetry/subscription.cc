@@ -6,13 +6,12 @@
 #include <set>
 
 #include "base/crc32c.h"
+#include "metadata/config/config.h"
 #include "metadata/config/config_value.h"
 
 namespace moldau::telemetry {
 
 namespace {
-
-using trimmed;
 
 std::string property_of(const Client& client, std::string_view name) {
   if (name == "client_instance_id") return client.instance_id.to_string();
@@ -29,11 +28,6 @@ bool matches_condition(const Client& client, std::string_view condition) {
   const size_t equals = std::min(condition.find('='), condition.size() - 1);
   const RE2 pattern(std::string(trimmed(condition.substr(equals + 1))), RE2::Quiet);
   return pattern.ok() && RE2::FullMatch(property_of(client, trimmed(condition.substr(0, equals))), pattern);
-}
-
-std::vector<std::string> list_of(const metadata::ConfigMap& settings, std::string_view key) {
-  const auto found = settings.find(key);
-  return found == settings.end() ? std::vector<std::string>{} : metadata::split_list(found->second);
 }
 
 int32_t id_of(const Subscription& subscription, const Uuid& instance) {
@@ -60,15 +54,13 @@ Subscription subscription_of(const Client& client, const metadata::MetadataImage
   Subscription subscription;
   std::set<std::string> metrics;
   for (auto it = first_resource(image); it != image.configs.end() && it->first.type == client_metrics; ++it) {
-    const metadata::ConfigMap& settings = *it->second;
-    const auto conditions = list_of(settings, "match");
+    const metadata::Config& settings = *it->second;
+    const auto conditions = settings.get<"match">();
     if (!std::ranges::all_of(conditions, [&](const std::string& entry) { return matches_condition(client, entry); }))
       continue;
-    for (std::string& entry : list_of(settings, "metrics")) metrics.insert(std::move(entry));
-    if (const auto interval = settings.find("interval.ms"); interval != settings.end())
-      subscription.push_interval_ms =
-          static_cast<int32_t>(metadata::parse_integer(trimmed(interval->second), 1, subscription.push_interval_ms)
-                                   .value_or(subscription.push_interval_ms));
+    for (std::string& entry : settings.get<"metrics">()) metrics.insert(std::move(entry));
+    subscription.push_interval_ms =
+        std::min(subscription.push_interval_ms, static_cast<int32_t>(settings.get<"interval.ms">()));
   }
   if (metrics.contains("*")) metrics = {"*"};
   subscription.metrics.assign(metrics.begin(), metrics.end());

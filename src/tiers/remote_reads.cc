@@ -42,7 +42,7 @@ task<RemoteResult<std::vector<AbortedTransaction>>> complete_search(const ReadSt
 }
 
 bool skips_uploaded_segments(const metadata::EffectiveConfig& config) {
-  return metadata::node_boolean(config, "follower.fetch.last.tiered.offset.enable");
+  return config.get<"follower.fetch.last.tiered.offset.enable">();
 }
 
 }  // namespace

@@ -140,9 +140,9 @@ task<void> TieredStorage::broker_settings_changed(const metadata::MetadataImage&
   Context& context = parts_->context;
   const metadata::EffectiveConfig config = context.replicas.effective_config(image);
   context.copy_throttle.set_bytes_per_second(
-      static_cast<double>(metadata::node_integer(config, "remote.log.manager.copy.max.bytes.per.second")));
+      static_cast<double>(config.get<"remote.log.manager.copy.max.bytes.per.second">()));
   context.fetch_throttle.set_bytes_per_second(
-      static_cast<double>(metadata::node_integer(config, "remote.log.manager.fetch.max.bytes.per.second")));
+      static_cast<double>(config.get<"remote.log.manager.fetch.max.bytes.per.second">()));
   context.interrupted.notify_all();
   return runtime::ready();
 }
@@ -185,9 +185,7 @@ std::vector<std::string> TieredStorage::problems(const metadata::MetadataImage& 
   const Context& context = parts_->context;
   if (context.store != nullptr || !context.replicas.config.is_broker) return context.problems.summary();
   for (const auto& [resource, configs] : image.configs) {
-    const auto enable = configs->find("remote.storage.enable");
-    if (resource.type == metadata::ResourceType::topic && enable != configs->end() &&
-        lower_case(enable->second) == "true")
+    if (resource.type == metadata::ResourceType::topic && configs->get<"remote.storage.enable">())
       return {
           fmt::format("topic {} has remote.storage.enable=true, but this broker has no store. It cannot read remote "
                       "segments, and deletes no local ones: set moldau.remote.store",

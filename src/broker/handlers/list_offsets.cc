@@ -48,7 +48,7 @@ void reject(ListOffsetsResult& partition_result, ErrorCode error) {
 // Only lookups in remote storage can time out (KIP-1075).
 int64_t lookup_timeout_ms(const ListOffsetsRequest& request, const metadata::EffectiveConfig& config) {
   if (request.timeout_ms > 0) return request.timeout_ms;
-  return metadata::node_integer(config, "remote.list.offsets.request.timeout.ms");
+  return config.get<"remote.list.offsets.request.timeout.ms">();
 }
 
 enum class OffsetRequester : uint8_t { consumer, read_committed_consumer, follower };

@@ -18,7 +18,7 @@ http::HostNames allowed_host_names(const metadata::LoadedConfig& config) {
   (void)gethostname(hostname, sizeof hostname - 1);
   http::HostNames names{"localhost", lower_case(hostname), lower_case(config.node.extensions.http_host)};
   for (const auto& listener : config.node.network.advertised_listeners) names.insert(lower_case(listener.host));
-  for (const std::string& name : metadata::node_list(config.static_config, "moldau.http.allowed.hosts"))
+  for (const std::string& name : metadata::node_value<"moldau.http.allowed.hosts">(config.static_config))
     names.insert(lower_case(name));
   return names;
 }

@@ -45,7 +45,7 @@ result<Voters, std::string> parse_voters(const std::string& list, const std::str
 }
 
 bool has_static_quorum(const metadata::LoadedConfig& config) {
-  return !metadata::node_list(config.static_config, "controller.quorum.voters").empty();
+  return !metadata::node_value<"controller.quorum.voters">(config.static_config).empty();
 }
 
 // Returns the initial voter set, following Kafka's rules (KIP-853). Returns nullopt if this node is the only voter

@@ -34,7 +34,7 @@ std::vector<std::string> mechanisms_of(const metadata::ListenerEndpoint& listene
   std::vector<std::string> mechanisms;
   for (const char* mechanism : {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}) {
     const metadata::ConfigMap settings = security::sasl_settings(config, listener.name, mechanism);
-    const std::vector<std::string> enabled = metadata::node_list(settings, "sasl.enabled.mechanisms");
+    const std::vector<std::string> enabled = metadata::node_value<"sasl.enabled.mechanisms">(settings);
     if (std::ranges::find(enabled, mechanism) != enabled.end()) mechanisms.emplace_back(mechanism);
   }
   return mechanisms;
@@ -102,16 +102,15 @@ result<Access, Denial> remote_access(const server::ListenerStatus& listeners, co
 }  // namespace
 
 result<Access, Denial> decide_access(const server::ListenerStatus& listeners, const http::HttpRequest& request) {
-  const metadata::ConfigMap& config = listeners.config;
-  const std::string global_mode = metadata::node_string(config, "moldau.console.access");
-  const std::string mode =
-      request.is_local() ? global_mode : metadata::node_string(config, "moldau.console.remote.access");
+  const metadata::Config& config = listeners.config;
+  const std::string global_mode = config.get<"moldau.console.access">();
+  const std::string mode = request.is_local() ? global_mode : config.get<"moldau.console.remote.access">();
   if (global_mode == "none") return fail(Denial{"the console is disabled", "See moldau.console.access"});
   if (mode == "none")
     return fail(Denial{"remote access to the console is disabled",
                        "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or set moldau.console.remote.access to read-only or "
                        "read-write. For a container, pass -e KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS=read-write"});
-  const std::vector<UsableListener> usable = usable_listeners(listeners.node, config, listeners.addresses);
+  const std::vector<UsableListener> usable = usable_listeners(listeners.node, config.unparsed(), listeners.addresses);
   auto access = request.is_local() ? local_access(listeners.node, usable) : remote_access(listeners, usable, request);
   if (access) access->is_read_only = global_mode != "read-write" || mode != "read-write";
   return access;

@@ -21,7 +21,7 @@ const metadata::ConfigMap remote_enabled{{"moldau.console.remote.access", "read-
 
 result<Access, Denial> access_of(const http::HttpRequest& request, const std::vector<ListenerSpec>& listeners,
                                  const metadata::ConfigMap& config = remote_enabled, bool has_authorizer = false) {
-  server::ListenerStatus status{.config = config};
+  server::ListenerStatus status{.config = metadata::EffectiveConfig(config)};
   uint16_t port = 9092;
   for (const ListenerSpec& listener : listeners) {
     status.has_secure_listener |= listener.protocol != plaintext;

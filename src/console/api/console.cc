@@ -135,7 +135,7 @@ class Console final : public http::PageHandler {
   }
 
   void request_sample() {
-    if (is_sampling_ || metadata::node_string(node_.listeners()->config, "moldau.console.access") == "none") return;
+    if (is_sampling_ || node_.listeners()->config.get<"moldau.console.access">() == "none") return;
     is_sampling_ = true;
     node_.sample_offsets([this, time_ms = environment_->uptime_ms()](server::OffsetSample sample) {
       shard().post([this, time_ms, sample = std::move(sample)]() mutable {

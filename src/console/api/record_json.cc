@@ -73,12 +73,12 @@ class RecordJsonBuilder {
 
 schemas::CodecOptions codec_options_of(const metadata::ConfigMap& config) {
   schemas::CodecOptions options{
-      .registry = {.url = metadata::node_string(config, "moldau.console.schema.registry.url"),
-                   .user_info = metadata::node_string(config, "moldau.console.schema.registry.user.info")},
-      .directory = metadata::node_string(config, "moldau.console.schema.directory"),
+      .registry = {.url = metadata::node_value<"moldau.console.schema.registry.url">(config),
+                   .user_info = metadata::node_value<"moldau.console.schema.registry.user.info">(config)},
+      .directory = metadata::node_value<"moldau.console.schema.directory">(config),
       .max_bytes = 8 << 20};
   auto checked = schemas::check_registry_url(options.registry.url);
-  if (const std::string path = metadata::node_string(config, "moldau.console.schema.registry.trusted.certificates");
+  if (const std::string path = metadata::node_value<"moldau.console.schema.registry.trusted.certificates">(config);
       !path.empty()) {
     if (auto certificates = schemas::read_trusted_certificates(path))
       options.registry.trusted_certificates = *std::move(certificates);

@@ -302,10 +302,9 @@ void add_statuses(StreamsGroupHeartbeatResponse& response, const StreamsGroup& g
 }
 
 int64_t acceptable_recovery_lag(const EventContext& context, const std::string& group_id) {
-  const int64_t default_lag = context.shard.config.streams.acceptable_recovery_lag;
-  const std::string text = metadata::group_setting(context.shard.topics.image(), group_id,
-                                                   "streams.acceptable.recovery.lag", std::to_string(default_lag));
-  return metadata::parse_integer(text, 0, INT64_MAX).value_or(default_lag);
+  const metadata::Config& config = context.shard.topics.image().config_of(metadata::ResourceType::group, group_id);
+  return config.find<"streams.acceptable.recovery.lag">().value_or(
+      context.shard.config.streams.acceptable_recovery_lag);
 }
 
 void reply_when_committed(EventContext& context, const Call& call, InFlightAppend* in_flight,

@@ -21,11 +21,6 @@ bool is_recent(const EventContext& context, int64_t time_ms, int32_t interval_ms
   return age_ms >= 0 && age_ms < interval_ms;
 }
 
-std::string without_spaces(std::string text) {
-  std::erase(text, ' ');
-  return text;
-}
-
 }  // namespace
 
 int32_t streams_setting(const EventContext& context, const std::string& group_id, const std::string& name,
@@ -38,10 +33,11 @@ AssignmentConfigs assignment_configs(const EventContext& context, const std::str
   AssignmentConfigs configs;
   configs.emplace(standby_config, std::to_string(streams_setting(context, group_id, std::string(standby_config),
                                                                  config.num_standby_replicas)));
-  std::string tags = without_spaces(
-      metadata::group_setting(context.shard.topics.image(), group_id, fmt::format("streams.{}", rack_tags_config),
-                              fmt::format("{}", fmt::join(config.rack_aware_assignment_tags, ","))));
-  if (!tags.empty()) configs.emplace(rack_tags_config, std::move(tags));
+  const auto tags = context.shard.topics.image()
+                        .config_of(metadata::ResourceType::group, group_id)
+                        .find<"streams.rack.aware.assignment.tags">()
+                        .value_or(config.rack_aware_assignment_tags);
+  if (!tags.empty()) configs.emplace(rack_tags_config, fmt::format("{}", fmt::join(tags, ",")));
   return configs;
 }
 

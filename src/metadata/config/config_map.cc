@@ -65,16 +65,8 @@ int64_t node_integer(const ConfigMap& props, std::string_view key) {
   return std::get<int64_t>(value);
 }
 
-bool node_boolean(const ConfigMap& props, std::string_view key) { return std::get<bool>(node_value(props, key)); }
-
 std::string node_string(const ConfigMap& props, std::string_view key) {
   return format_config_value(node_value(props, key));
-}
-
-std::vector<std::string> node_list(const ConfigMap& props, std::string_view key) {
-  auto value = node_value(props, key);
-  if (std::holds_alternative<std::monostate>(value)) return {};
-  return std::get<std::vector<std::string>>(std::move(value));
 }
 
 }  // namespace moldau::metadata

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "metadata/config/config_value.h"
+#include "metadata/config/generated_types.h"
 
 namespace moldau::metadata {
 
@@ -27,11 +28,21 @@ using ConfigMap = std::map<std::string, std::string, std::less<>>;
 // Returns the value of a node config, or its default. The key must exist, and its value must be valid if set.
 [[nodiscard]] ConfigValue node_value(const ConfigMap& props, std::string_view key);
 
-// Typed variants of node_value(). A null value is returned as 0, an empty string or an empty list.
-[[nodiscard]] int64_t node_integer(const ConfigMap& props, std::string_view key);
-[[nodiscard]] bool node_boolean(const ConfigMap& props, std::string_view key);
-[[nodiscard]] std::string node_string(const ConfigMap& props, std::string_view key);
-[[nodiscard]] std::vector<std::string> node_list(const ConfigMap& props, std::string_view key);
+[[nodiscard]] int64_t node_integer(const ConfigMap& props, std::string_view key);     // 0 if null
+[[nodiscard]] std::string node_string(const ConfigMap& props, std::string_view key);  // as DescribeConfigs shows it
+
+template <KeyName name>
+using ValueOf = typename KeyType<name>::type;
+// A null value gives zero, or an empty string or list.
+template <KeyName name>
+[[nodiscard]] ValueOf<name> as_type(const ConfigValue& value) {
+  return std::holds_alternative<std::monostate>(value) ? ValueOf<name>{} : std::get<ValueOf<name>>(value);
+}
+// For code that builds typed options from a map, once. Everything else reads a Config.
+template <KeyName name>
+[[nodiscard]] ValueOf<name> node_value(const ConfigMap& props) {
+  return as_type<name>(node_value(props, name.view()));
+}
 
 // Returns all synonyms of a broker key, including the key itself, in order of precedence. "listener.name.X.KEY" is
 // followed by KEY.

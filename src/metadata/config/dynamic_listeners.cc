@@ -58,11 +58,11 @@ bool has_same_address(const ListenerEndpoint& bound, const ListenerEndpoint& des
 result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const NetworkConfig& initial,
                                                                      const EffectiveConfig& effective) {
   const size_t static_count = initial.listeners.size() + initial.controller_listeners.size();
-  if (node_list(effective, "listeners").size() > static_count + max_added_listeners)
+  if (effective.get<"listeners">().size() > static_count + max_added_listeners)
     return fail(fmt::format("listeners: at most {} can be added dynamically", max_added_listeners));
   NetworkConfig next;
   std::vector<std::string> errors;
-  read_listeners(effective, next, errors);
+  read_listeners(effective.unparsed(), next, errors);
   // Truncate the error message, because it quotes the client-supplied value and may end up in the log and in /health.
   if (!errors.empty()) return fail(errors.front().substr(0, max_error_bytes));
   if (next.controller_protocol != initial.controller_protocol)
@@ -94,15 +94,15 @@ result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const Netwo
 
 result<void, std::string> check_listener_change(const ConfiguredListeners& before, const ConfiguredListeners& after) {
   const auto changes = [&](std::string_view key) {
-    return node_string(before.config, key) != node_string(after.config, key);
+    return node_string(before.config.unparsed(), key) != node_string(after.config.unparsed(), key);
   };
   const bool changes_listeners = changes("listeners") || changes("listener.security.protocol.map");
   for (const ListenerEndpoint& existing : before.endpoints) {
     const ListenerEndpoint* next = find_listener(after.endpoints, existing.name);
     if (next == nullptr) continue;
     if (next->protocol != existing.protocol) return protocol_change_error(existing.name);
-    if (changes_listeners && immutable_listener_configs(before.config, existing.name) !=
-                                 immutable_listener_configs(after.config, existing.name))
+    if (changes_listeners && immutable_listener_configs(before.config.unparsed(), existing.name) !=
+                                 immutable_listener_configs(after.config.unparsed(), existing.name))
       return fail(
           fmt::format("Configs cannot be updated dynamically for existing listener {} together with listeners or "
                       "listener.security.protocol.map: send two requests",

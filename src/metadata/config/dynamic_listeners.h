@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "metadata/config/effective_config.h"
+#include "metadata/config/config.h"
 #include "metadata/config/node_config.h"
 
 namespace moldau::metadata {

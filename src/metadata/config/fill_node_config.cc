@@ -20,7 +20,7 @@ struct Reader {
   template <std::integral Number>
   void operator()(std::string_view key, Number& field) const {
     if constexpr (std::same_as<Number, bool>)
-      field = node_boolean(props, key);
+      field = std::get<bool>(node_value(props, key));
     else
       field = static_cast<Number>(node_integer(props, key));
   }
@@ -59,7 +59,7 @@ void fill_logs(const Reader& read, LogDirsConfig& logs, std::vector<std::string>
   logs.log_dirs = configured_log_dirs(read.props);
   reject_duplicates(read.props, key, errors);
   if (logs.log_dirs.empty()) errors.push_back("log.dirs: at least one directory must be specified");
-  logs.metadata_log_dir = node_string(read.props, "metadata.log.dir");
+  logs.metadata_log_dir = node_value<"metadata.log.dir">(read.props);
   if (logs.metadata_log_dir.empty() && !logs.log_dirs.empty()) logs.metadata_log_dir = logs.log_dirs.front();
   read("log.retention.check.interval.ms", logs.log_retention_check_interval_ms);
   read("log.flush.offset.checkpoint.interval.ms", logs.log_flush_offset_checkpoint_interval_ms);
@@ -79,7 +79,7 @@ bool is_local_controller(const HostPort& server, const NetworkConfig& network) {
 
 void fill_quorum(const Reader& read, NodeConfig& node, std::vector<std::string>& errors) {
   auto& quorum = node.quorum;
-  for (const auto& text : node_list(read.props, "controller.quorum.voters")) {
+  for (const auto& text : node_value<"controller.quorum.voters">(read.props)) {
     if (auto voter = parse_voter(text))
       quorum.voters.push_back({NodeId(voter->id), std::move(voter->address.host), voter->address.port});
   }
@@ -94,7 +94,7 @@ void fill_quorum(const Reader& read, NodeConfig& node, std::vector<std::string>&
                     "voters",
                     node.node_id));
   }
-  quorum.bootstrap_servers = node_list(read.props, "controller.quorum.bootstrap.servers");
+  quorum.bootstrap_servers = node_value<"controller.quorum.bootstrap.servers">(read.props);
   for (const std::string& text : quorum.bootstrap_servers)
     if (auto server = parse_host_port(text); server && !is_local_controller(*server, node.network))
       quorum.other_bootstrap_servers.push_back(*std::move(server));
@@ -102,7 +102,7 @@ void fill_quorum(const Reader& read, NodeConfig& node, std::vector<std::string>&
   if (!node.is_controller && quorum.voters.empty() && quorum.bootstrap_servers.empty())
     errors.push_back(
         "a broker needs the address of its controllers: set controller.quorum.bootstrap.servers=HOST:PORT,...");
-  quorum.controller_listener_names = node_list(read.props, "controller.listener.names");
+  quorum.controller_listener_names = node_value<"controller.listener.names">(read.props);
   read("controller.quorum.election.timeout.ms", quorum.election_timeout_ms);
   read("controller.quorum.fetch.timeout.ms", quorum.fetch_timeout_ms);
   read("controller.quorum.election.backoff.max.ms", quorum.election_backoff_max_ms);
@@ -133,7 +133,7 @@ void fill_replication(const Reader& read, ReplicationConfig& replication) {
   read("replica.lag.time.max.ms", replication.lag_time_max_ms);
   read("replica.high.watermark.checkpoint.interval.ms", replication.high_watermark_checkpoint_interval_ms);
   // RackAwareReplicaSelector is the only built-in selector.
-  replication.selects_by_rack = !node_string(read.props, "replica.selector.class").empty();
+  replication.selects_by_rack = !node_value<"replica.selector.class">(read.props).empty();
 }
 
 // Reads a broker-level group config and its bounds. The bounds of group.TYPE.NAME are group.TYPE.min.NAME and
@@ -148,16 +148,16 @@ void fill_limited(const Reader& read, std::string_view key, BoundedSetting& sett
 
 void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
   consumer.is_enabled =
-      std::ranges::count(node_list(read.props, "group.coordinator.rebalance.protocols"), "consumer") > 0;
+      std::ranges::count(node_value<"group.coordinator.rebalance.protocols">(read.props), "consumer") > 0;
   fill_limited(read, "group.consumer.session.timeout.ms", consumer.session_timeout_ms);
   fill_limited(read, "group.consumer.heartbeat.interval.ms", consumer.heartbeat_interval_ms);
   fill_limited(read, "group.consumer.assignment.interval.ms", consumer.assignment_interval_ms);
   read("group.consumer.max.size", consumer.max_size);
   read("group.consumer.regex.refresh.interval.ms", consumer.regex_refresh_interval_ms);
   consumer.assignors.clear();
-  for (const std::string& assignor : node_list(read.props, "group.consumer.assignors"))  // short name or class name
+  for (const std::string& assignor : node_value<"group.consumer.assignors">(read.props))  // short name or class name
     consumer.assignors.emplace_back(assignor == "range" || assignor.ends_with(".RangeAssignor") ? "range" : "uniform");
-  const std::string policy = lower_case(node_string(read.props, "group.consumer.migration.policy"));
+  const std::string policy = lower_case(node_value<"group.consumer.migration.policy">(read.props));
   consumer.may_upgrade = policy == "upgrade" || policy == "bidirectional";
   consumer.may_downgrade = policy == "downgrade" || policy == "bidirectional";
 }
@@ -181,7 +181,7 @@ void fill_share_groups(const Reader& read, ShareGroupsConfig& share) {
 
 void fill_streams_groups(const Reader& read, StreamsGroupsConfig& streams) {
   streams.is_enabled =
-      std::ranges::count(node_list(read.props, "group.coordinator.rebalance.protocols"), "streams") > 0;
+      std::ranges::count(node_value<"group.coordinator.rebalance.protocols">(read.props), "streams") > 0;
   fill_limited(read, "group.streams.session.timeout.ms", streams.session_timeout_ms);
   fill_limited(read, "group.streams.heartbeat.interval.ms", streams.heartbeat_interval_ms);
   fill_limited(read, "group.streams.assignment.interval.ms", streams.assignment_interval_ms);
@@ -191,7 +191,7 @@ void fill_streams_groups(const Reader& read, StreamsGroupsConfig& streams) {
   read("group.streams.task.offset.interval.ms", streams.task_offset_interval_ms.value);
   read("group.streams.min.task.offset.interval.ms", streams.task_offset_interval_ms.min);
   read("group.streams.acceptable.recovery.lag", streams.acceptable_recovery_lag);
-  streams.rack_aware_assignment_tags = node_list(read.props, "group.streams.rack.aware.assignment.tags");
+  streams.rack_aware_assignment_tags = node_value<"group.streams.rack.aware.assignment.tags">(read.props);
   read("group.streams.max.size", streams.max_size);
 }
 
@@ -205,7 +205,7 @@ void fill_groups(const Reader& read, GroupsConfig& groups) {
   fill_streams_groups(read, groups.streams);
   read("offset.metadata.max.bytes", groups.offset_metadata_max_bytes);
   read("offsets.commit.timeout.ms", groups.offsets_commit_timeout_ms);
-  groups.offsets_retention_ms = node_integer(read.props, "offsets.retention.minutes") * 60 * 1000;
+  groups.offsets_retention_ms = node_value<"offsets.retention.minutes">(read.props) * 60 * 1000;
   read("offsets.retention.check.interval.ms", groups.offsets_retention_check_interval_ms);
   read("offsets.topic.num.partitions", groups.offsets_topic_num_partitions);
   read("offsets.topic.replication.factor", groups.offsets_topic_replication_factor);
@@ -227,7 +227,7 @@ void fill_transactions(const Reader& read, TransactionsConfig& transactions) {
 }
 
 void fill_moldau_config(const Reader& read, MoldauConfig& extensions, std::vector<std::string>& errors) {
-  const auto listener = node_string(read.props, "moldau.http.listener");
+  const auto listener = node_value<"moldau.http.listener">(read.props);
   if (listener.empty()) {
     extensions.http_port.reset();
   } else if (auto address = parse_host_port(listener)) {
@@ -239,18 +239,18 @@ void fill_moldau_config(const Reader& read, MoldauConfig& extensions, std::vecto
   }
   read("moldau.connections.max", extensions.connections_max);
   if (find_raw_value(read.props, "moldau.memory.limit.bytes"))
-    extensions.memory_limit_bytes = node_integer(read.props, "moldau.memory.limit.bytes");
+    extensions.memory_limit_bytes = node_value<"moldau.memory.limit.bytes">(read.props);
   if (find_raw_value(read.props, "moldau.request.memory.bytes"))
-    extensions.request_memory_bytes = node_integer(read.props, "moldau.request.memory.bytes");
+    extensions.request_memory_bytes = node_value<"moldau.request.memory.bytes">(read.props);
   read("moldau.request.receive.timeout.ms", extensions.request_receive_timeout_ms);
   read("moldau.shards.share.threads", extensions.shards_share_threads);
   if (find_raw_value(read.props, "moldau.shards"))
-    extensions.shards = static_cast<int32_t>(node_integer(read.props, "moldau.shards"));
+    extensions.shards = static_cast<int32_t>(node_value<"moldau.shards">(read.props));
 }
 
 void fill_authorizer(const ConfigMap& props, std::optional<AuthorizerConfig>& authorizer,
                      std::vector<std::string>& errors) {
-  if (node_string(props, "authorizer.class.name").empty()) return;
+  if (node_value<"authorizer.class.name">(props).empty()) return;
   authorizer.emplace();
   if (const auto* allow_everyone = find_raw_value(props, "allow.everyone.if.no.acl.found"))
     authorizer->allow_everyone_if_no_acl_found = lower_case(trimmed(*allow_everyone)) == "true";
@@ -273,8 +273,8 @@ void fill_authorizer(const ConfigMap& props, std::optional<AuthorizerConfig>& au
 
 void fill_node_config(const ConfigMap& props, NodeConfig& node, std::vector<std::string>& errors) {
   const Reader read{props};
-  node.node_id = NodeId(static_cast<int32_t>(node_integer(props, "node.id")));
-  if (auto rack = node_string(props, "broker.rack"); !rack.empty()) node.rack = std::move(rack);
+  node.node_id = NodeId(static_cast<int32_t>(node_value<"node.id">(props)));
+  if (auto rack = node_value<"broker.rack">(props); !rack.empty()) node.rack = std::move(rack);
   fill_network(read, node.network, errors);
   fill_logs(read, node.logs, errors);
   read("auto.create.topics.enable", node.topics.auto_create_topics_enable);
@@ -285,7 +285,7 @@ void fill_node_config(const ConfigMap& props, NodeConfig& node, std::vector<std:
   node.topic_defaults = topic_defaults(props);
   read("fetch.max.bytes", node.fetch.fetch_max_bytes);
   read("max.incremental.fetch.session.cache.slots", node.fetch.max_incremental_fetch_session_cache_slots);
-  const auto roles = node_list(props, "process.roles");
+  const auto roles = node_value<"process.roles">(props);
   node.is_broker = std::ranges::find(roles, "broker") != roles.end();
   node.is_controller = std::ranges::find(roles, "controller") != roles.end();
   fill_replication(read, node.replication);

@@ -112,7 +112,7 @@ void read_inter_broker_name(const ConfigMap& props, NetworkConfig& network, std:
     return;
   }
   network.inter_broker_listener_name =
-      name ? upper_case(trimmed(*name)) : node_string(props, "security.inter.broker.protocol");
+      name ? upper_case(trimmed(*name)) : node_value<"security.inter.broker.protocol">(props);
   if (!has_listener(network.advertised_listeners, network.inter_broker_listener_name))
     errors.push_back(fmt::format(
         "inter.broker.listener.name is {}, which is not one of the broker's advertised listeners: set it to one of {}",
@@ -142,14 +142,14 @@ void check_broker_only_listeners(const std::vector<std::string>& controller_name
 void read_listeners(const ConfigMap& props, NetworkConfig& network, std::vector<std::string>& errors) {
   const auto errors_before = errors.size();
   std::vector<std::string> controller_names;
-  for (const auto& name : node_list(props, "controller.listener.names")) controller_names.push_back(upper_case(name));
-  const auto listener_specs = node_list(props, "listeners");
+  for (const auto& name : node_value<"controller.listener.names">(props)) controller_names.push_back(upper_case(name));
+  const auto listener_specs = node_value<"listeners">(props);
   const auto protocols = read_protocol_map(props, controller_names, listener_specs, errors);
   const auto is_controller_listener = [&](const ListenerEndpoint& listener) {
     return std::ranges::find(controller_names, listener.name) != controller_names.end();
   };
 
-  const auto roles = node_list(props, "process.roles");
+  const auto roles = node_value<"process.roles">(props);
   const bool is_broker = std::ranges::find(roles, "broker") != roles.end();
   const bool is_controller = std::ranges::find(roles, "controller") != roles.end();
   if (!controller_names.empty()) {
@@ -173,7 +173,7 @@ void read_listeners(const ConfigMap& props, NetworkConfig& network, std::vector<
 
   auto advertised = bound;
   if (find_raw_value(props, "advertised.listeners"))
-    advertised = read_endpoints("advertised.listeners", node_list(props, "advertised.listeners"), protocols, errors);
+    advertised = read_endpoints("advertised.listeners", node_value<"advertised.listeners">(props), protocols, errors);
   if (errors.size() != errors_before) return;
   for (auto& listener : advertised) {
     if (listener.host == "0.0.0.0")
@@ -203,7 +203,7 @@ void read_listeners(const ConfigMap& props, NetworkConfig& network, std::vector<
     errors.push_back("There must be at least one broker listener. Are all listeners in controller.listener.names?");
     return;
   }
-  for (const auto& name : node_list(props, "early.start.listeners"))
+  for (const auto& name : node_value<"early.start.listeners">(props))
     if (!has_listener(bound, upper_case(name)))
       errors.push_back(fmt::format("early.start.listeners: {} is not in listeners", name));
   read_inter_broker_name(props, network, errors);

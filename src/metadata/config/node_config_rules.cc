@@ -75,7 +75,7 @@ void check_order(const ConfigMap& props, const OrderConstraint& order, std::vect
 }
 
 void check_connection_limits(const ConfigMap& props, std::vector<std::string>& errors) {
-  const auto overrides = node_string(props, "max.connections.per.ip.overrides");
+  const auto overrides = node_value<"max.connections.per.ip.overrides">(props);
   for (const auto& entry : split_map(overrides)) {
     const auto colon = entry.rfind(':');
     const auto count = colon == std::string::npos
@@ -84,12 +84,12 @@ void check_connection_limits(const ConfigMap& props, std::vector<std::string>& e
     if (!count || !has_valid_host_characters(trimmed(std::string_view(entry).substr(0, colon))))
       errors.push_back(fmt::format("max.connections.per.ip.overrides: {} is not of the form ADDRESS:COUNT", entry));
   }
-  if (node_integer(props, "max.connections.per.ip") == 0 && split_map(overrides).empty())
+  if (node_value<"max.connections.per.ip">(props) == 0 && split_map(overrides).empty())
     errors.push_back("max.connections.per.ip can be 0 only if max.connections.per.ip.overrides is set");
 }
 
 void check_cordoned(const ConfigMap& props, std::vector<std::string>& errors) {
-  const auto cordoned = node_list(props, "cordoned.log.dirs");
+  const auto cordoned = node_value<"cordoned.log.dirs">(props);
   if (std::ranges::find(cordoned, "*") != cordoned.end()) {
     if (cordoned.size() > 1) errors.push_back("When cordoned.log.dirs is set to *, it must not contain other values");
     return;
@@ -107,11 +107,11 @@ void check_cordoned(const ConfigMap& props, std::vector<std::string>& errors) {
 }  // namespace
 
 std::vector<std::string> configured_log_dirs(const ConfigMap& props) {
-  return node_list(props, find_raw_value(props, "log.dirs") ? "log.dirs" : "log.dir");
+  return props.contains("log.dirs") ? node_value<"log.dirs">(props) : node_value<"log.dir">(props);
 }
 
 std::vector<std::string> cordoned_log_dirs(const ConfigMap& props) {
-  auto cordoned = node_list(props, "cordoned.log.dirs");
+  auto cordoned = node_value<"cordoned.log.dirs">(props);
   return cordoned == std::vector<std::string>{"*"} ? configured_log_dirs(props) : cordoned;
 }
 
@@ -120,14 +120,14 @@ void check_dynamic_config_ranges(const ConfigMap& props, std::vector<std::string
   if (topic_default_integer("segment.jitter.ms", props) < 0) errors.push_back("log.roll.jitter.ms must be at least 0");
   if (topic_default_integer("retention.ms", props) == 0)
     errors.push_back("log.retention.ms must be at least 1, or -1 for no limit");
-  if (node_integer(props, "log.cleaner.threads") < 1) errors.push_back("log.cleaner.threads must be at least 1");
+  if (node_value<"log.cleaner.threads">(props) < 1) errors.push_back("log.cleaner.threads must be at least 1");
 }
 
 void check_dynamic_config_constraints(const ConfigMap& props, std::vector<std::string>& errors) {
   for (const auto& order : dynamic_order_constraints) check_order(props, order, errors);
   check_dynamic_config_ranges(props, errors);
-  const auto cleaners = node_integer(props, "log.cleaner.threads");
-  if (cleaners >= 1 && node_integer(props, "log.cleaner.dedupe.buffer.size") / cleaners <= 1024 * 1024)
+  const auto cleaners = node_value<"log.cleaner.threads">(props);
+  if (cleaners >= 1 && node_value<"log.cleaner.dedupe.buffer.size">(props) / cleaners <= 1024 * 1024)
     errors.push_back(
         "log.cleaner.dedupe.buffer.size must be more than 1048576 bytes per cleaner thread (log.cleaner.threads)");
   check_connection_limits(props, errors);
@@ -137,22 +137,22 @@ void check_dynamic_config_constraints(const ConfigMap& props, std::vector<std::s
 void check_config_constraints(const ConfigMap& props, std::vector<std::string>& errors) {
   for (const auto& order : order_constraints) check_order(props, order, errors);
   check_dynamic_config_constraints(props, errors);
-  const auto heartbeat = node_integer(props, "broker.heartbeat.interval.ms");
-  const auto session = node_integer(props, "broker.session.timeout.ms");
+  const auto heartbeat = node_value<"broker.heartbeat.interval.ms">(props);
+  const auto session = node_value<"broker.session.timeout.ms">(props);
   if (heartbeat > session / 2)
     errors.push_back(
         fmt::format("broker.heartbeat.interval.ms ({}) must be at most half of broker.session.timeout.ms ({})",
                     heartbeat, session));
-  const auto queued = node_integer(props, "queued.max.request.bytes");
-  if (queued > 0 && queued < node_integer(props, "socket.request.max.bytes"))
+  const auto queued = node_value<"queued.max.request.bytes">(props);
+  if (queued > 0 && queued < node_value<"socket.request.max.bytes">(props))
     errors.push_back("queued.max.request.bytes must be at least socket.request.max.bytes");
-  const auto idle = node_integer(props, "connections.max.idle.ms");
-  if (idle >= 0 && node_integer(props, "connection.failed.authentication.delay.ms") >= idle)
+  const auto idle = node_value<"connections.max.idle.ms">(props);
+  if (idle >= 0 && node_value<"connection.failed.authentication.delay.ms">(props) >= idle)
     errors.push_back("connection.failed.authentication.delay.ms must be less than connections.max.idle.ms");
-  const auto codec = node_integer(props, "offsets.topic.compression.codec");
+  const auto codec = node_value<"offsets.topic.compression.codec">(props);
   if (codec < 0 || codec > 4)
     errors.push_back("offsets.topic.compression.codec must be 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 (zstd)");
-  if (node_list(props, "group.share.assignors").size() > 1)
+  if (node_value<"group.share.assignors">(props).size() > 1)
     errors.push_back("group.share.assignors must contain exactly one assignor");
 }
 

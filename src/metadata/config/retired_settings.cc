@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "metadata/config/config.h"
+
 namespace moldau::metadata {
 
 std::vector<std::string> retired_settings_errors(const MetadataImage& image) {
@@ -13,7 +15,7 @@ std::vector<std::string> retired_settings_errors(const MetadataImage& image) {
     if (resource.type != ResourceType::topic) continue;
     std::vector<std::string_view> keys;
     for (const std::string_view key : retired_topic_keys)
-      if (settings->contains(key)) keys.push_back(key);
+      if (settings->unparsed().contains(key)) keys.push_back(key);
     if (keys.empty() || ++topics > max_reported_topics) continue;
     lines.push_back(
         fmt::format("topic {} no longer delays records: consumers see all of them, including those that were not yet "

@@ -96,7 +96,7 @@ class PluginKeys {
 
   std::optional<bool> boolean(std::string_view key) {
     const std::string value = lower_case_text(key);
-    if (value == "true" || value == "false") return value == "true";
+    if (const std::string word = lower_case(value); word == "true" || word == "false") return word == "true";
     if (!value.empty()) refuse(key, "the value must be true or false");
     return std::nullopt;
   }

@@ -44,19 +44,19 @@ bool is_valid_endpoint(std::string_view url) {
 
 RemoteStoreConfig read_moldau_store(const ConfigMap& config, TieringErrors& errors) {
   RemoteStoreConfig store;
-  if (const std::string location = node_string(config, "moldau.remote.store"); !location.empty()) {
+  if (const std::string location = node_value<"moldau.remote.store">(config); !location.empty()) {
     if (auto parsed = parse_store_location(location))
       store = std::move(*parsed);
     else
       errors.push_back(fmt::format("moldau.remote.store: {}", parsed.error()));
   }
-  store.endpoint = node_string(config, "moldau.remote.store.endpoint");
-  store.region = node_string(config, "moldau.remote.store.region");
+  store.endpoint = node_value<"moldau.remote.store.endpoint">(config);
+  store.region = node_value<"moldau.remote.store.region">(config);
   if (config.contains("moldau.remote.store.path.style"))
-    store.is_path_style = node_boolean(config, "moldau.remote.store.path.style");
-  store.access_key_id = node_string(config, "moldau.remote.store.access.key.id");
-  store.secret_access_key = node_string(config, "moldau.remote.store.secret.access.key");
-  store.trusted_certificates_path = node_string(config, "moldau.remote.store.trusted.certificates");
+    store.is_path_style = node_value<"moldau.remote.store.path.style">(config);
+  store.access_key_id = node_value<"moldau.remote.store.access.key.id">(config);
+  store.secret_access_key = node_value<"moldau.remote.store.secret.access.key">(config);
+  store.trusted_certificates_path = node_value<"moldau.remote.store.trusted.certificates">(config);
   return store;
 }
 
@@ -114,19 +114,19 @@ void check_merged_store(const RemoteStoreConfig& store, TieringErrors& errors) {
 
 std::optional<RemoteStoreConfig> read_remote_store(const ConfigMap& config, TieringErrors& errors) {
   if (!is_tiering_enabled(config)) return std::nullopt;
-  if (config.contains("remote.log.storage.system.enable") && !node_boolean(config, "remote.log.storage.system.enable"))
+  if (config.contains("remote.log.storage.system.enable") && !node_value<"remote.log.storage.system.enable">(config))
     errors.emplace_back(
         "moldau.remote.store enables tiered storage, but remote.log.storage.system.enable is false: remove one of "
         "them");
   RemoteStoreConfig store = read_moldau_store(config, errors);
   store.endpoint = without_final_slashes(store.endpoint);
-  if (!node_string(config, "remote.log.storage.manager.class.name").empty())
+  if (!node_value<"remote.log.storage.manager.class.name">(config).empty())
     merge_plugin_store(store, read_plugin_store(config, errors), errors);
   if (!errors.empty()) return std::nullopt;
   if (object_name_start(store).empty()) {
     // A dedicated controller only validates topic configs, for which it needs no store.
     const std::vector<std::string> roles = {"controller"};
-    if (!config.contains("process.roles") || node_list(config, "process.roles") != roles)
+    if (!config.contains("process.roles") || node_value<"process.roles">(config) != roles)
       errors.emplace_back(
           "remote.log.storage.system.enable is true, but there is no store: set moldau.remote.store to "
           "s3://BUCKET/PREFIX/ or to a directory");
@@ -168,11 +168,11 @@ result<TieringConfig, std::vector<std::string>> tiering_config(const ConfigMap& 
   TieringErrors errors;
   TieringConfig tiering;
   tiering.store = read_remote_store(static_config, errors);
-  tiering.is_read_only = node_boolean(static_config, "moldau.remote.read.only");
-  tiering.cache_bytes = node_integer(static_config, "moldau.remote.cache.bytes");
-  tiering.backup_interval_ms = node_integer(static_config, "moldau.remote.backup.interval.ms");
-  tiering.backup_retention_ms = node_integer(static_config, "moldau.remote.backup.retention.ms");
-  tiering.task_interval_ms = node_integer(static_config, "remote.log.manager.task.interval.ms");
+  tiering.is_read_only = node_value<"moldau.remote.read.only">(static_config);
+  tiering.cache_bytes = node_value<"moldau.remote.cache.bytes">(static_config);
+  tiering.backup_interval_ms = node_value<"moldau.remote.backup.interval.ms">(static_config);
+  tiering.backup_retention_ms = node_value<"moldau.remote.backup.retention.ms">(static_config);
+  tiering.task_interval_ms = node_value<"remote.log.manager.task.interval.ms">(static_config);
   if (is_tiering_enabled(static_config)) {
     read_metadata_topic(static_config, tiering, errors);
     if (auto error = check_static_local_retention(static_config)) errors.push_back(std::move(*error));

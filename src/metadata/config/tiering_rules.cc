@@ -58,7 +58,7 @@ std::optional<std::string> disabled_copy_error(const TopicConfig& config) {
 }  // namespace
 
 bool is_tiering_enabled(const ConfigMap& node) {
-  return node_boolean(node, "remote.log.storage.system.enable") || !node_string(node, "moldau.remote.store").empty();
+  return node_value<"remote.log.storage.system.enable">(node) || !node_value<"moldau.remote.store">(node).empty();
 }
 
 bool is_tierable_topic(std::string_view name) {

@@ -9,7 +9,7 @@ namespace moldau::replicas {
 using runtime::task;
 
 task<void> CordonedDirectories::broker_settings_changed(const metadata::MetadataImage& image) {
-  const metadata::ConfigMap config = replicas_.effective_config(image);
+  const metadata::ConfigMap config = replicas_.effective_config(image).unparsed();
   std::vector<std::string> cordoned_paths;
   if (image.metadata_version().has_cordoned_log_dirs()) cordoned_paths = metadata::cordoned_log_dirs(config);
   // cordoned.log.dirs spells paths as log.dirs does, so they may be relative. Map them to the resolved paths.

@@ -23,17 +23,14 @@ uint64_t CleanerSettings::throttle_interval_bytes() const {
 }
 
 CleanerSettings cleaner_settings(const metadata::EffectiveConfig& config) {
-  const auto get_double = [&config](std::string_view key) {
-    return std::get<double>(metadata::node_value(config, key));
-  };
   CleanerSettings settings;
-  settings.workers = std::max<int64_t>(metadata::node_integer(config, "log.cleaner.threads"), 1);
+  settings.workers = std::max<int64_t>(config.get<"log.cleaner.threads">(), 1);
   settings.dedupe_buffer_bytes =
-      static_cast<uint64_t>(std::max<int64_t>(metadata::node_integer(config, "log.cleaner.dedupe.buffer.size"), 0));
-  settings.load_factor = get_double("log.cleaner.io.buffer.load.factor");
-  settings.io_buffer_bytes = static_cast<uint64_t>(metadata::node_integer(config, "log.cleaner.io.buffer.size"));
-  settings.io_max_bytes_per_second = get_double("log.cleaner.io.max.bytes.per.second");
-  settings.backoff_ms = metadata::node_integer(config, "log.cleaner.backoff.ms");
+      static_cast<uint64_t>(std::max<int64_t>(config.get<"log.cleaner.dedupe.buffer.size">(), 0));
+  settings.load_factor = config.get<"log.cleaner.io.buffer.load.factor">();
+  settings.io_buffer_bytes = static_cast<uint64_t>(config.get<"log.cleaner.io.buffer.size">());
+  settings.io_max_bytes_per_second = config.get<"log.cleaner.io.max.bytes.per.second">();
+  settings.backoff_ms = config.get<"log.cleaner.backoff.ms">();
   return settings;
 }
 

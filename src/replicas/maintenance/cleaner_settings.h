@@ -1,7 +1,7 @@
 // The log.cleaner.* configs. All except log.cleaner.enable are dynamic.
 #pragma once
 
-#include "metadata/config/effective_config.h"
+#include "metadata/config/config.h"
 #include "storage/compaction/offset_map.h"
 
 namespace moldau::replicas {

@@ -12,8 +12,7 @@ using runtime::task;
 namespace {
 
 ScrubSettings scrub_settings(const metadata::EffectiveConfig& config) {
-  return {metadata::node_integer(config, "moldau.scrub.bytes.per.second"),
-          metadata::node_integer(config, "moldau.scrub.interval.ms")};
+  return {config.get<"moldau.scrub.bytes.per.second">(), config.get<"moldau.scrub.interval.ms">()};
 }
 
 struct ScrubStats {

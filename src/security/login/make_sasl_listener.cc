@@ -72,7 +72,7 @@ static result<ExchangeFactory, std::string> gssapi_exchange_factory(const metada
   if (!login) return fail(fmt::format("listener {}: {}", listener_name, login.error()));
   const metadata::ConfigMap settings = sasl_settings(config, listener_name, sasl::gssapi_mechanism);
   const auto acceptor =
-      sasl::make_gssapi_acceptor(*login, metadata::node_list(settings, "sasl.kerberos.principal.to.local.rules"));
+      sasl::make_gssapi_acceptor(*login, metadata::node_value<"sasl.kerberos.principal.to.local.rules">(settings));
   if (!acceptor) return fail(fmt::format("listener {}: {}", listener_name, acceptor.error()));
   return [acceptor = *acceptor](const metadata::MetadataImagePtr&) { return acceptor->begin(); };
 }
@@ -147,9 +147,9 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
   const metadata::ConfigMap listener_config = sasl_settings(config, listener_name, "");
   SaslListener listener;
   listener.max_receive_bytes =
-      static_cast<uint32_t>(metadata::node_integer(listener_config, "sasl.server.max.receive.size"));
-  listener.failed_authentication_delay_ms = metadata::node_integer(config, "connection.failed.authentication.delay.ms");
-  for (const std::string& name : metadata::node_list(listener_config, "sasl.enabled.mechanisms")) {
+      static_cast<uint32_t>(metadata::node_value<"sasl.server.max.receive.size">(listener_config));
+  listener.failed_authentication_delay_ms = metadata::node_value<"connection.failed.authentication.delay.ms">(config);
+  for (const std::string& name : metadata::node_value<"sasl.enabled.mechanisms">(listener_config)) {
     SaslMechanism mechanism{.name = name, .begin = {}};
     const metadata::ConfigMap settings = sasl_settings(config, listener_name, name);
     const auto node_login = read_login_module(config, listener_name, name, "");
@@ -157,7 +157,7 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
     if (const auto scram = sasl::find_scram_mechanism(name)) {
       const auto node_password = node_login ? node_login->option("password") : std::nullopt;
       mechanism.begin = scram_exchange_factory(*scram, cluster_id, environment.wall_clock_ms,
-                                               metadata::node_string(config, "delegation.token.secret.key"),
+                                               metadata::node_value<"delegation.token.secret.key">(config),
                                                std::string(node_password.value_or("")));
     } else if (name == sasl::plain_mechanism) {
       MOLDAU_TRY(mechanism.begin, plain_exchange_factory(config, listener_name));
@@ -171,7 +171,7 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
                       "OAUTHBEARER and GSSAPI",
                       effective_key("sasl.enabled.mechanisms"), name));
     }
-    mechanism.max_reauth_ms = metadata::node_integer(settings, "connections.max.reauth.ms");
+    mechanism.max_reauth_ms = metadata::node_value<"connections.max.reauth.ms">(settings);
     listener.mechanisms.push_back(std::move(mechanism));
   }
   if (listener.mechanisms.empty())

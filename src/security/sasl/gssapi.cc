@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "base/text.h"
 #include "security/sasl/gssapi_library.h"
 #include "security/sasl/jaas.h"
 #include "security/sasl/kerberos_short_namer.h"
@@ -196,7 +197,7 @@ result<KerberosLogin, std::string> read_kerberos_login(const LoginModule& module
   const auto text = [&](std::string_view key) { return std::string(module.option(key).value_or("")); };
   KerberosLogin login{.principal = text("principal"), .keytab = {}, .ticket_cache = {}};
   if (login.principal == "*") login.principal.clear();
-  if (text("useKeyTab") == "true") {
+  if (lower_case(text("useKeyTab")) == "true") {
     login.keytab = text("keyTab");
     if (login.keytab.starts_with("file:")) login.keytab.erase(0, 5);
     if (login.keytab.empty()) return fail(std::string("Krb5LoginModule needs the option keyTab=\"/path/to/keytab\""));

@@ -215,19 +215,18 @@ static ConnectionLimits connection_limits(const metadata::EffectiveConfig& effec
                                           const std::vector<std::string>& listener_names,
                                           const metadata::NodeConfig& config) {
   const auto number = [&effective](std::string_view key) {
-    return static_cast<int32_t>(metadata::node_integer(effective, key));
+    return static_cast<int32_t>(metadata::node_integer(effective.unparsed(), key));
   };
   ConnectionLimits limits;
   limits.max_connections = std::min(number("max.connections"), config.extensions.connections_max);
   limits.max_creation_rate_per_s = number("max.connection.creation.rate");
   limits.max_connections_per_ip = number("max.connections.per.ip");
-  for (const auto& [host, limit] :
-       metadata::parse_ip_overrides(metadata::node_string(effective, "max.connections.per.ip.overrides")))
+  for (const auto& [host, limit] : metadata::parse_ip_overrides(effective.get<"max.connections.per.ip.overrides">()))
     limits.max_connections_per_ip_overrides[host] = limit;
   for (const std::string& listener_name : listener_names) {
     const auto listener_limit = [&](std::string_view key) {
       const std::string name = fmt::format("listener.name.{}.{}", lower_case(listener_name), key);
-      const std::string* text = metadata::find_raw_value(effective, name);
+      const std::string* text = metadata::find_raw_value(effective.unparsed(), name);
       return static_cast<int32_t>(text == nullptr ? no_limit
                                                   : metadata::parse_integer(*text, 0, no_limit).value_or(no_limit));
     };

@@ -14,7 +14,7 @@
 
 #include "base/metrics.h"
 #include "base/result.h"
-#include "metadata/config/effective_config.h"
+#include "metadata/config/config.h"
 #include "metadata/config/node_config.h"
 #include "runtime/environment.h"
 #include "security/quotas/limits.h"

@@ -44,8 +44,9 @@ metadata::ConfigMap authentication_settings(const metadata::ConfigMap& config, s
 static result<std::shared_ptr<oauth::JwksCache>, std::string> make_jwks_cache(runtime::Environment& environment,
                                                                               const metadata::EffectiveConfig& config,
                                                                               const std::string& listener_name) {
-  const metadata::ConfigMap settings = security::sasl_settings(config, listener_name, sasl::oauthbearer_mechanism);
-  const auto mechanisms = metadata::node_list(settings, "sasl.enabled.mechanisms");
+  const metadata::ConfigMap settings =
+      security::sasl_settings(config.unparsed(), listener_name, sasl::oauthbearer_mechanism);
+  const auto mechanisms = metadata::node_value<"sasl.enabled.mechanisms">(settings);
   if (std::ranges::find(mechanisms, sasl::oauthbearer_mechanism) == mechanisms.end()) return nullptr;
   auto provider = oauth::read_provider_settings(settings);
   if (!provider) return fail(fmt::format("listener {}: {}", listener_name, provider.error()));
@@ -64,11 +65,11 @@ result<ListenerSecurity, std::string> make_authentication(runtime::Environment& 
                                                           std::function<std::string()> cluster_id) {
   ListenerSecurity built;
   built.protocol = listener.protocol;
-  built.authentication = authentication_settings(config, listener.name, listener.protocol);
+  built.authentication = authentication_settings(config.unparsed(), listener.name, listener.protocol);
   for (const auto& [name, value] : built.authentication) MOLDAU_CHECK(metadata::check_java_classes(name, value));
   if (uses_tls(listener.protocol)) {
     constexpr std::string_view key = "ssl.principal.mapping.rules";
-    const tls::Settings settings = tls_settings(config, listener.name, listener.protocol);
+    const tls::Settings settings = tls_settings(config.unparsed(), listener.name, listener.protocol);
     const std::string* rules = settings.find(key);
     auto mapping = security::PrincipalMapping::parse(rules == nullptr ? "DEFAULT" : *rules);
     if (!mapping) return fail(fmt::format("{}: {}", settings.configured_key(key), mapping.error()));
@@ -82,7 +83,7 @@ result<ListenerSecurity, std::string> make_authentication(runtime::Environment& 
     node.begin_oauthbearer = [keys = built.jwks_cache] {
       return sasl::make_oauthbearer_server(keys->validation_context());
     };
-  MOLDAU_TRY(built.sasl, security::make_sasl_listener(config, listener.name, std::move(cluster_id), node));
+  MOLDAU_TRY(built.sasl, security::make_sasl_listener(config.unparsed(), listener.name, std::move(cluster_id), node));
   return built;
 }
 

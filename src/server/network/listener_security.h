@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "metadata/config/effective_config.h"
+#include "metadata/config/config.h"
 #include "metadata/config/node_config.h"
 #include "security/login/principal_mapping.h"
 #include "security/login/sasl_listener.h"

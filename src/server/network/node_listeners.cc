@@ -83,7 +83,7 @@ task<void> NodeListeners::reconcile() {
   // Dynamic configs may be invalid. This node cannot validate changes that were sent directly to a controller or made
   // while the node was down, and its static config may have changed after a dynamic config was validated.
   std::vector<std::string> problems;
-  for (const auto& [name, value] : configured_.config)
+  for (const auto& [name, value] : configured_.config.unparsed())
     if (const auto checked = metadata::check_java_classes(name, value); !checked)
       problems.push_back(fmt::format("a dynamic setting is ignored: {}", checked.error()));
   if (auto desired = metadata::dynamic_listeners(config_.network, configured_.config)) {

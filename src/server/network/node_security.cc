@@ -94,7 +94,8 @@ task<Status> NodeSecurity::set_listener(ListenerEndpoint listener, const metadat
     built.tls = existing->tls;
   } else if (uses_tls(listener.protocol)) {
     built.tls = std::make_shared<tls::Context>(tls::Side::server);
-    MOLDAU_CO_CHECK(co_await built.tls->load(environment_, tls_settings(config, listener.name, listener.protocol)));
+    MOLDAU_CO_CHECK(
+        co_await built.tls->load(environment_, tls_settings(config.unparsed(), listener.name, listener.protocol)));
   }
   if (built.jwks_cache != nullptr) MOLDAU_CO_CHECK(co_await built.jwks_cache->start());
   co_await replace(listener.name, std::make_shared<const ListenerSecurity>(std::move(built)));
@@ -157,16 +158,18 @@ Status NodeSecurity::check_inter_node_authentication(const metadata::ConfigMap& 
 
 task<Status> NodeSecurity::check(std::vector<ListenerEndpoint> listeners, metadata::EffectiveConfig config) const {
   for (const PeerSecurity* peers : {&to_brokers_, &to_controllers_}) {
-    MOLDAU_CO_CHECK(check_inter_node_authentication(config, peers->listener_name));
+    MOLDAU_CO_CHECK(check_inter_node_authentication(config.unparsed(), peers->listener_name));
     if (!uses_tls(peers->protocol)) continue;
     tls::Context trial(tls::Side::client);
-    MOLDAU_CO_CHECK(co_await trial.load(environment_, tls_settings(config, peers->listener_name, peers->protocol)));
+    MOLDAU_CO_CHECK(
+        co_await trial.load(environment_, tls_settings(config.unparsed(), peers->listener_name, peers->protocol)));
   }
   for (const ListenerEndpoint& listener : with_controllers(std::move(listeners))) {
     MOLDAU_CO_CHECK(make_authentication(environment_, config, listener, cluster_id_));
     if (!uses_tls(listener.protocol)) continue;
     tls::Context trial(tls::Side::server);
-    MOLDAU_CO_CHECK(co_await trial.load(environment_, tls_settings(config, listener.name, listener.protocol)));
+    MOLDAU_CO_CHECK(
+        co_await trial.load(environment_, tls_settings(config.unparsed(), listener.name, listener.protocol)));
   }
   co_return Status{};
 }
@@ -190,13 +193,14 @@ task<std::vector<std::string>> NodeSecurity::update(std::vector<ListenerEndpoint
     const ListenerSecurityPtr existing = for_listener(listener.name);
     if (existing != nullptr && existing->tls != nullptr) {
       const Status reloaded = co_await reload_certificates(
-          *existing->tls, tls_settings(config, listener.name, listener.protocol), listener.name, "for clients");
+          *existing->tls, tls_settings(config.unparsed(), listener.name, listener.protocol), listener.name,
+          "for clients");
       if (!reloaded) failures.push_back(reloaded.error());
     }
     if (existing != nullptr &&
-        existing->authentication == authentication_settings(config, listener.name, listener.protocol))
+        existing->authentication == authentication_settings(config.unparsed(), listener.name, listener.protocol))
       continue;
-    Status status = check_inter_node_authentication(config, listener.name);
+    Status status = check_inter_node_authentication(config.unparsed(), listener.name);
     if (status) status = co_await set_listener(listener, config);
     if (!status)
       failures.push_back(fmt::format("listener {} {}: {}", listener.name,
@@ -206,9 +210,9 @@ task<std::vector<std::string>> NodeSecurity::update(std::vector<ListenerEndpoint
   }
   for (const PeerSecurity* peers : {&to_brokers_, &to_controllers_}) {
     if (!uses_tls(peers->protocol)) continue;
-    const Status reloaded =
-        co_await reload_certificates(*peers->security->tls, tls_settings(config, peers->listener_name, peers->protocol),
-                                     peers->listener_name, "for other nodes");
+    const Status reloaded = co_await reload_certificates(
+        *peers->security->tls, tls_settings(config.unparsed(), peers->listener_name, peers->protocol),
+        peers->listener_name, "for other nodes");
     if (!reloaded) failures.push_back(reloaded.error());
   }
   co_return failures;

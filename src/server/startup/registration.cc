@@ -92,17 +92,16 @@ task<result<void, std::string>> register_broker(broker::Broker& broker, NodeQuor
 }
 
 void check_min_insync_replicas(const metadata::ConfigMap& static_config, const metadata::MetadataImage& image) {
-  const std::string key = "min.insync.replicas";
-  const auto static_value = static_config.find(key);
-  const metadata::ConfigMap& cluster_configs = image.find_configs(metadata::ResourceType::broker, "");
-  const auto cluster_value = cluster_configs.find(key);
-  if (image.feature_level(metadata::eligible_leader_replicas_feature) < 1 || static_value == static_config.end() ||
-      cluster_value == cluster_configs.end() || static_value->second == cluster_value->second)
+  const int64_t own = metadata::node_value<"min.insync.replicas">(static_config);
+  const int64_t cluster_wide =
+      image.config_of(metadata::ResourceType::broker, "").find<"min.insync.replicas">().value_or(own);
+  if (image.feature_level(metadata::eligible_leader_replicas_feature) < 1 ||
+      !static_config.contains("min.insync.replicas") || own == cluster_wide)
     return;
   log_warning(
       "{0}={1} in this node's configuration has no effect, because the cluster's value is {2}. To change that, run: "
       "moldau cluster config --set {0}={1}",
-      key, static_value->second, cluster_value->second);
+      "min.insync.replicas", own, cluster_wide);
 }
 
 }  // namespace moldau::server

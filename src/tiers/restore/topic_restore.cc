@@ -5,6 +5,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/nodes.h"
 #include "client/groups/groups.h"
+#include "metadata/config/topic_defaults.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/messages/restore_records_request.h"
 #include "protocol/messages/restore_records_response.h"
@@ -318,7 +319,7 @@ task<client_result<RestoreReport>> TopicRestore::run() {
   MOLDAU_CO_TRY(source_,
                 to_client_result(co_await load_source(cluster_.environment(), *store_, name, inventory_.points)));
   former_ = find_former_topic(source_.metadata, options_.topic).value_or(FormerTopic{});
-  if (former_.partitions == 0 || former_.configs["moldau.backup.enable"] == "false")
+  if (former_.partitions == 0 || !metadata::topic_config({}, former_.configs).backup_enable)
     co_return to_client_result<RestoreReport>(restore_refusal(
         fmt::format("the restore point of {} has no records of {}. If it was backed up earlier, use --at",
                     format_timestamp(name.time_ms), options_.topic)));
