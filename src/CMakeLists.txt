@@ -67,7 +67,7 @@ add_custom_target(moldau_find_commit BYPRODUCTS build_info.cc
 add_library(moldau_build_info STATIC ${CMAKE_CURRENT_BINARY_DIR}/build_info.cc)
 target_link_libraries(moldau_build_info PRIVATE moldau_options)
 add_dependencies(moldau_build_info moldau_find_commit)
-moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_build_info moldau_console moldau_restore moldau_verify moldau_record_json CLI11::CLI11)
+moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_build_info moldau_console moldau_restore moldau_verify moldau_record_json)
 
 add_executable(moldau cli/main.cc)
 moldau_link_hot_first(moldau schemas tooling cli)

@@ -3,7 +3,6 @@ channels: [conda-forge]
 dependencies:
   - gxx_linux-64>=15
   - cmake
-  - cli11
   - fmt
   - gmock
   - gtest

@@ -80,6 +80,17 @@ TEST_F(Arguments, short_options_may_be_joined_and_precede_positional_arguments) 
   EXPECT_TRUE(is_verbose);
 }
 
+TEST_F(Arguments, a_list_option_leaves_the_required_arguments_after_it) {
+  std::vector<std::string> tags;
+  std::string name;
+  Command tag = command_line.root().add_command("tag", "Tag a file");
+  tag.add_option("name", name, "The file").required();
+  tag.add_option("--with", tags, "The tags");
+  ASSERT_TRUE(parse({"tag", "--with", "a", "b", "file", "--at", "there"}));
+  EXPECT_THAT(tags, ElementsAre("a", "b"));
+  EXPECT_EQ(name, "file");
+}
+
 TEST_F(Arguments, is_given_is_false_for_an_omitted_option) {
   const auto handler = parse({"copy", "x"});
   ASSERT_TRUE(handler);

@@ -1,12 +1,15 @@
-// The declared commands and options as plain data, from which help texts and suggestions are made. Command (see
+// The declared commands and options from which command lines are parsed and help texts are made. Command (see
 // arguments.h) fills it in, and the CommandLine owns it.
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <list>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "cli/exit_code.h"
 
 namespace moldau::cli {
 
@@ -18,6 +21,13 @@ struct OptionSpec {
   std::string default_value;       // empty if not shown
   bool is_required = false;
   bool takes_many = false;  // consumes all arguments up to the next option
+  bool is_repeatable = false;
+  bool may_be_empty = true;
+  std::string name;  // in errors: "--partitions", or "topic"
+  // Each returns what is wrong with a value, if anything. The last stores it.
+  std::vector<std::function<std::string(const std::string& value)>> steps;
+  std::string initial_value;
+  mutable bool is_given = false;
 
   [[nodiscard]] bool is_positional() const { return names.empty(); }
 };
@@ -29,6 +39,7 @@ struct CommandSpec {
   std::string description;
   std::list<OptionSpec> options;
   std::list<CommandSpec> subcommands;
+  std::function<ExitCode()> handler;
 
   // "topic create"; empty for the program itself.
   [[nodiscard]] std::string path() const {

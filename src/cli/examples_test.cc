@@ -5,7 +5,7 @@
 
 #include "cli/command_line.h"
 #include "cli/help.h"
-#include "cli/normalize_arguments.h"
+#include "cli/scan_arguments.h"
 
 namespace moldau::cli {
 namespace {
@@ -35,7 +35,7 @@ void check_help(const CommandSpec& root, const CommandSpec& command) {
   if (!command.subcommands.empty()) return;
   for (const Example& example : examples_of(command)) {
     const std::vector<std::string> words = shell_words(example.line);
-    EXPECT_EQ(normalize_arguments(root, std::span(words).subspan(1)).command, &command) << example.line;
+    EXPECT_EQ(scan_arguments(root, std::span(words).subspan(1)).command, &command) << example.line;
     std::vector<const char*> argv;
     for (const std::string& word : words) argv.push_back(word.c_str());
     Context context;

@@ -111,7 +111,7 @@ void add_consume(Command app, Context& context) {
   command.add_flag(
       "--from-beginning", selection.from_beginning,
       "Start at the first record (default: print only new records; with -e or a past --until, start at the first)");
-  command.add_flag("--prefer-beginning", selection.prefers_beginning, "");  // for `topic consume`; see habits.cc
+  command.add_flag("--prefer-beginning", selection.prefers_beginning, "");  // for `topic consume`; see aliases.cc
   command
       .add_option("-o,--offset OFFSET", selection.offsets,
                   "Start here: beginning, end, an offset, -N before the end, or +N after the start; 10:20 also stops "

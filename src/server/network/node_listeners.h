@@ -23,7 +23,7 @@ struct ListenerStatus {
   metadata::NodeConfig node;                // `network.listeners` holds the open, advertised listeners
   std::vector<runtime::Address> addresses;  // bound address of each of those listeners
   std::vector<std::shared_ptr<const tls::Context>> certificates;  // per listener; null without TLS
-  metadata::ConfigMap config;                                     // the effective configuration
+  metadata::EffectiveConfig config{{}};                           // the effective configuration
   std::vector<std::string> problems;                              // one message per unapplied setting
   bool has_secure_listener = false;  // any listener uses TLS or SASL, even if closed or not advertised
 };

@@ -1,5 +1,5 @@
 // The spellings that people bring from rpk, kcat and Kafka's tools. One with a single possible meaning is translated;
-// the others get advice. A habit applies only where the command line would otherwise be an error. Constant data.
+// the others get advice. An alias applies only where the command line would otherwise be an error. Constant data.
 #pragma once
 
 #include <span>
@@ -7,20 +7,20 @@
 
 namespace moldau::cli {
 
-struct Habit {
+struct Alias {
   std::string_view command;  // the path under which it applies, including its subcommands; empty for everywhere
   std::string_view typed;    // a word, an option, or "--option=value"
   // For a word: the command to run, and options to add. A leading '/' starts at the program instead of the current
-  // command. For an option: the option to use, optionally with "=value"; or `positional_habit`. If it does not exist
-  // in the command, the habit does not apply.
+  // command. For an option: the option to use, optionally with "=value"; or `positional_alias`. If it does not exist
+  // in the command, the alias does not apply.
   std::string_view meaning;
   std::string_view advice = {};  // instead of `meaning`
 };
 
 // The option's value is the command's positional argument.
-inline constexpr std::string_view positional_habit = "positional";
+inline constexpr std::string_view positional_alias = "positional";
 
-// The first habit that applies wins.
-[[nodiscard]] std::span<const Habit> habits();
+// The first alias that applies wins.
+[[nodiscard]] std::span<const Alias> aliases();
 
 }  // namespace moldau::cli

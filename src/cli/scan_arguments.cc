@@ -1,11 +1,11 @@
-#include "cli/normalize_arguments.h"
+#include "cli/scan_arguments.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <ranges>
 
-#include "cli/habits.h"
+#include "cli/aliases.h"
 #include "cli/suggestion.h"
 
 namespace moldau::cli {
@@ -46,9 +46,9 @@ std::string suggest_option(const CommandSpec& command, std::string_view typed) {
   return did_you_mean(typed, names, "--");
 }
 
-bool habit_applies(const Habit& habit, const CommandSpec& command, std::string_view typed) {
-  return habit.typed == typed &&
-         (habit.command.empty() || (command.path() + " ").starts_with(fmt::format("{} ", habit.command)));
+bool alias_applies(const Alias& alias, const CommandSpec& command, std::string_view typed) {
+  return alias.typed == typed &&
+         (alias.command.empty() || (command.path() + " ").starts_with(fmt::format("{} ", alias.command)));
 }
 
 class ArgumentScanner {
@@ -57,7 +57,7 @@ class ArgumentScanner {
     result_.command = &root;
   }
 
-  NormalizedArguments scan() && {
+  ScannedArguments scan() && {
     while (!rest_.empty() && rest_.front() != "--") {
       const std::string& arg = take();
       if (!looks_like_option(arg))
@@ -67,12 +67,10 @@ class ArgumentScanner {
       else
         scan_short_options(arg);
     }
-    for (const CommandSpec* each = &command(); each->parent != nullptr; each = each->parent)
-      result_.args.insert(result_.args.begin(), each->name);
-    result_.args.insert(result_.args.end(), options_.begin(), options_.end());
-    result_.args.insert(result_.args.end(), rest_.begin(), rest_.end());
+    if (!rest_.empty()) result_.positionals.insert(result_.positionals.end(), rest_.begin() + 1, rest_.end());
     if (!command().subcommands.empty() && !result_.wants_help && !has_option("--version"))
       report(fmt::format("missing command; available: {}", fmt::join(subcommand_names(command()), ", ")), "");
+    reclaim_positionals();
     return std::move(result_);
   }
 
@@ -80,7 +78,7 @@ class ArgumentScanner {
   [[nodiscard]] const CommandSpec& command() const { return *result_.command; }
   [[nodiscard]] std::string_view peek() const { return rest_.empty() ? std::string_view() : rest_.front(); }
   [[nodiscard]] bool has_option(std::string_view name) const {
-    return std::ranges::find(options_, name) != options_.end();
+    return std::ranges::count(result_.options, command().find_option(name), &GivenOption::spec) > 0;
   }
 
   const std::string& take() {
@@ -90,16 +88,12 @@ class ArgumentScanner {
   }
 
   void report(std::string_view message, std::string advice) {
-    if (result_.error) return;
-    const std::string path = command().path();
-    result_.error = {.message = fmt::format("{}{}{}", path, path.empty() ? "" : ": ", message),
-                     .command = command().full_name(),
-                     .advice = std::move(advice)};
+    if (!result_.error) result_.error = usage_error_in(command(), message, std::move(advice));
   }
 
   void scan_word(const std::string& word) {
     if (command().has_positionals()) {
-      result_.args.push_back(word);
+      result_.positionals.push_back(word);
     } else if (const CommandSpec* subcommand = command().find_subcommand(word)) {
       result_.command = subcommand;
     } else if (word == "help") {
@@ -114,50 +108,50 @@ class ArgumentScanner {
     }
   }
 
-  // Returns false if no habit applies.
+  // Returns false if no alias applies.
   bool translate_word(const std::string& word) {
-    for (const Habit& habit : habits()) {
-      if (!habit_applies(habit, command(), word)) continue;
-      if (!habit.advice.empty()) {
-        report(fmt::format("unknown command '{}'", word), std::string(habit.advice));
+    for (const Alias& alias : aliases()) {
+      if (!alias_applies(alias, command(), word)) continue;
+      if (!alias.advice.empty()) {
+        report(fmt::format("unknown command '{}'", word), std::string(alias.advice));
         return true;
       }
-      const bool is_absolute = habit.meaning.starts_with('/');
-      const std::string_view meaning = habit.meaning.substr(is_absolute ? 1 : 0);
+      const bool is_absolute = alias.meaning.starts_with('/');
+      const std::string_view meaning = alias.meaning.substr(is_absolute ? 1 : 0);
       const size_t space = meaning.find(' ');
       const CommandSpec* meant = (is_absolute ? root_ : command()).find_subcommand(meaning.substr(0, space));
       if (meant == nullptr) continue;
       result_.command = meant;
-      if (space != std::string_view::npos) options_.emplace_back(meaning.substr(space + 1));
+      if (space != std::string_view::npos) scan_long_option(std::string(meaning.substr(space + 1)));
       return true;
     }
     return false;
   }
 
-  // Like scan_option(); returns nullopt if no habit applies.
+  // Like scan_option(); returns nullopt if no alias applies.
   std::optional<bool> translate_option(const std::string& name, const std::optional<std::string>& attached) {
     const std::string with_value = fmt::format("{}={}", name, attached.value_or(std::string(peek())));
-    for (const Habit& habit : habits()) {
-      const bool includes_value = habit_applies(habit, command(), with_value);
-      if (!includes_value && !habit_applies(habit, command(), name)) continue;
-      if (!habit.advice.empty()) {
+    for (const Alias& alias : aliases()) {
+      const bool includes_value = alias_applies(alias, command(), with_value);
+      if (!includes_value && !alias_applies(alias, command(), name)) continue;
+      if (!alias.advice.empty()) {
         report(command().find_option(name) == nullptr ? "unknown option " + name : name + " needs a value",
-               std::string(habit.advice));
+               std::string(alias.advice));
         return true;
       }
-      if (habit.meaning == positional_habit && command().has_positionals()) {
-        take_value(name, attached, result_.args);
+      if (alias.meaning == positional_alias && command().has_positionals()) {
+        result_.positionals.push_back(take_value(name, attached));
         return true;
       }
-      const size_t equals = habit.meaning.find('=');
-      const OptionSpec* option = command().find_option(habit.meaning.substr(0, equals));
+      const size_t equals = alias.meaning.find('=');
+      const OptionSpec* option = command().find_option(alias.meaning.substr(0, equals));
       if (option == nullptr) continue;
       if (includes_value && !attached) take();
-      options_.push_back(option->names.back());
-      if (equals != std::string_view::npos) options_.emplace_back(habit.meaning.substr(equals + 1));
+      result_.options.push_back({option});
+      if (equals != std::string_view::npos) result_.options.back().value = alias.meaning.substr(equals + 1);
       if (equals != std::string_view::npos || option->value_name.empty()) return includes_value;
       // In the other tools, an option takes only one value.
-      take_value(name, attached, options_);
+      result_.options.back().value = take_value(name, attached);
       return true;
     }
     return std::nullopt;
@@ -169,7 +163,7 @@ class ArgumentScanner {
     if (equals != std::string::npos) value = arg.substr(equals + 1);
     const std::string name = arg.substr(0, equals);
     // A flag may have a value too, as in --json=false.
-    if (!scan_option(name, value) && value && has_option(name)) options_.back() += "=" + *value;
+    if (!scan_option(name, value) && value && has_option(name)) result_.options.back().value = value;
   }
 
   // Short options may be joined, as in -en5.
@@ -198,34 +192,49 @@ class ArgumentScanner {
       report("unknown option " + name, suggest_option(command(), name));
       return true;
     }
-    options_.push_back(name);
+    result_.options.push_back({option});
     if (option->value_name.empty()) return false;
-    take_value(option->names.back(), attached, options_);
-    // A list of KEY=VALUE ends at any other word. Otherwise, CLI11 decides whether the last word is positional.
+    result_.options.back().value = take_value(option->names.back(), attached);
+    // A list of KEY=VALUE ends at any other word.
     const bool needs_pairs = option->value_name.contains('=');
     while (option->takes_many && !rest_.empty() && !looks_like_option(peek()) && (!needs_pairs || peek().contains('=')))
-      options_.push_back(take());
+      result_.options.push_back({option, take(), true});
     return true;
   }
 
-  void take_value(const std::string& name, const std::optional<std::string>& attached, std::vector<std::string>& to) {
-    if (attached)
-      to.push_back(*attached);
-    else if (!rest_.empty())
-      to.push_back(take());
-    else if (!result_.error)
-      result_.error = {.message = name + " needs a value", .command = command().full_name()};
+  std::string take_value(const std::string& name, const std::optional<std::string>& attached) {
+    if (attached) return *attached;
+    if (!rest_.empty()) return take();
+    if (!result_.error) result_.error = {.message = name + " needs a value", .command = command().full_name()};
+    return "";
+  }
+
+  // Required positional arguments may follow a list option, which has taken them.
+  void reclaim_positionals() {
+    const auto required = std::ranges::count_if(
+        command().options, [](const OptionSpec& option) { return option.is_positional() && option.is_required; });
+    const auto given = std::ssize(result_.positionals);
+    for (auto option = result_.options.end();
+         option != result_.options.begin() && std::ssize(result_.positionals) < required;) {
+      if (!(--option)->continues_list) continue;
+      result_.positionals.insert(result_.positionals.begin() + given, *option->value);
+      option = result_.options.erase(option);
+    }
   }
 
   const CommandSpec& root_;
   std::span<const std::string> rest_;
-  std::vector<std::string> options_;
-  NormalizedArguments result_;
+  ScannedArguments result_;
 };
 
 }  // namespace
 
-NormalizedArguments normalize_arguments(const CommandSpec& root, std::span<const std::string> args) {
+UsageError usage_error_in(const CommandSpec& command, std::string_view message, std::string advice) {
+  const std::string path = command.path();
+  return {fmt::format("{}{}{}", path, path.empty() ? "" : ": ", message), command.full_name(), std::move(advice)};
+}
+
+ScannedArguments scan_arguments(const CommandSpec& root, std::span<const std::string> args) {
   return ArgumentScanner(root, args).scan();
 }
 

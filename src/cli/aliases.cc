@@ -1,10 +1,10 @@
-#include "cli/habits.h"
+#include "cli/aliases.h"
 
 namespace moldau::cli {
 
 namespace {
 
-constexpr Habit known_habits[] = {
+constexpr Alias known_aliases[] = {
     // Commands. rpk starts to consume at the beginning.
     {"topic", "consume", "/consume --prefer-beginning"},
     {"topic", "produce", "/produce"},
@@ -78,12 +78,12 @@ constexpr Habit known_habits[] = {
     {"group seek", "-t", "--topic"},
 
     // The topic as an option.
-    {"consume", "-t", positional_habit},
-    {"consume", "--topic", positional_habit},
-    {"produce", "-t", positional_habit},
-    {"produce", "--topic", positional_habit},
-    {"topic", "-t", positional_habit},
-    {"topic", "--topic", positional_habit},
+    {"consume", "-t", positional_alias},
+    {"consume", "--topic", positional_alias},
+    {"produce", "-t", positional_alias},
+    {"produce", "--topic", positional_alias},
+    {"topic", "-t", positional_alias},
+    {"topic", "--topic", positional_alias},
 
     // Options of any command.
     {"", "--brokers", "--bootstrap-server"},
@@ -107,6 +107,6 @@ constexpr Habit known_habits[] = {
 
 }  // namespace
 
-std::span<const Habit> habits() { return known_habits; }
+std::span<const Alias> aliases() { return known_aliases; }
 
 }  // namespace moldau::cli
