@@ -137,12 +137,7 @@ task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOpti
   runtime::Environment& environment = partition.log().environment();
   int64_t max_records = options.needs_keys ? std::min(options.max_records, max_decoded_records) : options.max_records;
   while (slice.batches.empty() || slice.batches.back().last_offset - options.from + 1 < max_records) {
-    const storage::ScanStep step = scanner.next();
-    if (step == storage::ScanStep::need_bytes) {
-      if (!co_await scanner.fill()) break;
-      continue;
-    }
-    if (step != storage::ScanStep::batch) break;
+    if (!(co_await scanner.next()).value_or(false)) break;
     const protocol::RecordBatchHeader& header = scanner.header();
     for (; next_aborted != read.aborted.end() && next_aborted->first_offset <= header.last_offset(); ++next_aborted)
       aborted_producers.push_back(next_aborted->producer_id);

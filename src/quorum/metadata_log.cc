@@ -204,19 +204,14 @@ task<load_result<bool>> MetadataLog::replay_segment(std::string path, Offset fro
   MOLDAU_CO_TRY(const runtime::FilePtr file, co_await files_.open(std::move(path), runtime::OpenMode::read));
   MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
   storage::BatchScanner scanner(file, 0, size_bytes, storage::ScanDepth::whole_batches);
-  while (true) {
-    const storage::ScanStep step = scanner.next();
-    if (step == storage::ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-      continue;
-    }
-    if (step != storage::ScanStep::batch) co_return scanner.next_position() == size_bytes;
+  MOLDAU_FOR_EACH_BATCH (scanner) {
     if (scanner.header().base_offset != next || !protocol::is_crc_valid_any_magic(scanner.bytes())) co_return false;
     next = scanner.header().next_offset();
     if (next <= from) continue;
     MOLDAU_CO_TRY(const raft::ParsedBatches parsed, raft::read_batches(scanner.bytes()));
     for (const raft::MetadataBatch& batch : parsed.batches) MOLDAU_CO_CHECK(apply(batch));
   }
+  co_return scanner.next_position() == size_bytes;
 }
 
 task<load_result<>> MetadataLog::replay(Offset from, const BatchCallback& apply) {

@@ -17,7 +17,7 @@ constexpr int32_t min_batch_length = 14;  // the minimum across all Kafka messag
 BatchScanner::BatchScanner(runtime::FilePtr file, uint64_t position, uint64_t end, ScanDepth depth)
     : file_(std::move(file)), position_(position), end_(end), depth_(depth) {}
 
-ScanStep BatchScanner::next() {
+BatchScanner::ScanStep BatchScanner::step() {
   const uint64_t bytes_left = end_ > position_ ? end_ - position_ : 0;
   if (bytes_left < protocol::batch_up_to_magic_bytes) return ScanStep::end;
   const uint64_t header_bytes = std::min<uint64_t>(bytes_left, protocol::record_batch_header_bytes);
@@ -60,7 +60,7 @@ ScanStep BatchScanner::next() {
   return ScanStep::batch;
 }
 
-runtime::task<log_result<>> BatchScanner::fill() {
+runtime::task<log_result<bool>> BatchScanner::fill_and_step() {
   const uint64_t read_ahead_bytes = depth_ == ScanDepth::headers ? header_read_ahead_bytes : batch_read_ahead_bytes;
   const uint64_t size = std::min(end_ - position_, std::max(needed_bytes_, read_ahead_bytes));
   buffer_.resize(size);
@@ -69,7 +69,11 @@ runtime::task<log_result<>> BatchScanner::fill() {
   buffer_.resize(bytes_read);
   if (bytes_read < needed_bytes_)
     co_return fail(Error(protocol::ErrorCode::corrupt_message, file_->path() + " is shorter than expected"));
-  co_return log_result<>{};
+  if ((bytes_since_yield_ += bytes_read) >= batch_read_ahead_bytes && runtime::Shard::current_or_null() != nullptr) {
+    bytes_since_yield_ = 0;
+    co_await runtime::yield();
+  }
+  co_return co_await next();
 }
 
 ByteView BatchScanner::bytes() const {
@@ -77,15 +81,9 @@ ByteView BatchScanner::bytes() const {
   return ByteView(buffer_).subspan(batch_position_ - buffer_position_, header_.size_bytes());
 }
 
-static runtime::task<log_result<ScanStep>> fill_and_step(BatchScanner& scanner) {
-  MOLDAU_CO_CHECK(co_await scanner.fill());
-  if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
-  co_return co_await scanner.read_next();
-}
-
-runtime::task<log_result<ScanStep>> BatchScanner::read_next() {
-  const ScanStep step = next();
-  return step == ScanStep::need_bytes ? fill_and_step(*this) : runtime::ready(log_result<ScanStep>(step));
+runtime::task<log_result<bool>> BatchScanner::next() {
+  const ScanStep found = step();
+  return found == ScanStep::need_bytes ? fill_and_step() : runtime::ready(log_result<bool>(found == ScanStep::batch));
 }
 
 }  // namespace moldau::storage

@@ -26,16 +26,13 @@ storage::Error corrupt_block_error(Offset offset) {
 // The first batch that ends after `offset`; null if the run has none.
 task<log_result<std::optional<BatchPlace>>> find_batch(const Block& block, BlockContents::Run run, Offset offset) {
   storage::BatchScanner scanner(block.file, run.begin, run.end);
-  while (true) {
-    const storage::ScanStep step = scanner.next();
-    if (step == storage::ScanStep::end) co_return std::nullopt;
-    if (step == storage::ScanStep::corrupt)
-      co_return fail(storage::Error(ErrorCode::kafka_storage_error, "a cached block has changed on disk"));
-    if (step == storage::ScanStep::need_bytes)
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-    else if (scanner.header().last_offset() >= offset)
+  MOLDAU_FOR_EACH_BATCH (scanner) {
+    if (scanner.header().last_offset() >= offset)
       co_return BatchPlace{static_cast<uint32_t>(scanner.position()), scanner.header()};
   }
+  if (scanner.is_corrupt())
+    co_return fail(storage::Error(ErrorCode::kafka_storage_error, "a cached block has changed on disk"));
+  co_return std::nullopt;
 }
 
 // An upper bound for the offsets before `position`.

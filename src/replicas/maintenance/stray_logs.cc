@@ -12,7 +12,6 @@ namespace moldau::replicas {
 
 using runtime::task;
 using storage::log_result;
-using storage::ScanStep;
 
 namespace {
 
@@ -24,15 +23,11 @@ task<log_result<std::optional<EpochEnd>>> scan_to_end(runtime::FilePtr file, sto
   MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
   storage::BatchScanner scanner(file, from.position, size_bytes);
   std::optional<EpochEnd> end;
-  for (ScanStep step = scanner.next(); step == ScanStep::batch || step == ScanStep::need_bytes; step = scanner.next()) {
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-    } else {
-      const protocol::RecordBatchHeader& header = scanner.header();
-      if (header.last_offset() < (end ? end->end_offset : from.offset)) break;
-      end = EpochEnd{header.leader_epoch, header.last_offset() + 1};
-      if (scanner.next_position() == size_bytes) co_return end;
-    }
+  MOLDAU_FOR_EACH_BATCH (scanner) {
+    const protocol::RecordBatchHeader& header = scanner.header();
+    if (header.last_offset() < (end ? end->end_offset : from.offset)) break;
+    end = EpochEnd{header.leader_epoch, header.last_offset() + 1};
+    if (scanner.next_position() == size_bytes) co_return end;
   }
   if (size_bytes == 0) co_return std::nullopt;
   co_return fail(storage::Error(protocol::ErrorCode::corrupt_message, file->path() + " has a torn or corrupt tail"));

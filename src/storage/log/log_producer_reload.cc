@@ -26,11 +26,7 @@ static task<log_result<std::vector<BatchMetadata>>> batches_between(SegmentPtr s
   std::vector<BatchMetadata> found;
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   BatchScanner headers(std::move(file), begin, end);
-  for (ScanStep step = headers.next(); step == ScanStep::batch || step == ScanStep::need_bytes; step = headers.next()) {
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await headers.fill());
-      continue;
-    }
+  MOLDAU_FOR_EACH_BATCH (headers) {
     const protocol::RecordBatchHeader& batch = headers.header();
     if (batch.producer_id == id && batch.producer_epoch == entry.epoch && !batch.is_control() &&
         batch.last_offset() < entry.batches[0].first_offset())

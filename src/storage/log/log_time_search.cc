@@ -46,14 +46,7 @@ task<log_result<std::optional<OffsetLookupResult>>> search_batches(runtime::Envi
                                                                    uint32_t position, uint32_t end,
                                                                    int64_t timestamp_ms, Offset start) {
   BatchScanner scanner(file, position, end);
-  while (true) {
-    const ScanStep step = scanner.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-      continue;
-    }
-    if (step == ScanStep::corrupt) co_return fail(Error(ErrorCode::corrupt_message, scanner.corruption()));
-    if (step == ScanStep::end) co_return std::optional<OffsetLookupResult>{};
+  MOLDAU_FOR_EACH_BATCH (scanner) {
     if (scanner.header().max_timestamp_ms < timestamp_ms || scanner.header().last_offset() < start) continue;
     Bytes batch(scanner.header().size_bytes());
     MOLDAU_CO_TRY(const size_t bytes_read, co_await file->read_at(scanner.position(), batch));
@@ -70,6 +63,8 @@ task<log_result<std::optional<OffsetLookupResult>>> search_batches(runtime::Envi
       co_await environment.run_off_shard(search_batch);
     if (!found || *found) co_return found;
   }
+  if (scanner.is_corrupt()) co_return fail(Error(ErrorCode::corrupt_message, scanner.corruption()));
+  co_return std::optional<OffsetLookupResult>{};
 }
 
 // Verifies and searches the segment one chunk at a time, skipping corrupt ranges.

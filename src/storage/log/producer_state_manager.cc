@@ -388,13 +388,7 @@ task<log_result<>> ProducerStateManager::replay(const LockGuard&, SegmentPtr seg
   MOLDAU_CO_TRY(const int64_t modified_ms, co_await segment->modified_ms());
   BatchScanner headers(file, begin->position, segment->size_bytes());
   Bytes control;
-  while (true) {
-    const ScanStep step = headers.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await headers.fill());
-      continue;
-    }
-    if (step != ScanStep::batch) co_return log_result<>{};
+  MOLDAU_FOR_EACH_BATCH (headers) {
     const protocol::RecordBatchHeader& batch = headers.header();
     if (batch.last_offset() >= end) co_return log_result<>{};
     add_replay_cost(batch);
@@ -413,6 +407,7 @@ task<log_result<>> ProducerStateManager::replay(const LockGuard&, SegmentPtr seg
           {completed->producer_id, completed->first_offset, completed->last_offset, last_stable_offset(*completed)});
     complete(*completed);
   }
+  co_return log_result<>{};
 }
 
 }  // namespace moldau::storage

@@ -29,25 +29,7 @@ task<log_result<std::optional<SegmentCorruption>>> find_first_corruption(runtime
                                                                          const LeaderEpochs& epochs) {
   const std::string path = file->path();
   BatchScanner scanner(std::move(file), 0, size_bytes, ScanDepth::whole_batches);
-  while (true) {
-    switch (scanner.next()) {
-      case ScanStep::need_bytes:
-        MOLDAU_CO_CHECK(co_await scanner.fill());
-        continue;
-      case ScanStep::corrupt:
-        if (const NewerBatch* newer = scanner.newer_batch(next_offset))
-          co_return fail(Error(
-              ErrorCode::kafka_storage_error,
-              describe_newer_batch(path, *newer) +
-                  ". Nothing was changed. Start the release that wrote it, or restore the directory from a backup"));
-        co_return SegmentCorruption{scanner.next_position(), scanner.corruption()};
-      case ScanStep::end:
-        if (scanner.next_position() == size_bytes) co_return std::nullopt;
-        co_return SegmentCorruption{scanner.next_position(), fmt::format("a batch longer than the remaining {} bytes",
-                                                                         size_bytes - scanner.next_position())};
-      case ScanStep::batch:
-        break;
-    }
+  MOLDAU_FOR_EACH_BATCH (scanner) {
     const protocol::RecordBatchHeader& batch = scanner.header();
     const bool has_valid_crc = protocol::is_crc_valid_any_magic(scanner.bytes());
     // The CRC does not cover the base offset. But sectors lost in a power loss read as zeros, so a torn write cannot
@@ -64,6 +46,16 @@ task<log_result<std::optional<SegmentCorruption>>> find_first_corruption(runtime
           fmt::format("leader epoch {}, but leader-epoch-checkpoint has {}", batch.leader_epoch, *epoch), true};
     next_offset = batch.next_offset();
   }
+  if (const NewerBatch* newer = scanner.newer_batch(next_offset))
+    co_return fail(
+        Error(ErrorCode::kafka_storage_error,
+              describe_newer_batch(path, *newer) +
+                  ". Nothing was changed. Start the release that wrote it, or restore the directory from a backup"));
+  const uint64_t position = scanner.next_position();
+  if (scanner.is_corrupt()) co_return SegmentCorruption{position, scanner.corruption()};
+  if (position == size_bytes) co_return std::nullopt;
+  co_return SegmentCorruption{position,
+                              fmt::format("a batch longer than the remaining {} bytes", size_bytes - position)};
 }
 
 // Searches `bytes`, skipping position 0, for an intact batch with a base offset of at least `min_offset`.

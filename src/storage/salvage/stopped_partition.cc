@@ -26,12 +26,7 @@ task<log_result<>> visit_intact_batches(SegmentPtr segment, const BatchVisitor& 
   for (uint32_t begin = 0; begin < size;) {
     const uint32_t end = segment->integrity().intact_end(begin, size);
     BatchScanner scanner(file, begin, end);
-    for (ScanStep step = scanner.next(); step == ScanStep::batch || step == ScanStep::need_bytes;
-         step = scanner.next()) {
-      if (step == ScanStep::need_bytes) {
-        MOLDAU_CO_CHECK(co_await scanner.fill());
-        continue;
-      }
+    MOLDAU_FOR_EACH_BATCH (scanner) {
       const protocol::RecordBatchHeader& batch = scanner.header();
       if (batch.is_control()) {
         control_batch.resize(batch.size_bytes());

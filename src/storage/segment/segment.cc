@@ -129,8 +129,8 @@ task<log_result<std::optional<int64_t>>> Segment::first_batch_timestamp() {
   if (first_timestamp_ms_ || size_bytes_ == 0) co_return first_timestamp_ms_;
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());
   BatchScanner scanner(std::move(file), 0, size_bytes_);
-  if (scanner.next() == ScanStep::need_bytes) MOLDAU_CO_CHECK(co_await scanner.fill());
-  if (scanner.next() == ScanStep::batch) first_timestamp_ms_ = scanner.header().max_timestamp_ms;
+  MOLDAU_CO_TRY(const bool has_batch, co_await scanner.next());
+  if (has_batch) first_timestamp_ms_ = scanner.header().max_timestamp_ms;
   co_return first_timestamp_ms_;
 }
 
@@ -264,13 +264,7 @@ task<log_result<uint32_t>> Segment::truncate_to(Offset offset, int64_t now_ms) {
                 co_await offset_index_.lookup(path(FileKind::offset_index), largest.offset));
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());
   BatchScanner scanner(std::move(file), index_entry.position, size_bytes_);
-  while (true) {
-    const ScanStep step = scanner.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-      continue;
-    }
-    if (step != ScanStep::batch) break;
+  MOLDAU_FOR_EACH_BATCH (scanner) {
     const RecordBatchHeader& batch = scanner.header();
     // These headers are unverified, and the time index cannot hold a corrupt offset.
     if (!can_index_offset(batch.last_offset()) || batch.last_offset() >= offset) continue;

@@ -45,15 +45,7 @@ task<log_result<bool>> Segment::index_range(uint32_t begin, uint32_t end, const 
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());
   BatchScanner scanner(std::move(file), begin, end);
   uint64_t last_entry_position = begin;
-  while (true) {
-    const ScanStep step = scanner.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-      if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
-      continue;
-    }
-    if (step == ScanStep::corrupt) log_error("{}: {}", path(FileKind::log), scanner.corruption());
-    if (step != ScanStep::batch) co_return true;
+  MOLDAU_FOR_EACH_BATCH (scanner) {
     const RecordBatchHeader& batch = scanner.header();
     if (overflows_index(batch.last_offset())) co_return false;
     if (!can_index_offset(batch.last_offset())) co_return true;
@@ -66,6 +58,8 @@ task<log_result<bool>> Segment::index_range(uint32_t begin, uint32_t end, const 
     if (bytes_since_index_entry_ > config.index_interval_bytes) last_entry_position = scanner.position();
     index_batch(batch, static_cast<uint32_t>(scanner.position()), config.index_interval_bytes);
   }
+  if (scanner.is_corrupt()) log_error("{}: {}", path(FileKind::log), scanner.corruption());
+  co_return true;
 }
 
 // Adds a batch at `position` to the indexes, which must be loaded; max_timestamp_ must be known.

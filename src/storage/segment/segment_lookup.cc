@@ -33,30 +33,22 @@ task<log_result<std::optional<BatchLocation>>> Segment::find(Offset offset, bool
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());
   const uint32_t end = integrity_.intact_end(begin, size_bytes_);
   BatchScanner scanner(std::move(file), begin, end);
-  while (true) {
-    switch (scanner.next()) {
-      case ScanStep::batch: {
-        const RecordBatchHeader& header = scanner.header();
-        // The batch that an index entry points to must not end above the entry's offset. Otherwise the index is
-        // corrupt.
-        if (is_strict && scanner.position() == index_entry.position && index_entry.position > 0 &&
-            header.last_offset() > index_entry.offset)
-          co_return index_error(fmt::format("the batch at that position ends at offset {}", header.last_offset()));
-        if (header.last_offset() < offset) break;
-        co_return BatchLocation::of(header, static_cast<uint32_t>(scanner.position()), begin);
-      }
-      case ScanStep::need_bytes:
-        MOLDAU_CO_CHECK(co_await scanner.fill());
-        break;
-      case ScanStep::end:
-        if (is_strict && scanner.next_position() != end)
-          co_return index_error(fmt::format("no batch at position {}", scanner.next_position()));
-        co_return std::optional<BatchLocation>{};
-      case ScanStep::corrupt:
-        co_return fail(Error(ErrorCode::corrupt_message,
-                             fmt::format("{} contains {}", path(FileKind::log), scanner.corruption())));
-    }
+  MOLDAU_FOR_EACH_BATCH (scanner) {
+    const RecordBatchHeader& header = scanner.header();
+    // The batch that an index entry points to must not end above the entry's offset. Otherwise the index is
+    // corrupt.
+    if (is_strict && scanner.position() == index_entry.position && index_entry.position > 0 &&
+        header.last_offset() > index_entry.offset)
+      co_return index_error(fmt::format("the batch at that position ends at offset {}", header.last_offset()));
+    if (header.last_offset() < offset) continue;
+    co_return BatchLocation::of(header, static_cast<uint32_t>(scanner.position()), begin);
   }
+  if (scanner.is_corrupt())
+    co_return fail(
+        Error(ErrorCode::corrupt_message, fmt::format("{} contains {}", path(FileKind::log), scanner.corruption())));
+  if (is_strict && scanner.next_position() != end)
+    co_return index_error(fmt::format("no batch at position {}", scanner.next_position()));
+  co_return std::optional<BatchLocation>{};
 }
 
 // Returns the position from which to scan for `offset`, skipping earlier corrupt ranges.
@@ -74,11 +66,9 @@ task<log_result<std::optional<RecordBatchHeader>>> Segment::header_at(uint32_t p
   if (position >= size_bytes_) co_return std::nullopt;
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());
   BatchScanner scanner(std::move(file), position, size_bytes_);
-  if (scanner.next() == ScanStep::need_bytes) {
-    const auto filled = co_await scanner.fill();
-    if (!filled && filled.error().code != ErrorCode::corrupt_message) co_return fail(filled.error());
-  }
-  if (scanner.next() != ScanStep::batch) co_return std::nullopt;
+  const auto has_batch = co_await scanner.next();
+  if (!has_batch && has_batch.error().code != ErrorCode::corrupt_message) co_return fail(has_batch.error());
+  if (!has_batch.value_or(false)) co_return std::nullopt;
   co_return scanner.header();
 }
 
@@ -89,19 +79,13 @@ task<log_result<Offset>> Segment::read_next_offset() {
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());
   Offset next = base_offset_;
   BatchScanner scanner(std::move(file), std::min(index_entry.position, size_bytes_), size_bytes_);
-  while (true) {
-    const ScanStep step = scanner.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_CHECK(co_await scanner.fill());
-      continue;
-    }
-    // Fail on a batch in a newer format: records appended after it would reuse its offsets.
-    if (const NewerBatch* newer = step == ScanStep::corrupt ? scanner.newer_batch(next) : nullptr;
-        newer != nullptr && can_index_offset(newer->offset))
-      co_return fail(newer_format_error(path(FileKind::log), *newer));
-    if (step != ScanStep::batch) co_return next;
-    next = scanner.header().last_offset() + 1;
+  MOLDAU_FOR_EACH_BATCH (scanner) {
+    next = scanner.header().next_offset();
   }
+  // Fail on a batch in a newer format: records appended after it would reuse its offsets.
+  if (const NewerBatch* newer = scanner.newer_batch(next); newer != nullptr && can_index_offset(newer->offset))
+    co_return fail(newer_format_error(path(FileKind::log), *newer));
+  co_return next;
 }
 
 task<log_result<TimestampOffset>> Segment::max_timestamp() {

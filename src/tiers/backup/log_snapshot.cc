@@ -8,7 +8,6 @@ namespace moldau::tiers {
 
 using protocol::ErrorCode;
 using runtime::task;
-using storage::ScanStep;
 
 static std::unexpected<storage::Error> corrupt_log_error(Offset offset) {
   return fail(
@@ -88,13 +87,12 @@ task<log_result<LogSnapshot::Place>> LogSnapshot::find(Offset offset) {
       if (const auto found = co_await segment.find_strict(offset); found && *found)
         co_return Place{index, (*found)->position};
     MOLDAU_CO_TRY(runtime::FilePtr file, co_await segment.log_file());
-    for (storage::BatchScanner scanner(std::move(file), position, segment.size_bytes());;) {
-      MOLDAU_CO_TRY(const ScanStep step, co_await scanner.read_next());
-      if (step == ScanStep::corrupt) co_return corrupt_log_error(offset);
-      position = static_cast<uint32_t>(step == ScanStep::batch ? scanner.position() : scanner.next_position());
-      if (step == ScanStep::end) break;
-      if (scanner.header().next_offset() > offset) co_return Place{index, position};
+    storage::BatchScanner scanner(std::move(file), position, segment.size_bytes());
+    MOLDAU_FOR_EACH_BATCH (scanner) {
+      if (scanner.header().next_offset() > offset) co_return Place{index, static_cast<uint32_t>(scanner.position())};
     }
+    if (scanner.is_corrupt()) co_return corrupt_log_error(offset);
+    position = static_cast<uint32_t>(scanner.next_position());
     if (index + 1 == segments_.size()) co_return Place{index, position};
   }
 }
@@ -105,12 +103,9 @@ task<log_result<bool>> LogSnapshot::read_segment(Place place, OffsetRange offset
   MOLDAU_CO_TRY(runtime::FilePtr file, co_await segment.log_file());
   storage::BatchScanner scanner(std::move(file), place.position, size_bytes, storage::ScanDepth::whole_batches);
   while (chunk.to < offsets.to) {
-    ScanStep step = scanner.next();
-    if (step == ScanStep::need_bytes) {
-      MOLDAU_CO_TRY(step, co_await scanner.read_next());
-    }
-    if (step == ScanStep::end && scanner.next_position() == size_bytes) co_return false;
-    if (step != ScanStep::batch) co_return corrupt_log_error(chunk.to);
+    MOLDAU_CO_TRY(const bool has_batch, co_await scanner.next());
+    if (!has_batch && scanner.next_position() == size_bytes) co_return false;
+    if (!has_batch) co_return corrupt_log_error(chunk.to);
     const protocol::RecordBatchHeader& header = scanner.header();
     const bool is_first = chunk.batches.empty();
     if (is_first && header.next_offset() == chunk.to) {
@@ -164,8 +159,8 @@ task<log_result<int64_t>> LogSnapshot::size_of(OffsetRange offsets) {
   MOLDAU_CO_TRY(const Place last, co_await find(offsets.to - 1));
   MOLDAU_CO_TRY(runtime::FilePtr file, co_await segments_[last.segment]->log_file());
   storage::BatchScanner scanner(std::move(file), last.position, segments_[last.segment]->size_bytes());
-  MOLDAU_CO_TRY(const ScanStep step, co_await scanner.read_next());
-  const bool is_within = step == ScanStep::batch && scanner.header().base_offset < offsets.to;
+  MOLDAU_CO_TRY(const bool has_batch, co_await scanner.next());
+  const bool is_within = has_batch && scanner.header().base_offset < offsets.to;
   int64_t size_bytes = static_cast<int64_t>(is_within ? scanner.next_position() : last.position) - begin.position;
   for (size_t i = begin.segment; i < last.segment; ++i) size_bytes += segments_[i]->size_bytes();
   co_return size_bytes;

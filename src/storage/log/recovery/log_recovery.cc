@@ -47,15 +47,7 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
   uint32_t valid_bytes = from.position;
   bool is_dense = segment->layout().is_dense;
   std::string reason = "the file ends inside a batch";
-  while (true) {
-    MOLDAU_CO_TRY(const ScanStep step, co_await scanner.read_next());
-    if (step == ScanStep::corrupt) {
-      reason = scanner.corruption();
-      const NewerBatch* newer = scanner.newer_batch(next);
-      if (newer != nullptr && segment->can_index_offset(newer->offset))
-        co_return fail(newer_format_error(segment->path(FileKind::log), *newer));
-    }
-    if (step != ScanStep::batch) break;
+  MOLDAU_FOR_EACH_BATCH (scanner) {
     const protocol::RecordBatchHeader& batch = scanner.header();
     // A compressed magic 0 or 1 message carries only its last offset, which looks like a gap.
     if (is_dense && batch.magic < 2 && batch.codec() != protocol::Codec::none &&
@@ -85,6 +77,9 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
     log_.producers.add_replay_cost(batch);
     valid_bytes = static_cast<uint32_t>(scanner.next_position());
   }
+  if (scanner.is_corrupt()) reason = scanner.corruption();
+  if (const NewerBatch* newer = scanner.newer_batch(next); newer != nullptr && segment->can_index_offset(newer->offset))
+    co_return fail(newer_format_error(segment->path(FileKind::log), *newer));
   MOLDAU_CO_CHECK(co_await segment->finish_recovery());
   log_.producers.set_end_offset(std::max(log_.producers.end_offset(), next));
   segment->layout().end_offset = std::max(segment->layout().end_offset, next);

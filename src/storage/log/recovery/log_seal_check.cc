@@ -216,9 +216,7 @@ task<log_result<>> LogLoader::rebuild_epochs_below(Offset offset) {
   for (const SegmentPtr& segment : segments_between(log_.segments, log_.local_start, offset)) {
     MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
     BatchScanner headers(std::move(file), 0, segment->size_bytes());
-    while (true) {
-      MOLDAU_CO_TRY(const ScanStep step, co_await headers.read_next());
-      if (step != ScanStep::batch) break;
+    MOLDAU_FOR_EACH_BATCH (headers) {
       if (segment->can_index_offset(headers.header().base_offset) && headers.header().base_offset < offset)
         record_epoch(headers.header());
     }

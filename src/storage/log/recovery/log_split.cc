@@ -21,9 +21,7 @@ task<log_result<std::vector<LogLoader::SplitRange>>> LogLoader::find_split_range
   std::vector<SplitRange> ranges;
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   BatchScanner scanner(file, 0, segment->size_bytes(), ScanDepth::whole_batches);
-  while (true) {
-    MOLDAU_CO_TRY(const ScanStep step, co_await scanner.read_next());
-    if (step != ScanStep::batch) break;
+  MOLDAU_FOR_EACH_BATCH (scanner) {
     const Offset last = scanner.header().last_offset();
     if (ranges.empty() && segment->can_index_offset(last)) {
       ranges.push_back({segment->base_offset(), 0, 0});

@@ -74,11 +74,11 @@ task<log_result<Segment::ResumePoint>> LogLoader::scan_headers(SegmentPtr last, 
   Bytes control;
   while (true) {
     const auto position = static_cast<uint32_t>(headers.next_position());
-    MOLDAU_CO_TRY(const ScanStep step, co_await headers.read_next());
+    MOLDAU_CO_TRY(const bool has_batch, co_await headers.next());
     const protocol::RecordBatchHeader& batch = headers.header();
-    if (step != ScanStep::batch || headers.next_position() + verified_tail_bytes > last->size_bytes() ||
-        batch.base_offset < next || (last->layout().is_dense && batch.base_offset != next) ||
-        batch.last_offset_delta < 0 || !last->can_index_offset(batch.last_offset()))
+    if (!has_batch || headers.next_position() + verified_tail_bytes > last->size_bytes() || batch.base_offset < next ||
+        (last->layout().is_dense && batch.base_offset != next) || batch.last_offset_delta < 0 ||
+        !last->can_index_offset(batch.last_offset()))
       co_return Segment::ResumePoint{next, position};
     if (batch.has_producer_id() && batch.base_offset >= producer_state_end) {
       control.resize(batch.is_control() ? batch.size_bytes() : 0);

@@ -59,14 +59,11 @@ task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& s
     MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
     BatchScanner scanner(file, 0, size_bytes);
     Offset next = name.base_offset;
-    ScanStep step = ScanStep::batch;
-    while (step == ScanStep::batch) {
-      MOLDAU_CO_TRY(step, co_await scanner.read_next());
-      if (step == ScanStep::batch) next = scanner.header().next_offset();
+    MOLDAU_FOR_EACH_BATCH (scanner) {
+      next = scanner.header().next_offset();
     }
     // A batch in a newer format hides the `.swap` segment's end offset, so we cannot tell which segments to replace.
-    if (const NewerBatch* newer = step == ScanStep::corrupt ? scanner.newer_batch(next) : nullptr)
-      co_return fail(newer_format_error(path(name), *newer));
+    if (const NewerBatch* newer = scanner.newer_batch(next)) co_return fail(newer_format_error(path(name), *newer));
     last = std::max(last, next);
   }
   const auto is_replaced = [=](const auto& name) { return name.base_offset >= first && name.base_offset < last; };
