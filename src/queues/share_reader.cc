@@ -6,6 +6,7 @@
 #include "metadata/config/iso_duration.h"
 #include "queues/dead_letters.h"
 #include "runtime/backoff.h"
+#include "storage/log/log_integrity.h"
 
 namespace moldau::queues {
 
@@ -93,7 +94,7 @@ task<share::StateResult> ShareReader::check_earlier_state() {
     co_return summary;
   // Apache Kafka's coordinator instead sets both to 0.
   const bool may_be_reset = state.leader_epoch == 0 && state.delivery_complete_count == 0 && state.state_epoch > 0;
-  if (may_be_reset && !partition_->log().had_power_loss()) co_return summary;
+  if (may_be_reset && !storage::LogIntegrity::had_power_loss(partition_->log())) co_return summary;
   share::StateResult stored = co_await coordinators_.send(share::ReadState{key(), state.leader_epoch});
   if (stored.error != ErrorCode::none || stored.state.state_epoch != state.state_epoch) co_return stored;
   co_return co_await forget_lost_records(std::move(stored), end->end_offset.value());

@@ -8,6 +8,8 @@
 #include "protocol/batch_validation.h"
 #include "replicas/directories/unless_hung.h"
 #include "replicas/remote_tier.h"
+#include "storage/log/log_integrity.h"
+#include "storage/log/log_move.h"
 
 namespace moldau::replicas {
 
@@ -46,7 +48,7 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
   has_directory_ = !registration.directory_of(context_.options.broker).is_reserved_directory();
   // With three or more in-sync replicas the log end offset need not be persisted: any two of them that restart after a
   // crash can detect a lost log tail by comparing their logs (unclean_shutdown.h).
-  log_->set_persist_end_offset(registration.replicas.size() > 1 && registration.isr.size() < 3);
+  storage::LogIntegrity::set_persist_end_offset(*log_, registration.replicas.size() > 1 && registration.isr.size() < 3);
   fire_watches();
   if (leader_id_ != context_.options.broker) {
     if (!is_new_epoch) return RoleChange::none;
@@ -84,7 +86,7 @@ task<void> Partition::fence_earlier_epochs(const metadata::Partition& registrati
   while (log != log_) {  // a replica move may swap the log while we wait
     log = log_;
     log->begin_leader_epoch(LeaderEpoch(registration.leader_epoch));
-    const runtime::Mutex::Guard write_lock = co_await log->block_writes();
+    const runtime::Mutex::Guard write_lock = co_await storage::LogMove::block_writes(*log);
   }
 }
 
@@ -92,8 +94,9 @@ void Partition::become_leader(const replication::PartitionState& state) {
   log_->begin_leader_epoch(state.leader_epoch);
   log_->assign_epoch_start_in_memory(state.leader_epoch);
   awaits_remote_history_ = may_lack_remote_history(state);
-  log_->accept_lost_tail();
-  if (state.is_recovering) log_->mark_complete();  // an unclean leader election has accepted the data loss
+  storage::LogIntegrity::accept_lost_tail(*log_);
+  if (state.is_recovering)
+    storage::LogIntegrity::mark_complete(*log_);  // an unclean leader election has accepted the data loss
   leader_state_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
   leader_since_ms_ = Shard::current().now_ms();
   completed_end_offset_ = log_->recovery_point();  // recently replicated records may not be flushed yet
@@ -125,7 +128,7 @@ ErrorCode Partition::unavailable_error() const {
 }
 
 void Partition::end_leadership() {
-  if (leader_state_ && may_serve_as_leader()) log_->mark_caught_up();
+  if (leader_state_ && may_serve_as_leader()) storage::LogIntegrity::mark_caught_up(*log_);
   leader_state_.reset();
   ++resignation_count_;
   has_redirected_consumers_ = false;

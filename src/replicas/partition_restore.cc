@@ -3,6 +3,7 @@
 #include "protocol/transaction_marker.h"
 #include "replicas/partition.h"
 #include "replicas/remote_tier.h"
+#include "storage/log/log_tiering.h"
 #include "storage/log/restored_batches.h"
 
 namespace moldau::replicas {
@@ -52,7 +53,7 @@ task<log_result<>> Partition::restart_after(const storage::RemotePrefix& prefix,
   const runtime::Mutex::Guard truncation_lock = co_await begin_truncation();
   if (!is_leader_in(epoch) || !(awaits_remote_history_ || is_restoring_)) co_return restore_fenced_error();
   if (prefix.log_start < prefix.end)
-    MOLDAU_CO_CHECK(co_await shared_log()->start_after(prefix, epoch));
+    MOLDAU_CO_CHECK(co_await storage::LogTiering::start_after(*shared_log(), prefix, epoch));
   else
     MOLDAU_CO_CHECK(co_await shared_log()->truncate_fully_and_start_at(prefix.end, epoch));
   if (!is_leader_in(epoch)) co_return restore_fenced_error();

@@ -10,6 +10,7 @@
 #include "protocol/batch_builder.h"
 #include "runtime/scope.h"
 #include "runtime/simulated/world.h"
+#include "storage/log/log_move.h"
 #include "storage/open_files.h"
 
 namespace moldau::replicas {
@@ -388,7 +389,8 @@ TEST(Partition, mismatched_leader_epoch_is_fenced_or_unknown) {
 TEST(Partition, deleted_partition_does_not_request_group_commit) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.partition->retire();
-    EXPECT_TRUE(co_await world.partition->log().rename_directory("t-0.0123456789abcdef0123456789abcdef-delete"));
+    EXPECT_TRUE(co_await storage::LogMove::rename_directory(world.partition->log(),
+                                                            "t-0.0123456789abcdef0123456789abcdef-delete"));
     world.append(1);
     co_await world.clients.join();
     co_await runtime::sleep_ms(1000);

@@ -60,8 +60,8 @@ storage::LogConfig log_config(const metadata::TopicConfig& config) {
   log.max_compaction_lag_ms = config.max_compaction_lag_ms;
   log.min_cleanable_dirty_ratio = config.min_cleanable_dirty_ratio;
   log.delete_retention_ms = config.delete_retention_ms;
-  log.is_schedule_topic = config.is_schedule();
-  if (log.is_schedule_topic) {
+  log.has_retention_limit = config.is_schedule();
+  if (log.has_retention_limit) {
     log.is_compacted = false;  // Apache Kafka's controller would accept a compacted schedule topic
     if (log.retention_ms < 0) log.retention_ms = config.schedule.retention_ms;
   }

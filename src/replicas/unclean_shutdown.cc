@@ -13,6 +13,7 @@
 #include "replicas/peer_replica.h"
 #include "replicas/replication/follower_replica.h"
 #include "runtime/periodic_work.h"
+#include "storage/log/log_integrity.h"
 #include "storage/segment/segment_verification.h"
 #include "storage/state_file.h"
 
@@ -68,7 +69,7 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
     return registration() != nullptr && registration()->leader == metadata::no_leader;
   }
   [[nodiscard]] bool has_lost_tail() const { return is_hosted() && partition_->log().corruption().has_lost_tail(); }
-  void expect_lost_tail() const { log_->expect_lost_tail(); }
+  void expect_lost_tail() const { storage::LogIntegrity::expect_lost_tail(*log_); }
 
   // The brokers whose logs remain to be compared: the leader, or all other replicas if there is no leader. Empty if
   // this broker cannot be elected, unless it has a lost tail: an operator may still elect it.
@@ -97,7 +98,7 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
     if (!unheard.empty())
       log_warning("{}-{}: cannot compare the log with nodes {} after a power loss; continuing at offset {}",
                   partition_->topic(), partition_->index(), unheard, log.log_end_offset());
-    log.accept_lost_tail();
+    storage::LogIntegrity::accept_lost_tail(log);
   }
 
   [[nodiscard]] bool should_keep_waiting(int64_t waited_us) const {

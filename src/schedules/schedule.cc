@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "protocol/topic_name.h"
 #include "replicas/topic_settings.h"
+#include "storage/log/log_integrity.h"
 
 namespace moldau::schedules {
 
@@ -162,8 +163,9 @@ AsyncResult<> Schedule::load() {
 
 AsyncResult<> Schedule::catch_up() {
   if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);
-  const size_t corrupt_ranges =
-      !source_.is_stopped() && source_.log().has_corruption() ? source_.log().quarantined_ranges().size() : 0;
+  const size_t corrupt_ranges = !source_.is_stopped() && source_.log().has_corruption()
+                                    ? storage::LogIntegrity::quarantined_ranges(source_.log()).size()
+                                    : 0;
   if (std::exchange(corrupt_range_count_, corrupt_ranges) > corrupt_ranges || now_us() >= next_retry_us_) {
     backlog_->retry_undeliverable();
     next_retry_us_ = now_us() + retry_interval_us;

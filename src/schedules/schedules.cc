@@ -2,6 +2,7 @@
 
 #include <unordered_map>
 
+#include "replicas/topic_settings.h"
 #include "schedules/schedule.h"
 
 namespace moldau::schedules {
@@ -42,7 +43,7 @@ task<void> Schedules::became_leader(ReplicaShard& shard, Partition& partition) {
 
 task<void> Schedules::reconfigured(ReplicaShard& shard, Partition& partition) {
   ShardState& state = shards_.of(shard.shard);
-  if (state.is_stopped || !partition.log().config().is_schedule_topic || partition.log().is_offline())
+  if (state.is_stopped || !is_schedule_topic(partition) || partition.log().is_offline())
     return resigned(shard, partition);
   std::shared_ptr<Schedule>& schedule = state.schedules[{partition.topic_id(), partition.index()}];
   if (!schedule) {
@@ -74,6 +75,11 @@ std::shared_ptr<Schedule> Schedules::find(const Partition& partition) const {
   const auto& schedules = shards_.of(runtime::Shard::current()).schedules;
   const auto found = schedules.find({partition.topic_id(), partition.index()});
   return found == schedules.end() ? nullptr : found->second;
+}
+
+bool Schedules::is_schedule_topic(const Partition& partition) const {
+  const ReplicaShard& shard = shards_.of(runtime::Shard::current()).context.shard;
+  return replicas::topic_config(shard, *shard.image, partition.topic()).is_schedule();
 }
 
 task<std::vector<MetricFamily>> Schedules::collect_metrics() {

@@ -31,6 +31,8 @@ class Schedules final : public replicas::Subscriber {
   // Call on the partition's owning shard. Returns null if it is not a schedule partition or this node is not its
   // leader.
   [[nodiscard]] std::shared_ptr<Schedule> find(const replicas::Partition& partition) const;
+  // Call on the partition's owning shard.
+  [[nodiscard]] bool is_schedule_topic(const replicas::Partition& partition) const;
   // Collects metrics for a scrape.
   [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "protocol/legacy_batch.h"
+#include "storage/log/log_integrity.h"
 #include "storage/segment/segment_verification.h"
 
 namespace moldau::schedules {
@@ -65,7 +66,7 @@ AsyncResult<SourcePartition::Chunk> SourcePartition::read(OffsetSet::Cursor& cur
   const replicas::ReadResult read =
       co_await partition_->read(from, {.max_bytes = readahead_bytes_, .min_one_batch = true});
   if (partition_->error_for_consumer(read.error) == ErrorCode::corrupt_message)
-    for (const storage::QuarantinedRange& range : log().quarantined_ranges())
+    for (const storage::QuarantinedRange& range : storage::LogIntegrity::quarantined_ranges(log()))
       if (range.first_offset <= from && from < range.end_offset) {
         chunk.corrupt = take_below(cursor, range.end_offset.value());
         co_return chunk;
@@ -112,7 +113,8 @@ AsyncResult<> SourcePartition::slice(Chunk& chunk, OffsetSet::Cursor& cursor) {
   last_read_ = {from, end};
   if (end > from) co_return result<void, ScheduleError>();
   const storage::SegmentVerificationOptions options{.should_stop = [this] { return stop_.is_stopping(); }};
-  for (const storage::SegmentPtr& segment : segments) (void)co_await log->verify_segment(segment, options);
+  for (const storage::SegmentPtr& segment : segments)
+    (void)co_await storage::LogIntegrity::verify_segment(*log, segment, options);
   co_return fail(read_error(from, ErrorCode::corrupt_message));
 }
 

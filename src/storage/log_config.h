@@ -39,7 +39,7 @@ struct LogConfig {
   int64_t max_compaction_lag_ms = INT64_MAX;  // max.compaction.lag.ms
   double min_cleanable_dirty_ratio = 0.5;     // min.cleanable.dirty.ratio
   int64_t delete_retention_ms = 86'400'000;   // delete.retention.ms
-  bool is_schedule_topic = false;             // true for a schedule topic; see Log::allow_retention_before
+  bool has_retention_limit = false;           // see Log::allow_retention_before
   bool is_tiered = false;                     // remote.storage.enable
   int64_t local_retention_bytes = -1;         // local.retention.bytes of a tiered log; -1: no limit
   int64_t local_retention_ms = -1;            // local.retention.ms of a tiered log; -1: no limit

@@ -1,5 +1,6 @@
 #include "tiers/tiered_replica.h"
 
+#include "storage/log/log_tiering.h"
 #include "tiers/replica_view.h"
 
 namespace moldau::tiers {
@@ -50,8 +51,10 @@ task<bool> TieredReplica::run_step(std::string_view action, Step step) {
 
 task<TieredReplica::Outcome> TieredReplica::run_round() {
   has_more_work_ = false;
-  const log_result<Offset> retention_start = co_await context_.on_partition(
-      partition_, [](ReplicaShard&, Partition& partition) { return partition.log().find_local_retention_start(); });
+  const log_result<Offset> retention_start =
+      co_await context_.on_partition(partition_, [](ReplicaShard&, Partition& partition) {
+        return storage::LogTiering::find_local_retention_start(partition.log());
+      });
   local_retention_start_ = retention_start.value_or(Offset(0));
   if (!co_await run_step("loading the remote segments of", &TieredReplica::refresh)) co_return Outcome::failed;
   update_status();

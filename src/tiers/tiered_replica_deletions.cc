@@ -1,5 +1,6 @@
 // Retention, and the deletion of remote segments, local segments and orphaned objects.
 #include "base/log.h"
+#include "storage/log/log_tiering.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/housekeeper.h"
 #include "tiers/tiered_replica.h"
@@ -129,7 +130,7 @@ task<log_result<>> TieredReplica::delete_local_segments() {
   MOLDAU_CO_CHECK(co_await context_.on_partition(
       partition_, [this, offset = boundary_below(reachable)](ReplicaShard&, Partition& partition) {
         const LeaderEpoch last_epoch = view_.history.epochs.epoch_of(offset - 1).value_or(no_leader_epoch);
-        return partition.log().delete_local_segments({view_.local_start, offset, last_epoch});
+        return storage::LogTiering::delete_local_segments(partition.log(), {view_.local_start, offset, last_epoch});
       }));
   co_return outcome;
 }

@@ -1,6 +1,7 @@
 // Offsets below the local start offset for which no remote segment is known. Either the metadata records or this
 // replica's leader epochs were lost, and both can be recovered from the store.
 #include "base/log.h"
+#include "storage/log/log_tiering.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/tiered_replica.h"
 
@@ -89,7 +90,7 @@ task<log_result<>> TieredReplica::infer_lost_epochs() {
       co_await context_.on_partition(partition_, [&](replicas::ReplicaShard&, replicas::Partition& partition) {
         if (partition.log().local_start_offset() != range.to)
           return runtime::ready(log_result<>(fail(interrupted_error())));
-        return partition.log().replace_remote_epochs(inferred.epochs);
+        return storage::LogTiering::replace_remote_epochs(partition.log(), inferred.epochs);
       }));
   co_return co_await refresh();
 }

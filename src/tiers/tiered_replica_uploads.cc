@@ -1,6 +1,7 @@
 // Uploads. A segment is announced before its first byte is written, so that no object exists without a record, and
 // counts only once its manifest is in the store.
 #include "base/log.h"
+#include "storage/log/log_tiering.h"
 #include "storage/segment/segment_verification.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/tiered_replica.h"
@@ -32,7 +33,7 @@ static task<log_result<SegmentUpload>> prepare_as_leader(const replicas::Replica
   verified = segments.front();
   const storage::SegmentVerificationOptions options{
       .is_low_priority = true, .should_stop = [&] { return replicas.is_stopping || !partition.is_leader_in(epoch); }};
-  co_return co_await log.prepare_upload(segments.front(), options);
+  co_return co_await storage::LogTiering::prepare_upload(log, segments.front(), options);
 }
 
 task<log_result<>> TieredReplica::copy_segment(Upload& upload) {

@@ -57,7 +57,7 @@ static task<void> delete_or_cancel(const Broker& broker, Partition& partition,
                                    const DeleteRecordsRequest::DeleteRecordsPartition& request, int64_t deadline_us,
                                    DeleteRecordsResult& result) {
   const std::shared_ptr<schedules::Schedule> schedule = broker.schedules.find(partition);
-  if (!schedule && partition.log().config().is_schedule_topic)
+  if (!schedule && broker.schedules.is_schedule_topic(partition))
     reject(result, ErrorCode::not_leader_or_follower);  // a leadership change is in progress
   else if (request.cancel_from < request.cancel_end)
     co_await cancel_pending(schedule, {request.cancel_from, request.cancel_end}, result);

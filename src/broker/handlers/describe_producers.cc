@@ -82,7 +82,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   protocol::ResponseBudget budget(context.shard.describe_pool);
   const auto describe_partition = [&](Partition& partition, ProducersResult& partition_result) {
     if (request.describes_schedules) {
-      partition_result.schedule.is_known = partition.log().config().is_schedule_topic;
+      partition_result.schedule.is_known = context.broker.schedules.is_schedule_topic(partition);
       if (const auto schedule = context.broker.schedules.find(partition))
         partition_result.schedule = schedule->status();
       return runtime::ready();

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
+#include "storage/log/log_integrity.h"
 
 namespace moldau::replicas {
 
@@ -35,12 +36,13 @@ SealEntries collect_shard_seals(const ReplicaShard& shard, const LogDir& directo
     all.push_back({.topic = log.topic(),
                    .partition = log.partition(),
                    .topic_id = *log.topic_id(),
-                   .log = log.seal(),
+                   .log = storage::LogIntegrity::seal(log),
                    .is_tiered = log.config().is_tiered});
   };
   for (const auto& [key, partition] : shard.partitions) {
     if (partition->log().health() != directory.files->health()) continue;
-    if (partition->log().config().is_compacted && partition->may_serve_as_leader()) partition->log().mark_caught_up();
+    if (partition->log().config().is_compacted && partition->may_serve_as_leader())
+      storage::LogIntegrity::mark_caught_up(partition->log());
     add(partition->log());
   }
   for (const auto& [key, future] : shard.future_logs)

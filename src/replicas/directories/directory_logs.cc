@@ -5,6 +5,7 @@
 #include "replicas/directories/directory_set.h"
 #include "replicas/directories/unless_hung.h"
 #include "storage/directory/future_log.h"
+#include "storage/log/log_move.h"
 
 namespace moldau::replicas {
 
@@ -266,8 +267,8 @@ task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, LogSpec spe
           "the log of {} is missing: using future log {} from an unfinished replica move instead. Any records from "
           "offset {} onward are lost",
           name, future->directory(), future->log_end_offset());
-      MOLDAU_CO_CHECK(co_await future->rename_directory(name));
-      MOLDAU_CO_CHECK(co_await future->sync_parent_directory());
+      MOLDAU_CO_CHECK(co_await storage::LogMove::rename_directory(*future, name));
+      MOLDAU_CO_CHECK(co_await storage::LogMove::sync_parent_directory(*future));
       future->update_config(spec.config);
       log = std::move(future);
     }

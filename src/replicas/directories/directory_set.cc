@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "metadata/image.h"
 #include "replicas/directories/unless_hung.h"
+#include "storage/log/log_move.h"
 
 namespace moldau::replicas {
 
@@ -123,7 +124,7 @@ task<std::optional<DirectorySet::PendingDeletion>> DirectorySet::rename_for_dele
   --directory->partition_count;
   bool is_renamed = false;
   if (!directory->is_offline()) {  // otherwise leave the files; the next startup treats them as strays
-    const auto renamed = co_await log.rename_directory(deletion.name);
+    const auto renamed = co_await storage::LogMove::rename_directory(log, deletion.name);
     if (!renamed)
       log_error("cannot rename {}-{} for deletion: {}", log.topic(), log.partition(), renamed.error().message);
     is_renamed = renamed.has_value();
@@ -142,7 +143,7 @@ task<void> DirectorySet::delete_logs(ReplicaShard& shard, std::vector<std::share
     directories_to_sync[deletion->directory] = std::move(log);
     deletions.push_back(std::move(*deletion));
   }
-  for (const auto& [directory, log] : directories_to_sync) (void)co_await log->sync_parent_directory();
+  for (const auto& [directory, log] : directories_to_sync) (void)co_await storage::LogMove::sync_parent_directory(*log);
   co_await runtime::call_on(shard.replicas.first_shard().shard, [this, &deletions] {
     std::ranges::move(deletions, std::back_inserter(pending_deletions_));
     return runtime::ready();

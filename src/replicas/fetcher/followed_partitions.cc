@@ -6,6 +6,9 @@
 #include "base/log.h"
 #include "protocol/topic_name.h"
 #include "replicas/peer_replica.h"
+#include "storage/log/log_integrity.h"
+#include "storage/log/log_move.h"
+#include "storage/log/log_tiering.h"
 
 namespace moldau::replicas {
 
@@ -151,7 +154,7 @@ task<void> FollowedPartitions::activate_added_partitions() {
     const Follower* follower = find(key, epoch);
     if (follower == nullptr) continue;
     const std::shared_ptr<storage::Log> log = follower->partition->shared_log();
-    const runtime::Mutex::Guard write_lock = co_await log->block_writes();
+    const runtime::Mutex::Guard write_lock = co_await storage::LogMove::block_writes(*log);
     if (Follower* current = find(key, epoch)) mark_changed(*current);
   }
 }
@@ -248,18 +251,19 @@ bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView reco
   storage::Log& log = follower.partition->log();
   if (!log.config().is_compacted) return false;
   if (log.log_start_offset() == log.log_end_offset()) {
-    log.mark_caught_up();
+    storage::LogIntegrity::mark_caught_up(log);
     follower.started_empty = true;
   }
   // A replica that started empty is exempt: it must be able to catch up even if that exceeds delete.retention.ms.
-  return !log.was_recently_caught_up() && !follower.started_empty && has_offset_gaps(records, log.log_end_offset());
+  return !storage::LogIntegrity::was_recently_caught_up(log) && !follower.started_empty &&
+         has_offset_gaps(records, log.log_end_offset());
 }
 
 task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch) {
   Follower* follower = find(key, epoch);
   if (follower == nullptr || !follower->is_caught_up) co_return;
   follower->started_empty = false;
-  partition->log().mark_caught_up();
+  storage::LogIntegrity::mark_caught_up(partition->log());
   if (!partition->log().corruption().must_catch_up()) co_return;
   // This log lost records, and is complete again once it has every committed record. A new leader's high watermark may
   // be stale, so use the leader's log end offset as the target.
@@ -271,7 +275,7 @@ task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Pa
   }
   if (partition->log().log_end_offset() < *follower->catch_up_target) co_return;
   follower->catch_up_target.reset();
-  partition->log().mark_complete();
+  storage::LogIntegrity::mark_complete(partition->log());
   log_info("{}-{}: caught up with node {} after losing records", partition->topic(), partition->index(), leader_);
 }
 
@@ -364,7 +368,7 @@ task<log_result<>> FollowedPartitions::start_after_remote(Partition& partition, 
   shard_.fetch_stalls.erase(key);
   if (prefix->end <= partition.log().log_end_offset()) co_return log_result<>{};
   const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
-  co_return co_await partition.shared_log()->start_after(*prefix, epoch);
+  co_return co_await storage::LogTiering::start_after(*partition.shared_log(), *prefix, epoch);
 }
 
 // Whether the record at `offset` is known to be committed, with no unclean leader election having discarded it since.

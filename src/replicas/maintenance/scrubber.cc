@@ -4,6 +4,7 @@
 
 #include "replicas/maintenance/shard_scrubber.h"
 #include "replicas/partition.h"
+#include "storage/log/log_integrity.h"
 
 namespace moldau::replicas {
 
@@ -32,7 +33,7 @@ ScrubStats collect_scrub_stats(const ShardScrubber& scrubber) {
   for (const auto& [key, partition] : scrubber.partitions()) {
     const storage::Log& log = partition->log();
     ScrubStats::Corruption corruption{log.topic(), log.partition()};
-    for (const storage::QuarantinedRange& range : log.quarantined_ranges()) {
+    for (const storage::QuarantinedRange& range : storage::LogIntegrity::quarantined_ranges(log)) {
       ++corruption.ranges;
       corruption.bytes += range.size_bytes;
       corruption.offsets += range.end_offset - range.first_offset;

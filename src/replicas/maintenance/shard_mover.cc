@@ -12,6 +12,7 @@
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
 #include "storage/directory/future_log.h"
+#include "storage/log/log_move.h"
 
 namespace moldau::replicas {
 
@@ -266,7 +267,7 @@ task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared
   if (const auto flushed = co_await future->flush(); !flushed) co_return fail_move(move, *future, flushed.error());
   std::optional append_lock(co_await partition->lock_appends());
   if (move.seen_truncation_count != partition->truncation_count()) co_return;
-  std::optional write_lock(co_await current->block_writes());
+  std::optional write_lock(co_await storage::LogMove::block_writes(*current));
   std::optional<storage::DirectoryHealth::FlushWaiter> waiter(*future->health());
   const std::function<void()> swap = [&] {
     partition->replace_log(future, partition->has_group_commit() ? &shard_.group_commit_for(*future) : nullptr);

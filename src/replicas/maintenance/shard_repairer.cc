@@ -10,6 +10,7 @@
 #include "replicas/maintenance/shard_cleaner.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
+#include "storage/log/log_integrity.h"
 
 namespace moldau::replicas {
 
@@ -127,7 +128,7 @@ task<log_result<ShardRepairer::SourceCheck>> ShardRepairer::verify_source(Partit
   SourceCheck check{.has_same_gaps = log.corruption().is_suspected};
   std::vector<std::pair<Offset, Offset>> gaps;
   if (check.has_same_gaps) {
-    MOLDAU_CO_TRY(gaps, co_await log.find_suspected_gaps());
+    MOLDAU_CO_TRY(gaps, co_await storage::LogIntegrity::find_suspected_gaps(log));
   }
   // The source may have deleted any prefix, so each segment and each gap is tried from its start.
   const Offset from = log.config().is_compacted ? Offset(0) : log.corruption().truncation_offset;
@@ -205,13 +206,14 @@ task<std::string> ShardRepairer::truncate_corruption(PartitionKey key, std::shar
   co_await scope.join();
   if (!problem.empty()) co_return fmt::format("node {}: {}", leader, problem);
   if (check->has_same_gaps) {
-    co_await log->dismiss_suspicion();
+    co_await storage::LogIntegrity::dismiss_suspicion(*log);
     log_info("{}-{}: node {} has no records in this log's offset gaps either", log->topic(), log->partition(), leader);
     co_return std::string();
   }
   if (problem = co_await find_earlier_repair(key, check->verified_end); !problem.empty()) co_return problem;
   if (!may_truncate(key) || partition->is_leader() || !log->corruption().needs_truncation()) co_return std::string();
-  if (const auto truncated = co_await log->truncate_corruption(epoch); !truncated) co_return truncated.error().message;
+  if (const auto truncated = co_await storage::LogIntegrity::truncate_corruption(*log, epoch); !truncated)
+    co_return truncated.error().message;
   log_warning("{}-{}: truncated the corrupt log to offset {}; fetching from node {}", log->topic(), log->partition(),
               log->log_end_offset(), leader);
   co_return std::string();
@@ -249,7 +251,7 @@ task<std::string> ShardRepairer::repair_from_any_replica(PartitionKey key, std::
         if (fetch_error == ErrorCode::none &&
             (error == ErrorCode::corrupt_message || error == ErrorCode::record_list_too_large ||
              error == ErrorCode::offset_not_available))
-          unrepairable_offset = log->quarantined_ranges().front().first_offset;
+          unrepairable_offset = storage::LogIntegrity::quarantined_ranges(*log).front().first_offset;
       }
     } else {
       problem = source.error().message;

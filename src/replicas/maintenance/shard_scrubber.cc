@@ -6,6 +6,7 @@
 #include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
+#include "storage/log/log_integrity.h"
 #include "storage/segment/segment_verification.h"
 
 namespace moldau::replicas {
@@ -97,7 +98,7 @@ task<void> ShardScrubber::verify(PartitionKey key, std::shared_ptr<storage::Log>
   options.should_stop = [this, key] { return should_abort(key); };
   options.throttle = [this, key](uint64_t bytes) { return wait_for_throttle(key, bytes); };
   verifications_[key] = {};
-  const auto verified = co_await log->verify_segment(segment, options);
+  const auto verified = co_await storage::LogIntegrity::verify_segment(*log, segment, options);
   const bool was_released = verifications_.extract(key).mapped().is_released;
   changed_.notify_all();
   if (was_released) co_return;

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
+#include "storage/log/log_integrity.h"
 
 namespace moldau::replicas {
 
@@ -54,7 +55,7 @@ constexpr size_t max_listed_problems = 10;  // per shard
 std::string describe_corruption(const Partition& partition, const storage::Log& log,
                                 const metadata::Partition& registration) {
   const std::string name = fmt::format("replica {}-{}", partition.topic(), partition.index());
-  const std::vector<storage::QuarantinedRange> ranges = log.quarantined_ranges();
+  const std::vector<storage::QuarantinedRange> ranges = storage::LogIntegrity::quarantined_ranges(log);
   const std::string reason =
       log.corruption().is_corrupt() || ranges.empty()
           ? log.corruption_reason()
@@ -120,7 +121,7 @@ class HealthCheck {
     const metadata::Partition* registration = find(key);
     if (registration == nullptr || (registration->leader_epoch != partition.leader_epoch() && !is_hung))
       return;  // a metadata update is still being applied
-    if (registration->replicas.size() == 1) log.accept_data_loss();
+    if (registration->replicas.size() == 1) storage::LogIntegrity::accept_data_loss(log);
     if (log.corruption().is_corrupt() || log.has_corruption())
       corruption_messages.push_back(describe_corruption(partition, log, *registration));
     else if (log.corruption().has_lost_tail() && registration->leader == metadata::no_leader)

@@ -4,6 +4,8 @@
 #include "base/log.h"
 #include "storage/compaction/offset_map_builder.h"
 #include "storage/compaction/segment_groups.h"
+#include "storage/log/log_integrity.h"
+#include "storage/log/log_swap.h"
 #include "storage/run_file.h"
 #include "storage/segment/segment_reader.h"
 #include "storage/segment/segment_verification.h"
@@ -186,16 +188,16 @@ class CleaningRound {
   // Cleans a group of segments into one segment and swaps it in. Returns false, leaving the group unchanged, if the
   // cleaning round must abort.
   task<log_result<bool>> clean_group(std::vector<SegmentPtr> group, CleanedTransactions& transactions) {
-    MOLDAU_CO_TRY(SegmentPtr output, co_await log_.create_cleaned_segment(group.front()->base_offset()));
+    MOLDAU_CO_TRY(SegmentPtr output, co_await LogSwap::create_cleaned_segment(log_, group.front()->base_offset()));
     auto is_written = co_await write_output(group, *output, transactions);
     // A reader or the scrubber may have found corruption in the meantime, which the cleaned segment would mask.
     for (const SegmentPtr& source : group)
       if (auto intact = check_not_corrupt(*source); !intact) is_written = fail(std::move(intact.error()));
     if (!is_written || !*is_written) {
-      co_await log_.discard_cleaned_segment(std::move(output));
+      co_await LogSwap::discard_cleaned_segment(log_, std::move(output));
       co_return is_written;
     }
-    co_return co_await log_.replace_segments(std::move(output), std::move(group));
+    co_return co_await LogSwap::replace_segments(log_, std::move(output), std::move(group));
   }
 
   task<log_result<bool>> write_output(const std::vector<SegmentPtr>& group, Segment& output,
@@ -264,8 +266,8 @@ static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningOpt
     // An empty segment file has no bytes to verify, but still needs a check, because it may be empty due to data loss.
     const bool is_unverified = segment->size_bytes() == 0 && !segment->integrity().is_fully_scanned();
     if (is_unverified || segment->was_appended_to() || !segment->integrity().is_verified(0, segment->size_bytes()))
-      MOLDAU_CO_CHECK(
-          co_await log.verify_segment(segment, {.throttle = options.throttle, .should_stop = options.should_stop}));
+      MOLDAU_CO_CHECK(co_await LogIntegrity::verify_segment(
+          log, segment, {.throttle = options.throttle, .should_stop = options.should_stop}));
     MOLDAU_CO_CHECK(check_not_corrupt(*segment));
   }
   co_return log_result<>{};

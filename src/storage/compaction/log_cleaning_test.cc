@@ -4,6 +4,7 @@
 
 #include "storage/compaction/cleanable_log.h"
 #include "storage/log/log_for_test.h"
+#include "storage/log/log_swap.h"
 
 namespace moldau::storage::test {
 namespace {
@@ -257,11 +258,11 @@ TEST(LogCleaning, output_is_discarded_if_retention_deleted_a_source_segment) {
   world.put("a", "2");
   world.roll();
   const std::vector<SegmentPtr> group = world.log->segments_between(Offset(0), Offset(2));
-  auto output = now(world.log->create_cleaned_segment(Offset(0)));
+  auto output = now(LogSwap::create_cleaned_segment(*world.log, Offset(0)));
   ASSERT_TRUE(output);
   ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
   ASSERT_EQ(now(world.log->delete_old_segments()), 1);
-  EXPECT_EQ(now(world.log->replace_segments(*output, group)), false);
+  EXPECT_EQ(now(LogSwap::replace_segments(*world.log, *output, group)), false);
   EXPECT_TRUE(world.leftover_files().empty());
   EXPECT_EQ(world.log->segments().front().base_offset, Offset(1));
 }

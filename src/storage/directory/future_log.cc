@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/log/log_move.h"
+#include "storage/log/log_tiering.h"
 #include "storage/log/tiering.h"
 #include "storage/partition_directory.h"
 
@@ -45,8 +47,8 @@ static task<log_result<>> reset_future_log(Log& current, Log& future) {
     co_return log_result<>{};
   if (log_start == first) co_return co_await future.truncate_fully_and_start_at(first);
   RemotePrefix prefix{.log_start = log_start, .end = first, .epochs = current.leader_epochs()};
-  MOLDAU_CO_TRY(prefix.producer_snapshot, co_await current.producers_at(first));
-  co_return co_await future.start_after(prefix);
+  MOLDAU_CO_TRY(prefix.producer_snapshot, co_await LogTiering::producers_at(current, first));
+  co_return co_await LogTiering::start_after(future, prefix);
 }
 
 LogConfig future_log_config(LogConfig config) {
@@ -146,55 +148,58 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::opti
     if (!write_lock) co_return false;
     copied_bytes += bytes;
     // The current log was truncated mid-batch, so there is a gap between its last record and its log end offset.
-    if (bytes == 0) MOLDAU_CO_CHECK(co_await future.advance_end_offset(current.log_end_offset()));
+    if (bytes == 0) MOLDAU_CO_CHECK(co_await LogMove::advance_end_offset(future, current.log_end_offset()));
   }
   MOLDAU_CO_CHECK(co_await sync_offsets(current, future));
   if (!write_lock) co_return false;
-  MOLDAU_CO_CHECK(co_await future.copy_producer_state(current));
+  MOLDAU_CO_CHECK(co_await LogMove::copy_producer_state(future, current));
   MOLDAU_CO_CHECK(co_await future.flush());
   if (!write_lock) co_return false;
   const std::string future_name = future.directory().substr(future.directory().rfind('/') + 1);
-  MOLDAU_CO_CHECK(co_await future.rename_directory(partition_directory_name(current.topic(), current.partition())));
-  MOLDAU_CO_CHECK(co_await future.sync_parent_directory());
+  MOLDAU_CO_CHECK(
+      co_await LogMove::rename_directory(future, partition_directory_name(current.topic(), current.partition())));
+  MOLDAU_CO_CHECK(co_await LogMove::sync_parent_directory(future));
   if (!write_lock) {
-    MOLDAU_CO_CHECK(co_await future.rename_directory(future_name));
-    MOLDAU_CO_CHECK(co_await future.sync_parent_directory());
+    MOLDAU_CO_CHECK(co_await LogMove::rename_directory(future, future_name));
+    MOLDAU_CO_CHECK(co_await LogMove::sync_parent_directory(future));
     co_return false;
   }
   future.update_config(current.config());
-  future.adopt_verifications(current);
-  current.close_for_writes();
+  LogMove::adopt_verifications(future, current);
+  LogMove::close_for_writes(current);
   swap();
   co_return true;
 }
 
 // --- Log member functions for directory moves ---
 
-task<log_result<>> Log::copy_producer_state(const Log& current) {
-  const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  if (current.log_end_offset() > log_end_.offset) co_return log_result<>{};  // the promotion was called off meanwhile
-  auto outcome = co_await state_.producers.copy_from(lock, current.producers(), log_end_.offset);
-  state_.corruption = current.corruption();
-  state_.corruption_reason = current.corruption_reason();
-  last_caught_up_ = current.last_caught_up_;
-  set_persist_end_offset(current.persist_end_offset_);
-  update_first_unstable_offset();
-  if (!outcome) co_return fail(handle_error(std::move(outcome.error())));
+task<log_result<>> LogMove::copy_producer_state(Log& log, const Log& current) {
+  const Log::CheckedLockGuard lock(log, co_await log.mutex_.lock());
+  if (current.log_end_offset() > log.log_end_.offset)
+    co_return log_result<>{};  // the promotion was called off meanwhile
+  auto outcome = co_await log.state_.producers.copy_from(lock, current.producers(), log.log_end_.offset);
+  log.state_.corruption = current.corruption();
+  log.state_.corruption_reason = current.corruption_reason();
+  log.last_caught_up_ = current.last_caught_up_;
+  LogIntegrity::set_persist_end_offset(log, current.persist_end_offset_);
+  log.update_first_unstable_offset();
+  if (!outcome) co_return fail(log.handle_error(std::move(outcome.error())));
   co_return log_result<>{};
 }
 
-task<log_result<>> Log::advance_end_offset(Offset offset) {
-  const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  if (offset <= log_end_.offset) co_return log_result<>{};
-  if (auto rolled = co_await roll(lock, offset); !rolled) co_return fail(handle_error(std::move(rolled.error())));
-  set_log_end(offset);
+task<log_result<>> LogMove::advance_end_offset(Log& log, Offset offset) {
+  const Log::CheckedLockGuard lock(log, co_await log.mutex_.lock());
+  if (offset <= log.log_end_.offset) co_return log_result<>{};
+  if (auto rolled = co_await log.roll(lock, offset); !rolled)
+    co_return fail(log.handle_error(std::move(rolled.error())));
+  log.set_log_end(offset);
   co_return log_result<>{};
 }
 
-task<log_result<>> Log::sync_parent_directory() {
-  auto synced =
-      co_await files().sync_directory(state_.options.directory.substr(0, state_.options.directory.rfind('/')));
-  if (!synced) co_return fail(handle_error(Error(synced.error())));
+task<log_result<>> LogMove::sync_parent_directory(Log& log) {
+  auto synced = co_await log.files().sync_directory(
+      log.state_.options.directory.substr(0, log.state_.options.directory.rfind('/')));
+  if (!synced) co_return fail(log.handle_error(Error(synced.error())));
   co_return log_result<>{};
 }
 

@@ -8,6 +8,8 @@
 #include "base/rounds_for_test.h"
 #include "protocol/batch_builder.h"
 #include "runtime/simulated/world.h"
+#include "storage/log/log_move.h"
+#include "storage/log/log_tiering.h"
 #include "storage/open_files.h"
 #include "storage/partition_directory.h"
 
@@ -106,14 +108,14 @@ struct Directories {
         if (*copied == 0) break;
       }
       const std::shared_ptr<Log> old_log = current;
-      std::optional write_lock(co_await old_log->block_writes());
+      std::optional write_lock(co_await LogMove::block_writes(*old_log));
       const auto promoted = co_await promote_future(*old_log, *future, write_lock, [this] { current = future; });
       write_lock.reset();
       EXPECT_TRUE(promoted) << promoted.error().message;
       if (!promoted) co_return;
       if (!*promoted) continue;
-      EXPECT_TRUE(co_await old_log->rename_directory(deleted_name));
-      EXPECT_TRUE(co_await old_log->sync_parent_directory());
+      EXPECT_TRUE(co_await LogMove::rename_directory(*old_log, deleted_name));
+      EXPECT_TRUE(co_await LogMove::sync_parent_directory(*old_log));
       co_await old_log->abandon();
       is_moved = true;
     }
@@ -224,7 +226,8 @@ TEST(FutureLog, has_no_gap_if_local_retention_deletes_segments_while_it_starts) 
     config.is_tiered = true;
     dirs.current->update_config(config);
     const auto offload = [](Log& log, Offset end) -> task<void> {
-      EXPECT_GT((co_await log.delete_local_segments({Offset(0), end, *log.latest_epoch()})).value_or(0), 0);
+      EXPECT_GT((co_await LogTiering::delete_local_segments(log, {Offset(0), end, *log.latest_epoch()})).value_or(0),
+                0);
     };
     co_await offload(*dirs.current, Offset(10));
     node.disk_faults = {.deferred = 1, .slow = 0};

@@ -116,7 +116,8 @@ class LogDirectory {
   // Only for a process that exits next.
   void unlock() { lock_.reset(); }
 
-  // The name to pass to Log::rename_directory when the topic was deleted or this node no longer hosts the partition.
+  // The name to pass to LogMove::rename_directory when the topic was deleted or this node no longer hosts the
+  // partition.
   [[nodiscard]] std::string deletion_name(const std::string& topic, int32_t partition,
                                           PartitionDirectoryKind kind) const;
   // Recursively removes a subdirectory.

@@ -4,6 +4,8 @@
 
 #include "base/assert.h"
 #include "storage/checkpoints.h"
+#include "storage/log/log_integrity.h"
+#include "storage/log/log_move.h"
 #include "storage/log/manifest.h"
 #include "storage/log/recovery/log_loader.h"
 #include "storage/partition_directory.h"
@@ -92,37 +94,39 @@ std::vector<SegmentInfo> Log::segments() const {
   return infos;
 }
 
-LogSeal Log::seal() const {
+LogSeal LogIntegrity::seal(const Log& log) {
   // Only compacted logs need the last caught-up time. Round that time down, so that an idle node rarely has to rewrite
   // its seal (integrity checkpoint).
-  const int64_t step_ms = std::max<int64_t>(config().delete_retention_ms / 4, 3'600'000);
-  return {.recovery_point = recovery_point(),
-          .log_start = log_start_offset() != state_.segments.begin()->first || config().is_tiered ? log_start_offset()
-                                                                                                  : Offset(0),
-          .high_watermark = high_watermark_.offset,
-          .committed_epoch = state_.epochs.epoch_of(high_watermark_.offset - 1).value_or(no_leader_epoch),
-          .epochs_crc = state_.epochs_crc(log_end_.offset),
+  const int64_t step_ms = std::max<int64_t>(log.config().delete_retention_ms / 4, 3'600'000);
+  return {.recovery_point = log.recovery_point(),
+          .log_start = log.log_start_offset() != log.state_.segments.begin()->first || log.config().is_tiered
+                           ? log.log_start_offset()
+                           : Offset(0),
+          .high_watermark = log.high_watermark_.offset,
+          .committed_epoch = log.state_.epochs.epoch_of(log.high_watermark_.offset - 1).value_or(no_leader_epoch),
+          .epochs_crc = log.state_.epochs_crc(log.log_end_.offset),
           .last_caught_up =
-              config().is_compacted && last_caught_up_.at_ms >= 0
-                  ? LastCaughtUp{last_caught_up_.at_ms / step_ms * step_ms, last_caught_up_.delete_retention_ms}
+              log.config().is_compacted && log.last_caught_up_.at_ms >= 0
+                  ? LastCaughtUp{log.last_caught_up_.at_ms / step_ms * step_ms, log.last_caught_up_.delete_retention_ms}
                   : LastCaughtUp{},
-          .snapshot = state_.producers.latest_snapshot_digest(),
-          .corruption = state_.corruption,
-          .active_segment = active().summary()};
+          .snapshot = log.state_.producers.latest_snapshot_digest(),
+          .corruption = log.state_.corruption,
+          .active_segment = log.active().summary()};
 }
 
-bool Log::was_recently_caught_up() const {
-  return last_caught_up_.at_ms >= 0 && expiry_now_ms() - last_caught_up_.at_ms <=
-                                           std::min(last_caught_up_.delete_retention_ms, config().delete_retention_ms);
+bool LogIntegrity::was_recently_caught_up(const Log& log) {
+  return log.last_caught_up_.at_ms >= 0 &&
+         log.expiry_now_ms() - log.last_caught_up_.at_ms <=
+             std::min(log.last_caught_up_.delete_retention_ms, log.config().delete_retention_ms);
 }
 
-void Log::set_persist_end_offset(bool enabled) {
-  const bool is_newly_enabled = enabled && !persist_end_offset_;
-  persist_end_offset_ = enabled;
+void LogIntegrity::set_persist_end_offset(Log& log, bool enabled) {
+  const bool is_newly_enabled = enabled && !log.persist_end_offset_;
+  log.persist_end_offset_ = enabled;
   // Persistence is enabled when the ISR shrinks. The shrink can commit records that were appended earlier, so persist
   // the current log end offset now instead of waiting for the next append.
-  if (is_newly_enabled && log_end_.offset > high_watermark_.offset && !is_closed_)
-    background_tasks_.spawn(persist_end_offset_in_background());
+  if (is_newly_enabled && log.log_end_.offset > log.high_watermark_.offset && !log.is_closed_)
+    log.background_tasks_.spawn(log.persist_end_offset_in_background());
 }
 
 task<> Log::persist_end_offset_in_background() {
@@ -227,21 +231,21 @@ task<> Log::abandon() {
   for (const auto& [base, segment] : state_.segments) segment->close_files();
 }
 
-task<log_result<>> Log::rename_directory(std::string name) {
-  const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  std::string to = state_.options.directory.substr(0, state_.options.directory.rfind('/') + 1) + name;
-  for (const auto& [base, segment] : state_.segments) segment->close_files();
+task<log_result<>> LogMove::rename_directory(Log& log, std::string name) {
+  const Log::CheckedLockGuard lock(log, co_await log.mutex_.lock());
+  std::string to = log.state_.options.directory.substr(0, log.state_.options.directory.rfind('/') + 1) + name;
+  for (const auto& [base, segment] : log.state_.segments) segment->close_files();
   const auto kind = parse_partition_directory(name);
-  const DirectoryHealthPtr health = state_.options.health;
+  const DirectoryHealthPtr health = log.state_.options.health;
   if (kind && (kind->kind == PartitionDirectoryKind::deleted || kind->kind == PartitionDirectoryKind::stray))
-    state_.options.health = DirectoryHealth::for_deleted_log(health->path());
-  if (auto renamed = co_await files().rename(state_.options.directory, to); !renamed) {
-    state_.options.health = health;
-    co_return fail(handle_error(Error(renamed.error())));
+    log.state_.options.health = DirectoryHealth::for_deleted_log(health->path());
+  if (auto renamed = co_await log.files().rename(log.state_.options.directory, to); !renamed) {
+    log.state_.options.health = health;
+    co_return fail(log.handle_error(Error(renamed.error())));
   }
-  state_.options.directory = std::move(to);
-  for (LogState::DeletedFile& file : state_.deleted_files)
-    file.path = state_.options.directory + file.path.substr(file.path.rfind('/'));
+  log.state_.options.directory = std::move(to);
+  for (LogState::DeletedFile& file : log.state_.deleted_files)
+    file.path = log.state_.options.directory + file.path.substr(file.path.rfind('/'));
   co_return log_result<>{};
 }
 

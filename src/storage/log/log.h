@@ -28,8 +28,6 @@ namespace moldau::storage {
 struct SegmentVerificationResult;
 struct SegmentVerificationOptions;
 struct PreparedAppend;
-struct RemotePrefix;
-struct SegmentUpload;
 
 class Log {
  public:
@@ -80,8 +78,6 @@ class Log {
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const {
     return state_.producers.is_verified(id, guard);
   }
-  // Call when this log replaces `current`, so that the transaction verification guards issued by `current` stay valid.
-  void adopt_verifications(const Log& current) { state_.producers.adopt_verifications(current.producers()); }
 
   // --- read ---
   // Reads up to `max_bytes` from a single segment, starting with the batch that contains `from`. With `min_one_batch`,
@@ -139,43 +135,21 @@ class Log {
   // number of segments deleted. Their files are removed after file.delete.delay.ms. Retention does not apply to a
   // tiered log here, because it also depends on the remote segments.
   runtime::task<log_result<int>> delete_old_segments();
-  // For a schedule topic (delayed delivery): allows retention to delete records below `offset`, because no record below
-  // it is pending delivery. Retention deletes nothing from such a topic before the first call.
+  // With LogConfig::has_retention_limit: allows retention to delete records below `offset`. It deletes nothing before
+  // the first call.
   void allow_retention_before(Offset offset) { retention_limit_offset_ = offset; }
   // Removes the files whose delete delay has elapsed. Call periodically and before close().
   runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
   [[nodiscard]] bool has_deleted_files() const { return !state_.deleted_files.empty(); }
 
-  // --- tiered storage (log_tiering.cc, docs/internals/tiered-storage.md) ---
-  // Verifies a closed segment, and collects what an upload needs. Fails with corrupt_message if the segment is corrupt.
-  runtime::task<log_result<SegmentUpload>> prepare_upload(SegmentPtr segment,
-                                                          const SegmentVerificationOptions& options);
-  // The base offset of the first segment that local.retention.bytes and local.retention.ms retain. Rolls the active
-  // segment if it has expired, so that it can be uploaded.
-  runtime::task<log_result<Offset>> find_local_retention_start();
-  // Deletes the segments within `uploaded` and leaves the log start offset unchanged. Does nothing if the log has been
-  // truncated since, and now has other records there.
-  runtime::task<log_result<int>> delete_local_segments(UploadedRange uploaded);
   // Changes whenever records are truncated.
   [[nodiscard]] uint64_t truncation_count() const { return truncation_count_; }
   // The offset below which retention may delete; see allow_retention_before().
   [[nodiscard]] Offset retention_limit() const {
-    return config().is_schedule_topic ? retention_limit_offset_ : high_watermark_.offset;
+    return config().has_retention_limit ? retention_limit_offset_ : high_watermark_.offset;
   }
-  // Deletes all records and continues the log after `prefix`. A crash leaves either that log or an empty one at the
-  // prefix's log start offset. `leader_epoch` is as for truncate_to().
-  runtime::task<log_result<>> start_after(const RemotePrefix& prefix, std::optional<LeaderEpoch> leader_epoch = {});
-  // The producer snapshot as of the segment boundary `offset`.
-  runtime::task<log_result<Bytes>> producers_at(Offset offset) const { return state_.producers.snapshot_at(offset); }
-  // Replaces the leader epochs below the local start offset, which were lost or corrupted, with those of `history`.
-  runtime::task<log_result<>> replace_remote_epochs(LeaderEpochs history);
 
   // --- corruption (log_corruption.cc, docs/internals/scrubbing.md) ---
-  // Reads and verifies a whole segment, quarantines (stops serving) corrupt ranges and rebuilds invalid indexes.
-  // Returns false if verification was canceled, or if the segment was removed or the log truncated concurrently.
-  runtime::task<log_result<bool>> verify_segment(SegmentPtr segment, const SegmentVerificationOptions& options);
-  // The corrupt ranges, in offset order.
-  [[nodiscard]] std::vector<QuarantinedRange> quarantined_ranges() const;
   // Whether the log may contain quarantined (corrupt) ranges.
   [[nodiscard]] bool has_corruption() const { return has_corruption_; }
 
@@ -187,57 +161,14 @@ class Log {
     state_.record_corruption(flags, std::move(reason));
     if (observer_) observer_();
   }
-  // Truncates to the base offset of the first corrupt segment, or fully if the log is compacted. The log is then marked
-  // incomplete.
-  runtime::task<log_result<>> truncate_corruption(LeaderEpoch leader_epoch);
-  // The ranges [first, second) without a segment's batches, from where the log needs truncation.
-  runtime::task<log_result<std::vector<std::pair<Offset, Offset>>>> find_suspected_gaps();
-  // Call if the leader has no records in those ranges either. Has no effect if corruption has been found since.
-  runtime::task<> dismiss_suspicion();
-  // Records that a power loss may have taken records that the log knows nothing of.
-  void expect_lost_tail() { state_.corruption.lost_tail_end = std::max(corruption().lost_tail_end, Offset(0)); }
-  // Call when no replica has more of the records that a power loss has taken. Logs how many are lost.
-  void accept_lost_tail();
-  // Whether the shutdown before this log was opened may have taken unflushed records.
-  [[nodiscard]] bool had_power_loss() const {
-    return !state_.options.had_clean_shutdown && !state_.options.crashed_without_reboot;
-  }
-  // Call when the replica has caught up with a leader or won an unclean leader election.
-  void mark_complete() {
-    state_.corruption.lost_tail_end = no_offset;
-    state_.corruption.is_incomplete = false;
-  }
-  // Clears the corruption state, accepting the data loss. Call when there is no other replica to repair from.
-  void accept_data_loss() {
-    accept_lost_tail();
-    state_.corruption = {};
-  }
-  // Records that this replica has all committed records or is empty.
-  void mark_caught_up() { last_caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
-  // Whether the last mark_caught_up() was within delete.retention.ms, so that other replicas still have every tombstone
-  // and transaction marker written since.
-  [[nodiscard]] bool was_recently_caught_up() const;
-  // Sets whether each append also writes the log end offset to `moldau.end`, so that after a process crash a lost log
-  // tail can be detected without querying another replica.
-  void set_persist_end_offset(bool enabled);
-  // Returns this log's entry for the log directory's seal (integrity checkpoint, see seal.h).
-  [[nodiscard]] LogSeal seal() const;
 
-  // --- compaction, for compaction/log_cleaning.h ---
+  // --- segments ---
   // The segments that may contain offsets in [from, to).
   [[nodiscard]] std::vector<SegmentPtr> segments_between(Offset from, Offset to) const {
     return storage::segments_between(state_.segments, from, to);
   }
   // The aborted transactions that overlap [from, to).
   runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_transactions_between(Offset from, Offset to);
-  // Creates an empty segment whose files have the `.cleaned` suffix. The segment is not yet part of the log.
-  runtime::task<log_result<SegmentPtr>> create_cleaned_segment(Offset base_offset);
-  // Removes a `.cleaned` segment. Errors are logged.
-  runtime::task<> discard_cleaned_segment(SegmentPtr segment);
-  // Replaces adjacent segments with a cleaned segment that has the base offset of the first replaced segment.
-  // Crash-safe at every step; in-flight reads of replaced segments continue. Returns false, discarding `cleaned`, if
-  // the log changed concurrently.
-  runtime::task<log_result<bool>> replace_segments(SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
   [[nodiscard]] Offset active_base_offset() const { return active().base_offset(); }
 
   // --- durability ---
@@ -281,24 +212,17 @@ class Log {
   runtime::task<log_result<>> close();
   // Closes the files without writing anything: for a log whose directory failed, or that is about to be removed.
   runtime::task<> abandon();
-  // Renames the partition directory to `name` within its parent. For deletion, see LogDirectory.
-  runtime::task<log_result<>> rename_directory(std::string name);
-  // Syncs the parent directory so that a rename survives a power loss.
-  runtime::task<log_result<>> sync_parent_directory();
 
-  // --- replacement by a future log, for future_log.h ---
-  // Blocks mutations until the returned guard is destroyed.
-  [[nodiscard]] runtime::task<runtime::Mutex::Guard> block_writes() { return mutex_.lock(); }
-  // Fails pending and future writes, because another log has replaced this log. Reads continue to work.
-  void close_for_writes() { is_closed_ = true; }
+  // Whether another log has replaced this one. Reads still work.
   [[nodiscard]] bool is_closed() const { return is_closed_; }
-  // Advances the log end offset to `offset`. A future log needs this if the log that it replaces ends with an offset
-  // gap.
-  runtime::task<log_result<>> advance_end_offset(Offset offset);
-  // Copies the producer state of a log with the same end offset, including producers whose records have been deleted.
-  runtime::task<log_result<>> copy_producer_state(const Log& current);
 
  private:
+  // The operations that only some components need are in headers of their own.
+  friend class LogIntegrity;
+  friend class LogMove;
+  friend class LogSwap;
+  friend class LogTiering;
+
   using LockGuard = runtime::Mutex::Guard;
 
   // A guard for the log's mutex that checks the offset invariants on release.
@@ -345,6 +269,7 @@ class Log {
     if (high_watermark_.offset >= log_end_.offset) set_high_watermark(log_end_);
   }
   void update_first_unstable_offset();
+  void invalidate_positions_in(const std::vector<SegmentPtr>& segments);
   runtime::task<> write_epochs_in_background();
   runtime::task<log_result<>> write_shutdown_state(const LockGuard& lock);
 
@@ -435,21 +360,12 @@ class Log {
   runtime::task<log_result<int>> delete_by_size(const LockGuard& lock);
   runtime::task<log_result<int>> delete_by_age(const LockGuard& lock);
 
-  // log_tiering.cc
-  runtime::task<log_result<>> start_after(const LockGuard& lock, const RemotePrefix& prefix);
-
   // log_truncate.cc
   runtime::task<log_result<bool>> truncate_to(const LockGuard& lock, Offset offset);
   runtime::task<log_result<>> truncate_fully(const LockGuard& lock, Offset offset);
   void rewind_offsets(Offset end, Offset records_end);
   runtime::task<log_result<>> finish_truncation(const LockGuard& lock);
   runtime::task<log_result<>> sync_active_segment(const LockGuard& lock);
-
-  // log_compaction.cc
-  runtime::task<log_result<>> flush_cleaned_segment(SegmentPtr cleaned, SegmentPtr last_replaced);
-  runtime::task<log_result<>> replace_segments(const LockGuard& lock, SegmentPtr cleaned,
-                                               std::vector<SegmentPtr> replaced);
-  void invalidate_positions_in(const std::vector<SegmentPtr>& segments);
 
   LogState state_;
   std::function<void()> observer_;

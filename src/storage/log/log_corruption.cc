@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "storage/batch_verifier.h"
 #include "storage/log/log.h"
+#include "storage/log/log_integrity.h"
 #include "storage/segment/segment_verification.h"
 
 namespace moldau::storage {
@@ -91,7 +92,7 @@ task<log_result<>> Log::ensure_verified(SegmentPtr segment, uint32_t begin, uint
     MOLDAU_CO_TRY(is_valid, co_await verify_range(segment, unverified_begin, end));
   }
   // A corrupt range is delimited by the valid batches around it, so verify the whole segment.
-  if (!is_valid) MOLDAU_CO_CHECK(co_await verify_segment(segment, SegmentVerificationOptions{}));
+  if (!is_valid) MOLDAU_CO_CHECK(co_await LogIntegrity::verify_segment(*this, segment, SegmentVerificationOptions{}));
   co_return log_result<>{};
 }
 
@@ -162,7 +163,7 @@ task<log_result<std::optional<BatchLocation>>> Log::find_verified_batch(SegmentP
   if (!has_lookup_failed && !is_missing) co_return found;
   const auto lock = co_await verification_mutex_.lock();
   if (has_lookup_failed || !segment->integrity().is_fully_scanned())
-    MOLDAU_CO_CHECK(co_await verify_segment(segment, SegmentVerificationOptions{}));
+    MOLDAU_CO_CHECK(co_await LogIntegrity::verify_segment(*this, segment, SegmentVerificationOptions{}));
   found = co_await segment->find_strict(offset);
   if (found || segment.get() != &active() || segment->integrity().corrupt_range_at(offset) != nullptr) co_return found;
   // The records are valid, so an index must be corrupt. Verification skips the active segment's indexes.
@@ -172,20 +173,22 @@ task<log_result<std::optional<BatchLocation>>> Log::find_verified_batch(SegmentP
 
 // --- full segment verification ---
 
-task<log_result<bool>> Log::verify_segment(SegmentPtr segment, const SegmentVerificationOptions& options) {
-  const uint64_t truncation_count = truncation_count_;
-  const bool is_active = segment.get() == &active();
-  const Offset limit = segment_end_offset(*segment);
+task<log_result<bool>> LogIntegrity::verify_segment(Log& log, SegmentPtr segment,
+                                                    const SegmentVerificationOptions& options) {
+  const uint64_t truncation_count = log.truncation_count_;
+  const bool is_active = segment.get() == &log.active();
+  const Offset limit = log.segment_end_offset(*segment);
   SegmentVerificationOptions options_with_epochs = options;
-  options_with_epochs.epochs = state_.epochs;
+  options_with_epochs.epochs = log.state_.epochs;
   MOLDAU_CO_TRY(
       const SegmentVerificationResult verification,
-      co_await verify_full_segment(*state_.options.environment, segment, limit, is_active, options_with_epochs));
+      co_await verify_full_segment(*log.state_.options.environment, segment, limit, is_active, options_with_epochs));
   // A truncation that began earlier may have shortened the file, and is counted again only when it ends.
-  if (!verification.corrupt_ranges.empty()) (void)co_await mutex_.lock();
-  if (!verification.is_finished || truncation_count != truncation_count_ || is_removed(segment)) co_return false;
-  apply_verification_result(segment, verification);
-  if (!is_active) MOLDAU_CO_CHECK(co_await repair_indexes(segment, verification));
+  if (!verification.corrupt_ranges.empty()) (void)co_await log.mutex_.lock();
+  if (!verification.is_finished || truncation_count != log.truncation_count_ || log.is_removed(segment))
+    co_return false;
+  log.apply_verification_result(segment, verification);
+  if (!is_active) MOLDAU_CO_CHECK(co_await log.repair_indexes(segment, verification));
   co_return true;
 }
 
@@ -193,7 +196,8 @@ void Log::apply_verification_result(SegmentPtr segment, const SegmentVerificatio
   SegmentIntegrity& trust = segment->integrity();
   const std::vector<CorruptRange> previous_ranges = trust.corrupt_ranges();
   trust.record_full_scan(verification.size_bytes, verification.corrupt_ranges);
-  has_corruption_ = !verification.corrupt_ranges.empty() || (has_corruption_ && !quarantined_ranges().empty());
+  has_corruption_ =
+      !verification.corrupt_ranges.empty() || (has_corruption_ && !LogIntegrity::quarantined_ranges(*this).empty());
   const std::string file = segment->path(FileKind::log);
   // A segment written by Apache Kafka has no recorded layout. Store the layout just computed, so that from now on the
   // segment is checked like those written by Moldau.
@@ -248,9 +252,9 @@ task<log_result<>> Log::rebuild_indexes(SegmentPtr segment) {
   co_return log_result<>{};
 }
 
-std::vector<QuarantinedRange> Log::quarantined_ranges() const {
+std::vector<QuarantinedRange> LogIntegrity::quarantined_ranges(const Log& log) {
   std::vector<QuarantinedRange> ranges;
-  for (const auto& [base, segment] : state_.segments)
+  for (const auto& [base, segment] : log.state_.segments)
     for (const CorruptRange& range : segment->integrity().corrupt_ranges())
       ranges.push_back({range.first_offset, range.end_offset, segment->path(FileKind::log), range.begin,
                         range.end - range.begin, range.reason});
@@ -259,42 +263,42 @@ std::vector<QuarantinedRange> Log::quarantined_ranges() const {
 
 // --- findings of recovery that other replicas settle ---
 
-task<log_result<std::vector<std::pair<Offset, Offset>>>> Log::find_suspected_gaps() {
+task<log_result<std::vector<std::pair<Offset, Offset>>>> LogIntegrity::find_suspected_gaps(Log& log) {
   std::vector<std::pair<Offset, Offset>> gaps;
-  Offset end = corruption().truncation_offset;
-  for (const SegmentPtr& segment : segments_between(end, Offset(INT64_MAX))) {
+  Offset end = log.corruption().truncation_offset;
+  for (const SegmentPtr& segment : log.segments_between(end, Offset(INT64_MAX))) {
     if (end < segment->base_offset()) gaps.emplace_back(end, segment->base_offset());
     MOLDAU_CO_TRY(end, co_await segment->read_next_offset());
   }
   co_return gaps;
 }
 
-task<> Log::dismiss_suspicion() {
-  const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  if (is_closed_ || !corruption().is_suspected) co_return;
-  state_.corruption.truncation_offset = no_offset;
-  state_.corruption.is_suspected = false;
-  co_await state_.write_manifest(lock);
+task<> LogIntegrity::dismiss_suspicion(Log& log) {
+  const Log::CheckedLockGuard lock(log, co_await log.mutex_.lock());
+  if (log.is_closed_ || !log.corruption().is_suspected) co_return;
+  log.state_.corruption.truncation_offset = no_offset;
+  log.state_.corruption.is_suspected = false;
+  co_await log.state_.write_manifest(lock);
 }
 
-void Log::accept_lost_tail() {
-  const Offset committed_end = std::exchange(state_.corruption.lost_tail_end, no_offset);
+void LogIntegrity::accept_lost_tail(Log& log) {
+  const Offset committed_end = std::exchange(log.state_.corruption.lost_tail_end, no_offset);
   if (committed_end == no_offset) return;
   // Not the last stable offset: the high watermark is still behind, so that also counts transactions that have ended.
   Offset first_open(INT64_MAX);
-  for (const auto& [id, producer] : state_.producers.producers())
+  for (const auto& [id, producer] : log.state_.producers.producers())
     if (producer.transaction_first_offset != no_offset)
       first_open = std::min(first_open, producer.transaction_first_offset);
-  if (first_open < log_end_.offset)
+  if (first_open < log.log_end_.offset)
     log_warning(
         "{}-{}: the transaction at offset {} is open after a power loss. If its end was lost, read_committed consumers "
         "wait there until you abort it: see moldau transaction find-hanging",
-        topic(), partition(), first_open);
-  if (committed_end <= log_end_.offset) return;
+        log.topic(), log.partition(), first_open);
+  if (committed_end <= log.log_end_.offset) return;
   log_error(
       "{}-{}: a power loss has taken offsets {} to {} ({} committed records), and any later ones, from every replica "
       "that could be asked. New records will reuse these offsets. To prevent this, set moldau.durable.acks=true",
-      topic(), partition(), log_end_.offset, committed_end - 1, committed_end - log_end_.offset);
+      log.topic(), log.partition(), log.log_end_.offset, committed_end - 1, committed_end - log.log_end_.offset);
 }
 
 }  // namespace moldau::storage

@@ -9,6 +9,7 @@
 #include "protocol/record_batch.h"
 #include "storage/legacy_messages_for_test.h"
 #include "storage/log/log_for_test.h"
+#include "storage/log/log_integrity.h"
 #include "storage/segment/segment_verification.h"
 
 namespace moldau::storage::test {
@@ -73,7 +74,7 @@ struct ClosedLogFixture {
       const auto read = now(log().read(next, max_bytes, true, ReadIsolation::high_watermark));
       if (!read) {
         EXPECT_EQ(read.error().code, protocol::ErrorCode::corrupt_message) << read.error().message;
-        const auto quarantined = log().quarantined_ranges();
+        const auto quarantined = LogIntegrity::quarantined_ranges(log());
         const auto it = std::ranges::find_if(quarantined, [&](const QuarantinedRange& range) {
           return range.first_offset <= next && next < range.end_offset;
         });
@@ -150,8 +151,8 @@ TEST(LogCorruption, bit_flip_is_never_served_and_quarantines_only_its_batch) {
       fixture.consume(Offset(static_cast<int64_t>(random() % static_cast<uint64_t>(fixture.end.value()))), max_bytes);
     const std::set<Offset> received = fixture.consume(Offset(0), max_bytes);
     EXPECT_EQ(received.size() + 1, fixture.written_batches.size());
-    ASSERT_EQ(fixture.log().quarantined_ranges().size(), 1U);
-    const QuarantinedRange quarantined = fixture.log().quarantined_ranges().front();
+    ASSERT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
+    const QuarantinedRange quarantined = LogIntegrity::quarantined_ranges(fixture.log()).front();
     EXPECT_TRUE(fixture.written_batches.contains(quarantined.first_offset));
     EXPECT_FALSE(received.contains(quarantined.first_offset));
     EXPECT_EQ(quarantined.size_bytes, fixture.written_batches.at(quarantined.first_offset).size());
@@ -175,7 +176,7 @@ TEST(LogCorruption, index_bit_flip_never_hides_a_record) {
       EXPECT_EQ(received.size(), static_cast<size_t>(std::distance(std::prev(fixture.written_batches.upper_bound(from)),
                                                                    fixture.written_batches.end())));
     }
-    EXPECT_TRUE(fixture.log().quarantined_ranges().empty());
+    EXPECT_TRUE(LogIntegrity::quarantined_ranges(fixture.log()).empty());
   }
 }
 
@@ -191,7 +192,7 @@ TEST(LogCorruption, verification_rebuilds_a_corrupt_index) {
       fixture.reopen();
       const SegmentPtr segment =
           fixture.log().segments_between(fixture.base_offsets[1], fixture.base_offsets[1] + 1).front();
-      const auto is_done = now(fixture.log().verify_segment(segment, {}));
+      const auto is_done = now(LogIntegrity::verify_segment(fixture.log(), segment, {}));
       ASSERT_TRUE(is_done && *is_done);
       EXPECT_TRUE(equal(fixture.file(fixture.base_offsets[1], kind), original)) << name << ", byte " << byte;
       fixture.world.crash();
@@ -210,12 +211,12 @@ TEST(LogCorruption, verification_finds_corruption_in_unread_batches) {
     fixture.reopen();
     const SegmentPtr segment =
         fixture.log().segments_between(fixture.base_offsets[1], fixture.base_offsets[1] + 1).front();
-    const auto is_done = now(fixture.log().verify_segment(segment, {}));
+    const auto is_done = now(LogIntegrity::verify_segment(fixture.log(), segment, {}));
     ASSERT_TRUE(is_done && *is_done);
-    ASSERT_EQ(fixture.log().quarantined_ranges().size(), 1U) << n;
-    EXPECT_EQ(fixture.log().quarantined_ranges()[0].first_offset, batch->first);
-    EXPECT_EQ(fixture.log().quarantined_ranges()[0].position, position);
-    EXPECT_EQ(fixture.log().quarantined_ranges()[0].size_bytes, batch->second.size());
+    ASSERT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U) << n;
+    EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log())[0].first_offset, batch->first);
+    EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log())[0].position, position);
+    EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log())[0].size_bytes, batch->second.size());
   }
 }
 
@@ -265,7 +266,7 @@ TEST(LogCorruption, separate_corrupt_batches_yield_separate_ranges) {
   const std::set<Offset> received = fixture.consume(Offset(0), 100);
   for (const auto& [base, batch] : fixture.written_batches)
     EXPECT_EQ(received.contains(base), !corrupted.contains(base)) << base.value();
-  EXPECT_EQ(fixture.log().quarantined_ranges().size(), corrupted.size());
+  EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), corrupted.size());
 }
 
 TEST(LogCorruption, unreadable_sectors_are_quarantined_and_the_directory_stays_online) {
@@ -285,7 +286,7 @@ TEST(LogCorruption, unreadable_sectors_are_quarantined_and_the_directory_stays_o
     EXPECT_EQ(received.contains(base), !is_affected) << base.value();
   }
   EXPECT_FALSE(fixture.log().is_offline());
-  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+  EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
 }
 
 TEST(LogCorruption, legacy_messages_are_verified) {
@@ -337,7 +338,7 @@ TEST(LogCorruption, timestamp_lookup_skips_a_corrupt_batch) {
   const auto found = now(fixture.log().offset_for_timestamp(1'750'000'000'002));  // the third batch's timestamp
   ASSERT_TRUE(found && *found);
   EXPECT_EQ((*found)->offset, std::next(third)->first);
-  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+  EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
 }
 
 // The CRC does not cover a batch's base offset.
@@ -367,14 +368,14 @@ TEST(LogCorruption, corruption_is_rediscovered_after_restart_and_removed_by_rete
   for (int boot = 0; boot < 2; ++boot) {
     fixture.reopen();
     EXPECT_FALSE(now(fixture.log().read(Offset(0), 1000, true, ReadIsolation::high_watermark)));
-    EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+    EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
     if (boot == 0) fixture.world.crash();
   }
   ASSERT_TRUE(now(fixture.log().delete_records_before(fixture.base_offsets[1])));
   const auto deleted = now(fixture.log().delete_old_segments());
   ASSERT_TRUE(deleted);
   EXPECT_EQ(*deleted, 1);
-  EXPECT_TRUE(fixture.log().quarantined_ranges().empty());
+  EXPECT_TRUE(LogIntegrity::quarantined_ranges(fixture.log()).empty());
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "storage/compaction/cleanable_log.h"
 #include "storage/log/log_for_test.h"
+#include "storage/log/log_integrity.h"
 
 namespace moldau::storage::test {
 namespace {
@@ -67,8 +68,8 @@ TEST(LogProducers, lost_tail_warns_only_of_a_transaction_without_a_marker) {
   EXPECT_TRUE(append(world, test_producer_batch(1, 0, true)));
   for (const bool has_ended : {false, true}) {
     if (has_ended) end_transaction(world, true, 1);
-    world.log->expect_lost_tail();
-    world.log->accept_lost_tail();
+    LogIntegrity::expect_lost_tail(*world.log);
+    LogIntegrity::accept_lost_tail(*world.log);
     EXPECT_EQ(warnings, 1);
   }
   set_log_sink(nullptr);

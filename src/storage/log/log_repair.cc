@@ -4,6 +4,8 @@
 
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
+#include "storage/log/log_integrity.h"
+#include "storage/log/log_swap.h"
 #include "storage/segment/segment_reader.h"
 
 namespace moldau::storage {
@@ -187,7 +189,7 @@ class LogRepairer {
   LogRepairer(Log& log, const RepairOptions& options) : log_(log), options_(options) {}
 
   task<log_result<RepairOutcome>> run() {
-    const std::vector<QuarantinedRange> quarantined = log_.quarantined_ranges();
+    const std::vector<QuarantinedRange> quarantined = LogIntegrity::quarantined_ranges(log_);
     if (quarantined.empty()) co_return std::move(outcome_);
     if (quarantined.back().first_offset >= log_.active_base_offset()) MOLDAU_CO_CHECK(co_await log_.roll());
     const Offset end = log_.active_base_offset();
@@ -199,7 +201,7 @@ class LogRepairer {
     for (const SegmentPtr& segment : segments)
       if (!outcome_.replaced_all_segments && is_corrupt(segment)) MOLDAU_CO_CHECK(co_await replace({segment}, end));
     if (outcome_.replaced_all_segments) MOLDAU_CO_CHECK(co_await replace(segments, end));
-    const std::vector<QuarantinedRange> remaining = log_.quarantined_ranges();
+    const std::vector<QuarantinedRange> remaining = LogIntegrity::quarantined_ranges(log_);
     for (const QuarantinedRange& range : quarantined)
       if (std::ranges::find(remaining, range.first_offset, &QuarantinedRange::first_offset) == remaining.end())
         outcome_.repaired.push_back(range);
@@ -209,7 +211,7 @@ class LogRepairer {
  private:
   // Replaces the segments with a single new one, unless the log has changed or the repair was stopped.
   task<log_result<>> replace(std::vector<SegmentPtr> replaced, Offset end) {
-    MOLDAU_CO_TRY(SegmentPtr output, co_await log_.create_cleaned_segment(replaced.front()->base_offset()));
+    MOLDAU_CO_TRY(SegmentPtr output, co_await LogSwap::create_cleaned_segment(log_, replaced.front()->base_offset()));
     SegmentRewriter rewriter(log_, options_, *output);
     log_result<bool> written;
     if (outcome_.replaced_all_segments)
@@ -220,11 +222,12 @@ class LogRepairer {
     if (written && *written)
       if (auto finished = co_await rewriter.finish(replaced); !finished) written = fail(std::move(finished.error()));
     if (!written || !*written) {
-      co_await log_.discard_cleaned_segment(std::move(output));
+      co_await LogSwap::discard_cleaned_segment(log_, std::move(output));
       if (!written) co_return fail(std::move(written.error()));
       co_return log_result<>{};
     }
-    MOLDAU_CO_TRY(const bool is_swapped, co_await log_.replace_segments(std::move(output), std::move(replaced)));
+    MOLDAU_CO_TRY(const bool is_swapped,
+                  co_await LogSwap::replace_segments(log_, std::move(output), std::move(replaced)));
     if (is_swapped) outcome_.bytes_copied += rewriter.bytes_copied();
     co_return log_result<>{};
   }

@@ -35,8 +35,9 @@ struct RepairOutcome {
   bool replaced_all_segments = false;  // all closed segments were replaced, as for compacted logs
 };
 
-// Repairs the corrupt ranges listed by Log::quarantined_ranges(). A range is missing from the result if the log changed
-// concurrently or the repair was stopped. After an error, the log is either unchanged or partially repaired.
+// Repairs the corrupt ranges listed by LogIntegrity::quarantined_ranges(). A range is missing from the result if the
+// log changed concurrently or the repair was stopped. After an error, the log is either unchanged or partially
+// repaired.
 runtime::task<log_result<RepairOutcome>> repair_log(Log& log, const RepairOptions& options);
 
 }  // namespace moldau::storage

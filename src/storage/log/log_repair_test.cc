@@ -9,6 +9,7 @@
 #include "base/rounds_for_test.h"
 #include "protocol/record_batch.h"
 #include "storage/log/log_for_test.h"
+#include "storage/log/log_integrity.h"
 #include "storage/segment/segment_verification.h"
 
 namespace moldau::storage::test {
@@ -97,7 +98,7 @@ struct RepairWorld {
   }
   void verify_all() {
     for (const SegmentPtr& segment : world.log->segments_between(Offset(0), world.log->log_end_offset()))
-      ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
+      ASSERT_TRUE(now(LogIntegrity::verify_segment(*world.log, segment, {})));
   }
   log_result<RepairOutcome> repair() {
     return now(repair_log(*world.log, {.read = [this](Offset from) { return source.read(from); }, .should_stop = {}}));
@@ -127,7 +128,7 @@ TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
     ASSERT_TRUE(outcome) << outcome.error().message;
     EXPECT_FALSE(outcome->replaced_all_segments);
     fixture.verify_all();
-    EXPECT_TRUE(fixture.world.log->quarantined_ranges().empty());
+    EXPECT_TRUE(LogIntegrity::quarantined_ranges(*fixture.world.log).empty());
     const std::map<Offset, Bytes> repaired_batches = batches_of(*fixture.world.log);
     ASSERT_EQ(repaired_batches.size(), fixture.source.batches.size());
     for (const auto& [offset, batch] : fixture.source.batches)
@@ -137,7 +138,7 @@ TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
     fixture.world.crash();
     fixture.world.reopen(false, end, Offset(0), end);
     fixture.verify_all();
-    EXPECT_TRUE(fixture.world.log->quarantined_ranges().empty());
+    EXPECT_TRUE(LogIntegrity::quarantined_ranges(*fixture.world.log).empty());
     EXPECT_EQ(batches_of(*fixture.world.log).size(), fixture.source.batches.size());
   }
 }
@@ -165,11 +166,11 @@ TEST(LogRepair, leaves_log_unchanged_if_source_replica_is_unusable) {
     RepairWorld fixture;
     const Offset base = fixture.base_offsets[1];
     fixture.corrupt([&] { flip(fixture.file(base), 65); });
-    ASSERT_EQ(fixture.world.log->quarantined_ranges().size(), 1U);
+    ASSERT_EQ(LogIntegrity::quarantined_ranges(*fixture.world.log).size(), 1U);
     const Bytes before = fixture.file(base);
     test_case.inject_fault(fixture.source, base);
     EXPECT_FALSE(fixture.repair());
-    EXPECT_EQ(fixture.world.log->quarantined_ranges().size(), 1U);
+    EXPECT_EQ(LogIntegrity::quarantined_ranges(*fixture.world.log).size(), 1U);
     EXPECT_TRUE(equal(fixture.file(base), before));
     EXPECT_FALSE(
         fixture.world.environment.disk.files.contains(file_path("/data/t-0", base, FileKind::log, FileStage::cleaned)));
@@ -202,8 +203,8 @@ TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
     const size_t tombstone = written.at(Offset(0)).size() + written.at(Offset(1)).size();
     world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log))[tombstone + 65] ^= std::byte{1};
     const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
-    ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
-    ASSERT_EQ(world.log->quarantined_ranges().size(), 1U);
+    ASSERT_TRUE(now(LogIntegrity::verify_segment(*world.log, segment, {})));
+    ASSERT_EQ(LogIntegrity::quarantined_ranges(*world.log).size(), 1U);
     const auto outcome =
         now(repair_log(*world.log, {.read = [&](Offset from) { return source.read(from); }, .should_stop = {}}));
     ASSERT_TRUE(outcome) << outcome.error().message;
@@ -237,8 +238,9 @@ TEST(LogRepair, fetches_tombstone_together_with_deleted_value) {
   append_bytes(compacted, source.batches.at(Offset(4)));
   world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log)) = compacted;
   world.reopen(true, Offset(6), Offset(0), Offset(6));
-  ASSERT_TRUE(now(world.log->verify_segment(world.log->segments_between(Offset(0), Offset(1)).front(), {})));
-  ASSERT_EQ(world.log->quarantined_ranges().size(), 1U);
+  ASSERT_TRUE(
+      now(LogIntegrity::verify_segment(*world.log, world.log->segments_between(Offset(0), Offset(1)).front(), {})));
+  ASSERT_EQ(LogIntegrity::quarantined_ranges(*world.log).size(), 1U);
   ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return source.read(from); }, .should_stop = {}})));
   EXPECT_EQ(batches_of(*world.log).size(), 6U);
 }
@@ -270,8 +272,8 @@ TEST(LogRepair, restores_abort_marker_and_transaction_index_entry) {
   world.environment.disk.files.erase(file_path("/data/t-0", Offset(0), FileKind::transaction_index));
   world.reopen(true, Offset(4), Offset(0), Offset(4));
   const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
-  ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
-  ASSERT_EQ(world.log->quarantined_ranges().size(), 1U);
+  ASSERT_TRUE(now(LogIntegrity::verify_segment(*world.log, segment, {})));
+  ASSERT_EQ(LogIntegrity::quarantined_ranges(*world.log).size(), 1U);
   ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return source.read(from); }, .should_stop = {}})));
   const auto read = now(world.log->read(Offset(0), 1 << 20, true, ReadIsolation::committed));
   ASSERT_TRUE(read);
@@ -311,7 +313,7 @@ TEST(LogRepair, restored_abort_marker_does_not_hide_an_enclosing_aborted_transac
     world.environment.disk.files.erase(
         file_path("/data/t-0", fixture.base_offsets.back(), FileKind::transaction_index));
   });
-  ASSERT_EQ(world.log->quarantined_ranges().size(), 1U);
+  ASSERT_EQ(LogIntegrity::quarantined_ranges(*world.log).size(), 1U);
   ASSERT_TRUE(fixture.repair());
 
   const auto aborted = now(world.log->aborted_transactions_between(outer.first_offset, inner.first_offset));

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "storage/log/log.h"
+#include "storage/log/log_integrity.h"
 #include "storage/log/manifest.h"
 
 namespace moldau::storage {
@@ -91,7 +92,7 @@ task<log_result<int>> Log::delete_oldest_segments(const LockGuard& lock, size_t 
     }
     MOLDAU_CO_CHECK(co_await state_.write_epochs_if_possible(lock));
   }
-  if (has_corruption_) has_corruption_ = !quarantined_ranges().empty();
+  if (has_corruption_) has_corruption_ = !LogIntegrity::quarantined_ranges(*this).empty();
   co_await state_.write_manifest(lock);
   co_return static_cast<int>(count);
 }
@@ -126,7 +127,7 @@ bool Log::may_expire(SegmentMap::const_iterator it) const {
   if (!may_be_deleted(it)) return false;
   if (config().is_tiered) return true;  // local retention loses nothing
   const auto next = std::next(it);
-  return !config().is_schedule_topic ||
+  return !config().has_retention_limit ||
          (next == state_.segments.end() ? log_end_.offset : next->first) <= retention_limit_offset_;
 }
 

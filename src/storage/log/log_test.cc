@@ -241,7 +241,7 @@ TEST(Log, retention_keeps_pending_scheduled_records) {
   LogWorld world;
   world.config.segment_bytes = 100;
   world.config.retention_bytes = 0;
-  world.config.is_schedule_topic = true;
+  world.config.has_retention_limit = true;
   world.open();
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(append(world, batch_of(1, 1'750'000'000'000)));
   world.log->update_high_watermark(world.log->log_end_offset());

@@ -1,4 +1,6 @@
 // Tests the two operations that move the local start offset, with a kill or a power loss at every step.
+#include "storage/log/log_tiering.h"
+
 #include "protocol/batch_builder.h"
 #include "storage/log/tiering.h"
 #include "storage/simulated_world_for_test.h"
@@ -55,7 +57,7 @@ void expect_history_up_to(const Log& log, int end) {
 
 TEST(LogTiering, deleting_local_segments_keeps_epochs_and_producers_through_a_crash_at_any_step) {
   const auto offload = [](Log& log) -> task<void> {
-    EXPECT_EQ((co_await log.delete_local_segments({Offset(0), Offset(3), LeaderEpoch(2)})).value_or(0), 3);
+    EXPECT_EQ((co_await LogTiering::delete_local_segments(log, {Offset(0), Offset(3), LeaderEpoch(2)})).value_or(0), 3);
   };
   for (const bool loses_power : {false, true})
     for (int steps = 0, finished = 0; finished < 5 && !::testing::Test::HasFailure(); ++steps) {
@@ -75,9 +77,9 @@ TEST(LogTiering, starting_after_remote_segments_takes_effect_at_once_or_not_at_a
   TieredLogWorld(1).run([&](Log& leader) -> task<void> {
     co_await TieredLogWorld::fill(leader, 7);
     prefix.epochs = leader.leader_epochs();
-    prefix.producer_snapshot = (co_await leader.producers_at(prefix.end)).value();
+    prefix.producer_snapshot = (co_await LogTiering::producers_at(leader, prefix.end)).value();
   });
-  const auto skip_ahead = [&](Log& log) -> task<void> { EXPECT_TRUE(co_await log.start_after(prefix)); };
+  const auto skip_ahead = [&](Log& log) -> task<void> { EXPECT_TRUE(co_await LogTiering::start_after(log, prefix)); };
   for (const bool loses_power : {false, true})
     for (int steps = 0, finished = 0; finished < 5 && !::testing::Test::HasFailure(); ++steps) {
       SCOPED_TRACE(fmt::format("{} steps, power loss {}", steps, loses_power));

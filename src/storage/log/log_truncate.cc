@@ -6,6 +6,7 @@
 // that a crash midway leaves no gap.
 #include "base/log.h"
 #include "storage/log/log.h"
+#include "storage/log/log_integrity.h"
 
 namespace moldau::storage {
 
@@ -86,7 +87,7 @@ void Log::rewind_offsets(Offset end, Offset records_end) {
   state_.durability.on_truncation(end, records_end);
   state_.set_start_offsets(std::min(log_start_offset(), end), std::min(state_.local_start, end));
   state_.unverified_replay_end = std::min(state_.unverified_replay_end, end);
-  if (has_corruption_) has_corruption_ = !quarantined_ranges().empty();
+  if (has_corruption_) has_corruption_ = !LogIntegrity::quarantined_ranges(*this).empty();
   if (high_watermark_.offset >= end) set_high_watermark(log_end_);
   if (observer_) observer_();
 }
@@ -126,26 +127,26 @@ task<log_result<>> Log::truncate_fully_and_start_at(Offset offset, std::optional
   co_return log_result<>{};
 }
 
-task<log_result<>> Log::truncate_corruption(LeaderEpoch leader_epoch) {
-  if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  if (is_closed_) co_return fail(closed_error());
-  MOLDAU_CO_CHECK(check_leader_epoch(leader_epoch));
-  MOLDAU_ASSERT(corruption().needs_truncation());
-  state_.corruption.is_incomplete = true;
-  state_.corruption.is_suspected = false;
+task<log_result<>> LogIntegrity::truncate_corruption(Log& log, LeaderEpoch leader_epoch) {
+  if (log.is_offline()) co_return fail(log.state_.options.health->offline_error());
+  const Log::CheckedLockGuard lock(log, co_await log.mutex_.lock());
+  if (log.is_closed_) co_return fail(log.closed_error());
+  MOLDAU_CO_CHECK(log.check_leader_epoch(leader_epoch));
+  MOLDAU_ASSERT(log.corruption().needs_truncation());
+  log.state_.corruption.is_incomplete = true;
+  log.state_.corruption.is_suspected = false;
   // A compacted log is truncated fully. One replica may have dropped a tombstone while the other still has the deleted
   // value, so mixing their records could resurrect the key.
-  const SegmentPtr first = floor_segment(state_.segments, corruption().truncation_offset);
-  if (first == nullptr || first->base_offset() <= state_.local_start || config().is_compacted) {
-    if (auto outcome = co_await truncate_fully(lock, Offset(0)); !outcome)
-      co_return fail(handle_error(std::move(outcome.error())));
-  } else if (auto outcome = co_await truncate_to(lock, first->base_offset()); !outcome) {
-    co_return fail(handle_error(std::move(outcome.error())));
+  const SegmentPtr first = floor_segment(log.state_.segments, log.corruption().truncation_offset);
+  if (first == nullptr || first->base_offset() <= log.state_.local_start || log.config().is_compacted) {
+    if (auto outcome = co_await log.truncate_fully(lock, Offset(0)); !outcome)
+      co_return fail(log.handle_error(std::move(outcome.error())));
+  } else if (auto outcome = co_await log.truncate_to(lock, first->base_offset()); !outcome) {
+    co_return fail(log.handle_error(std::move(outcome.error())));
   }
-  if (corruption().truncation_offset >= log_end_.offset)
+  if (log.corruption().truncation_offset >= log.log_end_.offset)
     // Clear the corruption state, unless the truncation found more corruption at an earlier offset.
-    state_.corruption.truncation_offset = no_offset;
+    log.state_.corruption.truncation_offset = no_offset;
   co_return log_result<>{};
 }
 

@@ -6,6 +6,8 @@
 #include "storage/directory/group_commit.h"
 #include "storage/directory/log_directory.h"
 #include "storage/log/log_for_test.h"
+#include "storage/log/log_integrity.h"
+#include "storage/log/log_move.h"
 #include "storage/log/log_repair.h"
 #include "storage/run_file.h"
 #include "storage/simulated_world_for_test.h"
@@ -274,7 +276,7 @@ TEST(SimulatedLog, commit_of_deleted_log_does_not_take_directory_offline) {
       co_await append_at(log, first_ms);
       commits.request(std::make_shared<Member>(log));
       for (int i = 0; i < 3; ++i) co_await runtime::yield();
-      EXPECT_TRUE(co_await log.rename_directory("t-0.0123456789abcdef0123456789abcdef-delete"));
+      EXPECT_TRUE(co_await LogMove::rename_directory(log, "t-0.0123456789abcdef0123456789abcdef-delete"));
       renamed_during_commit += metrics.counter("rounds", "").value() == 0 ? 1 : 0;
       co_await commits.stop();
       EXPECT_FALSE(health->is_offline());
@@ -398,9 +400,9 @@ TEST(SimulatedLog, repair_finds_nothing_to_do_after_waiting_for_a_truncation) {
   world.options.recovery_point = Offset(1);
   world.run([&](Log& log) -> task<void> {
     file->cached.back() ^= std::byte{1};
-    EXPECT_TRUE(co_await log.verify_segment(log.segments_between(Offset(0), Offset(1)).at(0), {}));
+    EXPECT_TRUE(co_await LogIntegrity::verify_segment(log, log.segments_between(Offset(0), Offset(1)).at(0), {}));
     EXPECT_TRUE(log.has_corruption());
-    std::optional lock(co_await log.block_writes());
+    std::optional lock(co_await LogMove::block_writes(log));
     runtime::Scope queued;
     queued.spawn([](Log& truncated) -> task<void> {
       EXPECT_TRUE(co_await truncated.truncate_to(Offset(0), LeaderEpoch(1)));
@@ -510,7 +512,7 @@ TEST(SimulatedLog, truncating_a_marker_does_not_expose_aborted_records) {
 
 TEST(SimulatedLog, moving_a_replica_does_not_expose_aborted_records) {
   read_aborted_during([](Log& log) -> task<void> {
-    EXPECT_TRUE(co_await log.rename_directory("t-0.0123456789abcdef0123456789abcdef-delete"));
+    EXPECT_TRUE(co_await LogMove::rename_directory(log, "t-0.0123456789abcdef0123456789abcdef-delete"));
   });
 }
 
@@ -566,7 +568,7 @@ TEST(SimulatedLog, read_of_deleted_log_does_not_take_directory_offline) {
       const DirectoryHealthPtr health = log.health();
       runtime::Scope readers;
       for (int i = 0; i < 12; ++i) readers.spawn(look_up(log, first_ms + i));
-      EXPECT_TRUE(co_await log.rename_directory("t-0.0123456789abcdef0123456789abcdef-delete"));
+      EXPECT_TRUE(co_await LogMove::rename_directory(log, "t-0.0123456789abcdef0123456789abcdef-delete"));
       co_await readers.join();
       EXPECT_FALSE(health->is_offline());
     });

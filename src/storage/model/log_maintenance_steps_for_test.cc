@@ -6,6 +6,7 @@
 #include "storage/compaction/cleanable_log.h"
 #include "storage/directory/future_log.h"
 #include "storage/log/log.h"
+#include "storage/log/log_move.h"
 #include "storage/model/log_scenario_for_test.h"
 #include "storage/partition_directory.h"
 
@@ -242,7 +243,7 @@ task<void> LogScenario::promote() {
   if (!future_log_) co_return;
   trace("promote");
   const std::shared_ptr<Log> old_log = log_;
-  std::optional write_lock(co_await log_->block_writes());
+  std::optional write_lock(co_await LogMove::block_writes(*log_));
   const auto promoted = co_await promote_future(*log_, *future_log_, write_lock, [this] {
     log_ = std::move(future_log_);
     current_dir_ = 1 - current_dir_;

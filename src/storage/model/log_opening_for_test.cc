@@ -6,6 +6,7 @@
 #include "storage/directory/future_log.h"
 #include "storage/file_names.h"
 #include "storage/log/log.h"
+#include "storage/log/log_move.h"
 #include "storage/model/log_scenario_for_test.h"
 #include "storage/partition_directory.h"
 
@@ -83,8 +84,8 @@ task<void> LogScenario::open_future_log() {
 task<void> LogScenario::discard(std::shared_ptr<Log> log) {
   const std::string name = partition_directory_name("t", 0, PartitionDirectoryKind::deleted,
                                                     fmt::format("{:032x}", ++directory_name_counter_));
-  EXPECT_TRUE(co_await log->rename_directory(name));
-  EXPECT_TRUE(co_await log->sync_parent_directory());
+  EXPECT_TRUE(co_await LogMove::rename_directory(*log, name));
+  EXPECT_TRUE(co_await LogMove::sync_parent_directory(*log));
   co_await log->abandon();
   const auto entries = co_await environment_->files().list(log->directory());
   EXPECT_TRUE(entries);

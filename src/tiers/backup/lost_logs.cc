@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "replicas/apply_metadata.h"
 #include "replicas/remote_tier.h"
+#include "storage/log/log_integrity.h"
 #include "tiers/replica_view.h"
 
 namespace moldau::tiers {
@@ -116,7 +117,7 @@ task<log_result<>> LostLogs::look_at_log(Recovery& recovery) {
     recovery.log_start = log.log_start_offset();
     recovery.is_tiered = is_intact && log.config().is_tiered;
     recovery.is_backed_up = is_intact && partition.is_backed_up() && shard.leadership.remote_tier->has_backup();
-    recovery.may_lack_tombstones = log.config().is_compacted && !log.was_recently_caught_up();
+    recovery.may_lack_tombstones = log.config().is_compacted && !storage::LogIntegrity::was_recently_caught_up(log);
     return runtime::ready(log_result<>{});
   });
 }

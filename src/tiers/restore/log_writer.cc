@@ -3,6 +3,8 @@
 #include "protocol/batch_builder.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/transaction_marker.h"
+#include "storage/log/log_move.h"
+#include "storage/log/log_tiering.h"
 #include "storage/log/restored_batches.h"
 #include "storage/producers/producer_snapshot.h"
 
@@ -39,7 +41,7 @@ task<log_result<>> LogWriter::start(storage::RemotePrefix prefix) {
   if (target_.directory == nullptr) co_return log_result<>{};
   target_.config.is_tiered = true;
   MOLDAU_CO_CHECK(co_await open());
-  co_return co_await log_->start_after(prefix);
+  co_return co_await storage::LogTiering::start_after(*log_, prefix);
 }
 
 task<log_result<>> LogWriter::append(ByteView batches) {
@@ -106,7 +108,7 @@ task<log_result<>> LogWriter::close() {
   (void)epochs_.truncate_from_start(log_start_);
   if (target_.directory == nullptr || end_ == Offset(0)) co_return log_result<>{};
   if (log_ == nullptr) MOLDAU_CO_CHECK(co_await open());
-  if (log_->log_end_offset() < end_) MOLDAU_CO_CHECK(co_await log_->advance_end_offset(end_));
+  if (log_->log_end_offset() < end_) MOLDAU_CO_CHECK(co_await storage::LogMove::advance_end_offset(*log_, end_));
   MOLDAU_CO_CHECK(co_await log_->remove_deleted_files(INT64_MAX));
   MOLDAU_CO_CHECK(co_await log_->flush());
   MOLDAU_CO_CHECK(co_await log_->close());

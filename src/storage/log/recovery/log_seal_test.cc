@@ -7,6 +7,7 @@
 #include "storage/directory/log_directory.h"
 #include "storage/log/log_bytes.h"
 #include "storage/log/log_for_test.h"
+#include "storage/log/log_integrity.h"
 #include "storage/seal.h"
 #include "storage/segment/segment_verification.h"
 
@@ -48,13 +49,13 @@ struct SealFixture {
 
   void stop() {
     EXPECT_TRUE(now(log().flush()));
-    seal = log().seal();
+    seal = LogIntegrity::seal(log());
     EXPECT_TRUE(now(log().close()));
     world.log.reset();
   }
   // Simulates a process crash that leaves a seal written before the last batches were committed.
   void kill() {
-    seal = log().seal();
+    seal = LogIntegrity::seal(log());
     seal.high_watermark = Offset(18);
     seal.committed_epoch = LeaderEpoch(1);
     world.crash();
@@ -138,7 +139,7 @@ TEST(LogSeal, short_log_is_incomplete_until_caught_up) {
 TEST(LogSeal, tail_lost_in_a_power_loss_is_not_corruption_unless_it_was_flushed) {
   for (const int64_t flushed : {20, 22}) {
     SealFixture fixture;
-    fixture.seal = fixture.log().seal();
+    fixture.seal = LogIntegrity::seal(fixture.log());
     fixture.seal.recovery_point = Offset(flushed);
     fixture.world.crash();
     fixture.file(16).resize(2 * fixture.batch_bytes);
@@ -169,8 +170,9 @@ TEST(LogSeal, gap_in_a_log_from_kafka_is_kept_if_its_cleaner_has_been_there) {
         fixture.log().corruption(),
         (cleaner_offset == 0 ? LogCorruption{.truncation_offset = Offset(0), .is_suspected = true} : LogCorruption{}));
     if (cleaner_offset > 0) continue;
-    EXPECT_EQ(now(fixture.log().find_suspected_gaps()).value(), (std::vector{std::pair(Offset(8), Offset(16))}));
-    now(fixture.log().dismiss_suspicion());
+    EXPECT_EQ(now(LogIntegrity::find_suspected_gaps(fixture.log())).value(),
+              (std::vector{std::pair(Offset(8), Offset(16))}));
+    now(LogIntegrity::dismiss_suspicion(fixture.log()));
     fixture.kill();
     fixture.open(false);
     EXPECT_EQ(fixture.log().corruption(), LogCorruption{});
@@ -190,7 +192,7 @@ TEST(LogSeal, missing_or_short_segment_must_be_replicated_again) {
       ASSERT_EQ(fixture.log().corruption().truncation_offset, Offset(base));
       EXPECT_NE(fixture.error_at(base + 4), ErrorCode::none) << "the read silently skipped missing records";
 
-      ASSERT_TRUE(now(fixture.log().truncate_corruption(LeaderEpoch(4))));
+      ASSERT_TRUE(now(LogIntegrity::truncate_corruption(fixture.log(), LeaderEpoch(4))));
       EXPECT_LE(fixture.log().log_end_offset(), Offset(base));
       EXPECT_EQ(fixture.log().corruption(), LogCorruption{.is_incomplete = true});
     }
@@ -213,7 +215,7 @@ TEST(LogSeal, detects_missing_segment_without_manifest_or_seal) {
 TEST(LogSeal, log_start_offset_reverted_by_crash_is_not_corruption) {
   for (const int64_t start : {3, 10, 24}) {
     SealFixture fixture;
-    const LogSeal before = fixture.log().seal();
+    const LogSeal before = LogIntegrity::seal(fixture.log());
     ASSERT_TRUE(now(fixture.log().delete_records_before(Offset(start))));
     fixture.kill();
     fixture.seal = before;
@@ -263,7 +265,7 @@ TEST(LogSeal, compaction_verifies_segments_with_unknown_layout) {
   const auto cleaned =
       now(clean_log(fixture.log(), {.first_dirty_offset = Offset(8), .first_uncleanable_offset = Offset(16)}, {}));
   ASSERT_FALSE(cleaned);
-  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+  EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
 }
 
 TEST(LogSeal, batch_with_corrupt_base_offset_or_leader_epoch_is_not_served) {
@@ -275,8 +277,8 @@ TEST(LogSeal, batch_with_corrupt_base_offset_or_leader_epoch_is_not_served) {
       fixture.open(true);
       EXPECT_EQ(fixture.error_at(8 + 2 * static_cast<int64_t>(batch)), ErrorCode::corrupt_message)
           << byte << " " << batch;
-      ASSERT_EQ(fixture.log().quarantined_ranges().size(), 1U);
-      EXPECT_EQ(fixture.log().quarantined_ranges()[0].size_bytes, fixture.batch_bytes);
+      ASSERT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
+      EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log())[0].size_bytes, fixture.batch_bytes);
     }
   }
 }
@@ -458,9 +460,9 @@ TEST(LogSeal, corruption_does_not_hide_sole_producer_after_crash) {
       fixture.open(false);
       if (!is_before_startup) {
         fixture.flip_bits(16, 4, byte, 0x80);
-        ASSERT_TRUE(
-            now(fixture.log().verify_segment(fixture.log().segments_between(Offset(16), Offset(17)).front(), {})));
-        EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+        ASSERT_TRUE(now(LogIntegrity::verify_segment(
+            fixture.log(), fixture.log().segments_between(Offset(16), Offset(17)).front(), {})));
+        EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
       }
       EXPECT_EQ(fixture.log().corruption().needs_truncation(), is_before_startup);
     }
@@ -556,7 +558,7 @@ TEST(LogSeal, corruption_is_detected_again_after_crash_before_seal_update) {
   fixture.open(false);
   EXPECT_EQ(fixture.log().corruption().truncation_offset, Offset(8));
 
-  fixture.log().accept_data_loss();
+  LogIntegrity::accept_data_loss(fixture.log());
   fixture.stop();
   fixture.open(true);
   EXPECT_FALSE(fixture.log().corruption().is_corrupt());
@@ -595,7 +597,7 @@ TEST(LogSeal, compaction_does_not_mask_emptied_segment) {
   fixture.log().update_high_watermark(Offset(24));
   EXPECT_FALSE(
       now(clean_log(fixture.log(), {.first_dirty_offset = Offset(0), .first_uncleanable_offset = Offset(16)}, {})));
-  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+  EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
 }
 
 TEST(LogSeal, compaction_does_not_mask_concurrently_detected_corruption) {
@@ -606,12 +608,12 @@ TEST(LogSeal, compaction_does_not_mask_concurrently_detected_corruption) {
     if (!now(fixture.log().environment().files().status(SealFixture::path(0) + ".cleaned"))) co_return;
     if (fixture.log().has_corruption()) co_return;
     fixture.flip_bits(8, 1, SealFixture::epoch_byte, 1);
-    EXPECT_TRUE(
-        co_await fixture.log().verify_segment(fixture.log().segments_between(Offset(8), Offset(9)).front(), {}));
+    EXPECT_TRUE(co_await LogIntegrity::verify_segment(
+        fixture.log(), fixture.log().segments_between(Offset(8), Offset(9)).front(), {}));
   };
   EXPECT_FALSE(now(clean_log(fixture.log(), {.first_dirty_offset = Offset(0), .first_uncleanable_offset = Offset(16)},
                              {.throttle = corrupt_during_compaction})));
-  EXPECT_EQ(fixture.log().quarantined_ranges().size(), 1U);
+  EXPECT_EQ(LogIntegrity::quarantined_ranges(fixture.log()).size(), 1U);
 }
 
 TEST(LogSeal, detects_gap_left_by_backup_copied_over_log) {
@@ -642,7 +644,7 @@ TEST(LogSeal, exact_log_end_offset_is_known_after_crash_with_small_isr) {
   for (const Action action : {nothing, truncated, shortened}) {
     SCOPED_TRACE(action);
     SealFixture fixture;
-    fixture.log().set_persist_end_offset(true);
+    LogIntegrity::set_persist_end_offset(fixture.log(), true);
     fixture.append_as_follower(24);
     if (action == truncated) ASSERT_TRUE(now(fixture.log().truncate_to(Offset(24))));
     fixture.kill();
@@ -674,13 +676,13 @@ TEST(LogSeal, raising_delete_retention_does_not_extend_caught_up_window) {
   fixture.world.config.is_compacted = true;
   fixture.world.config.delete_retention_ms = 2 * 3'600'000;
   fixture.log().update_config(fixture.world.config);
-  fixture.log().mark_caught_up();
+  LogIntegrity::mark_caught_up(fixture.log());
   fixture.stop();
   fixture.world.config.delete_retention_ms = 24 * 3'600'000;
   fixture.open(true);
-  EXPECT_TRUE(fixture.log().was_recently_caught_up());
+  EXPECT_TRUE(LogIntegrity::was_recently_caught_up(fixture.log()));
   fixture.world.environment.clock_ms += 3 * 3'600'000;
-  EXPECT_FALSE(fixture.log().was_recently_caught_up());
+  EXPECT_FALSE(LogIntegrity::was_recently_caught_up(fixture.log()));
 }
 
 TEST(LogSeal, rebuilds_time_index_pointing_past_log_end_offset) {

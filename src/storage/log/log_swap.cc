@@ -2,6 +2,8 @@
 //
 // The rename order matches Kafka's, and both log loaders rely on it: a cleaned segment is complete before it becomes
 // `.swap`, and no replaced segment is deleted before then. See docs/internals/compaction.md.
+#include "storage/log/log_swap.h"
+
 #include <algorithm>
 
 #include "base/assert.h"
@@ -25,89 +27,90 @@ task<log_result<std::vector<AbortedTransaction>>> Log::aborted_transactions_betw
   co_return aborted;
 }
 
-task<log_result<SegmentPtr>> Log::create_cleaned_segment(Offset base_offset) {
-  if (is_offline()) co_return fail(state_.options.health->offline_error());
-  auto segment = std::make_shared<Segment>(*state_.options.open_files, state_.options.directory, base_offset, now_ms(),
-                                           0, false, FileStage::cleaned);
+task<log_result<SegmentPtr>> LogSwap::create_cleaned_segment(Log& log, Offset base_offset) {
+  if (log.is_offline()) co_return fail(log.state_.options.health->offline_error());
+  auto segment = std::make_shared<Segment>(*log.state_.options.open_files, log.state_.options.directory, base_offset,
+                                           log.now_ms(), 0, false, FileStage::cleaned);
   if (auto removed = co_await segment->remove_files(); !removed)
-    co_return fail(handle_error(std::move(removed.error())));
-  if (auto created = co_await segment->create(); !created) co_return fail(handle_error(std::move(created.error())));
+    co_return fail(log.handle_error(std::move(removed.error())));
+  if (auto created = co_await segment->create(); !created) co_return fail(log.handle_error(std::move(created.error())));
   co_return segment;
 }
 
-task<> Log::discard_cleaned_segment(SegmentPtr segment) {
-  if (is_offline()) {
+task<> LogSwap::discard_cleaned_segment(Log& log, SegmentPtr segment) {
+  if (log.is_offline()) {
     segment->close_files();
     co_return;
   }
   // Leftover files are removed when the log is next opened or another cleaned segment reuses the name.
   if (const auto removed = co_await segment->remove_files(); !removed)
-    log_warning("{}: cannot remove an incomplete .cleaned segment yet: {}", directory(), removed.error().message);
+    log_warning("{}: cannot remove an incomplete .cleaned segment yet: {}", log.directory(), removed.error().message);
 }
 
 // Flushes the cleaned segment before it is renamed to `.swap`. It inherits the modification time of the newest replaced
 // segment, so that compaction does not extend retention.
-task<log_result<>> Log::flush_cleaned_segment(SegmentPtr cleaned, SegmentPtr last_replaced) {
+task<log_result<>> LogSwap::flush_cleaned_segment(Log& log, SegmentPtr cleaned, SegmentPtr last_replaced) {
   MOLDAU_CO_CHECK(co_await cleaned->on_become_inactive());
-  MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await cleaned->prepare_flush(config()));
+  MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await cleaned->prepare_flush(log.config()));
   for (const FilePtr& file : unsynced) MOLDAU_CO_CHECK(co_await file->sync());
   MOLDAU_CO_TRY(const int64_t modified_ms, co_await last_replaced->modified_ms());
   co_return co_await cleaned->set_modified_ms(modified_ms);
 }
 
-task<log_result<bool>> Log::replace_segments(SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
+task<log_result<bool>> LogSwap::replace_segments(Log& log, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
   MOLDAU_ASSERT(!replaced.empty() && cleaned->base_offset() == replaced.front()->base_offset());
-  if (is_offline()) co_return fail(state_.options.health->offline_error());
-  if (auto finished = co_await flush_cleaned_segment(cleaned, replaced.back()); !finished) {
-    co_await discard_cleaned_segment(std::move(cleaned));
-    co_return fail(handle_error(std::move(finished.error())));
+  if (log.is_offline()) co_return fail(log.state_.options.health->offline_error());
+  if (auto finished = co_await flush_cleaned_segment(log, cleaned, replaced.back()); !finished) {
+    co_await discard_cleaned_segment(log, std::move(cleaned));
+    co_return fail(log.handle_error(std::move(finished.error())));
   }
-  const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  const bool is_unchanged =
-      !is_closed_ && !is_truncation_unfinished_ && std::ranges::all_of(replaced, [this](const SegmentPtr& segment) {
-        return contains_segment(state_.segments, segment) && segment.get() != &active();
-      });
+  const Log::CheckedLockGuard lock(log, co_await log.mutex_.lock());
+  const bool is_unchanged = !log.is_closed_ && !log.is_truncation_unfinished_ &&
+                            std::ranges::all_of(replaced, [&log](const SegmentPtr& segment) {
+                              return contains_segment(log.state_.segments, segment) && segment.get() != &log.active();
+                            });
   if (!is_unchanged) {
-    co_await discard_cleaned_segment(std::move(cleaned));
+    co_await discard_cleaned_segment(log, std::move(cleaned));
     co_return false;
   }
   for (const SegmentPtr& segment : replaced)
     if (auto pinned = co_await segment->pin_files(); !pinned) {
-      co_await discard_cleaned_segment(std::move(cleaned));
-      co_return fail(handle_error(std::move(pinned.error())));
+      co_await discard_cleaned_segment(log, std::move(cleaned));
+      co_return fail(log.handle_error(std::move(pinned.error())));
     }
-  if (auto swapped = co_await replace_segments(lock, std::move(cleaned), std::move(replaced)); !swapped) {
+  if (auto swapped = co_await replace_segments(log, lock, std::move(cleaned), std::move(replaced)); !swapped) {
     // After any error, the files may no longer match the in-memory segments. The next startup completes the swap.
-    state_.options.health->set_offline(swapped.error().message);
+    log.state_.options.health->set_offline(swapped.error().message);
     co_return fail(std::move(swapped.error()));
   }
   co_return true;
 }
 
-task<log_result<>> Log::replace_segments(const LockGuard& lock, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
-  MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, lock, replaced));
+task<log_result<>> LogSwap::replace_segments(Log& log, const Log::LockGuard& lock, SegmentPtr cleaned,
+                                             std::vector<SegmentPtr> replaced) {
+  MOLDAU_CO_CHECK(co_await remove_from_manifest(log.state_, lock, replaced));
   // A repair may add batches whose leader epochs are not in this replica's leader epoch history, so the segment cannot
   // be validated against that history.
-  if (config().is_compacted) cleaned->layout().is_dense = false;
+  if (log.config().is_compacted) cleaned->layout().is_dense = false;
   cleaned->integrity().record_full_scan(cleaned->size_bytes(), {});
-  cleaned->record_own_write(now_ms());
+  cleaned->record_own_write(log.now_ms());
   MOLDAU_CO_CHECK(co_await cleaned->change_stage(FileStage::swap));
-  MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
+  MOLDAU_CO_CHECK(co_await log.files().sync_directory(log.directory()));
   // Commit point: after a crash, recovery completes the swap.
   for (const SegmentPtr& segment : replaced) {
     MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
-    state_.schedule_file_deletion(*segment);
+    log.state_.schedule_file_deletion(*segment);
   }
   MOLDAU_CO_CHECK(co_await cleaned->change_stage(FileStage::live));
-  for (const SegmentPtr& segment : replaced) state_.segments.erase(segment->base_offset());
-  state_.segments.emplace(cleaned->base_offset(), std::move(cleaned));
-  invalidate_positions_in(replaced);
-  if (has_corruption_) has_corruption_ = !quarantined_ranges().empty();
-  ++swap_count_;
-  MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
-  co_await state_.write_manifest(lock);
+  for (const SegmentPtr& segment : replaced) log.state_.segments.erase(segment->base_offset());
+  log.state_.segments.emplace(cleaned->base_offset(), std::move(cleaned));
+  log.invalidate_positions_in(replaced);
+  if (log.has_corruption_) log.has_corruption_ = !LogIntegrity::quarantined_ranges(log).empty();
+  ++log.swap_count_;
+  MOLDAU_CO_CHECK(co_await log.files().sync_directory(log.directory()));
+  co_await log.state_.write_manifest(lock);
   replaced.erase(replaced.begin());  // keep the first segment's producer snapshot for the cleaned segment
-  co_return co_await state_.delete_snapshots_of(lock, replaced);
+  co_return co_await log.state_.delete_snapshots_of(lock, replaced);
 }
 
 // Clears the cached file positions that point into these segments; resolve_position() recomputes them.
