@@ -45,8 +45,8 @@ function(moldau_link_hot_first program)
   if(NOT CMAKE_BUILD_TYPE MATCHES "Rel" OR NOT TARGET ${program})
     return()
   endif()
-  foreach(module base protocol runtime tls storage client raft metadata quotas replication groups transactions share delivery
-                 planner security replicas coordinators queues schedules catalog broker server ${ARGN})
+  foreach(module base protocol runtime tls storage client raft metadata quotas replication groups transactions share_state partition delivery
+                 planner security replicas coordinators share schedules catalog broker server ${ARGN})
     if(TARGET moldau_${module}_hot)
       target_sources(${program} PRIVATE $<TARGET_OBJECTS:moldau_${module}_hot>)
     endif()

@@ -1,6 +1,7 @@
 #include "fuzz/batches.h"
 
 #include "protocol/batch_builder.h"
+#include "protocol/delivery_headers.h"
 #include "schedules/delivery/record_times.h"
 
 namespace moldau::sim::fuzz {
@@ -18,7 +19,7 @@ static Bytes uncompressed_records(std::string_view kind, int32_t& count) {
   };
   protocol::HeadersBuilder delay_header;
   delay_header.add(
-      {delivery::deliver_after_header, as_bytes(kind == "times-largest" ? "9223372036854775807" : "1000")});
+      {protocol::deliver_after_header, as_bytes(kind == "times-largest" ? "9223372036854775807" : "1000")});
   if (kind.ends_with("value")) {
     add(0, Bytes(size_bytes), delay_header.headers());
   } else if (kind.ends_with("headers")) {

@@ -12,7 +12,7 @@ using runtime::task;
 Broker::Broker(replicas::Replicas& local_replicas, replicas::ReplicaMover& replica_mover,
                quorum::ControllerChannel& controller_channel, coordinators::GroupCoordinators& group_coordinators,
                coordinators::TransactionCoordinators& transaction_coordinators,
-               coordinators::ShareCoordinators& share_coordinators, queues::ShareReaders& readers,
+               coordinators::ShareCoordinators& share_coordinators, share::ShareReaders& readers,
                schedules::Schedules& local_schedules, replicas::BackupService& backup_service)
     : replicas(local_replicas),
       mover(replica_mover),

@@ -15,12 +15,12 @@
 #include "broker/producer_ids.h"
 #include "coordinators/group_coordinators.h"
 #include "coordinators/transaction_coordinators.h"
-#include "queues/share_readers.h"
 #include "quorum/controller_channel.h"
 #include "replicas/backup_service.h"
 #include "replicas/maintenance/replica_mover.h"
 #include "replicas/replicas.h"
 #include "schedules/schedules.h"
+#include "share/share_readers.h"
 #include "telemetry/client_telemetry.h"
 
 namespace moldau::broker {
@@ -30,7 +30,7 @@ class Broker final : public replicas::Subscriber {
   // All arguments must outlive the broker.
   Broker(replicas::Replicas& replicas, replicas::ReplicaMover& mover, quorum::ControllerChannel& controller,
          coordinators::GroupCoordinators& groups, coordinators::TransactionCoordinators& transactions,
-         coordinators::ShareCoordinators& shares, queues::ShareReaders& share_readers, schedules::Schedules& schedules,
+         coordinators::ShareCoordinators& shares, share::ShareReaders& share_readers, schedules::Schedules& schedules,
          replicas::BackupService& backup);
 
   replicas::Replicas& replicas;
@@ -39,7 +39,7 @@ class Broker final : public replicas::Subscriber {
   coordinators::GroupCoordinators& groups;
   coordinators::TransactionCoordinators& transactions;
   coordinators::ShareCoordinators& shares;
-  queues::ShareReaders& share_readers;
+  share::ShareReaders& share_readers;
   schedules::Schedules& schedules;
   replicas::BackupService& backup;
   const metadata::NodeConfig& config;

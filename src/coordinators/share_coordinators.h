@@ -8,9 +8,9 @@
 #include <functional>
 
 #include "coordinators/coordinator_hosts.h"
+#include "coordinators/share_state/state_coordinator.h"
 #include "replicas/peer_connections.h"
 #include "security/gate.h"
-#include "share/state_coordinator.h"
 
 namespace moldau::coordinators {
 

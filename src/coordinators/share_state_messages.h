@@ -2,12 +2,12 @@
 // message may cover many partitions of a group; this broker sends one partition per message.
 #pragma once
 
+#include "coordinators/share_state/state_coordinator.h"
 #include "protocol/messages/delete_share_group_state_request.h"
 #include "protocol/messages/initialize_share_group_state_request.h"
 #include "protocol/messages/read_share_group_state_request.h"
 #include "protocol/messages/read_share_group_state_summary_request.h"
 #include "protocol/messages/write_share_group_state_request.h"
-#include "share/state_coordinator.h"
 
 namespace moldau::coordinators {
 

@@ -4,7 +4,7 @@
 
 #include "client/dead_letter.h"
 #include "metadata/config/topic_config.h"
-#include "schedules/delivery/record_times.h"
+#include "protocol/delivery_headers.h"
 
 namespace moldau::doctor {
 
@@ -37,9 +37,9 @@ ScheduleSettings schedule_settings(const client::ConfigEntries& entries) {
 }
 
 bool is_delivery_header(std::string_view name) {
-  return name == delivery::deliver_after_header || name == delivery::deliver_at_header ||
-         name == delivery::expire_after_header || name == delivery::expire_at_header ||
-         name == delivery::priority_header;
+  return name == protocol::deliver_after_header || name == protocol::deliver_at_header ||
+         name == protocol::expire_after_header || name == protocol::expire_at_header ||
+         name == protocol::priority_header;
 }
 
 std::set<std::string> delivery_headers_of(const client::FetchedRecord& record) {
@@ -48,18 +48,18 @@ std::set<std::string> delivery_headers_of(const client::FetchedRecord& record) {
   bool was_delivered = false;
   for (const auto& [name, value] : record.headers) {
     if (name.starts_with(client::dead_letter_header_prefix)) return {};
-    if (name == delivery::delayed_offset_header) was_delivered = true;
+    if (name == protocol::delayed_offset_header) was_delivered = true;
     if (is_delivery_header(name)) names.insert(name);
   }
   if (was_delivered)
-    for (const std::string_view preserved_header : {delivery::expire_at_header, delivery::priority_header})
+    for (const std::string_view preserved_header : {protocol::expire_at_header, protocol::priority_header})
       names.erase(std::string(preserved_header));
   return names;
 }
 
 std::optional<std::string> advice_if_ignored(std::string_view header, std::string_view topic,
                                              const ScheduleSettings& settings) {
-  const std::string_view priority_flags = header == delivery::priority_header
+  const std::string_view priority_flags = header == protocol::priority_header
                                               ? " --set moldau.schedule.priorities=10 --set moldau.schedule.group=GROUP"
                                               : "";
   if (!settings.is_schedule)

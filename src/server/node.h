@@ -18,7 +18,6 @@
 #include "coordinators/remote_verifier.h"
 #include "coordinators/share_coordinators.h"
 #include "coordinators/transaction_coordinators.h"
-#include "queues/share_readers.h"
 #include "quorum/controller_channel.h"
 #include "replicas/alter_partition_manager.h"
 #include "replicas/directories/cordoned_directories.h"
@@ -45,6 +44,7 @@
 #include "server/offset_sampler.h"
 #include "server/shutdown_deadline.h"
 #include "server/startup/status.h"
+#include "share/share_readers.h"
 #include "tiers/tiered_storage.h"
 
 namespace moldau::server {
@@ -149,7 +149,7 @@ class Node final : private replicas::Subscriber {
   coordinators::RemoteVerifier remote_verifier_;
   coordinators::TransactionCoordinators transactions_;
   coordinators::ShareCoordinators shares_;
-  queues::ShareReaders share_readers_;
+  share::ShareReaders share_readers_;
   coordinators::GroupCoordinators groups_;
   schedules::Schedules schedules_;
   tiers::TieredStorage tiers_;

@@ -16,7 +16,7 @@
 #include "base/uuid.h"
 #include "broker/fetch/session_memory.h"
 #include "protocol/error_code.h"
-#include "share/lock_holder.h"
+#include "share/partition/lock_holder.h"
 
 namespace moldau::broker {
 

@@ -10,7 +10,7 @@
 #include "protocol/messages/describe_producers_response.h"
 #include "protocol/topic_name.h"
 #include "schedules/schedule.h"
-#include "share/share_partition.h"
+#include "share/partition/share_partition.h"
 
 namespace moldau::broker {
 

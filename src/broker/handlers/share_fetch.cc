@@ -20,7 +20,7 @@
 #include "protocol/messages/share_acknowledge_response.h"
 #include "protocol/messages/share_fetch_request.h"
 #include "protocol/messages/share_fetch_response.h"
-#include "queues/share_reader.h"
+#include "share/share_reader.h"
 
 namespace moldau::broker {
 
@@ -29,12 +29,12 @@ using protocol::ShareAcknowledgeRequest;
 using protocol::ShareAcknowledgeResponse;
 using protocol::ShareFetchRequest;
 using protocol::ShareFetchResponse;
-using queues::ShareReadResult;
 using replicas::FetchWatch;
 using replicas::Partition;
 using runtime::task;
 using security::Operation;
 using security::ResourceType;
+using share::ShareReadResult;
 
 namespace {
 
@@ -51,7 +51,7 @@ struct AcknowledgeCall {
   static constexpr bool is_concurrent = true;  // each call waits for the share state to be persisted
   security::Authorized access;
   replicas::PartitionKey key;
-  queues::ShareReaders* readers = nullptr;
+  share::ShareReaders* readers = nullptr;
   const std::string* group = nullptr;
   share::LockHolderPtr holder;
   PartitionAcknowledgements* acknowledgements = nullptr;
@@ -61,7 +61,7 @@ struct AcknowledgeCall {
 
  private:
   static task<void> apply(const AcknowledgeCall& call, Partition& partition) {
-    const std::shared_ptr<queues::ShareReader> reader = call.readers->open(*call.group, partition);
+    const std::shared_ptr<share::ShareReader> reader = call.readers->open(*call.group, partition);
     call.acknowledgements->outcome = co_await reader->acknowledge(call.holder, call.acknowledgements->batches);
   }
 };
@@ -105,7 +105,7 @@ task<void> acknowledge(RequestContext& context, const Gate<api>& gate, const std
 struct ReadCall {
   security::Authorized access;
   replicas::PartitionKey key;
-  queues::ShareReaders* readers = nullptr;
+  share::ShareReaders* readers = nullptr;
   const std::string* group = nullptr;
   share::LockHolderPtr holder;
   share::AcquireOptions options;
@@ -118,7 +118,7 @@ struct ReadCall {
 
  private:
   static task<void> read_one(const ReadCall& call, Partition& partition) {
-    const std::shared_ptr<queues::ShareReader> reader = call.readers->open(*call.group, partition);
+    const std::shared_ptr<share::ShareReader> reader = call.readers->open(*call.group, partition);
     *call.result = co_await reader->read(call.holder, call.options, call.max_bytes, call.watch);
   }
 };
@@ -333,7 +333,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
                                             : item.outcome.message;
     add_share_leader_hint(context, item.topic_partition, item.outcome.error, response, entry);
   }
-  std::map<TopicIdPartition, const queues::ShareFetchBatches*> batches_by_partition;
+  std::map<TopicIdPartition, const share::ShareFetchBatches*> batches_by_partition;
   for (const SharePartitionRead& item : reads) {
     auto& entry = entries.entry_for(item.topic_partition);
     entry.error_code = item.read.error;
@@ -369,7 +369,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
     for (const auto& partition : topic.partitions) {
       const auto read = batches_by_partition.find({topic.topic_id, partition.partition_index});
       if (read == batches_by_partition.end() || read->second->ranges.empty()) continue;
-      const queues::ShareFetchBatches& batches = *read->second;
+      const share::ShareFetchBatches& batches = *read->second;
       MOLDAU_ASSERT(placeholder != reply.ranges.end() && placeholder->size_bytes == batches.range_bytes());
       const size_t begin = placeholder->after_bytes - batches.rebuilt.size();
       for (const auto& range : batches.ranges)

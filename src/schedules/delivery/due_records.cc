@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "protocol/batch_builder.h"
+#include "protocol/delivery_headers.h"
 #include "protocol/legacy_batch.h"
 #include "schedules/delivery/record_times.h"
 
@@ -79,8 +80,9 @@ result<RecordTimes, std::string> effective_times(const Record& record, const Del
 // Writes the record in its delivered form. `headers` is scratch space.
 void write_delivered_record(protocol::Writer& out, const Record& record, const RecordBatchHeader& batch,
                             int64_t expiry_ms, protocol::HeadersBuilder& headers) {
-  constexpr std::string_view replaced[] = {deliver_after_header, deliver_at_header,     expire_after_header,
-                                           expire_at_header,     delayed_offset_header, delayed_timestamp_header};
+  constexpr std::string_view replaced[] = {protocol::deliver_after_header,  protocol::deliver_at_header,
+                                           protocol::expire_after_header,   protocol::expire_at_header,
+                                           protocol::delayed_offset_header, protocol::delayed_timestamp_header};
   const auto add_number = [&headers](std::string_view key, int64_t number) {
     const fmt::format_int text(number);
     headers.add({key, as_bytes(std::string_view(text.data(), text.size()))});
@@ -88,10 +90,11 @@ void write_delivered_record(protocol::Writer& out, const Record& record, const R
   headers.clear();
   for (const protocol::RecordHeader& header : record.headers)
     if (std::ranges::find(replaced, header.key) == std::end(replaced)) headers.add(header);
-  if (expiry_ms != never_ms) add_number(expire_at_header, expiry_ms);
-  add_number(delayed_offset_header, record.offset.value());
+  if (expiry_ms != never_ms) add_number(protocol::expire_at_header, expiry_ms);
+  add_number(protocol::delayed_offset_header, record.offset.value());
   // With LogAppendTime, consumers do not see the producer's timestamps, but the batch still stores them.
-  add_number(delayed_timestamp_header, protocol::wrapping_sum(batch.base_timestamp_ms, record.timestamp_delta));
+  add_number(protocol::delayed_timestamp_header,
+             protocol::wrapping_sum(batch.base_timestamp_ms, record.timestamp_delta));
   protocol::write_record(out, 0, 0, record.key, record.value, headers.headers());
 }
 
@@ -239,7 +242,7 @@ OffsetSet source_offsets(ByteView batch, size_t max_record_bytes) {
   OffsetSet offsets;
   protocol::RecordIterator records(batch, max_record_bytes + DueRecords::max_bytes);
   for (auto record = records.next(); record && *record != nullptr; record = records.next())
-    if (const auto offset = find_numeric_header((*record)->headers, delayed_offset_header);
+    if (const auto offset = protocol::find_numeric_header((*record)->headers, protocol::delayed_offset_header);
         offset && *offset < INT64_MAX)
       offsets.add({*offset, *offset + 1});
   return offsets;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/delivery_headers.h"
+
 namespace moldau::delivery {
 namespace {
 
@@ -16,7 +18,7 @@ TEST(ScheduleProducer, supports_leader_epochs_beyond_15_bits) {
   const ScheduleProducer producer(Uuid{-1, 0}, 0);
   const ScheduleProducer neighbor(Uuid{-1, 0}, 1);
   for (const int32_t epoch : {0, 32'766, 32'767, 2'000'000'000}) {
-    EXPECT_TRUE(ScheduleProducer::is_schedule_id(producer.id(epoch)));
+    EXPECT_TRUE(protocol::is_schedule_producer(producer.id(epoch)));
     EXPECT_EQ(producer.leader_epoch(producer.id(epoch), ScheduleProducer::epoch(epoch)), epoch);
     EXPECT_EQ(neighbor.leader_epoch(producer.id(epoch), ScheduleProducer::epoch(epoch)), -1);
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "protocol/delivery_headers.h"
 
 namespace moldau::delivery {
 
@@ -24,16 +25,16 @@ result<RecordTimes, std::string> read_times(const protocol::RecordHeaders& heade
   RecordTimes times{.due_ms = saturating_add_ms(append_ms, topic_delay_ms)};
   bool is_expiry_relative = false;
   for (const RecordHeader& header : headers) {
-    const bool is_due = header.key == deliver_after_header || header.key == deliver_at_header;
-    const bool is_expiry = header.key == expire_after_header || header.key == expire_at_header;
-    if (!is_due && !is_expiry && header.key != priority_header) continue;
+    const bool is_due = header.key == protocol::deliver_after_header || header.key == protocol::deliver_at_header;
+    const bool is_expiry = header.key == protocol::expire_after_header || header.key == protocol::expire_at_header;
+    if (!is_due && !is_expiry && header.key != protocol::priority_header) continue;
     const std::optional<int64_t> number = parse_header_number(header);
     if (!number) return fail(fmt::format("header {} is not a non-negative decimal number", header.key));
     if (is_due) {
-      times.due_ms = header.key == deliver_at_header ? *number : saturating_add_ms(append_ms, *number);
+      times.due_ms = header.key == protocol::deliver_at_header ? *number : saturating_add_ms(append_ms, *number);
     } else if (is_expiry) {
       times.expiry_ms = *number;
-      is_expiry_relative = header.key == expire_after_header;
+      is_expiry_relative = header.key == protocol::expire_after_header;
     } else {
       times.priority = static_cast<int32_t>(std::min<int64_t>(*number, INT32_MAX));
     }
@@ -42,13 +43,6 @@ result<RecordTimes, std::string> read_times(const protocol::RecordHeaders& heade
     return fail(std::string("the record would be due after the year 2500. Delivery times are in milliseconds"));
   if (is_expiry_relative) times.expiry_ms = saturating_add_ms(times.due_ms, times.expiry_ms);
   return times;
-}
-
-std::optional<int64_t> find_numeric_header(const protocol::RecordHeaders& headers, std::string_view key) {
-  std::optional<int64_t> number;
-  for (const RecordHeader& header : headers)
-    if (header.key == key) number = parse_header_number(header);
-  return number;
 }
 
 }  // namespace moldau::delivery

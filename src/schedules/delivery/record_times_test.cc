@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/delivery_headers.h"
+
 namespace moldau::delivery {
 namespace {
 
@@ -14,19 +16,20 @@ result<RecordTimes, std::string> times_of(std::initializer_list<std::pair<std::s
 
 TEST(RecordTimes, last_header_wins_and_topic_delay_is_the_default) {
   EXPECT_EQ(times_of({{"other", "x"}})->due_ms, 1'050);
-  EXPECT_EQ(times_of({{deliver_at_header, "7"}, {deliver_after_header, "0"}})->due_ms, 1'000);
-  EXPECT_EQ(times_of({{deliver_after_header, "0"}, {deliver_at_header, "7"}})->due_ms, 7);
+  EXPECT_EQ(times_of({{protocol::deliver_at_header, "7"}, {protocol::deliver_after_header, "0"}})->due_ms, 1'000);
+  EXPECT_EQ(times_of({{protocol::deliver_after_header, "0"}, {protocol::deliver_at_header, "7"}})->due_ms, 7);
 }
 
 TEST(RecordTimes, a_relative_expiry_counts_from_the_due_time) {
-  EXPECT_EQ(times_of({{expire_after_header, "5"}, {deliver_after_header, "100"}})->expiry_ms, 1'105);
-  EXPECT_EQ(times_of({{expire_after_header, "5"}, {expire_at_header, "9"}})->expiry_ms, 9);
-  EXPECT_EQ(times_of({{expire_after_header, "9223372036854775807"}})->expiry_ms, never_ms);
+  EXPECT_EQ(times_of({{protocol::expire_after_header, "5"}, {protocol::deliver_after_header, "100"}})->expiry_ms,
+            1'105);
+  EXPECT_EQ(times_of({{protocol::expire_after_header, "5"}, {protocol::expire_at_header, "9"}})->expiry_ms, 9);
+  EXPECT_EQ(times_of({{protocol::expire_after_header, "9223372036854775807"}})->expiry_ms, never_ms);
 }
 
 TEST(RecordTimes, rejects_invalid_millisecond_values) {
   for (const char* value : {"", "-1", "1s", " 1", "1798000000000000", "9223372036854775807", "9223372036854775808"})
-    EXPECT_FALSE(times_of({{deliver_after_header, value}})) << value;
+    EXPECT_FALSE(times_of({{protocol::deliver_after_header, value}})) << value;
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "base/uuid.h"
+#include "protocol/delivery_headers.h"
 
 namespace moldau::delivery {
 
@@ -36,9 +37,6 @@ class ScheduleProducer {
                static_cast<uint64_t>(partition)) &
               ((uint64_t{1} << (62 - epoch_overflow_bits)) - 1)) {}
 
-  // Whether this producer id belongs to a schedule partition. The controller allocates ordinary ids from 0 upward.
-  [[nodiscard]] static bool is_schedule_id(ProducerId id) { return id.value() >= first_id; }
-
   [[nodiscard]] uint64_t hash() const { return hash_; }
   // The hash() of the producer with this id, if it is a schedule partition's.
   [[nodiscard]] static uint64_t hash_of(ProducerId id) {
@@ -59,7 +57,7 @@ class ScheduleProducer {
   }
 
  private:
-  static constexpr int64_t first_id = int64_t{1} << 62;
+  static constexpr int64_t first_id = protocol::first_schedule_producer_id;
   static constexpr int epoch_overflow_bits = 17;  // low bits of the id, which hold leader_epoch / epochs_per_id
 
   uint64_t hash_;

@@ -1,7 +1,7 @@
 #include "tiers/restore/partition_restore.h"
 
+#include "protocol/delivery_headers.h"
 #include "protocol/topic_name.h"
-#include "schedules/delivery/schedule_producer.h"
 #include "storage/producers/producer_snapshot.h"
 #include "tiers/catalog/plans.h"
 
@@ -94,7 +94,7 @@ task<log_result<SegmentsOnly>> find_segments_only(objects::ObjectStore& store, c
     backup.segments.push_back({span.segment->id, span.segment->base_offset, span.to, span.segment->size_bytes});
   found.gaps = remote.gaps({backup.log_start, backup.end}, history);
   for (const storage::SnapshotProducer producer : storage::decode_snapshot(prefix.producer_snapshot).value())
-    if (!delivery::ScheduleProducer::is_schedule_id(producer.id))
+    if (!protocol::is_schedule_producer(producer.id))
       found.max_producer_id = std::max(found.max_producer_id, producer.id.value());
   co_return found;
 }

@@ -5,8 +5,8 @@
 
 #include <map>
 
+#include "coordinators/share_state/share_partition_state.h"
 #include "groups/offsets/offset_store.h"
-#include "share/share_partition_state.h"
 #include "tiers/restore/report.h"
 
 namespace moldau::tiers {

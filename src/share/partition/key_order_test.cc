@@ -6,8 +6,8 @@
 #include <set>
 
 #include "base/rounds_for_test.h"
-#include "share/share_partition.h"
-#include "share/share_partition_state.h"
+#include "coordinators/share_state/share_partition_state.h"
+#include "share/partition/share_partition.h"
 
 namespace moldau::share {
 namespace {

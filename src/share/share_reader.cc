@@ -1,18 +1,17 @@
-#include "queues/share_reader.h"
+#include "share/share_reader.h"
 
 #include <algorithm>
 
 #include "base/log.h"
 #include "metadata/config/iso_duration.h"
-#include "queues/dead_letters.h"
 #include "runtime/backoff.h"
+#include "share/dead_letters.h"
 #include "storage/log/log_integrity.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 
 using protocol::ErrorCode;
 using runtime::task;
-using share::ShareError;
 
 // With key-ordered delivery, the number of log bytes scanned between two checks for deliverable records.
 static constexpr uint64_t key_scan_bytes = 128 << 10;
@@ -50,28 +49,27 @@ task<result<int64_t, ErrorCode>> ShareReader::initial_start_offset(const std::st
 // A power loss or an unclean leader election can take records that the state remembers. New records reuse their
 // offsets, and must not count as complete. Resets the state as an operator would, because a state write cannot lower
 // the start offset, and then restores the part that is still true.
-task<share::StateResult> ShareReader::forget_lost_records(share::StateResult stored, int64_t end) {
-  share::StoredState& state = stored.state;
+task<StateResult> ShareReader::forget_lost_records(StateResult stored, int64_t end) {
+  StoredState& state = stored.state;
   const int64_t state_end =
       std::max(state.start_offset, state.batches.empty() ? 0 : state.batches.back().last_offset + 1);
   if (state_end <= end || background_.is_stopping()) co_return stored;
-  if (!partition_->may_serve_as_leader()) co_return share::StateResult{.error = ErrorCode::fenced_leader_epoch};
+  if (!partition_->may_serve_as_leader()) co_return StateResult{.error = ErrorCode::fenced_leader_epoch};
 
   ++state.state_epoch;
   state.start_offset = std::min(state.start_offset, end);
-  std::erase_if(state.batches, [end](const share::StateBatch& batch) { return batch.first_offset >= end; });
+  std::erase_if(state.batches, [end](const StateBatch& batch) { return batch.first_offset >= end; });
   if (!state.batches.empty()) state.batches.back().last_offset = std::min(state.batches.back().last_offset, end - 1);
   int64_t complete_count = 0;
-  for (const share::StateBatch& batch : state.batches)
+  for (const StateBatch& batch : state.batches)
     if (is_final(batch.state)) complete_count += batch.last_offset - batch.first_offset + 1;
-  share::StateResult response =
-      co_await coordinators_.send(share::InitializeState{key(), state.state_epoch, state.start_offset});
+  StateResult response = co_await coordinators_.send(InitializeState{key(), state.state_epoch, state.start_offset});
   if (response.error != ErrorCode::none) co_return response;
   log_warning(
       "share group {}: its state for {}-{} reaches offset {}, beyond the records it had, as after a power loss or "
       "an unclean leader election. Delivering the records from offset {} on as new ones",
       group_, partition_->topic(), partition_->index(), state_end, end);
-  response = co_await coordinators_.send(share::WriteState{
+  response = co_await coordinators_.send(WriteState{
       .key = key(),
       .state_epoch = state.state_epoch,
       .update = {.leader_epoch = leader_epoch_,
@@ -84,9 +82,9 @@ task<share::StateResult> ShareReader::forget_lost_records(share::StateResult sto
 
 // A state cannot reach beyond the end of the leader epoch in which it was written, however far the log has grown since.
 // This must precede our own ReadState, which replaces that epoch.
-task<share::StateResult> ShareReader::check_earlier_state() {
-  const share::StateResult summary = co_await coordinators_.send(share::ReadStateSummary{key()});
-  const share::SharePartitionState& state = summary.state;
+task<StateResult> ShareReader::check_earlier_state() {
+  const StateResult summary = co_await coordinators_.send(ReadStateSummary{key()});
+  const SharePartitionState& state = summary.state;
   const auto end = partition_->log().end_offset_for_epoch(LeaderEpoch(state.leader_epoch));
   // An operator's reset belongs to no epoch. Here it leaves the count unset.
   if (summary.error != ErrorCode::none || !end || state.leader_epoch >= leader_epoch_ ||
@@ -95,7 +93,7 @@ task<share::StateResult> ShareReader::check_earlier_state() {
   // Apache Kafka's coordinator instead sets both to 0.
   const bool may_be_reset = state.leader_epoch == 0 && state.delivery_complete_count == 0 && state.state_epoch > 0;
   if (may_be_reset && !storage::LogIntegrity::had_power_loss(partition_->log())) co_return summary;
-  share::StateResult stored = co_await coordinators_.send(share::ReadState{key(), state.leader_epoch});
+  StateResult stored = co_await coordinators_.send(ReadState{key(), state.leader_epoch});
   if (stored.error != ErrorCode::none || stored.state.state_epoch != state.state_epoch) co_return stored;
   co_return co_await forget_lost_records(std::move(stored), end->end_offset.value());
 }
@@ -107,27 +105,26 @@ task<ShareError> ShareReader::load() {
   const AlarmLevel alarm = partition_->log().environment().memory_alarm();
   if (alarm == AlarmLevel::no_growth && load_count_ == 0)
     co_return ShareError{ErrorCode::coordinator_not_available, {}};
-  share::StateResult response;
+  StateResult response;
   if (leader_epoch_ > 0 && load_count_ == 0) response = co_await check_earlier_state();
-  if (response.error == ErrorCode::none) response = co_await coordinators_.send(share::ReadState{key(), leader_epoch_});
+  if (response.error == ErrorCode::none) response = co_await coordinators_.send(ReadState{key(), leader_epoch_});
   if (response.error == ErrorCode::invalid_request) {
     // The state is uninitialized. The group coordinator should have initialized it before assigning the partition, so
     // do that here instead.
     if (alarm >= AlarmLevel::no_new_ids) co_return ShareError{ErrorCode::coordinator_not_available, {}};
-    response = co_await coordinators_.send(share::InitializeState{key(), 0, share::no_start_offset});
-    if (response.error == ErrorCode::none)
-      response = co_await coordinators_.send(share::ReadState{key(), leader_epoch_});
+    response = co_await coordinators_.send(InitializeState{key(), 0, no_start_offset});
+    if (response.error == ErrorCode::none) response = co_await coordinators_.send(ReadState{key(), leader_epoch_});
   }
   if (response.error == ErrorCode::none)
     response = co_await forget_lost_records(std::move(response), partition_->log().log_end_offset().value());
-  share::StoredState state = std::move(response.state);
+  StoredState state = std::move(response.state);
   if (response.error == ErrorCode::none && state.start_offset < 0) {
     const auto first = co_await initial_start_offset(settings_().auto_offset_reset);
     if (!first) co_return ShareError{first.error(), {}};
     // Persist the start offset before delivering any record. Otherwise share.auto.offset.reset could select a different
     // start offset after a crash.
     state.start_offset = *first;
-    response = co_await coordinators_.send(share::WriteState{
+    response = co_await coordinators_.send(WriteState{
         .key = key(),
         .state_epoch = state.state_epoch,
         .update = {
@@ -162,7 +159,7 @@ void ShareReader::discard_state() {
   fire_watches();
 }
 
-void ShareReader::complete_waiters(share::WriteId id, ErrorCode outcome) {
+void ShareReader::complete_waiters(WriteId id, ErrorCode outcome) {
   const auto [first, last] = waiters_.equal_range(id);
   for (auto it = first; it != last; ++it) {
     it->second->outcome = outcome;
@@ -181,13 +178,13 @@ task<void> ShareReader::persist_changes() {
   while (state_ && !background_.is_stopping()) {
     const auto write = state_->take_write();
     if (!write) break;
-    const share::StateResult response = co_await coordinators_.send(
-        share::WriteState{.key = key(),
-                          .state_epoch = state_epoch_,
-                          .update = {.leader_epoch = leader_epoch_,
-                                     .start_offset = write->start_offset,
-                                     .delivery_complete_count = write->delivery_complete_count,
-                                     .batches = write->batches}});
+    const StateResult response =
+        co_await coordinators_.send(WriteState{.key = key(),
+                                               .state_epoch = state_epoch_,
+                                               .update = {.leader_epoch = leader_epoch_,
+                                                          .start_offset = write->start_offset,
+                                                          .delivery_complete_count = write->delivery_complete_count,
+                                                          .batches = write->batches}});
     if (!state_) break;
     const bool is_persisted = response.error == ErrorCode::none;
     if (!is_persisted)
@@ -213,9 +210,9 @@ task<void> ShareReader::send_dead_letters() {
   runtime::Backoff backoff({.initial_ms = 100, .max_ms = 30'000}, &background_);
   is_sending_dead_letters_ = true;
   while (state_ && !background_.is_stopping()) {
-    const std::vector<share::StateBatch> pending = state_->dead_letters();
+    const std::vector<StateBatch> pending = state_->dead_letters();
     if (pending.empty()) break;
-    const share::StateBatch next = pending.front();
+    const StateBatch next = pending.front();
     if (!settings_().limits.has_dead_letter_topic) {  // the dead-letter queue has since been disabled
       state_->mark_dead_lettered(next.first_offset, next.last_offset);
       schedule_persist();
@@ -245,7 +242,7 @@ void ShareReader::fire_watches() {
   for (const auto& watch : std::exchange(watches_, {})) watch->fire();
 }
 
-task<ShareReadResult> ShareReader::read(share::LockHolderPtr holder, share::AcquireOptions options, uint64_t max_bytes,
+task<ShareReadResult> ShareReader::read(LockHolderPtr holder, AcquireOptions options, uint64_t max_bytes,
                                         std::shared_ptr<replicas::FetchWatch> watch) {
   if (ShareError status = co_await load(); status.error != ErrorCode::none) {
     // COORDINATOR_NOT_AVAILABLE is fatal for the Java consumer, so return an empty response, which makes the consumer
@@ -312,7 +309,7 @@ task<ShareReadResult> ShareReader::read(share::LockHolderPtr holder, share::Acqu
   co_return ShareReadResult{.error = background_.is_stopping() ? ErrorCode::not_leader_or_follower : ErrorCode::none};
 }
 
-task<ShareError> ShareReader::acknowledge(share::LockHolderPtr holder, std::vector<share::Acknowledgement> batches) {
+task<ShareError> ShareReader::acknowledge(LockHolderPtr holder, std::vector<Acknowledgement> batches) {
   if (ShareError status = co_await load(); status.error != ErrorCode::none) co_return status;
   if (!state_) co_return ShareError{ErrorCode::invalid_record_state, {}};
   const auto write = state_->acknowledge(holder->member, batches, settings_().limits, shard_now_ms());
@@ -375,4 +372,4 @@ task<void> ShareReader::stop() {
   co_await background_.join();
 }
 
-}  // namespace moldau::queues
+}  // namespace moldau::share

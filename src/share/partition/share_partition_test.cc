@@ -1,10 +1,10 @@
-#include "share/share_partition.h"
+#include "share/partition/share_partition.h"
 
 #include <gmock/gmock.h>
 
 #include <random>
 
-#include "share/share_partition_state.h"
+#include "coordinators/share_state/share_partition_state.h"
 
 namespace moldau::share {
 namespace {

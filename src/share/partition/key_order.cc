@@ -1,4 +1,4 @@
-#include "share/key_order.h"
+#include "share/partition/key_order.h"
 
 #include <algorithm>
 

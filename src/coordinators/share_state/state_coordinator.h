@@ -16,8 +16,8 @@
 
 #include "base/alarm_level.h"
 #include "base/persistent_map.h"
+#include "coordinators/share_state/share_partition_state.h"
 #include "protocol/error_code.h"
-#include "share/share_partition_state.h"
 
 namespace moldau::share {
 

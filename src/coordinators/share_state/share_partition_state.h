@@ -13,7 +13,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/uuid.h"
-#include "share/record_state.h"
+#include "coordinators/share_state/record_state.h"
 
 namespace moldau::share {
 

@@ -1,11 +1,11 @@
-#include "queues/share_readers.h"
+#include "share/share_readers.h"
 
 #include <algorithm>
 
 #include "metadata/group_settings.h"
-#include "queues/share_reader.h"
+#include "share/share_reader.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 
 using runtime::task;
 
@@ -33,7 +33,7 @@ ShareReaders::ShareReaders(replicas::Replicas& replicas, coordinators::ShareCoor
       coordinators_(coordinators),
       per_shard_(replicas.environment.shards(),
                  [](const runtime::Shard&) { return std::make_unique<ShardReaders>(); }) {
-  coordinators.wake_reader = [this](share::SharePartitionKey key) { return wake_reader(std::move(key)); };
+  coordinators.wake_reader = [this](SharePartitionKey key) { return wake_reader(std::move(key)); };
 }
 
 static task<void> stop_reader(std::shared_ptr<ShareReader> reader) { co_await reader->stop(); }
@@ -80,8 +80,8 @@ std::shared_ptr<ShareReader> ShareReaders::open(const std::string& group, replic
   return reader;
 }
 
-const share::SharePartition* ShareReaders::find_share_partition(const std::string& group,
-                                                                const replicas::Partition& partition) const {
+const SharePartition* ShareReaders::find_share_partition(const std::string& group,
+                                                         const replicas::Partition& partition) const {
   const ByKey& readers = of(runtime::Shard::current());
   const auto reader = readers.find({partition.topic_id(), partition.index(), group});
   return reader == readers.end() ? nullptr : reader->second->share_partition();
@@ -111,7 +111,7 @@ task<void> ShareReaders::release_connection(uint64_t connection, bool was_sent) 
   });
 }
 
-task<void> ShareReaders::wake_reader(share::SharePartitionKey key) {
+task<void> ShareReaders::wake_reader(SharePartitionKey key) {
   replicas::ReplicaShard& owner = replicas_.shard_of(key.topic_id, key.partition);
   // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   co_await runtime::call_on(owner.shard, [&]() -> task<void> {
@@ -133,7 +133,7 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
     std::vector<Backlog> found;
     size_t bytes = 0;
     for (const auto& [key, reader] : local.readers) {
-      const share::SharePartition* const share_partition = reader->share_partition();
+      const SharePartition* const share_partition = reader->share_partition();
       if (share_partition == nullptr) continue;
       replicas::Partition& partition = reader->partition();
       // Estimate the memory for this partition's two metric samples, each of which is copied several times during
@@ -166,4 +166,4 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
   co_return families;
 }
 
-}  // namespace moldau::queues
+}  // namespace moldau::share

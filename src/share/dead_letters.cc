@@ -1,14 +1,14 @@
-#include "queues/dead_letters.h"
+#include "share/dead_letters.h"
 
 #include <fmt/format.h>
 
 #include "protocol/batch_builder.h"
+#include "protocol/delivery_headers.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_timestamp_iterator.h"
 #include "replicas/partition_client.h"
-#include "schedules/delivery/record_times.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 
 using protocol::ErrorCode;
 using protocol::RecordHeader;
@@ -71,7 +71,7 @@ std::optional<std::string> topic_to_create(const replicas::Replicas& replicas, c
 }
 
 protocol::HeadersBuilder dead_letter_headers(const std::string& group, const replicas::Partition& source,
-                                             const share::StateBatch& records, bool was_rejected, int64_t offset) {
+                                             const StateBatch& records, bool was_rejected, int64_t offset) {
   protocol::HeadersBuilder headers;
   const auto add = [&headers](std::string_view key, std::string_view value) { headers.add({key, as_bytes(value)}); };
   add("__dlq.errors.topic", source.topic());
@@ -92,7 +92,7 @@ protocol::HeadersBuilder dead_letter_headers(const std::string& group, const rep
 result<protocol::BatchBuilder, std::string> build_dead_letters(ByteView bytes, const Destination& target,
                                                                const std::string& group,
                                                                const replicas::Partition& source,
-                                                               const share::StateBatch& records, bool was_rejected,
+                                                               const StateBatch& records, bool was_rejected,
                                                                size_t max_bytes, int32_t max_record_bytes,
                                                                int64_t now_ms, int64_t& next_offset) {
   protocol::BatchBuilder builder(protocol::BatchOptions{.codec = target.codec});
@@ -132,7 +132,7 @@ result<protocol::BatchBuilder, std::string> build_dead_letters(ByteView bytes, c
       protocol::HeadersBuilder headers = dead_letter_headers(group, source, records, was_rejected, offset);
       // Drop the expiry headers, so that a dead letter cannot expire before it is inspected.
       for (const RecordHeader& source_header : dead_letter.headers)
-        if (source_header.key != delivery::expire_after_header && source_header.key != delivery::expire_at_header)
+        if (source_header.key != protocol::expire_after_header && source_header.key != protocol::expire_at_header)
           headers.add(source_header);
       dead_letter.offset = builder.next_offset();
       dead_letter.timestamp_ms = now_ms;
@@ -150,7 +150,7 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
                                                       replicas::PeerConnections& peers,
                                                       const coordinators::CreateTopic& create_topic, std::string group,
                                                       std::shared_ptr<replicas::Partition> partition,
-                                                      share::StateBatch records, bool was_rejected) {
+                                                      StateBatch records, bool was_rejected) {
   if (const auto missing = topic_to_create(replicas, group)) co_await create_topic(*missing);
   MOLDAU_CO_TRY(Destination target, resolve_destination(replicas, peers, group, partition->index()));
   const replicas::ReadResult read = co_await partition->read(
@@ -195,4 +195,4 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
   }
 }
 
-}  // namespace moldau::queues
+}  // namespace moldau::share

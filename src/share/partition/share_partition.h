@@ -33,11 +33,11 @@
 
 #include "base/backoff_policy.h"
 #include "base/result.h"
+#include "coordinators/share_state/record_state.h"
 #include "protocol/error_code.h"
-#include "share/acquired_range.h"
-#include "share/key_order.h"
-#include "share/lock_holder.h"
-#include "share/record_state.h"
+#include "share/partition/acquired_range.h"
+#include "share/partition/key_order.h"
+#include "share/partition/lock_holder.h"
 
 namespace moldau::share {
 

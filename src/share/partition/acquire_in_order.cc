@@ -3,7 +3,7 @@
 #include <ranges>
 
 #include "base/assert.h"
-#include "share/share_partition.h"
+#include "share/partition/share_partition.h"
 
 namespace moldau::share {
 

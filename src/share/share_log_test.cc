@@ -1,10 +1,10 @@
-#include "queues/share_log.h"
+#include "share/share_log.h"
 
 #include <gmock/gmock.h>
 
 #include "protocol/batch_builder.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 namespace {
 
 TEST(ShareLog, key_hash_is_stable) { EXPECT_EQ(hash_of_key(as_bytes("order 4711")), 0x2412050884ccf9aaU); }
@@ -21,7 +21,7 @@ TEST(ShareLog, rebuilds_a_batch_with_few_acquired_records) {
   for (int64_t offset = 100; offset < 110; ++offset) slice.batches[0].records.push_back({offset, 1});
 
   ShareFetchBatches few;
-  few.add(slice, std::vector<share::AcquiredRange>{{103, 103, 1}, {107, 108, 1}});
+  few.add(slice, std::vector<AcquiredRange>{{103, 103, 1}, {107, 108, 1}});
   EXPECT_TRUE(few.ranges.empty());
   protocol::RecordIterator records(few.rebuilt);
   for (const int64_t offset : {103, 107, 108}) {
@@ -34,10 +34,10 @@ TEST(ShareLog, rebuilds_a_batch_with_few_acquired_records) {
   EXPECT_TRUE(records.next().value() == nullptr);
 
   ShareFetchBatches many;
-  many.add(slice, std::vector<share::AcquiredRange>{{100, 108, 1}});
+  many.add(slice, std::vector<AcquiredRange>{{100, 108, 1}});
   ASSERT_EQ(many.ranges.size(), 1u);
   EXPECT_EQ(many.size_bytes(), slice.bytes.size());
 }
 
 }  // namespace
-}  // namespace moldau::queues
+}  // namespace moldau::share

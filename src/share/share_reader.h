@@ -1,6 +1,6 @@
 // ShareReader: serves one share group's fetches and acknowledgements for one partition that this node leads (KIP-932).
 //
-// The reader performs the I/O for a share::SharePartition: it reads the log for members, persists the state through the
+// The reader performs the I/O for a SharePartition: it reads the log for members, persists the state through the
 // share coordinator, and expires acquisition locks. It lives on the partition's owning shard for one leader epoch.
 // Callers must hold a shared_ptr, because the epoch may end during a call.
 #pragma once
@@ -13,17 +13,17 @@
 #include <vector>
 
 #include "coordinators/share_coordinators.h"
-#include "queues/share_log.h"
 #include "replicas/fetch_watch.h"
 #include "replicas/partition.h"
-#include "share/share_partition.h"
+#include "share/partition/share_partition.h"
+#include "share/share_log.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 
 struct ShareReadResult {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   std::string message;
-  std::vector<share::AcquiredRange> acquired;
+  std::vector<AcquiredRange> acquired;
   ShareFetchBatches batches;
 };
 
@@ -31,7 +31,7 @@ class ShareReader {
  public:
   // The group's configs, from the latest metadata.
   struct Settings {
-    share::DeliveryLimits limits;
+    DeliveryLimits limits;
     bool read_committed = false;               // share.isolation.level
     std::string auto_offset_reset = "latest";  // share.auto.offset.reset
   };
@@ -41,11 +41,10 @@ class ShareReader {
 
   // Acquires records for a member and returns them; empty if none are available. `watch`, if set, fires when records
   // may have become available.
-  [[nodiscard]] runtime::task<ShareReadResult> read(share::LockHolderPtr holder, share::AcquireOptions options,
-                                                    uint64_t max_bytes, std::shared_ptr<replicas::FetchWatch> watch);
+  [[nodiscard]] runtime::task<ShareReadResult> read(LockHolderPtr holder, AcquireOptions options, uint64_t max_bytes,
+                                                    std::shared_ptr<replicas::FetchWatch> watch);
   // Returns once the acknowledgements are persisted.
-  [[nodiscard]] runtime::task<share::ShareError> acknowledge(share::LockHolderPtr holder,
-                                                             std::vector<share::Acknowledgement> batches);
+  [[nodiscard]] runtime::task<ShareError> acknowledge(LockHolderPtr holder, std::vector<Acknowledgement> batches);
   // Called when a member starts fetching. Reloads the state, because the offsets may have been reset while the group
   // was empty.
   void on_member_start();
@@ -64,7 +63,7 @@ class ShareReader {
     return (!state_ || state_->is_quiescent()) && !is_persisting_ && !is_sending_dead_letters_ && waiters_.empty();
   }
   // Null before the state is loaded.
-  [[nodiscard]] const share::SharePartition* share_partition() const { return state_ ? &*state_ : nullptr; }
+  [[nodiscard]] const SharePartition* share_partition() const { return state_ ? &*state_ : nullptr; }
 
  private:
   struct Waiter {
@@ -72,33 +71,33 @@ class ShareReader {
     runtime::Signal completed;
   };
 
-  [[nodiscard]] runtime::task<share::ShareError> load();
+  [[nodiscard]] runtime::task<ShareError> load();
   [[nodiscard]] runtime::task<result<int64_t, protocol::ErrorCode>> initial_start_offset(
       const std::string& auto_offset_reset);
-  [[nodiscard]] runtime::task<share::StateResult> forget_lost_records(share::StateResult stored, int64_t end);
-  [[nodiscard]] runtime::task<share::StateResult> check_earlier_state();
+  [[nodiscard]] runtime::task<StateResult> forget_lost_records(StateResult stored, int64_t end);
+  [[nodiscard]] runtime::task<StateResult> check_earlier_state();
   void schedule_persist();
   runtime::task<void> persist_changes();
   runtime::task<void> send_dead_letters();
-  void complete_waiters(share::WriteId id, protocol::ErrorCode outcome);
+  void complete_waiters(WriteId id, protocol::ErrorCode outcome);
   void discard_state();
   void fire_watches();
   void arm_timer();
   void on_timer();
-  [[nodiscard]] share::SharePartitionKey key() const { return {group_, partition_->topic_id(), partition_->index()}; }
+  [[nodiscard]] SharePartitionKey key() const { return {group_, partition_->topic_id(), partition_->index()}; }
 
   const std::string group_;
   const std::shared_ptr<replicas::Partition> partition_;
   const int32_t leader_epoch_;
   coordinators::ShareCoordinators& coordinators_;
   const std::function<Settings()> settings_;
-  std::optional<share::SharePartition> state_;
-  std::optional<share::SharePartition> previous_state_;  // kept while a reload is pending
-  int64_t load_count_ = 0;                               // number of times `state_` was loaded
+  std::optional<SharePartition> state_;
+  std::optional<SharePartition> previous_state_;  // kept while a reload is pending
+  int64_t load_count_ = 0;                        // number of times `state_` was loaded
   int32_t state_epoch_ = 0;
   runtime::Mutex load_mutex_;
   runtime::Mutex fetch_mutex_;  // serializes fetches, which would otherwise read the same records
-  std::multimap<share::WriteId, Waiter*> waiters_;
+  std::multimap<WriteId, Waiter*> waiters_;
   std::vector<std::shared_ptr<replicas::FetchWatch>> watches_;
   bool is_persisting_ = false;
   bool is_sending_dead_letters_ = false;
@@ -107,4 +106,4 @@ class ShareReader {
   runtime::Scope background_;
 };
 
-}  // namespace moldau::queues
+}  // namespace moldau::share

@@ -1,4 +1,4 @@
-#include "share/share_partition_state.h"
+#include "coordinators/share_state/share_partition_state.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "share/state_coordinator.h"
+#include "coordinators/share_state/state_coordinator.h"
 
 #include <gmock/gmock.h>
 

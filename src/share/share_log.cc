@@ -1,30 +1,29 @@
-#include "queues/share_log.h"
+#include "share/share_log.h"
 
 #include <algorithm>
 
 #include "protocol/batch_builder.h"
+#include "protocol/delivery_headers.h"
 #include "protocol/legacy_batch.h"
-#include "schedules/delivery/record_times.h"
-#include "schedules/delivery/schedule_producer.h"
 #include "storage/batch_scanner.h"
 #include "storage/compaction/key_hash.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 
 using runtime::task;
 
 uint64_t hash_of_key(ByteView key) {
   static const storage::KeyHasher hasher(0, 0);
-  return std::max<uint64_t>(hasher(key).high, share::no_key + 1);
+  return std::max<uint64_t>(hasher(key).high, no_key + 1);
 }
 
 // Limits the records decoded per read, because a small compressed batch may contain millions of records.
 static constexpr int64_t max_decoded_records = 50'000;
 
 // Returns the offset and key hash of each record in the batch with an offset from `first` to `last`.
-static std::vector<share::ReadRecord> read_record_keys(const protocol::RecordBatchHeader& header, ByteView batch,
-                                                       int64_t first, int64_t last, size_t max_record_bytes) {
-  std::vector<share::ReadRecord> records;
+static std::vector<ReadRecord> read_record_keys(const protocol::RecordBatchHeader& header, ByteView batch,
+                                                int64_t first, int64_t last, size_t max_record_bytes) {
+  std::vector<ReadRecord> records;
   if (header.magic >= 2) {
     if (header.is_control()) return records;
     protocol::RecordIterator iterator(batch, protocol::decompressed_max_bytes, static_cast<int32_t>(max_record_bytes));
@@ -70,7 +69,7 @@ static std::vector<ExpiryRange> split_by_expiry(ByteView batch, int64_t now_ms, 
   for (auto record = records.next(); record && *record != nullptr; record = records.next()) {
     const int64_t offset = (*record)->offset.value();
     if (offset < next || offset > last || std::ssize(expiry_ranges) == max_decoded_records) break;
-    const auto expiry_ms = delivery::find_numeric_header((*record)->headers, delivery::expire_at_header);
+    const auto expiry_ms = protocol::find_numeric_header((*record)->headers, protocol::expire_at_header);
     extend_to(offset, !expiry_ms || *expiry_ms > now_ms);
   }
   if (next <= last) extend_to(last, true);
@@ -79,9 +78,9 @@ static std::vector<ExpiryRange> split_by_expiry(ByteView batch, int64_t now_ms, 
 
 // Adds a batch's metadata to `batches`. `entry` holds the batch's offsets, file position and aborted flag.
 // `expiry_now_ms` is null if the batch's records cannot expire.
-static void add_batch_metadata(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
+static void add_batch_metadata(const protocol::RecordBatchHeader& header, ByteView bytes, ReadBatch entry,
                                const ShareReadOptions& options, std::optional<int64_t> expiry_now_ms,
-                               size_t max_record_bytes, std::vector<share::ReadBatch>& batches) {
+                               size_t max_record_bytes, std::vector<ReadBatch>& batches) {
   std::vector<ExpiryRange> expiry_ranges{{entry.first_offset, entry.last_offset, !entry.is_undeliverable}};
   if (expiry_now_ms && !entry.is_undeliverable)
     expiry_ranges = split_by_expiry(bytes, *expiry_now_ms, max_record_bytes);
@@ -100,7 +99,7 @@ static void add_batch_metadata(const protocol::RecordBatchHeader& header, ByteVi
       entry.last_offset = std::min(entry.last_offset, entry.first_offset + max_decoded_records - 1);
     }
     entry.records = read_record_keys(header, bytes, entry.first_offset, entry.last_offset, max_record_bytes);
-    std::erase_if(entry.records, [&expiry_ranges](const share::ReadRecord& record) {
+    std::erase_if(entry.records, [&expiry_ranges](const ReadRecord& record) {
       const auto expiry_range = std::ranges::lower_bound(expiry_ranges, record.offset, {}, &ExpiryRange::last_offset);
       return expiry_range != expiry_ranges.end() && !expiry_range->is_deliverable;
     });
@@ -110,9 +109,9 @@ static void add_batch_metadata(const protocol::RecordBatchHeader& header, ByteVi
 
 // Like add_batch_metadata(), for magic 0 and 1. The header of a compressed message has only the offset of its last
 // record, so the message must be decoded to find its first offset.
-static void add_legacy_batch_metadata(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
+static void add_legacy_batch_metadata(const protocol::RecordBatchHeader& header, ByteView bytes, ReadBatch entry,
                                       const ShareReadOptions& options, size_t max_bytes,
-                                      std::vector<share::ReadBatch>& batches) {
+                                      std::vector<ReadBatch>& batches) {
   if (const auto converted = protocol::convert_legacy_batch(bytes, max_bytes)) {
     const protocol::RecordBatchHeader converted_header = protocol::read_batch_header(*converted);
     entry.first_offset = converted_header.base_offset.value();
@@ -147,7 +146,7 @@ task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOpti
     const bool is_compressed = header.codec() != protocol::Codec::none;
     ByteView bytes = options.needs_keys ? scanner.bytes() : ByteView();
     std::optional<int64_t> expiry_now_ms;
-    if (delivery::ScheduleProducer::is_schedule_id(header.producer_id)) {
+    if (protocol::is_schedule_producer(header.producer_id)) {
       expiry_now_ms = environment.wall_clock_ms();
       max_records = std::min(max_records, max_decoded_records);
     }
@@ -160,11 +159,11 @@ task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOpti
     }
     if (options.needs_keys) slice.bytes.insert(slice.bytes.end(), bytes.begin(), bytes.end());
     const auto add_metadata = [&] {
-      const share::ReadBatch entry{.first_offset = header.base_offset.value(),
-                                   .last_offset = header.last_offset().value(),
-                                   .is_undeliverable = is_aborted,
-                                   .position = scanner.position(),
-                                   .end_position = scanner.next_position()};
+      const ReadBatch entry{.first_offset = header.base_offset.value(),
+                            .last_offset = header.last_offset().value(),
+                            .is_undeliverable = is_aborted,
+                            .position = scanner.position(),
+                            .end_position = scanner.next_position()};
       const size_t max_bytes = environment.memory_plan().max_batch_bytes;
       if (header.magic < 2 && !bytes.empty())
         add_legacy_batch_metadata(header, bytes, entry, options, max_bytes, slice.batches);
@@ -183,8 +182,7 @@ task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOpti
 
 // Appends a batch that holds only the acquired records of `batch`, and charges `budget_bytes`. Returns false, appending
 // nothing, if the batch predates magic 2, is corrupt, or decompresses to more than the budget.
-static bool copy_records(ByteView batch, std::span<const share::AcquiredRange> acquired, size_t& budget_bytes,
-                         Bytes& to) {
+static bool copy_records(ByteView batch, std::span<const AcquiredRange> acquired, size_t& budget_bytes, Bytes& to) {
   const protocol::RecordBatchHeader header = protocol::read_header_any_magic(batch);
   if (header.magic < 2) return false;
   protocol::BatchBuilder copy({.base_offset = header.base_offset,
@@ -217,12 +215,12 @@ uint64_t ShareFetchBatches::range_bytes() const {
   return size;
 }
 
-void ShareFetchBatches::add(const ShareLogSlice& slice, std::span<const share::AcquiredRange> acquired) {
+void ShareFetchBatches::add(const ShareLogSlice& slice, std::span<const AcquiredRange> acquired) {
   size_t budget_bytes = 4 << 20;  // limit decompression, because it blocks the shard
-  for (const share::ReadBatch& batch : slice.batches) {
+  for (const ReadBatch& batch : slice.batches) {
     while (!acquired.empty() && acquired.front().last_offset < batch.first_offset) acquired = acquired.subspan(1);
     int64_t count = 0;
-    for (const share::AcquiredRange& range : acquired) {
+    for (const AcquiredRange& range : acquired) {
       if (range.first_offset > batch.last_offset) break;
       count += std::min(range.last_offset, batch.last_offset) - std::max(range.first_offset, batch.first_offset) + 1;
     }
@@ -245,4 +243,4 @@ void ShareFetchBatches::add(const ShareLogSlice& slice, std::span<const share::A
   }
 }
 
-}  // namespace moldau::queues
+}  // namespace moldau::share

@@ -17,7 +17,7 @@ namespace moldau::share {
 class SharePartition;
 }
 
-namespace moldau::queues {
+namespace moldau::share {
 
 class ShareReader;
 
@@ -32,8 +32,8 @@ class ShareReaders final : public replicas::Subscriber {
   [[nodiscard]] std::shared_ptr<ShareReader> open(const std::string& group, replicas::Partition& partition);
   // Call on the partition's owning shard. Null unless a reader has loaded the group's state. Valid until the next
   // suspension.
-  [[nodiscard]] const share::SharePartition* find_share_partition(const std::string& group,
-                                                                  const replicas::Partition& partition) const;
+  [[nodiscard]] const SharePartition* find_share_partition(const std::string& group,
+                                                           const replicas::Partition& partition) const;
   // Call from any shard when a member starts fetching.
   [[nodiscard]] runtime::task<void> on_member_start(std::string group);
   // Releases the acquisition locks of a departing member.
@@ -63,7 +63,7 @@ class ShareReaders final : public replicas::Subscriber {
   };
   static void remove_idle(ShardReaders& local);
   [[nodiscard]] runtime::task<void> release_connection(uint64_t connection, bool was_sent);
-  [[nodiscard]] runtime::task<void> wake_reader(share::SharePartitionKey key);
+  [[nodiscard]] runtime::task<void> wake_reader(SharePartitionKey key);
 
   replicas::Replicas& replicas_;
   coordinators::ShareCoordinators& coordinators_;
@@ -71,4 +71,4 @@ class ShareReaders final : public replicas::Subscriber {
   std::atomic<bool> is_stopped_{false};
 };
 
-}  // namespace moldau::queues
+}  // namespace moldau::share

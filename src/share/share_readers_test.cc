@@ -1,5 +1,5 @@
 // Single-node share group tests, from a member's first heartbeat to recovery after a power loss.
-#include "queues/share_readers.h"
+#include "share/share_readers.h"
 
 #include <gmock/gmock.h>
 
@@ -31,7 +31,7 @@
 #include "replicas/directories/log_directories_for_test.h"
 #include "security/rule_authorizer_for_test.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 namespace {
 
 using namespace protocol;
@@ -287,7 +287,7 @@ TEST(ShareReaders, added_partition_starts_at_offset_zero) {
     describe.groups.emplace_back().group_id = "g";
     describe.groups.back().topics.reset();
     const auto description = (co_await broker.send<DescribeShareGroupOffsetsResponse>(describe)).groups.at(0);
-    EXPECT_EQ(description.topics.at(0).partitions.at(0).start_offset, share::no_start_offset);
+    EXPECT_EQ(description.topics.at(0).partitions.at(0).start_offset, no_start_offset);
     EXPECT_EQ(description.topics.at(0).partitions.at(1).start_offset, 0);
   };
   server::with_broker(scenario, 2, share_test_configs);
@@ -699,4 +699,4 @@ TEST(ShareReaders, key_order_survives_a_power_loss) {
 }
 
 }  // namespace
-}  // namespace moldau::queues
+}  // namespace moldau::share

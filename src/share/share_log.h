@@ -4,17 +4,17 @@
 #include <vector>
 
 #include "replicas/partition.h"
-#include "share/share_partition.h"
+#include "share/partition/share_partition.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 
 // Hashes a record key for key-ordered delivery. The hash is persisted in share-partition state, so this function must
-// never change. See share::ReadRecord.
+// never change. See ReadRecord.
 [[nodiscard]] uint64_t hash_of_key(ByteView key);
 
 struct ShareLogSlice {
   protocol::ErrorCode error = protocol::ErrorCode::none;
-  std::vector<share::ReadBatch> batches;  // empty at the log end
+  std::vector<ReadBatch> batches;  // empty at the log end
   runtime::FilePtr file;
   Bytes bytes;  // the batch bytes, if needs_keys was set
 };
@@ -46,7 +46,7 @@ struct ShareFetchBatches {
   [[nodiscard]] uint64_t size_bytes() const { return rebuilt.size() + range_bytes(); }
   // Adds the batches of `slice` that contain acquired records. A batch with few acquired records is rebuilt from just
   // those records; otherwise the whole batch might be sent once per record.
-  void add(const ShareLogSlice& slice, std::span<const share::AcquiredRange> acquired);
+  void add(const ShareLogSlice& slice, std::span<const AcquiredRange> acquired);
 };
 
-}  // namespace moldau::queues
+}  // namespace moldau::share

@@ -1,4 +1,4 @@
-#include "share/share_partition.h"
+#include "share/partition/share_partition.h"
 
 #include <fmt/format.h>
 

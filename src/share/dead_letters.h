@@ -7,10 +7,10 @@
 #include <string>
 
 #include "coordinators/share_coordinators.h"
+#include "coordinators/share_state/record_state.h"
 #include "replicas/partition.h"
-#include "share/record_state.h"
 
-namespace moldau::queues {
+namespace moldau::share {
 
 // Writes dead letters for a prefix of `records`, an offset range of `partition`. Once they are committed, returns the
 // offset to continue from. A dead letter's headers identify the source record and the cause; with
@@ -20,6 +20,6 @@ namespace moldau::queues {
 // Call on the partition's owning shard. Writes are at-least-once: a retry after a failure may produce duplicates.
 [[nodiscard]] runtime::task<result<int64_t, std::string>> write_dead_letters(
     const replicas::Replicas& replicas, replicas::PeerConnections& peers, const coordinators::CreateTopic& create_topic,
-    std::string group, std::shared_ptr<replicas::Partition> partition, share::StateBatch records, bool was_rejected);
+    std::string group, std::shared_ptr<replicas::Partition> partition, StateBatch records, bool was_rejected);
 
-}  // namespace moldau::queues
+}  // namespace moldau::share
