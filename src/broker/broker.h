@@ -17,6 +17,7 @@
 #include "coordinators/transaction_coordinators.h"
 #include "quorum/controller_channel.h"
 #include "replicas/backup_service.h"
+#include "replicas/component.h"
 #include "replicas/maintenance/replica_mover.h"
 #include "replicas/replicas.h"
 #include "schedules/schedules.h"
@@ -25,7 +26,7 @@
 
 namespace moldau::broker {
 
-class Broker final : public replicas::Subscriber {
+class Broker final : public replicas::Component {
  public:
   // All arguments must outlive the broker.
   Broker(replicas::Replicas& replicas, replicas::ReplicaMover& mover, quorum::ControllerChannel& controller,

@@ -14,12 +14,13 @@
 #include "coordinators/share_coordinators.h"
 #include "coordinators/transaction_verifier.h"
 #include "groups/coordinator_shard.h"
+#include "replicas/component.h"
 #include "replicas/replicas.h"
 #include "security/gate.h"
 
 namespace moldau::coordinators {
 
-class GroupCoordinators final : public replicas::Subscriber {
+class GroupCoordinators final : public replicas::Component {
  public:
   // All arguments must outlive this object.
   GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier, ShareCoordinators& share_coordinators);
@@ -34,7 +35,7 @@ class GroupCoordinators final : public replicas::Subscriber {
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
   // Completes all pending requests and stops every coordinator.
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
 
   // Sends a request to the coordinator of the group that `access` names. Fails with NOT_COORDINATOR if
   // __consumer_offsets does not exist or this node does not lead the group's partition.

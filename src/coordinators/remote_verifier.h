@@ -14,12 +14,13 @@
 #include <string>
 
 #include "coordinators/transaction_verifier.h"
+#include "replicas/component.h"
 #include "replicas/peer_connections.h"
 #include "runtime/per_shard.h"
 
 namespace moldau::coordinators {
 
-class RemoteVerifier final : public TransactionVerifier {
+class RemoteVerifier final : public replicas::Component, public TransactionVerifier {
  public:
   // Returns a transactional id's coordinator; null if there is none. Called on any shard.
   using CoordinatorLocator = std::function<std::optional<int32_t>(std::string_view transactional_id)>;
@@ -29,7 +30,7 @@ class RemoteVerifier final : public TransactionVerifier {
 
   [[nodiscard]] runtime::task<protocol::ErrorCode> verify(TransactionPartition txn_partition) override;
   // Closes the connections. In-flight and later verifications fail.
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
 
  private:
   class Queue;

@@ -9,6 +9,7 @@
 
 #include "coordinators/coordinator_hosts.h"
 #include "coordinators/share_state/state_coordinator.h"
+#include "replicas/component.h"
 #include "replicas/peer_connections.h"
 #include "security/gate.h"
 
@@ -17,7 +18,7 @@ namespace moldau::coordinators {
 // Creates a topic that the coordinators need, unless it exists. Called on any shard.
 using CreateTopic = std::function<runtime::task<void>(std::string name)>;
 
-class ShareCoordinators final : public replicas::Subscriber {
+class ShareCoordinators final : public replicas::Component {
  public:
   using Hosts = CoordinatorHosts<share::StateCoordinator>;
   ShareCoordinators(replicas::Replicas& replicas, CreateTopic create_topic);
@@ -25,7 +26,7 @@ class ShareCoordinators final : public replicas::Subscriber {
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
 
   // For internal callers: sends the request to the share-partition's coordinator, local or remote. Retries on retriable
   // errors for up to share.coordinator.write.timeout.ms.

@@ -14,13 +14,14 @@
 #include "coordinators/transaction_verifier.h"
 #include "protocol/messages/write_txn_markers_request.h"
 #include "protocol/messages/write_txn_markers_response.h"
+#include "replicas/component.h"
 #include "replicas/peer_connections.h"
 #include "security/gate.h"
 #include "transactions/coordinator.h"
 
 namespace moldau::coordinators {
 
-class TransactionCoordinators final : public replicas::Subscriber, public TransactionVerifier {
+class TransactionCoordinators final : public replicas::Component, public TransactionVerifier {
  public:
   using Hosts = CoordinatorHosts<transactions::Coordinator>;
   // Callbacks into the rest of the node. Called on any shard.
@@ -40,7 +41,7 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
 
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
 
   // Submits a request to the coordinator of a transactional id that `access` covers. Fails with NOT_COORDINATOR if the
   // coordinator is not local.

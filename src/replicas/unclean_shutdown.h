@@ -23,15 +23,16 @@
 
 #include "base/uuid.h"
 #include "metadata/image.h"
+#include "replicas/component.h"
 #include "replicas/replicas.h"
 #include "runtime/task.h"
 
 namespace moldau::replicas {
 
-class UncleanShutdown {
+class UncleanShutdown final : public Component {
  public:
   explicit UncleanShutdown(Replicas& replicas);
-  ~UncleanShutdown();
+  ~UncleanShutdown() override;
 
   // Returns whether the local logs contain every record that this broker acknowledged before the restart. Await this
   // before the broker registers with `incarnation`. `image` is the metadata before registration.
@@ -43,8 +44,8 @@ class UncleanShutdown {
   // eligible replica, or 30 s after a power loss or if no replica has responded at all.
   [[nodiscard]] runtime::task<void> compare_logs(bool are_unverified);
   // Goes on comparing the logs that still have a lost tail, until stop().
-  [[nodiscard]] runtime::task<void> start();
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> start() override;
+  runtime::task<void> stop() override;
 
  private:
   struct ShardState;

@@ -9,14 +9,14 @@
 
 #include "base/metrics.h"
 #include "coordinators/group_coordinators.h"
-#include "replicas/subscriber.h"
+#include "replicas/component.h"
 #include "schedules/journal_reader.h"
 
 namespace moldau::schedules {
 
 class Schedule;
 
-class Schedules final : public replicas::Subscriber {
+class Schedules final : public replicas::Component {
  public:
   // All references must outlive the schedules.
   Schedules(replicas::Replicas& replicas, coordinators::GroupCoordinators& groups,
@@ -26,7 +26,7 @@ class Schedules final : public replicas::Subscriber {
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> reconfigured(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
 
   // Call on the partition's owning shard. Returns null if it is not a schedule partition or this node is not its
   // leader.
@@ -34,7 +34,7 @@ class Schedules final : public replicas::Subscriber {
   // Call on the partition's owning shard.
   [[nodiscard]] bool is_schedule_topic(const replicas::Partition& partition) const;
   // Collects metrics for a scrape.
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
+  runtime::task<std::vector<MetricFamily>> collect_metrics() override;
 
  private:
   struct ShardState;

@@ -1,9 +1,6 @@
 #include "server/node.h"
 
 #include "base/log.h"
-#include "broker/create_missing_topics.h"
-#include "broker/write_markers.h"
-#include "coordinators/coordinator_lookup.h"
 #include "metadata/config/retired_settings.h"
 #include "replicas/close_logs.h"
 #include "replicas/directories/directory_set.h"
@@ -27,49 +24,15 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config, tie
               [this](const std::string& reason) { on_fatal_error(reason); }),
       lifecycle_(replicas_, controller_),
       alter_partition_manager_(replicas_, controller_),
-      fetchers_(replicas_),
-      cordoned_directories_(replicas_, lifecycle_),
-      assignments_(replicas_, controller_),
-      cleaner_(replicas_),
-      scrubber_(replicas_),
-      repairer_(replicas_, cleaner_),
-      withdrawals_(replicas_, assignments_),
-      unclean_shutdown_(replicas_),
-      mover_(replicas_, {cleaner_, scrubber_, assignments_}),
-      directory_failures_(replicas_, mover_, assignments_, lifecycle_,
-                          [this](const std::string& reason) { on_fatal_error(reason); }),
-      remote_verifier_(replicas::Peers::of(replicas_),
-                       [this](std::string_view id) { return coordinators::transaction_coordinator_id(replicas_, id); }),
-      transactions_(replicas_, remote_verifier_,
-                    {.new_producer_id = [this] { return broker_.producer_ids.next(); },
-                     .write_markers =
-                         [this](protocol::WriteTxnMarkersRequest request) {
-                           return broker::write_markers(broker_, security::Authorized::as_node(), std::move(request));
-                         }}),
-      shares_(replicas_,
-              [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); }),
-      share_readers_(replicas_, shares_),
-      groups_(replicas_, transactions_, shares_),
-      schedules_(replicas_, groups_, shares_,
-                 [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); }),
-      tiers_(
-          replicas_, transactions_,
-          [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
-          std::move(tiering)),
-      broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_, schedules_, tiers_),
+      parts_(*this, std::move(tiering)),
       listeners_(environment_, config_, security_, replicas_.first_shard().metrics, session_callbacks()) {
   broker_.validate_config = [this](metadata::ConfigMap effective) {
     return runtime::call_on(replicas_.first_shard().shard, [this, effective = std::move(effective)] {
       return listeners_.check(metadata::EffectiveConfig(effective));
     });
   };
-  // Metadata subscribers are notified in this order. Limits and cordoned directories must be updated before logs are
-  // placed, fetchers before the components that use a new leader's log, and group coordinators before the components
-  // that work on the files of the coordinators' partitions.
-  for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
-           this, &cordoned_directories_, &fetchers_, &broker_, &groups_, &transactions_, &shares_, &share_readers_,
-           &schedules_, &assignments_, &mover_, &cleaner_, &scrubber_, &tiers_, &balancer_})
-    replicas_.subscribe(*subscriber);
+  replicas_.subscribe(*this);
+  parts_.all.subscribe_to(replicas_);
 }
 
 Node::~Node() = default;
@@ -102,7 +65,7 @@ task<Outcome> Node::start() {
   replicas::DirectorySet& directories = *replicas_.directories;
   co_await directories.remove_stale_run_files();
   co_await directories.update_free_space();
-  directory_failures_.subscribe();
+  parts_.directory_failures->subscribe();
   clock_monitor_ =
       std::make_unique<replicas::ClockMonitor>(environment_, replicas_.clock, directories.metadata_directory().path());
   co_await clock_monitor_->start();
@@ -125,8 +88,8 @@ task<Outcome> Node::start() {
     co_await quorum_.publish_to_shards();
     replicas_.disks->enter(replicas::DiskWatchdog::Phase::running);
     broker_.ready = true;
+    co_await parts_.balancer->start();
   }
-  balancer_.start();
   is_ready_ = true;
   co_return Outcome{};
 }
@@ -161,9 +124,10 @@ task<Outcome> Node::start_broker() {
   const bool is_in_cluster = config_.node.is_in_cluster() || has_other_brokers(config_.node, *co_await quorum_.image());
   if (is_in_cluster) co_await wait_for_features(replicas_, quorum_, status_);
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
-  MOLDAU_CO_CHECK(co_await register_broker(broker_, quorum_, lifecycle_, unclean_shutdown_, status_, is_in_cluster));
-  co_await transactions_.recall_power_loss();
-  groups_.set_image_when_fenced(co_await quorum_.image_when_fenced());
+  MOLDAU_CO_CHECK(
+      co_await register_broker(broker_, quorum_, lifecycle_, *parts_.unclean_shutdown, status_, is_in_cluster));
+  co_await broker_.transactions.recall_power_loss();
+  broker_.groups.set_image_when_fenced(co_await quorum_.image_when_fenced());
   status_.set("the node is opening its logs");
   co_await quorum_.publish_to_shards();
   co_await listeners_.wait_for_updates();  // close dynamically removed static listeners before serving clients
@@ -175,22 +139,13 @@ task<Outcome> Node::start_broker() {
   if (is_in_cluster) broker_.ready = true;
   are_logs_unverified_ = is_in_cluster && !directories.was_sealed();
   MOLDAU_CO_CHECK(co_await check_replicas());
-  broker_.producer_ids.skip_ids_below(co_await tiers_.compare_with_backup());
+  broker_.producer_ids.skip_ids_below(co_await parts_.tiers->compare_with_backup());
   replicas_.disks->enter(replicas::DiskWatchdog::Phase::running);
   MOLDAU_CO_CHECK(co_await lifecycle_.unfence());
   co_await alter_partition_manager_.start();
   maintenance_ = std::make_unique<replicas::Maintenance>(replicas_, *clock_monitor_);
   co_await maintenance_->start();
-  co_await cleaner_.start();
-  co_await scrubber_.start();
-  co_await repairer_.start();
-  co_await withdrawals_.start();
-  co_await unclean_shutdown_.start();
-  co_await mover_.start();
-  co_await directory_failures_.start();
-  cordoned_directories_.start();
-  link_monitor_.start();
-  tiers_.start();
+  co_await parts_.all.start();
   check_min_insync_replicas(config_.static_config, *replicas_.first_shard().image);
   for (const std::string& line : metadata::retired_settings_errors(*replicas_.first_shard().image))
     log_error("{}", line);
@@ -202,10 +157,10 @@ task<Outcome> Node::start_broker() {
 // before unfencing, so that a replica that is missing committed records cannot be elected leader.
 task<Outcome> Node::check_replicas() {
   status_.set("the node is comparing its logs with other replicas");
-  bool is_reported = co_await withdrawals_.report();
+  bool is_reported = co_await parts_.withdrawals->report();
   if (is_reported) {
-    co_await unclean_shutdown_.compare_logs(are_logs_unverified_);
-    is_reported = co_await withdrawals_.report();
+    co_await parts_.unclean_shutdown->compare_logs(are_logs_unverified_);
+    is_reported = co_await parts_.withdrawals->report();
   }
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
   if (!is_reported)
@@ -275,11 +230,7 @@ std::vector<std::string> Node::problems() const {
                               describe_rejected_operations(level)));
   if (is_ready_ || logs_are_open_)  // a hung disk also holds up a shutdown
     for (std::string& problem : replicas_.directories->problems()) all.push_back(std::move(problem));
-  for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
-  if (const metadata::MetadataImagePtr current = image())
-    for (std::string& problem : tiers_.problems(*current)) all.push_back(std::move(problem));
-  if (std::string problem = link_monitor_.problem(); !problem.empty()) all.push_back(std::move(problem));
-  if (std::string problem = balancer_.problem(); !problem.empty()) all.push_back(std::move(problem));
+  parts_.all.collect_problems(image().get(), all);
   for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})
     all.push_back(fmt::format(
         "metadata quorum voter {} is missing: start or replace it; run moldau doctor for instructions", voter));
@@ -317,18 +268,9 @@ void Node::measure(MeasureCallback callback) {
 
 task<void> Node::collect_measurements(MeasureCallback callback) {
   Measurements measurements{.broker = co_await broker::collect_broker_stats(broker_), .others = {}};
-  const auto add = [&all = measurements.others](std::vector<MetricFamily> families) {
-    all.insert(all.end(), std::make_move_iterator(families.begin()), std::make_move_iterator(families.end()));
-  };
-  add(broker_.telemetry.collect(replicas_.first_shard().shard.now_ms()));
-  add(co_await cleaner_.collect_metrics());
-  add(co_await scrubber_.collect_metrics());
-  add(co_await mover_.collect_metrics());
-  add(co_await share_readers_.collect_metrics());
-  add(co_await schedules_.collect_metrics());
-  add(tiers_.collect_metrics());
-  add({security_.collect_metrics()});
-  add(balancer_.collect_metrics());
+  measurements.others = broker_.telemetry.collect(replicas_.first_shard().shard.now_ms());
+  measurements.others.push_back(security_.collect_metrics());
+  co_await parts_.all.collect_metrics(measurements.others);
   callback(std::move(measurements));
 }
 
@@ -378,40 +320,22 @@ task<void> Node::stop() {
 
 task<void> Node::stop_components() {
   listeners_.stop_updates();
-  balancer_.request_stop();
+  parts_.balancer->request_stop();
   co_await sampler_.stop();
-  co_await tiers_.make_final_point([this] { return close_clients(); });
-  co_await tiers_.stop();
-  co_await directory_failures_.stop();
-  co_await mover_.stop();
-  co_await unclean_shutdown_.stop();
-  co_await withdrawals_.stop();
-  co_await assignments_.stop();
-  co_await cordoned_directories_.stop();
-  co_await link_monitor_.stop();
-  co_await repairer_.stop();
-  co_await cleaner_.stop();
-  co_await scrubber_.stop();
+  co_await parts_.tiers->make_final_point([this] { return close_clients(); });
+  co_await parts_.all.stop(Stage::background);
   if (maintenance_) co_await maintenance_->stop();
   // Keep serving followers and clients until controlled shutdown has moved leadership to other brokers.
   co_await hand_over();
-  co_await fetchers_.stop();
+  co_await parts_.all.stop(Stage::replication);
   co_await listeners_.join();  // after leadership has moved: a certificate read may hang
   co_await security_.stop();
   broker_.ready = false;
   is_controller_serving_ = false;
   listeners_.close();
-  // Share group state writers must not wait for a coordinator that has already stopped.
-  co_await shares_.stop();
-  co_await share_readers_.stop();
-  co_await schedules_.stop();
-  // Stop the group coordinators before the client sessions. This completes the requests that are waiting for a
-  // rebalance, which the sessions would otherwise wait for.
-  co_await groups_.stop();
-  co_await transactions_.stop();
-  co_await remote_verifier_.stop();
+  co_await parts_.all.stop(Stage::serving);
   co_await sessions_.stop();
-  co_await balancer_.join();
+  co_await parts_.all.stop(Stage::last);
   co_await background_.join();
   // Stop the quorum before closing logs, since metadata changes open and remove partitions.
   if (replicas_.directories) co_await quorum_.stop();

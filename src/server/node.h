@@ -14,27 +14,16 @@
 #include "base/metrics.h"
 #include "broker/broker.h"
 #include "broker/metrics/broker_stats.h"
-#include "coordinators/group_coordinators.h"
-#include "coordinators/remote_verifier.h"
-#include "coordinators/share_coordinators.h"
-#include "coordinators/transaction_coordinators.h"
 #include "quorum/controller_channel.h"
 #include "replicas/alter_partition_manager.h"
-#include "replicas/directories/cordoned_directories.h"
-#include "replicas/directories/directory_assignments.h"
-#include "replicas/fetcher/link_monitor.h"
-#include "replicas/fetcher/replica_fetchers.h"
 #include "replicas/lifecycle.h"
-#include "replicas/maintenance/cleaner.h"
 #include "replicas/maintenance/clock_monitor.h"
 #include "replicas/maintenance/directory_failures.h"
 #include "replicas/maintenance/maintenance.h"
-#include "replicas/maintenance/repairer.h"
-#include "replicas/maintenance/replica_mover.h"
-#include "replicas/maintenance/scrubber.h"
 #include "replicas/maintenance/withdrawals.h"
 #include "replicas/unclean_shutdown.h"
 #include "runtime/network.h"
+#include "server/components.h"
 #include "server/hung_shutdown.h"
 #include "server/network/node_listeners.h"
 #include "server/network/node_security.h"
@@ -44,7 +33,6 @@
 #include "server/offset_sampler.h"
 #include "server/shutdown_deadline.h"
 #include "server/startup/status.h"
-#include "share/share_readers.h"
 #include "tiers/tiered_storage.h"
 
 namespace moldau::server {
@@ -133,30 +121,24 @@ class Node final : private replicas::Subscriber {
   ShutdownDeadline shutdown_deadline_{environment_, replicas_, lifecycle_, controller_};
   HungShutdown hung_shutdown_{replicas_};
   replicas::AlterPartitionManager alter_partition_manager_;
-  replicas::ReplicaFetchers fetchers_;
-  replicas::LinkMonitor link_monitor_{replicas_, fetchers_, lifecycle_};
-  replicas::CordonedDirectories cordoned_directories_;
-  replicas::DirectoryAssignments assignments_;
-  replicas::Cleaner cleaner_;
-  replicas::Scrubber scrubber_;
-  replicas::Repairer repairer_;
-  replicas::Withdrawals withdrawals_;
-  replicas::UncleanShutdown unclean_shutdown_;
-  replicas::ReplicaMover mover_;
-  replicas::DirectoryFailures directory_failures_;
   std::unique_ptr<replicas::ClockMonitor> clock_monitor_;
   std::unique_ptr<replicas::Maintenance> maintenance_;
-  coordinators::RemoteVerifier remote_verifier_;
-  coordinators::TransactionCoordinators transactions_;
-  coordinators::ShareCoordinators shares_;
-  share::ShareReaders share_readers_;
-  coordinators::GroupCoordinators groups_;
-  schedules::Schedules schedules_;
-  tiers::TieredStorage tiers_;
-  broker::Broker broker_;
+  // The components that the node's startup and shutdown have steps for. Parts::Parts() adds all of them.
+  struct Parts {
+    Parts(Node& node, tiers::TieringOptions tiering);
+
+    Components all;
+    replicas::Withdrawals* withdrawals;
+    replicas::UncleanShutdown* unclean_shutdown;
+    replicas::DirectoryFailures* directory_failures;
+    tiers::TieredStorage* tiers;
+    NodeBalancer* balancer;
+    broker::Broker* broker;
+  };
+  Parts parts_;
+  broker::Broker& broker_ = *parts_.broker;
   NodeSessions sessions_{broker_, config_.node, security_};
   NodeListeners listeners_;
-  NodeBalancer balancer_{replicas_, controller_, security_};
   OffsetSampler sampler_{broker_};
   runtime::Scope background_;  // background tasks, which run on shard 0
   std::atomic<bool> is_ready_{false};

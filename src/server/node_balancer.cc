@@ -85,9 +85,10 @@ NodeBalancer::NodeBalancer(replicas::Replicas& replicas, quorum::ControllerChann
 
 NodeBalancer::~NodeBalancer() = default;
 
-void NodeBalancer::start() {
+task<void> NodeBalancer::start() {
   is_started_ = replicas_.config.is_controller;
   wake();
+  return runtime::ready();
 }
 
 void NodeBalancer::request_stop() {
@@ -168,20 +169,20 @@ void NodeBalancer::report(std::string obstacle) {
   problem_.with([&](std::string& text) { text = is_lasting ? "the balancer is blocked: " + obstacle_ : ""; });
 }
 
-std::string NodeBalancer::problem() const {
-  return problem_.with([](const std::string& text) { return text; });
+std::vector<std::string> NodeBalancer::problems(const metadata::MetadataImage*) const {
+  return problem_.with([](const std::string& text) { return std::vector(text.empty() ? 0 : 1, text); });
 }
 
-std::vector<MetricFamily> NodeBalancer::collect_metrics() const {
+task<std::vector<MetricFamily>> NodeBalancer::collect_metrics() {
   const size_t moves = session_ ? session_->balancer.remaining_moves() : 0;
-  return {{.name = "moldau_balancer_remaining_moves",
-           .help = "Moves of the balancer's current plan that have not completed.",
-           .kind = MetricKind::gauge,
-           .samples = {{.value = static_cast<double>(moves)}}},
-          {.name = "moldau_balancer_blocked",
-           .help = "1 if the balancer is paused or cannot reach its goals.",
-           .kind = MetricKind::gauge,
-           .samples = {{.value = obstacle_.empty() ? 0.0 : 1.0}}}};
+  co_return std::vector<MetricFamily>{{.name = "moldau_balancer_remaining_moves",
+                                       .help = "Moves of the balancer's current plan that have not completed.",
+                                       .kind = MetricKind::gauge,
+                                       .samples = {{.value = static_cast<double>(moves)}}},
+                                      {.name = "moldau_balancer_blocked",
+                                       .help = "1 if the balancer is paused or cannot reach its goals.",
+                                       .kind = MetricKind::gauge,
+                                       .samples = {{.value = obstacle_.empty() ? 0.0 : 1.0}}}};
 }
 
 }  // namespace moldau::server

@@ -10,26 +10,28 @@
 
 #include "base/metrics.h"
 #include "quorum/controller_channel.h"
+#include "replicas/component.h"
 #include "replicas/replicas.h"
 #include "runtime/guarded.h"
 #include "server/network/node_security.h"
 
 namespace moldau::server {
 
-class NodeBalancer final : public replicas::Subscriber {
+class NodeBalancer final : public replicas::Component {
  public:
   NodeBalancer(replicas::Replicas& replicas, quorum::ControllerChannel& controller, const NodeSecurity& security);
   ~NodeBalancer() override;
 
-  void start();
+  // A dedicated controller calls this too.
+  runtime::task<void> start() override;
   // Moves in progress continue, and the next active controller takes them over.
   void request_stop();
-  [[nodiscard]] runtime::task<void> join() { return loop_.join(); }
+  runtime::task<void> stop() override { return loop_.join(); }
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
 
   // What has been blocking the balancer for some time, with advice; empty if nothing. Thread-safe.
-  [[nodiscard]] std::string problem() const;
-  [[nodiscard]] std::vector<MetricFamily> collect_metrics() const;
+  [[nodiscard]] std::vector<std::string> problems(const metadata::MetadataImage*) const override;
+  runtime::task<std::vector<MetricFamily>> collect_metrics() override;
 
  private:
   struct Session;

@@ -12,6 +12,7 @@
 
 #include "base/metrics.h"
 #include "coordinators/share_coordinators.h"
+#include "replicas/component.h"
 
 namespace moldau::share {
 class SharePartition;
@@ -21,12 +22,12 @@ namespace moldau::share {
 
 class ShareReader;
 
-class ShareReaders final : public replicas::Subscriber {
+class ShareReaders final : public replicas::Component {
  public:
   ShareReaders(replicas::Replicas& replicas, coordinators::ShareCoordinators& coordinators);
 
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
 
   // Call on the owning shard of a partition that this node leads.
   [[nodiscard]] std::shared_ptr<ShareReader> open(const std::string& group, replicas::Partition& partition);
@@ -43,7 +44,7 @@ class ShareReaders final : public replicas::Subscriber {
   void connection_closed(uint64_t connection, bool was_sent = true);
 
   // Collects metrics for a scrape.
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
+  runtime::task<std::vector<MetricFamily>> collect_metrics() override;
 
   // The readers on one shard, by partition and group.
   struct Key {

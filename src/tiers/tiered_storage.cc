@@ -96,9 +96,9 @@ task<int64_t> TieredStorage::compare_with_backup() {
   co_return next_producer_id;
 }
 
-void TieredStorage::start() {
+task<void> TieredStorage::start() {
   Parts& parts = *parts_;
-  if (parts.context.store == nullptr) return;
+  if (parts.context.store == nullptr) co_return;
   log_info("tiered storage is on, with the store {}{}", parts.context.store->location(),
            parts.context.config.is_read_only ? "; moldau.remote.read.only is set, so nothing is written to it" : "");
   if (is_restored_read_only(*parts.context.image())) {
@@ -181,10 +181,11 @@ task<protocol::RestoreRecordsResponse> TieredStorage::serve(security::Authorized
   return restore_records(parts_->context, std::move(request));
 }
 
-std::vector<std::string> TieredStorage::problems(const metadata::MetadataImage& image) const {
+std::vector<std::string> TieredStorage::problems(const metadata::MetadataImage* image) const {
+  if (image == nullptr) return {};
   const Context& context = parts_->context;
   if (context.store != nullptr || !context.replicas.config.is_broker) return context.problems.summary();
-  for (const auto& [resource, configs] : image.configs) {
+  for (const auto& [resource, configs] : image->configs) {
     if (resource.type == metadata::ResourceType::topic && configs->get<"remote.storage.enable">())
       return {
           fmt::format("topic {} has remote.storage.enable=true, but this broker has no store. It cannot read remote "
@@ -194,12 +195,12 @@ std::vector<std::string> TieredStorage::problems(const metadata::MetadataImage& 
   return {};
 }
 
-std::vector<MetricFamily> TieredStorage::collect_metrics() const {
-  if (parts_->context.store == nullptr) return {};
+task<std::vector<MetricFamily>> TieredStorage::collect_metrics() {
+  if (parts_->context.store == nullptr) co_return std::vector<MetricFamily>();
   std::vector<MetricFamily> families = tiering_metrics(parts_->context, parts_->scheduler.statuses(),
                                                        parts_->cache.size_bytes(), parts_->cache.error_count());
   families.push_back(parts_->backup.age_metric());
-  return families;
+  co_return families;
 }
 
 }  // namespace moldau::tiers

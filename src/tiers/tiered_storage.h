@@ -11,6 +11,7 @@
 #include "base/metrics.h"
 #include "client/connection.h"
 #include "replicas/backup_service.h"
+#include "replicas/component.h"
 #include "replicas/replicas.h"
 #include "tiers/tiering_options.h"
 
@@ -20,7 +21,7 @@ class TransactionCoordinators;
 
 namespace moldau::tiers {
 
-class TieredStorage final : public replicas::Subscriber, public replicas::BackupService {
+class TieredStorage final : public replicas::Component, public replicas::BackupService {
  public:
   // Registers itself as the RemoteTier of every shard. `create_topic` creates an internal topic by name.
   TieredStorage(replicas::Replicas& replicas, coordinators::TransactionCoordinators& transactions,
@@ -30,11 +31,11 @@ class TieredStorage final : public replicas::Subscriber, public replicas::Backup
   // Call once the logs are open, and before the broker can be elected. Waits for a few seconds at most.
   // Returns a producer id above all that the backup holds.
   [[nodiscard]] runtime::task<int64_t> compare_with_backup();
-  void start();
+  runtime::task<void> start() override;
   // Call before stop(), while the broker still leads its partitions. If it is the last broker, `close_clients` is
   // called first, so that the point has every acknowledged record.
   [[nodiscard]] runtime::task<void> make_final_point(std::function<runtime::task<void>()> close_clients);
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   void awaits_remote_history(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
 
@@ -47,8 +48,8 @@ class TieredStorage final : public replicas::Subscriber, public replicas::Backup
                                                         protocol::RestoreRecordsRequest request) override;
 
   // What an operator should fix, with advice. Thread-safe.
-  [[nodiscard]] std::vector<std::string> problems(const metadata::MetadataImage& image) const;
-  [[nodiscard]] std::vector<MetricFamily> collect_metrics() const;
+  [[nodiscard]] std::vector<std::string> problems(const metadata::MetadataImage* image) const override;
+  runtime::task<std::vector<MetricFamily>> collect_metrics() override;
 
  private:
   struct Parts;

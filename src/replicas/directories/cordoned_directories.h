@@ -5,12 +5,13 @@
 // Owned by the node and used only on shard 0. cordoned.log.dirs is a dynamic config.
 #pragma once
 
+#include "replicas/component.h"
 #include "replicas/lifecycle.h"
 #include "replicas/replicas.h"
 
 namespace moldau::replicas {
 
-class CordonedDirectories final : public Subscriber {
+class CordonedDirectories final : public Component {
  public:
   CordonedDirectories(Replicas& replicas, Lifecycle& lifecycle) : replicas_(replicas), lifecycle_(lifecycle) {}
 
@@ -18,8 +19,11 @@ class CordonedDirectories final : public Subscriber {
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   // Starts reporting each change to the controller. Changes before this call are reported by the heartbeat that
   // unfences the broker.
-  void start() { is_reporting_enabled_ = true; }
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> start() override {
+    is_reporting_enabled_ = true;
+    return runtime::ready();
+  }
+  runtime::task<void> stop() override;
 
  private:
   runtime::task<void> report();

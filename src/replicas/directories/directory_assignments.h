@@ -8,11 +8,12 @@
 #include <unordered_map>
 
 #include "quorum/controller_channel.h"
+#include "replicas/component.h"
 #include "replicas/replicas.h"
 
 namespace moldau::replicas {
 
-class DirectoryAssignments final : public Subscriber {
+class DirectoryAssignments final : public Component {
  public:
   DirectoryAssignments(Replicas& replicas, quorum::ControllerChannel& controller)
       : replicas_(replicas), controller_(controller) {}
@@ -26,7 +27,7 @@ class DirectoryAssignments final : public Subscriber {
   [[nodiscard]] runtime::task<bool> send();
   [[nodiscard]] bool has_queued() const { return !pending_.empty(); }
   // Stops the background task. send() still works.
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
 
  private:
   runtime::task<void> send_until_done();

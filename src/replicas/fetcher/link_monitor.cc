@@ -16,8 +16,9 @@ using runtime::task;
 static constexpr int64_t link_check_interval_ms = 500;
 static constexpr int64_t min_link_timeout_ms = 6000;
 
-void LinkMonitor::start() {
+task<void> LinkMonitor::start() {
   work_.every(link_check_interval_ms, [this] { return check(); });
+  return runtime::ready();
 }
 
 task<void> LinkMonitor::check() {
@@ -42,7 +43,7 @@ task<void> LinkMonitor::check() {
 }
 
 void LinkMonitor::set_problem(std::string message) {
-  if (message == problem()) return;
+  if (message == *problem_.load()) return;
   if (message.empty())
     log_info("all active brokers are reachable again");
   else

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "replicas/component.h"
 #include "replicas/fetcher/replica_fetchers.h"
 #include "replicas/lifecycle.h"
 #include "replicas/replicas.h"
@@ -16,16 +17,19 @@
 
 namespace moldau::replicas {
 
-class LinkMonitor {
+class LinkMonitor final : public Component {
  public:
   LinkMonitor(Replicas& replicas, ReplicaFetchers& fetchers, Lifecycle& lifecycle)
       : replicas_(replicas), fetchers_(fetchers), lifecycle_(lifecycle) {}
 
-  void start();
-  [[nodiscard]] runtime::task<void> stop() { return work_.stop(); }
+  runtime::task<void> start() override;
+  runtime::task<void> stop() override { return work_.stop(); }
 
   // A message for the operator, or empty if all links are healthy. Thread-safe.
-  [[nodiscard]] std::string problem() const { return *problem_.load(); }
+  [[nodiscard]] std::vector<std::string> problems(const metadata::MetadataImage*) const override {
+    const auto problem = problem_.load();
+    return std::vector(problem->empty() ? 0 : 1, *problem);
+  }
 
  private:
   runtime::task<void> check();

@@ -9,12 +9,13 @@
 #include <memory>
 #include <vector>
 
+#include "replicas/component.h"
 #include "replicas/fetcher/replica_fetcher.h"
 #include "replicas/replicas.h"
 
 namespace moldau::replicas {
 
-class ReplicaFetchers final : public Subscriber {
+class ReplicaFetchers final : public Component {
  public:
   explicit ReplicaFetchers(Replicas& replicas);
   ~ReplicaFetchers() override;
@@ -26,7 +27,7 @@ class ReplicaFetchers final : public Subscriber {
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   // The brokers from which a fetcher has had no response for `timeout_ms`, sorted.
   [[nodiscard]] runtime::task<std::vector<int32_t>> unreachable_leaders(int64_t timeout_ms);
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> stop() override;
 
  private:
   struct FetcherKey {

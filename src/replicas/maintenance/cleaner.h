@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/metrics.h"
+#include "replicas/component.h"
 #include "replicas/maintenance/cleaner_settings.h"
 #include "replicas/maintenance/shard_cleaner.h"
-#include "replicas/subscriber.h"
 #include "runtime/per_shard.h"
 #include "runtime/scope.h"
 
@@ -21,17 +21,17 @@ namespace moldau::replicas {
 
 struct LogDir;
 
-class Cleaner final : public Subscriber {
+class Cleaner final : public Component {
  public:
   explicit Cleaner(Replicas& replicas);
   ~Cleaner() override;
 
   // start() and stop() must be called on shard 0.
-  [[nodiscard]] runtime::task<void> start();
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> start() override;
+  runtime::task<void> stop() override;
   runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override { return for_shard(shard).release(key); }
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
+  runtime::task<std::vector<MetricFamily>> collect_metrics() override;
 
   [[nodiscard]] ShardCleaner& for_shard(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
   // Writes the cleaner offset checkpoint of every log directory. Must be called on shard 0.

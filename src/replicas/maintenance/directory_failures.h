@@ -10,6 +10,7 @@
 
 #include <functional>
 
+#include "replicas/component.h"
 #include "replicas/lifecycle.h"
 #include "replicas/replicas.h"
 
@@ -19,7 +20,7 @@ class DirectoryAssignments;
 class ReplicaMover;
 struct LogDir;
 
-class DirectoryFailures {
+class DirectoryFailures final : public Component {
  public:
   // `shut_down_node` is called with a human-readable reason if the node cannot continue.
   DirectoryFailures(Replicas& replicas, ReplicaMover& mover, DirectoryAssignments& assignments, Lifecycle& lifecycle,
@@ -33,8 +34,8 @@ class DirectoryFailures {
   // Subscribes to failures. Call it before any log is opened.
   void subscribe();
   // Handles directories that have already failed, and from now on each new failure. Call it once the logs are open.
-  [[nodiscard]] runtime::task<void> start();
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> start() override;
+  runtime::task<void> stop() override;
 
  private:
   void on_failure(LogDir& directory);

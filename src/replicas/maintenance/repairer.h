@@ -5,18 +5,19 @@
 // the cleaner. Each shard has a ShardRepairer for its logs. See docs/internals/scrubbing.md.
 #pragma once
 
+#include "replicas/component.h"
 #include "replicas/maintenance/shard_repairer.h"
 #include "replicas/replicas.h"
 
 namespace moldau::replicas {
 
-class Repairer {
+class Repairer final : public Component {
  public:
   Repairer(Replicas& replicas, Cleaner& cleaner);
 
   // start() and stop() must be called on shard 0.
-  [[nodiscard]] runtime::task<void> start();
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> start() override;
+  runtime::task<void> stop() override;
 
  private:
   runtime::PerShard<ShardRepairer> per_shard_;

@@ -9,27 +9,27 @@
 #include <vector>
 
 #include "base/metrics.h"
+#include "replicas/component.h"
 #include "replicas/io_throttle.h"
 #include "replicas/maintenance/shard_mover.h"
-#include "replicas/subscriber.h"
 #include "runtime/per_shard.h"
 
 namespace moldau::replicas {
 
-class ReplicaMover final : public Subscriber {
+class ReplicaMover final : public Component {
  public:
   ReplicaMover(Replicas& replicas, MoveDependencies dependencies);
   ~ReplicaMover() override;
 
   // start() and stop() must be called on shard 0.
-  [[nodiscard]] runtime::task<void> start();
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> start() override;
+  runtime::task<void> stop() override;
   runtime::task<void> opened(ReplicaShard& shard, Partition& partition, const metadata::Partition&) override {
     return for_shard(shard).resume(partition);
   }
   runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override { return for_shard(shard).release(key); }
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
+  runtime::task<std::vector<MetricFamily>> collect_metrics() override;
 
   [[nodiscard]] ShardMover& for_shard(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
 

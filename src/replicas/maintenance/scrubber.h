@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/metrics.h"
+#include "replicas/component.h"
 #include "replicas/io_throttle.h"
 #include "replicas/replicas.h"
 
@@ -17,17 +18,17 @@ namespace moldau::replicas {
 
 class ShardScrubber;
 
-class Scrubber final : public Subscriber {
+class Scrubber final : public Component {
  public:
   explicit Scrubber(Replicas& replicas);
   ~Scrubber() override;
 
   // start() and stop() must be called on shard 0.
-  [[nodiscard]] runtime::task<void> start();
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> start() override;
+  runtime::task<void> stop() override;
   runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override;
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
+  runtime::task<std::vector<MetricFamily>> collect_metrics() override;
 
   [[nodiscard]] ShardScrubber& for_shard(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
 

@@ -262,7 +262,7 @@ task<void> Withdrawals::stop() {
   return shards_.on_all([](ShardState& state) { return state.work.stop(); });
 }
 
-std::vector<std::string> Withdrawals::problems() const {
+std::vector<std::string> Withdrawals::problems(const metadata::MetadataImage*) const {
   std::vector<std::string> all;
   for (const auto& state : shards_)
     if (const auto found = state->problems.load()) all.insert(all.end(), found->begin(), found->end());

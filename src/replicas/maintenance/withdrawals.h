@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "metadata/image.h"
+#include "replicas/component.h"
 #include "replicas/directories/directory_assignments.h"
 #include "replicas/replicas.h"
 #include "runtime/per_shard.h"
@@ -35,19 +36,19 @@ struct ReplicaCondition {
 [[nodiscard]] bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition,
                                  int32_t min_insync_replicas = 1);
 
-class Withdrawals {
+class Withdrawals final : public Component {
  public:
   Withdrawals(Replicas& replicas, DirectoryAssignments& assignments);
-  ~Withdrawals();
+  ~Withdrawals() override;
 
   // Reports all known corruption to the controller. Await this before the broker is unfenced. Returns false if the
   // controller was unreachable. Must be called on shard 0, like start() and stop().
   [[nodiscard]] runtime::task<bool> report();
-  [[nodiscard]] runtime::task<void> start();
-  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> start() override;
+  runtime::task<void> stop() override;
 
   // One actionable message for each corrupt or stalled replica. Thread-safe.
-  [[nodiscard]] std::vector<std::string> problems() const;
+  [[nodiscard]] std::vector<std::string> problems(const metadata::MetadataImage*) const override;
 
  private:
   struct ShardState;
