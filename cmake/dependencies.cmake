@@ -12,7 +12,6 @@ endif()
 
 find_package(Threads REQUIRED)
 find_package(fmt REQUIRED)
-find_package(spdlog REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json url)
@@ -20,11 +19,6 @@ find_package(prometheus-cpp CONFIG REQUIRED)
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 if(BUILD_TESTING)
   find_package(GTest REQUIRED)
-endif()
-
-if(NOT SPDLOG_FMT_EXTERNAL AND NOT SPDLOG_FMT_EXTERNAL_HO)
-  message(FATAL_ERROR "spdlog ${spdlog_VERSION} in ${spdlog_DIR} bundles a copy of fmt that conflicts with fmt ${fmt_VERSION}. "
-                      "Install one built with SPDLOG_FMT_EXTERNAL, such as Debian's, or conda-forge's 'spdlog>=1.15'.")
 endif()
 
 # The Debian packages of these libraries have no CMake configuration.
@@ -74,7 +68,7 @@ endforeach()
 
 # Replace only the library files, and keep the headers and definitions of the system's packages.
 if(MOLDAU_STATIC_LIBRARIES)
-  foreach(library fmt::fmt=fmt spdlog::spdlog=spdlog prometheus-cpp::core=prometheus-cpp-core)
+  foreach(library fmt::fmt=fmt prometheus-cpp::core=prometheus-cpp-core)
     string(REPLACE "=" ";" library ${library})
     list(GET library 0 target)
     list(GET library 1 name)

@@ -1,6 +1,6 @@
 # One library per directory, from the lowest layer up: a library links only libraries listed before it.
 # tools/layers/check enforces the same layering for #include lines.
-moldau_module(base LIBRARIES fmt::fmt spdlog::spdlog moldau_isal)
+moldau_module(base LIBRARIES fmt::fmt Threads::Threads moldau_isal)
 moldau_generated_messages()
 moldau_module(protocol LIBRARIES moldau_base ZLIB::ZLIB moldau_zstd moldau_lz4 moldau_snappy moldau_xxhash
                        TEST_LIBRARIES moldau_protocol_json
@@ -23,7 +23,7 @@ moldau_module(balancer NO_SANITIZED_TESTS LIBRARIES moldau_client moldau_planner
 moldau_module(quorum/raft LIBRARIES moldau_protocol Boost::json)
 include(configs)
 moldau_module(metadata LIBRARIES moldau_protocol moldau_re2 SOURCES ${configs_generated})
-moldau_module(objects LIBRARIES moldau_runtime moldau_pugixml OpenSSL::Crypto Boost::json)
+moldau_module(objects LIBRARIES moldau_metadata moldau_runtime moldau_pugixml OpenSSL::Crypto Boost::json)
 moldau_module(security/quotas LIBRARIES moldau_metadata)
 moldau_module(controller LIBRARIES moldau_quotas moldau_sasl)
 moldau_module(replicas/replication LONG_TESTS LIBRARIES moldau_protocol)

@@ -17,7 +17,6 @@ dependencies:
   - pugixml
   - re2
   - snappy
-  - spdlog>=1.15
   - xxhash
   - zlib
   - zstd

@@ -18,6 +18,16 @@ void set_log_level(LogLevel level);
 [[nodiscard]] LogLevel log_level();
 // Replaces the sink (for tests and the simulator); null restores standard error.
 void set_log_sink(std::function<void(LogLevel, std::string_view)> sink);
+// Changes the form of the lines on standard error to one JSON object each, with `time`, `level` and `message`.
+void set_log_as_json(bool is_json);
+// From now on, a thread writes the lines, so that no caller waits for standard error. While that is blocked, up to 1
+// MiB of lines wait; further ones are dropped and counted.
+void start_log_thread();
+// Waits up to a second for the lines that the thread has not written yet. Call it before the process exits.
+void flush_log();
+
+// Writes `text` as it is, in order with the lines.
+void write_to_log(std::string_view text);
 void log_line(LogLevel level, std::string_view text);
 
 template <class... Args>

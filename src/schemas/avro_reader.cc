@@ -119,7 +119,7 @@ avro_value_iface_t AvroReader::make_interface() {
     OpenValue& record = value_at(self);
     const AvroType::Field& field = record.type->fields[index];
     record.reader->begin_child(record);
-    append_string(json_at(self), field.name);
+    append_json_string(json_at(self), field.name);
     json_at(self) += ':';
     return record.reader->open(*field.type, child);
   };
@@ -141,7 +141,7 @@ avro_value_iface_t AvroReader::make_interface() {
     const AvroType& branch = *choice.type->children[static_cast<size_t>(index)];
     if (choice.type->needs_branch_name && branch.kind != AVRO_NULL) {
       json_at(self) += '{';
-      append_string(json_at(self), branch.name);
+      append_json_string(json_at(self), branch.name);
       json_at(self) += ':';
       choice.closing_bracket = '}';
     }
@@ -182,7 +182,7 @@ int AvroReader::put_integer(const AvroType& type, int64_t number) {
 
 int AvroReader::put_text(std::string_view text) {
   if (!is_utf8(text)) return reject("a string is not UTF-8");
-  append_string(json_, text);
+  append_json_string(json_, text);
   scratch_.release();
   return 0;
 }
@@ -192,9 +192,9 @@ int AvroReader::put_bytes(const AvroType& type, ByteView bytes) {
   if (type.logical == decimal || type.logical == big_decimal) {
     const auto text = type.logical == decimal ? format_decimal(bytes, type.scale) : format_big_decimal(bytes);
     if (!text) return reject("a decimal is empty, malformed or too long");
-    append_string(json_, *text);
+    append_json_string(json_, *text);
   } else if (type.logical == uuid) {
-    append_string(json_, format_uuid(bytes));
+    append_json_string(json_, format_uuid(bytes));
   } else if (type.logical == duration) {
     const auto part = [bytes](size_t index) { return std::byteswap(load_be<uint32_t>(&bytes[4 * index])); };
     json_ += fmt::format(R"({{"months":{},"days":{},"milliseconds":{}}})", part(0), part(1), part(2));

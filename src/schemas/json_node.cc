@@ -115,7 +115,7 @@ result<JsonNode, std::string> parse_json(std::string_view text, size_t max_bytes
 
 void append_json(std::string& json, const JsonNode& node) {
   using enum JsonNode::Kind;
-  if (node.kind == string) return append_string(json, node.text);
+  if (node.kind == string) return append_json_string(json, node.text);
   if (node.kind != array && node.kind != object) {
     json += node.text;
     return;
@@ -124,7 +124,7 @@ void append_json(std::string& json, const JsonNode& node) {
   for (const JsonNode& child : node.children) {
     if (&child != node.children.data()) json += ',';
     if (node.kind == object) {
-      append_string(json, child.name);
+      append_json_string(json, child.name);
       json += ':';
     }
     append_json(json, child);

@@ -7,11 +7,9 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/json_string.h"
 
 namespace moldau::schemas {
-
-// `text` must be UTF-8. Besides what JSON requires, this escapes DEL and the C1 controls.
-void append_string(std::string& json, std::string_view text);
 
 // Appends a string with the bytes in base64.
 void append_base64(std::string& json, ByteView bytes);

@@ -242,13 +242,14 @@ void ProtobufPrinter::print_scalar(const FieldDescriptor& field, WireValue value
     case FieldDescriptor::TYPE_ENUM: {
       const pb::EnumValueDescriptor* symbol = field.enum_type()->FindValueByNumber(static_cast<int32_t>(low_bits));
       if (symbol == nullptr) return append_number(json_, static_cast<int32_t>(low_bits));
-      if (field.enum_type()->full_name() != "google.protobuf.NullValue") return append_string(json_, symbol->name());
+      if (field.enum_type()->full_name() != "google.protobuf.NullValue")
+        return append_json_string(json_, symbol->name());
       json_ += "null";
       return;
     }
     case FieldDescriptor::TYPE_STRING:
       if (!is_utf8(value.bytes)) throw Unprintable{fmt::format("the string {} is not UTF-8", field.full_name())};
-      return append_string(json_, value.bytes);
+      return append_json_string(json_, value.bytes);
     default:
       return append_base64(json_, as_bytes(value.bytes));
   }
@@ -304,7 +305,7 @@ bool ProtobufPrinter::print_any(const pb::Descriptor& any, std::string_view url,
   if (type == nullptr || !is_utf8(url)) return false;
   const bool is_inline = type->well_known_type() == pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED;
   json_ += "{\"@type\":";
-  append_string(json_, url);
+  append_json_string(json_, url);
   if (!is_inline) json_ += ",\"value\":";
   print_bytes_as(*type, bytes, is_inline);
   json_ += '}';

@@ -41,16 +41,16 @@ void append_numbered_value(std::string& json, const pb::UnknownField& field, int
     case pb::UnknownField::TYPE_VARINT:
       return append_number(json, static_cast<int64_t>(field.varint()));
     case pb::UnknownField::TYPE_FIXED32:
-      return append_string(json, fmt::format("0x{:08x}", field.fixed32()));
+      return append_json_string(json, fmt::format("0x{:08x}", field.fixed32()));
     case pb::UnknownField::TYPE_FIXED64:
-      return append_string(json, fmt::format("0x{:016x}", field.fixed64()));
+      return append_json_string(json, fmt::format("0x{:016x}", field.fixed64()));
     case pb::UnknownField::TYPE_GROUP:
       json += '{';
       append_numbered_fields(json, field.group(), depth + 1);
       json += '}';
       return;
     case pb::UnknownField::TYPE_LENGTH_DELIMITED:
-      if (is_plain_text(field.length_delimited())) return append_string(json, field.length_delimited());
+      if (is_plain_text(field.length_delimited())) return append_json_string(json, field.length_delimited());
       if (!append_if_message(json, field.length_delimited(), depth))
         append_base64(json, as_bytes(field.length_delimited()));
   }

@@ -189,7 +189,7 @@ std::string describe_schema(const Decoded& decoded) {
   const auto add = [&json](std::string_view name, std::string_view text) {
     if (text.empty()) return;
     json += fmt::format(",\"{}\":", name);
-    append_string(json, text);
+    append_json_string(json, text);
   };
   add("format", decoded.format);
   if (decoded.id && decoded.id->kind != SchemaId::Kind::guid)

@@ -41,11 +41,11 @@ void append_json_field(std::string& json, std::string_view name, const std::opti
   else if (!decoded.json.empty())
     begin("") += decoded.json;
   else if (is_utf8(as_text(*bytes)))
-    schemas::append_string(begin(""), as_text(*bytes));
+    append_json_string(begin(""), as_text(*bytes));
   else
     schemas::append_base64(begin("_base64"), *bytes);
   if (const std::string schema = schemas::describe_schema(decoded); !schema.empty()) begin("_schema") += schema;
-  if (!decoded.error.empty()) schemas::append_string(begin("_error"), to_utf8(decoded.error));
+  if (!decoded.error.empty()) append_json_string(begin("_error"), to_utf8(decoded.error));
   if (decoded.json.empty())
     if (const auto guess = schemas::guess_json(decoded)) begin("_guess") += *guess;
 }
@@ -53,7 +53,7 @@ void append_json_field(std::string& json, std::string_view name, const std::opti
 std::string json_text(const client::TopicPartition& partition, const client::FetchedRecord& record,
                       const DecodedRecord& decoded) {
   std::string json = R"({"topic":)";
-  schemas::append_string(json, to_utf8(partition.topic));
+  append_json_string(json, to_utf8(partition.topic));
   json += fmt::format(R"(,"partition":{},"offset":{},"timestamp":{})", partition.partition, record.offset,
                       record.timestamp_ms);
   if (record.timestamp_type == protocol::TimestampType::log_append_time)
@@ -62,7 +62,7 @@ std::string json_text(const client::TopicPartition& partition, const client::Fet
   append_json_field(json, "value", record.value, decoded.value);
   for (const auto& header : record.headers) {
     json += &header == record.headers.data() ? R"(,"headers":[{"name":)" : R"(,{"name":)";
-    schemas::append_string(json, to_utf8(header.first));
+    append_json_string(json, to_utf8(header.first));
     append_json_field(json, "value", header.second, {});
     json += '}';
   }

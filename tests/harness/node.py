@@ -80,7 +80,22 @@ class Node:
 
     @property
     def log_file(self):
+        self.wait_for_log()
         return self.directory / "node.log"
+
+    def wait_for_log(self):
+        """Waits until all that the node has logged is in its file: a line makes the thread that writes it runnable at once."""
+        deadline = time.monotonic() + 5
+        while self.is_writing_log() and time.monotonic() < deadline:
+            time.sleep(0.001)
+
+    def is_writing_log(self):
+        if self.target == "kafka" or not self.running():
+            return False
+        try:
+            return any(re.search(r"\(log\) [RD]", stat.read_text()) for stat in pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/stat"))
+        except OSError:
+            return False
 
     def command(self):
         """Prepares the node's directory and returns the command line that starts it."""
@@ -151,6 +166,7 @@ class Node:
     def end(self, sig, seconds):
         if self.process is None:
             return 0
+        self.wait_for_log()
         process, self.process, self.frozen = self.process, None, False
         process.send_signal(sig)
         try:

@@ -62,7 +62,6 @@ bool exposes_plaintext_listener(const metadata::NetworkConfig& network) {
 }
 
 int run(Arguments& arguments) {
-  log_info("starting {}", describe_build());
   std::optional<SecureNode> secure;
   if (arguments.is_secure) {
     auto prepared = prepare_secure_node(
@@ -78,6 +77,9 @@ int run(Arguments& arguments) {
   if (arguments.shards > 0) arguments.config.overrides.push_back("moldau.shards=" + std::to_string(arguments.shards));
   auto config = load_config(arguments.config);
   if (!config) return 2;
+  const bool is_json = metadata::node_value<"moldau.log.format">(config->static_config) == "json";
+  set_log_as_json(is_json);
+  log_info("starting {}", describe_build());
   if (arguments.config.file.empty() && exposes_plaintext_listener(config->node.network)) {
     fmt::print(stderr,
                "moldau: without a configuration file, a node accepts only local connections: add --secure to accept "
@@ -89,6 +91,7 @@ int run(Arguments& arguments) {
   make_absolute(config->node.logs.metadata_log_dir);
   for (const std::string& warning : config->warnings) log_warning("{}", warning);
   raise_open_file_limit();
+  start_log_thread();
   server::RunOptions options;
   options.on_starting = [loaded_config = *config](server::Node& node) -> std::shared_ptr<void> {
     auto http = loaded_config.node.extensions.http_port ? start_http(node, loaded_config) : nullptr;
@@ -105,9 +108,10 @@ int run(Arguments& arguments) {
     if (const char* message = std::getenv("MOLDAU_READY_MESSAGE")) log_info("{}", message);
   };
   const auto outcome = server::run_server(std::move(*config), std::move(options));
-  if (outcome) return 0;
-  fmt::print(stderr, "moldau: {}\n", outcome.error());
-  return 1;
+  if (!outcome && is_json) log_error("{}", outcome.error());
+  if (!outcome && !is_json) write_to_log(fmt::format("moldau: {}\n", outcome.error()));
+  flush_log();
+  return outcome ? 0 : 1;
 }
 
 }  // namespace

@@ -23,6 +23,7 @@ namespace moldau::runtime {
   for (std::filesystem::directory_iterator it("/proc/self/fd", error), end; !error && it != end; it.increment(error))
     if (const long descriptor = std::strtol(it->path().filename().c_str(), nullptr, 10); descriptor > STDERR_FILENO)
       shutdown(static_cast<int>(descriptor), SHUT_RDWR);
+  flush_log();
   _exit(exit_code);
 }
 
