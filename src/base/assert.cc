@@ -1,19 +1,17 @@
 #include "base/assert.h"
 
-#include <execinfo.h>
-#include <unistd.h>
-
+#include <csignal>
 #include <cstdio>
-#include <cstdlib>
+
+#include "base/crash.h"
 
 namespace moldau {
 
 void assertion_failed(const char* expression, const char* file, int line, const char* reason) {
-  std::fprintf(stderr, "moldau: assertion failed: %s (%s:%d)%s%s\n", expression, file, line, reason ? ": " : "",
-               reason ? reason : "");
-  void* frames[64];
-  backtrace_symbols_fd(frames, backtrace(frames, 64), STDERR_FILENO);
-  std::abort();
+  char cause[1000];
+  std::snprintf(cause, sizeof cause, "assertion failed: %s (%s:%d)%s%s", expression, file, line, reason ? ": " : "",
+                reason ? reason : "");
+  crash(cause, SIGABRT);
 }
 
 }  // namespace moldau

@@ -14,7 +14,9 @@
 #include <stop_token>
 #include <thread>
 
+#include "base/crash.h"
 #include "base/log.h"
+#include "cli/build_info.h"
 #include "cli/commands.h"
 #include "cli/config_file.h"
 #include "server/run_server.h"
@@ -122,6 +124,7 @@ ExitCode run_dev(const DevOptions& options) {
     return ExitCode::usage;
   }
   set_log_level(LogLevel::error);
+  report_crashes(describe_build());
   server::RunOptions run_options;
   // Do not start the parent-watching thread any earlier: it must inherit the node's signal mask, or it could receive
   // the shutdown signals that the node waits for.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/crash.h"
 #include "base/log.h"
 #include "cli/build_info.h"
 #include "cli/commands.h"
@@ -92,6 +93,7 @@ int run(Arguments& arguments) {
   for (const std::string& warning : config->warnings) log_warning("{}", warning);
   raise_open_file_limit();
   start_log_thread();
+  report_crashes(describe_build());
   server::RunOptions options;
   options.on_starting = [loaded_config = *config](server::Node& node) -> std::shared_ptr<void> {
     auto http = loaded_config.node.extensions.http_port ? start_http(node, loaded_config) : nullptr;

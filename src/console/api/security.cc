@@ -33,7 +33,8 @@ task<Insiders> find_insiders(client::Cluster& cluster, const ApiRequest& request
   const auto& advertised = status->node.network.advertised_listeners;
   Insiders insiders{.user_host = request.client_host, .node_host = advertised.empty() ? "" : advertised.front().host};
   if (request.user) insiders.user.name = *request.user;
-  insiders.nodes = co_await server::node_principals(cluster.environment(), status->node.network, status->config);
+  insiders.nodes =
+      co_await server::node_principals(cluster.environment(), status->node.network, status->config.unparsed());
   co_return insiders;
 }
 

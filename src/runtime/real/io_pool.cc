@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <ctime>
 
+#include "base/crash.h"
+
 namespace moldau::runtime::real {
 
 int64_t monotonic_us() {
@@ -74,6 +76,7 @@ int64_t IoPool::without_progress_us() {
 }
 
 void IoPool::worker_loop(Worker& worker) {
+  reserve_crash_stack();
   if (priority_ == Priority::low) lower_thread_priority();
   std::unique_lock lock(mutex_);
   while (true) {

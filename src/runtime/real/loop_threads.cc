@@ -1,5 +1,6 @@
 #include "runtime/real/loop_threads.h"
 
+#include "base/crash.h"
 #include "runtime/real/heap_trimmer.h"
 
 namespace moldau::runtime::real {
@@ -19,6 +20,7 @@ void LoopThreads::run() {
 }
 
 void LoopThreads::work(Loop* loop) {
+  reserve_crash_stack();
   while (true) {
     const bool has_ended = loop != nullptr && loop->main();
     trim_end_of_own_arena();

@@ -74,6 +74,13 @@ def test_needs_only_the_c_library(world):
     check(program.stat().st_size < 35e6, f"the binary is {program.stat().st_size:,} bytes")
 
 
+def test_symbols_belong_to_the_binary(world):
+    symbols, program = world.package("moldau-*.debug", None), bare_root(world) / "moldau" / "moldau"
+    check(symbols.name in run("readelf", "-p", ".gnu_debuglink", program), "the binary does not name its symbols")
+    entry = re.search(r"Entry point address: +(\S+)", run("readelf", "-h", program))[1]
+    check("_start" in run("addr2line", "-fe", symbols, entry), "the symbols do not resolve an address")
+
+
 def test_runs_standalone(world):
     """The binary works as server and client in an otherwise empty chroot, in any locale and time zone."""
     root = bare_root(world)
