@@ -46,6 +46,20 @@ def test_every_broker_has_the_history_of_the_whole_cluster(world):
     check(leader["broker"] == 3 and any(leader["produce_ms"]["p99"]), f"the produce latency of broker 3: {leader}")
 
 
+def test_fourth_broker_samples_only_once_it_is_used(world):
+    cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=4)
+    cluster.run([cluster.controller, *cluster.brokers[:3]])
+    cluster.start()
+
+    def sample_count(number):
+        return len(json.loads(cluster.broker(number).http("/api/history"))["times"])
+
+    before = sample_count(1)
+    eventually(lambda: sample_count(1) >= before + 2, "the first broker samples")
+    equal(sample_count(4), 0, "the samples of the fourth broker")
+    eventually(lambda: sample_count(4), "the fourth broker samples")
+
+
 def test_dead_broker_that_is_not_fenced_yet(world):
     """The other brokers still list groups, and a lag that cannot be measured is a gap and not zero."""
     cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)

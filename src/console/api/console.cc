@@ -127,11 +127,24 @@ class Console final : public http::PageHandler {
     constexpr int64_t startup_poll_ms = 1000;
     while (!is_stopping_) {
       const bool is_ready = node_.is_ready();
-      if (is_ready) request_sample();
+      if (is_ready && keeps_history()) request_sample();
       const int64_t wait_ms = is_ready ? history_.interval_ms() : startup_poll_ms;
       co_await stopping_.wait_until(shard().now_us() + 1000 * wait_ms);
     }
     co_await requests_.join();
+  }
+
+  // A sample asks every broker. So that this work grows only linearly with them, a few sample all the time, and the
+  // others while somebody uses their console.
+  [[nodiscard]] bool keeps_history() const {
+    constexpr int64_t day_ms = 24 * 3'600'000;
+    constexpr int always_sampling_brokers = 3;
+    if (used_ms_ && environment_->uptime_ms() - *used_ms_ < day_ms) return true;
+    int lower_brokers = 0;
+    const metadata::MetadataImagePtr image = node_.image();
+    for (const auto& [id, broker] : image->brokers)
+      lower_brokers += !broker->fenced && id < node_.broker().config.node_id.value();
+    return lower_brokers < always_sampling_brokers;
   }
 
   void request_sample() {
@@ -156,6 +169,7 @@ class Console final : public http::PageHandler {
     const bool needs_login = !access.mechanisms.empty();
     const std::string resource = api_request.path.empty() ? "" : api_request.path.front();
     const int64_t now_ms = environment_->uptime_ms();
+    used_ms_ = now_ms;
     api_request.node = &node_;
     api_request.codec = &codec_;
     api_request.history = &history_;
@@ -291,6 +305,7 @@ class Console final : public http::PageHandler {
   std::thread thread_;
   // Accessed only on the console thread:
   bool is_stopping_ = false;
+  std::optional<int64_t> used_ms_;  // the latest API request, by the uptime
   runtime::Signal stopping_;
   runtime::Scope requests_;
   std::set<client::Cluster*> active_clients_;
