@@ -36,14 +36,6 @@ moldau_system_library(moldau_snappy snappy.h snappy)
 moldau_system_library(moldau_xxhash xxhash.h xxhash)
 moldau_system_library(moldau_pugixml pugixml.hpp pugixml)
 moldau_system_library(moldau_protobuf google/protobuf/compiler/parser.h protobuf)
-# conda-forge has no Avro C, and its compiler does not know Debian's library directory. The headers are found below.
-find_library(moldau_avro_path avro PATH_SUFFIXES ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu REQUIRED)
-add_library(moldau_avro INTERFACE)
-target_link_libraries(moldau_avro INTERFACE ${moldau_avro_path})
-if(MOLDAU_STATIC_LIBRARIES)
-  moldau_system_library(moldau_jansson jansson.h jansson)
-  target_link_libraries(moldau_avro INTERFACE moldau_jansson)
-endif()
 
 # Releases of RE2 since 2023 depend on Abseil, which their CMake configuration links.
 find_package(re2 CONFIG QUIET)
@@ -57,7 +49,7 @@ endif()
 # and GSSAPI are loaded at run time. The symlinks let a toolchain with its own C library use them without seeing the
 # rest of /usr/include.
 file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/include)
-foreach(header avro/value.h protozero/pbf_reader.hpp curl/curl.h gssapi/gssapi_ext.h)
+foreach(header protozero/pbf_reader.hpp curl/curl.h gssapi/gssapi_ext.h)
   get_filename_component(library ${header} DIRECTORY)
   find_path(moldau_${library}_include ${header} REQUIRED)
   if(NOT moldau_${library}_include IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)

@@ -34,7 +34,7 @@ moldau_module(share/partition LIBRARIES moldau_share_state)
 moldau_module(schedules/delivery LIBRARIES moldau_protocol)
 include(access)
 moldau_module(security LIBRARIES moldau_metadata moldau_sasl SOURCES ${access_generated})
-moldau_module(schemas LIBRARIES moldau_runtime moldau_avro moldau_protobuf moldau_re2 Boost::json Boost::url)
+moldau_module(schemas LIBRARIES moldau_runtime moldau_protobuf moldau_re2 Boost::json Boost::url)
 moldau_module(telemetry LIBRARIES moldau_metadata)
 # The tests of these modules run a complete node (server/node_for_test.h).
 set(moldau_node_for_test moldau_server moldau_protocol_json)

@@ -1,4 +1,4 @@
-# A current GCC and Moldau's dependencies from conda-forge. protozero and Avro C must come from the system (docs/building.md).
+# A current GCC and Moldau's dependencies from conda-forge. protozero must come from the system (docs/building.md).
 channels: [conda-forge]
 dependencies:
   - gxx_linux-64>=15

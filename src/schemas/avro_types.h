@@ -1,18 +1,28 @@
-// The types of an Avro schema (Avro specification 1.12). libavro parses the schema and resolves its names, but drops
-// logical types and defaults, so this graph adds them.
+// The types of an Avro schema (Avro specification 1.12), as a graph with resolved names.
 #pragma once
-
-#include <avro/schema.h>
-
-#include <deque>
-#include <map>
-#include <memory_resource>
 
 #include "schemas/json_node.h"
 #include "schemas/logical_values.h"
 #include "schemas/schema.h"
 
 namespace moldau::schemas {
+
+enum class AvroKind : uint8_t {
+  null,
+  boolean,
+  int32,
+  int64,
+  float32,
+  float64,
+  bytes,
+  string,
+  record,
+  enumeration,
+  array,
+  map,
+  fixed,
+  choice
+};
 
 struct AvroType {
   struct Field {
@@ -22,8 +32,7 @@ struct AvroType {
   };
   enum class Logical : uint8_t { none, decimal, big_decimal, uuid, duration, time };
 
-  avro_type_t kind = AVRO_NULL;  // never AVRO_LINK
-  avro_schema_t schema = nullptr;
+  AvroKind kind = AvroKind::null;         // a union is a `choice`
   std::string name;                       // the full name of a named type, or else "int", "array" and so on
   std::vector<Field> fields;              // of a record
   std::vector<const AvroType*> children;  // a union's branches, or the items of an array or map
@@ -34,24 +43,6 @@ struct AvroType {
   TimeUnit time_unit;
   int64_t scale = 0;
   int64_t precision = 0;
-};
-
-class AvroTypes {
- public:
-  [[nodiscard]] static result<std::unique_ptr<AvroTypes>, std::string> parse(const SchemaSource& source);
-
-  [[nodiscard]] const AvroType& root() const { return *root_; }
-  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
-
- private:
-  const AvroType* add(const JsonNode& json, avro_schema_t schema);
-
-  JsonNode json_;
-  std::pmr::monotonic_buffer_resource arena_;  // owns libavro's schema
-  std::deque<AvroType> types_;
-  std::map<avro_schema_t, const AvroType*> named_types_;
-  const AvroType* root_ = nullptr;
-  size_t memory_bytes_ = 0;
 };
 
 // Converts Avro's binary encoding to JSON, and back. See Schema::decode() and Schema::encode().

@@ -1,5 +1,4 @@
-// Writes a JSON value in Avro's binary encoding. The bytes are written directly, because libavro's values cannot take
-// back a union branch that turns out not to fit, and their size has no bound.
+// Writes a JSON value in Avro's binary encoding.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -71,37 +70,37 @@ Written AvroWriter::write(const AvroType& type, const JsonNode& value) {
 
 Written AvroWriter::write_value(const AvroType& type, const JsonNode& value) {
   switch (type.kind) {
-    case AVRO_NULL:
+    case AvroKind::null:
       if (value.kind != JsonKind::null) return expected("null", value);
       return {};
-    case AVRO_BOOLEAN:
+    case AvroKind::boolean:
       if (value.kind != JsonKind::boolean) return expected("true or false", value);
       bytes_.push_back(std::byte{value.text == "true"});
       return {};
-    case AVRO_INT32:
-    case AVRO_INT64:
+    case AvroKind::int32:
+    case AvroKind::int64:
       return write_integer(type, value);
-    case AVRO_FLOAT:
+    case AvroKind::float32:
       return write_floating_point<float>(value);
-    case AVRO_DOUBLE:
+    case AvroKind::float64:
       return write_floating_point<double>(value);
-    case AVRO_STRING:
+    case AvroKind::string:
       if (value.kind != JsonKind::string) return expected("a string", value);
       put_with_length(as_bytes(value.text));
       return {};
-    case AVRO_ENUM: {
+    case AvroKind::enumeration: {
       const auto symbol = std::ranges::find(type.symbols, value.text);
       if (value.kind != JsonKind::string || symbol == type.symbols.end())
         return expected("one of " + list_of(type.symbols, std::identity()), value);
       append_zigzag(bytes_, symbol - type.symbols.begin());
       return {};
     }
-    case AVRO_BYTES:
-    case AVRO_FIXED:
+    case AvroKind::bytes:
+    case AvroKind::fixed:
       return write_bytes(type, value);
-    case AVRO_RECORD:
+    case AvroKind::record:
       return write_record(type, value);
-    case AVRO_UNION:
+    case AvroKind::choice:
       return write_union(type, value);
     default:
       return write_collection(type, value);
@@ -112,11 +111,11 @@ Written AvroWriter::write_integer(const AvroType& type, const JsonNode& value) {
   const bool is_time = type.logical == AvroType::Logical::time;
   const auto number =
       is_time && value.kind == JsonKind::string ? parse_time(value.text, type.time_unit) : value.integer();
-  if (number && (type.kind == AVRO_INT64 || std::in_range<int32_t>(*number))) {
+  if (number && (type.kind == AvroKind::int64 || std::in_range<int32_t>(*number))) {
     append_zigzag(bytes_, *number);
     return {};
   }
-  if (!is_time) return expected(type.kind == AVRO_INT64 ? "a 64-bit integer" : "a 32-bit integer", value);
+  if (!is_time) return expected(type.kind == AvroKind::int64 ? "a 64-bit integer" : "a 32-bit integer", value);
   std::string example;
   append_time(example, 0, type.time_unit);
   return expected(fmt::format("a number, or a string such as {}", example), value);
@@ -180,17 +179,17 @@ Written AvroWriter::write_bytes(const AvroType& type, const JsonNode& value) {
     wanted = "an object with months, days and milliseconds";
   } else {
     if (value.kind == JsonKind::string) bytes = from_base64(value.text);
-    wanted = type.kind == AVRO_FIXED ? fmt::format("{} bytes in base64", type.size) : "bytes in base64";
+    wanted = type.kind == AvroKind::fixed ? fmt::format("{} bytes in base64", type.size) : "bytes in base64";
   }
-  if (!bytes || (type.kind == AVRO_FIXED && bytes->size() != type.size)) return expected(wanted, value);
+  if (!bytes || (type.kind == AvroKind::fixed && bytes->size() != type.size)) return expected(wanted, value);
   spent_bytes_ += bytes->size();
-  if (type.kind == AVRO_BYTES) append_zigzag(bytes_, std::ssize(*bytes));
+  if (type.kind == AvroKind::bytes) append_zigzag(bytes_, std::ssize(*bytes));
   put(*bytes);
   return {};
 }
 
 Written AvroWriter::write_collection(const AvroType& type, const JsonNode& value) {
-  const bool is_map = type.kind == AVRO_MAP;
+  const bool is_map = type.kind == AvroKind::map;
   if (value.kind != (is_map ? JsonKind::object : JsonKind::array))
     return expected(is_map ? "an object" : "an array", value);
   if (!value.children.empty()) append_zigzag(bytes_, std::ssize(value.children));
@@ -240,7 +239,7 @@ Written AvroWriter::write_union(const AvroType& type, const JsonNode& value) {
   if (named && type.needs_branch_name) return try_branch(type, *named, value.children.front());
   Mismatch closest;  // from the branch that came furthest
   for (size_t index = 0; index < type.children.size(); ++index) {
-    if (type.children[index]->kind == AVRO_NULL && value.kind != JsonKind::null) continue;
+    if (type.children[index]->kind == AvroKind::null && value.kind != JsonKind::null) continue;
     Written outcome = try_branch(type, index, value);
     if (outcome || spent_bytes_ > max_bytes_) return outcome;
     if (!type.needs_branch_name || outcome.error().path.size() > closest.path.size()) closest = outcome.error();

@@ -1,4 +1,4 @@
-// Says where and why a JSON value does not fit a schema, for the Avro and Protobuf writers.
+// Says where and why a value does not fit its Avro or Protobuf schema.
 #pragma once
 
 #include <fmt/format.h>
