@@ -60,7 +60,7 @@ void apply_connect_type(const ConnectType& type, JsonNode& value) {
 }  // namespace
 
 std::optional<std::string> read_connect_json(ByteView bytes, size_t max_bytes) {
-  if (!as_text(bytes).starts_with(R"({"schema":{"type":)")) return std::nullopt;
+  if (!as_text(bytes).starts_with(connect_json_prefix)) return std::nullopt;
   auto envelope = parse_json(as_text(bytes), max_bytes);
   if (!envelope || envelope->children.size() != 2 || envelope->children[1].name != "payload") return std::nullopt;
   apply_connect_type(connect_type_of(envelope->children[0]), envelope->children[1]);

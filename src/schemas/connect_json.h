@@ -9,6 +9,8 @@
 
 namespace moldau::schemas {
 
+inline constexpr std::string_view connect_json_prefix = R"({"schema":{"type":)";
+
 // Returns the payload with its decimals, dates and times as text. Returns nullopt if `bytes` is not such an envelope,
 // or needs more than `max_bytes` to parse.
 [[nodiscard]] std::optional<std::string> read_connect_json(ByteView bytes, size_t max_bytes);

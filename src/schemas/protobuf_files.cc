@@ -18,18 +18,12 @@
 #include <set>
 
 #include "base/base64.h"
-#include "schemas/protobuf_json.h"
 
 namespace moldau::schemas {
 
 namespace {
 
 using Loaded = result<void, std::string>;
-
-constexpr int max_proto_nesting = 32;  // the parser and the pool recurse
-constexpr size_t max_proto_tokens = 60'000;
-constexpr size_t bytes_per_proto_field = 400;
-constexpr size_t bytes_per_proto_message = 2'000;
 
 // Registries have these built in, so writers list no reference for them.
 struct CommonFile {
@@ -72,24 +66,15 @@ struct FirstError final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorColle
   std::string text;
 };
 
-// Checks the limits that the parser lacks. libprotobuf 3.21 does not know editions either, but their grammar is nearly
-// that of proto3, so this rewrites the edition statement. Returns whether there was one.
-result<bool, std::string> prepare_text(std::string& text) {
+// libprotobuf 3.21 does not know editions, but their grammar is nearly that of proto3, so this rewrites the edition
+// statement. Returns whether there was one.
+bool replace_edition(std::string& text) {
   FirstError errors;
   pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
   pb::io::Tokenizer tokens(&input, &errors);
-  int edition_line = -1;
-  int depth = 0;
-  for (size_t count = 0; tokens.Next(); ++count) {
-    const std::string& token = tokens.current().text;
-    if (count == 0 && token == "edition") edition_line = tokens.current().line;
-    depth = std::max(0, depth + (token == "{") - (token == "}"));
-    if (depth > max_proto_nesting) return fail(fmt::format("it is nested more than {} levels deep", max_proto_nesting));
-    if (count > max_proto_tokens) return fail(schema_too_large());
-  }
-  if (edition_line < 0) return false;
+  if (!tokens.Next() || tokens.current().text != "edition") return false;
   size_t start = 0;
-  while (edition_line-- > 0) start = text.find('\n', start) + 1;
+  for (int line = tokens.current().line; line > 0; --line) start = text.find('\n', start) + 1;
   start = text.find("edition", start);
   text.replace(start, text.find(';', start) - start, R"(syntax = "proto3")");
   return true;
@@ -98,14 +83,10 @@ result<bool, std::string> prepare_text(std::string& text) {
 result<pb::FileDescriptorProto, std::string> parse_file(std::string text) {
   pb::FileDescriptorProto file;
   if (const auto bytes = from_base64(text)) {
-    // A parsed message takes up to 150 bytes for two on the wire. The JSON form, which has a bound, stands in for it.
-    if (const auto json = read_protobuf(*file.GetDescriptor(), *bytes, max_schema_memory_bytes);
-        !json || std::ranges::count(*json, '{') > static_cast<ptrdiff_t>(max_proto_tokens))
-      return fail(json ? schema_too_large() : "as a FileDescriptorProto, " + json.error());
     if (!file.ParseFromArray(bytes->data(), static_cast<int>(bytes->size())))
       return fail(std::string("it is neither .proto text nor a FileDescriptorProto"));
   } else {
-    MOLDAU_TRY(const bool has_edition, prepare_text(text));
+    const bool has_edition = replace_edition(text);
     FirstError errors;
     pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
     pb::io::Tokenizer tokens(&input, &errors);
@@ -125,6 +106,34 @@ bool is_option_set(const auto& options, std::string_view name, std::string_view 
   });
 }
 
+// These drop what does not describe fields.
+void reduce(pb::EnumDescriptorProto& enumeration) {
+  const bool allows_alias = enumeration.options().allow_alias() || is_option_set(enumeration.options(), "allow_alias");
+  enumeration.clear_options();
+  enumeration.clear_reserved_range();
+  if (allows_alias) enumeration.mutable_options()->set_allow_alias(true);
+  for (auto& value : *enumeration.mutable_value()) value.clear_options();
+}
+
+void reduce(pb::DescriptorProto& message) {
+  const bool is_map_entry = message.options().map_entry() || is_option_set(message.options(), "map_entry");
+  message.clear_options();
+  message.clear_extension();
+  message.clear_extension_range();
+  message.clear_reserved_range();
+  if (is_map_entry) message.mutable_options()->set_map_entry(true);
+  for (auto& field : *message.mutable_field()) {
+    const bool is_packed = field.options().packed() || is_option_set(field.options(), "packed");
+    const bool has_packed =
+        field.options().has_packed() || is_packed || is_option_set(field.options(), "packed", "false");
+    field.clear_options();
+    if (has_packed) field.mutable_options()->set_packed(is_packed);
+  }
+  for (auto& oneof : *message.mutable_oneof_decl()) oneof.clear_options();
+  for (auto& nested : *message.mutable_nested_type()) reduce(nested);
+  for (auto& nested : *message.mutable_enum_type()) reduce(nested);
+}
+
 class FileLoader {
  public:
   explicit FileLoader(const SchemaSource& source) : source_(source) {}
@@ -135,51 +144,11 @@ class FileLoader {
  private:
   Loaded import(const std::string& name);
   Loaded build(const pb::FileDescriptorProto& file);
-  // These drop what does not describe fields, and estimate the memory. `scope_bytes` is the length of the name prefix.
-  void reduce(pb::DescriptorProto& message, size_t scope_bytes);
-  void reduce(pb::EnumDescriptorProto& enumeration, size_t scope_bytes);
 
   const SchemaSource& source_;
   ProtobufFiles files_;
   std::set<std::string> loading_;
 };
-
-void FileLoader::reduce(pb::EnumDescriptorProto& enumeration, size_t scope_bytes) {
-  const bool allows_alias = enumeration.options().allow_alias() || is_option_set(enumeration.options(), "allow_alias");
-  enumeration.clear_options();
-  enumeration.clear_reserved_range();
-  if (allows_alias) enumeration.mutable_options()->set_allow_alias(true);
-  files_.memory_bytes += bytes_per_proto_field + scope_bytes;
-  for (auto& value : *enumeration.mutable_value()) {
-    value.clear_options();
-    files_.memory_bytes += bytes_per_proto_field + scope_bytes + enumeration.name().size();
-  }
-}
-
-void FileLoader::reduce(pb::DescriptorProto& message, size_t scope_bytes) {
-  scope_bytes += message.name().size() + 1;
-  const bool is_map_entry = message.options().map_entry() || is_option_set(message.options(), "map_entry");
-  message.clear_options();
-  message.clear_extension();
-  message.clear_extension_range();
-  message.clear_reserved_range();
-  if (is_map_entry) message.mutable_options()->set_map_entry(true);
-  files_.memory_bytes += bytes_per_proto_message + scope_bytes;
-  for (auto& field : *message.mutable_field()) {
-    const bool is_packed = field.options().packed() || is_option_set(field.options(), "packed");
-    const bool has_packed =
-        field.options().has_packed() || is_packed || is_option_set(field.options(), "packed", "false");
-    field.clear_options();
-    if (has_packed) field.mutable_options()->set_packed(is_packed);
-    files_.memory_bytes += bytes_per_proto_field + scope_bytes;
-  }
-  for (auto& oneof : *message.mutable_oneof_decl()) {
-    oneof.clear_options();
-    files_.memory_bytes += bytes_per_proto_field + scope_bytes;
-  }
-  for (auto& nested : *message.mutable_nested_type()) reduce(nested, scope_bytes);
-  for (auto& nested : *message.mutable_enum_type()) reduce(nested, scope_bytes);
-}
 
 Loaded FileLoader::load(const std::string& name, std::string_view text) {
   MOLDAU_TRY(pb::FileDescriptorProto file, parse_file(std::string(text)));
@@ -190,10 +159,9 @@ Loaded FileLoader::load(const std::string& name, std::string_view text) {
   file.clear_extension();
   file.clear_weak_dependency();
   file.clear_source_code_info();
-  files_.memory_bytes += text.size();
-  for (auto& message : *file.mutable_message_type()) reduce(message, file.package().size());
-  for (auto& enumeration : *file.mutable_enum_type()) reduce(enumeration, file.package().size());
-  if (files_.memory_bytes > max_schema_memory_bytes) return fail(schema_too_large());
+  files_.memory_bytes += text.size() + 2 * file.SpaceUsedLong();
+  for (auto& message : *file.mutable_message_type()) reduce(message);
+  for (auto& enumeration : *file.mutable_enum_type()) reduce(enumeration);
   MOLDAU_CHECK(build(file));
   // The JSON mapping relies on the fields of the well-known types, so they must be the real ones.
   for (const char* type : special_types)

@@ -150,7 +150,6 @@ TEST(Protobuf, reads_descriptors_editions_and_imports) {
 }
 
 TEST(Protobuf, bounds_depth_and_size) {
-  EXPECT_THAT(decoded(proto3(repeated("message M {", 40) + repeated("}", 40)), ""), HasSubstr("nested more than 32"));
   const SchemaSource tree = proto3("message M { M m = 1; }");
   std::string nested;
   for (int level = 0; level < 110; ++level)  // each length is padded to two bytes

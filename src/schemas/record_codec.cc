@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/human_readable.h"
+#include "base/text.h"
 #include "schemas/connect_json.h"
 #include "schemas/json_node.h"
 #include "schemas/json_text.h"
@@ -42,16 +42,12 @@ void accept(Document document, Decoded& decoded) {
   decoded.error.clear();
 }
 
-std::optional<int32_t> parse_positive(std::string_view text) {
-  int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() && number > 0 ? std::optional(number) : std::nullopt;
-}
+std::optional<int32_t> parse_positive(std::string_view text) { return parse_number<int32_t>(text, 1); }
 
 }  // namespace
 
-RecordCodec::RecordCodec(CodecOptions options, Surroundings surroundings)
-    : options_(std::move(options)), cache_(options_.registry, std::move(surroundings)) {}
+RecordCodec::RecordCodec(CodecOptions options, Dependencies dependencies)
+    : options_(std::move(options)), cache_(options_.registry, std::move(dependencies)) {}
 
 result<void, std::string> RecordCodec::check_files() {
   const std::scoped_lock lock(mutex_);
@@ -65,7 +61,7 @@ result<void, std::string> RecordCodec::check_files() {
 
 Decoded RecordCodec::decode(std::string_view topic, Side side, ByteView bytes, Headers headers, size_t omitted_bytes) {
   const std::optional<Frame> frame = read_frame(side, bytes, headers);
-  Decoded decoded{.payload = frame ? frame->payload : bytes};
+  Decoded decoded{.payload = frame ? frame->payload : bytes, .codec = this};
   if (frame) decoded.id = frame->id;
   const bool uses_registry = frame && !options_.registry.url.empty();
   std::string path = choice_for(side).schema;
@@ -165,7 +161,16 @@ result<Encoder, std::string> RecordCodec::make_encoder(std::string_view topic, S
   return Encoder{encode, id};
 }
 
-std::optional<std::string> guess_json(const Decoded& decoded) {
+bool RecordCodec::may_be_guessed(const Decoded& decoded) {
+  const std::string_view text = as_text(decoded.payload);
+  const auto is_control = [](char c) {
+    return c >= 0 && c < ' ' && c != '\n' && c != '\r' && c != '\t' && c != '\x1b';
+  };
+  return decoded.id || !is_utf8(text) || std::ranges::any_of(text, is_control);
+}
+
+std::optional<std::string> RecordCodec::guess(const Decoded& decoded) {
+  if (!may_be_guessed(decoded)) return std::nullopt;
   constexpr size_t max_tree_bytes = 1 << 20;
   const std::string_view text = as_text(decoded.payload);
   if (decoded.id && (text.starts_with('{') || text.starts_with('[')))
@@ -174,11 +179,7 @@ std::optional<std::string> guess_json(const Decoded& decoded) {
       append_json(json, *tree);
       return json;
     }
-  const auto is_control = [](char c) {
-    return c >= 0 && c < ' ' && c != '\n' && c != '\r' && c != '\t' && c != '\x1b';
-  };
-  if (decoded.format == "avro" || (!decoded.id && is_utf8(text) && std::ranges::none_of(text, is_control)))
-    return std::nullopt;
+  if (decoded.format == "avro") return std::nullopt;
   if (ByteView rest = decoded.payload; decoded.id && (!take_type_name(rest).empty() || take_message_indexes(rest)))
     if (auto fields = protobuf_field_numbers(rest)) return fields;
   return protobuf_field_numbers(decoded.payload);

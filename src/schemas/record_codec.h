@@ -2,7 +2,7 @@
 // command line, the console and the doctor use.
 //
 // Its methods block on the registry, up to RegistryOptions::timeout_ms. They may be called on any thread, and those
-// that need a schema run one at a time. A process has at most one RecordCodec in use.
+// that need a schema run one at a time.
 #pragma once
 
 #include <mutex>
@@ -30,6 +30,8 @@ struct CodecOptions {
   }
 };
 
+class RecordCodec;
+
 // What is known about a key or value. All members are empty for data without a trace of a schema.
 struct Decoded {
   std::string json;   // empty unless it was decoded
@@ -39,6 +41,7 @@ struct Decoded {
   std::string_view format;  // "avro", "protobuf", "json" or "connect"; empty if unknown
   std::string type;
   ByteView payload;  // without the frame; points into the key or value
+  RecordCodec* codec = nullptr;
 };
 
 // Turns JSON text into a key or value. Fails with the field that does not fit.
@@ -49,7 +52,9 @@ struct Encoder {
 
 class RecordCodec {
  public:
-  explicit RecordCodec(CodecOptions options, Surroundings surroundings = Surroundings::real());
+  explicit RecordCodec(CodecOptions options, Dependencies dependencies = Dependencies::real());
+
+  virtual ~RecordCodec() = default;
 
   [[nodiscard]] const CodecOptions& options() const { return options_; }
 
@@ -58,13 +63,20 @@ class RecordCodec {
 
   // Uses the registry if `bytes` has a frame, and otherwise or after a failure the local file. `omitted_bytes` is how
   // much was truncated from `bytes`.
-  [[nodiscard]] Decoded decode(std::string_view topic, Side side, ByteView bytes, Headers headers,
-                               size_t omitted_bytes = 0);
+  [[nodiscard]] virtual Decoded decode(std::string_view topic, Side side, ByteView bytes, Headers headers,
+                                       size_t omitted_bytes = 0);
 
   // With `allows_files`, a choice that ends in .avsc, .proto or .json is a path. "latest" falls back to the directory.
   // The encoder must not outlive this codec.
-  [[nodiscard]] result<Encoder, std::string> make_encoder(std::string_view topic, Side side, const SchemaChoice& choice,
-                                                          bool allows_files);
+  [[nodiscard]] virtual result<Encoder, std::string> make_encoder(std::string_view topic, Side side,
+                                                                  const SchemaChoice& choice, bool allows_files);
+
+  // What can be shown of an undecoded payload: the JSON text that follows a frame, or the field numbers of what looks
+  // like Protobuf. Returns nullopt for plain text and for anything else.
+  [[nodiscard]] virtual std::optional<std::string> guess(const Decoded& decoded);
+
+ protected:
+  [[nodiscard]] static bool may_be_guessed(const Decoded& decoded);
 
  private:
   [[nodiscard]] const SchemaChoice& choice_for(Side side) const {
@@ -81,9 +93,9 @@ class RecordCodec {
   SchemaCache cache_;
 };
 
-// What can be shown of an undecoded payload: the JSON text that follows a frame, or the field numbers of what looks
-// like Protobuf. Returns nullopt for plain text and for anything else. Thread-safe.
-[[nodiscard]] std::optional<std::string> guess_json(const Decoded& decoded);
+[[nodiscard]] inline std::optional<std::string> guess_json(const Decoded& decoded) {
+  return decoded.codec == nullptr ? std::nullopt : decoded.codec->guess(decoded);
+}
 
 // Returns a JSON object with the format, id, type and file, as far as they are known; empty if none is.
 [[nodiscard]] std::string describe_schema(const Decoded& decoded);

@@ -26,7 +26,7 @@ class Codec : public testing::Test {
       if (found == responses_.end()) return runtime::TransferResponse{404, {}, to_bytes(R"({"error_code":40403})")};
       return runtime::TransferResponse{200, {}, to_bytes(found->second)};
     };
-    if (!codec_) codec_.emplace(options_, Surroundings{fetch, [this] { return now_ms_; }});
+    if (!codec_) codec_.emplace(options_, Dependencies{fetch, [this] { return now_ms_; }});
     return *codec_;
   }
 

@@ -55,7 +55,7 @@ result<void, std::string> check_registry_url(std::string_view url) {
   return {};
 }
 
-Surroundings Surroundings::real() {
+Dependencies Dependencies::real() {
   return {
       .fetch = [](const runtime::TransferRequest& request) { return runtime::real::CurlSession().perform(request); },
       .now_ms =
@@ -69,7 +69,7 @@ Surroundings Surroundings::real() {
 class Registry::Lookup {
  public:
   explicit Lookup(Registry& registry)
-      : registry_(registry), deadline_ms_(registry.surroundings_.now_ms() + registry.options_.timeout_ms) {}
+      : registry_(registry), deadline_ms_(registry.dependencies_.now_ms() + registry.options_.timeout_ms) {}
 
   // `what` names the schema in errors.
   result<RegisteredSchema, RegistryError> fetch_schema(const std::string& path, const std::string& what) {
@@ -143,7 +143,7 @@ class Registry::Lookup {
       return fail(RegistryError{ErrorKind::unavailable, fmt::format("the registry at {} {}", server.url, reason)});
     };
     const int64_t timeout_ms =
-        (deadline_ms_ - registry_.surroundings_.now_ms()) / static_cast<int64_t>(untried_servers);
+        (deadline_ms_ - registry_.dependencies_.now_ms()) / static_cast<int64_t>(untried_servers);
     if (timeout_ms <= 0) return unavailable("did not respond in time");
     const size_t base_bytes = path.starts_with("/apis/") ? server.url.find("/apis/ccompat/") : std::string::npos;
     runtime::TransferRequest request{.url = server.url.substr(0, base_bytes) + path,
@@ -154,7 +154,7 @@ class Registry::Lookup {
                                      .timeout_ms = timeout_ms,
                                      .max_response_bytes = remaining_bytes_};
     if (!server.authorization.empty()) request.headers.push_back("Authorization: " + server.authorization);
-    const auto response = registry_.surroundings_.fetch(request);
+    const auto response = registry_.dependencies_.fetch(request);
     if (!response && response.error().kind == runtime::TransferError::Kind::too_large)
       return unusable(fmt::format("the schema is larger than {}", format_size(max_schema_text_bytes)));
     if (!response) return unavailable("is unreachable: " + excerpt(response.error().message));
@@ -188,8 +188,8 @@ class Registry::Lookup {
   RegisteredSchema found_;
 };
 
-Registry::Registry(RegistryOptions options, Surroundings surroundings)
-    : options_(std::move(options)), surroundings_(std::move(surroundings)) {
+Registry::Registry(RegistryOptions options, Dependencies dependencies)
+    : options_(std::move(options)), dependencies_(std::move(dependencies)) {
   for (const std::string_view text : split_urls(options_.url)) {
     boost::urls::url url(text);
     const std::string user_info = url.has_userinfo() ? url.userinfo() : options_.user_info;

@@ -21,11 +21,11 @@ struct RegistryOptions {
 [[nodiscard]] result<void, std::string> check_registry_url(std::string_view url);
 
 // What the registry client and the cache need from outside; tests replace it.
-struct Surroundings {
+struct Dependencies {
   std::function<runtime::TransferResult(const runtime::TransferRequest&)> fetch;
   std::function<int64_t()> now_ms;  // monotonic
 
-  [[nodiscard]] static Surroundings real();
+  [[nodiscard]] static Dependencies real();
 };
 
 struct RegistryError {
@@ -46,7 +46,7 @@ struct RegisteredSchema {
 class Registry {
  public:
   // `options.url` must have passed check_registry_url().
-  Registry(RegistryOptions options, Surroundings surroundings);
+  Registry(RegistryOptions options, Dependencies dependencies);
 
   [[nodiscard]] result<RegisteredSchema, RegistryError> find(const SchemaId& id);
   // `version` is a number or "latest".
@@ -61,7 +61,7 @@ class Registry {
   };
 
   RegistryOptions options_;
-  Surroundings surroundings_;
+  Dependencies dependencies_;
   std::vector<Server> servers_;  // the first is the next to try
 };
 

@@ -1,8 +1,8 @@
 // A compiled Avro, Protobuf or JSON schema, which converts between a payload and JSON text. docs/schemas.md describes
 // the mapping. Knows neither registries nor schema ids. Not thread-safe.
 //
-// Schemas and payloads are untrusted, and the console handles them inside a broker. The libraries bound neither their
-// recursion nor their memory, so each format checks these limits before or while its library runs.
+// Schemas and payloads are untrusted. The limits here give common excesses a clear error; inside a node, IsolatedCodec
+// contains everything else.
 #pragma once
 
 #include <cstddef>

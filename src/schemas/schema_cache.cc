@@ -26,15 +26,15 @@ CompiledSchema compile_named(const SchemaSource& source, std::string_view name) 
 
 }  // namespace
 
-SchemaCache::SchemaCache(RegistryOptions registry, Surroundings surroundings) : surroundings_(std::move(surroundings)) {
-  if (!registry.url.empty()) registry_.emplace(std::move(registry), surroundings_);
+SchemaCache::SchemaCache(RegistryOptions registry, Dependencies dependencies) : dependencies_(std::move(dependencies)) {
+  if (!registry.url.empty()) registry_.emplace(std::move(registry), dependencies_);
 }
 
 const CompiledSchema* SchemaCache::cached(const Key& key) const {
   const auto found = entries_.find(key);
   if (found == entries_.end()) return nullptr;
   const Entry& entry = found->second;
-  return entry.expiry_ms == INT64_MAX || surroundings_.now_ms() < entry.expiry_ms ? &entry.schema : nullptr;
+  return entry.expiry_ms == INT64_MAX || dependencies_.now_ms() < entry.expiry_ms ? &entry.schema : nullptr;
 }
 
 CompiledSchema SchemaCache::store(const Key& key, CompiledSchema schema, int64_t expiry_ms) {
@@ -51,7 +51,7 @@ CompiledSchema SchemaCache::store(const Key& key, CompiledSchema schema, int64_t
 
 CompiledSchema SchemaCache::find(const SchemaId& id, size_t stream) {
   if (const CompiledSchema* schema = cached(id)) return *schema;
-  const int64_t start_ms = surroundings_.now_ms();
+  const int64_t start_ms = dependencies_.now_ms();
   if (start_ms < outage_end_ms_) return fail(outage_);
   Misses& misses = misses_[stream % misses_.size()];
   if (misses.count >= max_misses_in_a_row && start_ms < misses.last_ms + min_pause_ms)
@@ -59,7 +59,7 @@ CompiledSchema SchemaCache::find(const SchemaId& id, size_t stream) {
         fmt::format("the registry was not asked, because it did not know the last {} ids", max_misses_in_a_row));
 
   const auto found = registry_->find(id);
-  const int64_t now_ms = surroundings_.now_ms();
+  const int64_t now_ms = dependencies_.now_ms();
   const int64_t pause_ms = pause_per_wasted_ms * (now_ms - start_ms);
   if (found) {
     misses.count = 0;
@@ -88,12 +88,12 @@ CompiledSchema SchemaCache::load_file(const std::string& path) {
   if (const CompiledSchema* schema = cached(path)) return *schema;
   const auto source = read_schema_file(path);
   return store(path, source ? compile_named(*source, path) : fail(source.error()),
-               surroundings_.now_ms() + recheck_interval_ms);
+               dependencies_.now_ms() + recheck_interval_ms);
 }
 
 std::string SchemaCache::find_file(const std::string& directory, std::string_view topic, Side side) {
   auto& files = files_by_topic_[static_cast<size_t>(side)];
-  if (const int64_t now_ms = surroundings_.now_ms(); now_ms >= files_expiry_ms_ || files.size() > max_cached_topics) {
+  if (const int64_t now_ms = dependencies_.now_ms(); now_ms >= files_expiry_ms_ || files.size() > max_cached_topics) {
     files_by_topic_ = {};
     files_expiry_ms_ = now_ms + recheck_interval_ms;
   }

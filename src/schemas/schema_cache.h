@@ -17,7 +17,7 @@ class SchemaCache {
   static constexpr size_t max_bytes = 2 * max_schema_memory_bytes;
 
   // Without `registry.url`, only files are available.
-  SchemaCache(RegistryOptions registry, Surroundings surroundings);
+  SchemaCache(RegistryOptions registry, Dependencies dependencies);
 
   [[nodiscard]] bool has_registry() const { return registry_.has_value(); }
 
@@ -50,7 +50,7 @@ class SchemaCache {
   [[nodiscard]] const CompiledSchema* cached(const Key& key) const;
   CompiledSchema store(const Key& key, CompiledSchema schema, int64_t expiry_ms);
 
-  Surroundings surroundings_;
+  Dependencies dependencies_;
   std::optional<Registry> registry_;
   std::map<Key, Entry> entries_;
   size_t bytes_ = 0;

@@ -7,8 +7,11 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import pathlib
 import pty
+import re
 import select
+import signal
 import subprocess
 import threading
 import tty
@@ -236,6 +239,28 @@ def test_bad_records(world):
     result = consume(world, "bad", "-r", registry.url, "-n", 2, "-f", r"%v\n")
     equal(result.stdout, values[0] + b'\n{"name":"fig"}\n', "the output in a text format")
     check("bad-0@0" in result.stderr and "id 2" in result.stderr, f"stderr does not give the record and the reason: {result.stderr}")
+
+
+def decoder_processes(node):
+    return [int(child) for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir() for child in (task / "children").read_text().split()]
+
+
+@pytest.mark.parametrize("cause, reason", [(signal.SIGSEGV, "crashed with SIGSEGV"), (signal.SIGPROF, "takes more than 5 s"), (signal.SIGKILL, "killed")])
+def test_console_outlives_its_decoder(world, cause, reason):
+    """The decoder ends while it waits for a schema. That record shows why, and the next one is decoded."""
+    registry = ScriptedRegistry(world)
+    world.node = world.start_node(moldau_console_schema_registry_url=registry.url)
+    registry.override = lambda request: os.kill(*decoder_processes(world.node), cause) if request.path.endswith("/2") else registry.look_up(request)
+    write(world, "fruit", [framed(2, b"\x06fig"), FIG])
+    first, second = console_records(world, "fruit")
+    check(reason in first["value_error"], first)
+    equal(second["value"], '{"name":"fig"}', "the next record")
+
+    (decoder,) = decoder_processes(world.node)
+    check(re.search(r"Max data size +\d", pathlib.Path(f"/proc/{decoder}/limits").read_text()), "the decoder's memory is unlimited")
+    ended = os.pidfd_open(decoder)
+    world.node.kill()
+    check(select.select([ended], [], [], TIMEOUT)[0], "the decoder outlives its node")
 
 
 def test_many_unknown_ids(world):

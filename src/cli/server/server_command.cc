@@ -16,6 +16,7 @@
 #include "cli/server/service_manager.h"
 #include "cli/server/start_http.h"
 #include "http/http_server.h"
+#include "schemas/isolated_codec.h"
 #include "server/run_server.h"
 
 namespace moldau::cli {
@@ -28,6 +29,7 @@ struct Arguments {
   ConfigSource config;
   int shards = 0;
   bool is_secure = false;
+  bool is_decoder = false;
 };
 
 // Each segment, index and connection needs a file descriptor.
@@ -63,6 +65,7 @@ bool exposes_plaintext_listener(const metadata::NetworkConfig& network) {
 }
 
 int run(Arguments& arguments) {
+  if (arguments.is_decoder) return schemas::serve_isolated_codec();
   std::optional<SecureNode> secure;
   if (arguments.is_secure) {
     auto prepared = prepare_secure_node(
@@ -131,6 +134,7 @@ void add_server(Command app) {
   command.add_flag("--strict", arguments->config.strict, "Refuse to start if the configuration has unknown keys");
   command.add_option("--shards", arguments->shards, "Number of threads that serve clients (default: one per core)")
       .between(1, 256);
+  command.add_flag("--decode-records", arguments->is_decoder, "");  // the console's child process
   command.set_handler([arguments] { return static_cast<ExitCode>(run(*arguments)); });
 }
 

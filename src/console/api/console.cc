@@ -19,6 +19,7 @@
 #include "console/api/sessions.h"
 #include "runtime/real/environment.h"
 #include "runtime/semaphore.h"
+#include "schemas/isolated_codec.h"
 #include "security/tls/context.h"
 
 namespace moldau::console {
@@ -82,7 +83,9 @@ std::string bootstrap_for(const HttpRequest& request, const Access& access) {
 class Console final : public http::PageHandler {
  public:
   Console(server::Node& node, const metadata::ConfigMap& config)
-      : node_(node), started_ms_(node.broker().replicas.environment.uptime_ms()), codec_(codec_options_of(config)) {
+      : node_(node),
+        started_ms_(node.broker().replicas.environment.uptime_ms()),
+        codec_(codec_options_of(config), {"moldau", "server", "--decode-records"}) {
     if (node.broker().config.is_broker) start_thread();
   }
 
@@ -300,7 +303,7 @@ class Console final : public http::PageHandler {
 
   server::Node& node_;
   const int64_t started_ms_;  // on the clock of uptime_ms()
-  schemas::RecordCodec codec_;
+  schemas::IsolatedCodec codec_;
   std::unique_ptr<runtime::RealEnvironment> environment_;
   std::thread thread_;
   // Accessed only on the console thread:
