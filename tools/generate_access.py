@@ -92,7 +92,8 @@ def header(lines: list[tuple[tables.Api, list[Check]]]) -> str:
         out += ["  }};", "};"]
     out += ["", f"inline constexpr std::array<ApiAccessChecks, {len(lines)}> access_table{{{{"]
     out += [f"    {{protocol::ApiKey::{api.enumerator}, AccessOf<protocol::ApiKey::{api.enumerator}>::checks}}," for api, _ in lines]
-    out += ["}};", "", "}  // namespace moldau::security", ""]
+    out += ["}};", "", "}  // namespace moldau::security", "", "// Expands to X(name) for each enumerator of ApiKey.",
+            " \\\n    ".join(["#define MOLDAU_FOR_EACH_API(X)", *(f"X({api.enumerator})" for api, _ in lines)]), ""]
     return "\n".join(out)
 
 
