@@ -1,12 +1,14 @@
-// Case conversion, trimming and numbers, independent of the locale. Bytes outside ASCII are left unchanged.
+// Case conversion, trimming, lists and numbers, independent of the locale. Bytes outside ASCII are left unchanged.
 #pragma once
 
 #include <charconv>
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace moldau {
 
@@ -29,6 +31,19 @@ namespace moldau {
   while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ') text.remove_prefix(1);
   while (!text.empty() && static_cast<unsigned char>(text.back()) <= ' ') text.remove_suffix(1);
   return text;
+}
+
+// The parts of `text` between separators, as views of it. An empty text has no parts.
+[[nodiscard]] constexpr auto parts_of(std::string_view text, char separator) {
+  return text | std::views::split(separator) | std::views::transform([](auto part) { return std::string_view(part); });
+}
+
+// The entries of a comma-separated list, trimmed. Skips empty entries.
+[[nodiscard]] inline std::vector<std::string> list_entries(std::string_view text) {
+  std::vector<std::string> entries;
+  for (const std::string_view part : parts_of(text, ','))
+    if (!trimmed(part).empty()) entries.emplace_back(trimmed(part));
+  return entries;
 }
 
 // Null unless all of `text` is a decimal number in [min, max], without spaces or a plus sign.

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/base64.h"
+#include "base/text.h"
 #include "metadata/config/config_value.h"
 #include "security/sasl/scram.h"
 
@@ -18,9 +19,7 @@ using ScramFields = std::map<std::string, std::string, std::less<>>;
 // Splits a list such as name=alice,password="secret" into key-value pairs. Returns nullopt if an entry has no '='.
 std::optional<ScramFields> parse_scram_fields(std::string_view text) {
   ScramFields fields;
-  while (!text.empty()) {
-    const std::string_view field = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(field.size() + 1, text.size()));
+  for (const std::string_view field : parts_of(text, ',')) {
     const size_t equals = field.find('=');
     if (equals == std::string_view::npos) return std::nullopt;
     std::string_view value = field.substr(equals + 1);

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/units.h"
 #include "metadata/config/config_value.h"
 #include "runtime/real/environment.h"
@@ -19,12 +20,7 @@ using client::Error;
 client::client_result<ClusterOptions> cluster_options(const Context& context) {
   ClusterOptions options;
   options.bootstrap.clear();
-  std::string_view rest = context.bootstrap;
-  while (!rest.empty()) {
-    const size_t comma = rest.find(',');
-    const std::string_view address = trimmed(rest.substr(0, comma));
-    rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
-    if (address.empty()) continue;
+  for (const std::string& address : list_entries(context.bootstrap)) {
     const auto parsed = parse_host_port(address);
     if (const size_t scheme = address.find("://"); scheme != std::string_view::npos) {
       return fail(Error{

@@ -3,7 +3,6 @@
 #include <zlib.h>
 
 #include <array>
-#include <ranges>
 
 #include "base/assert.h"
 #include "base/text.h"
@@ -14,8 +13,7 @@ bool accepts_gzip(std::string_view accept_encoding) {
   std::string codings = lower_case(accept_encoding);
   std::erase_if(codings, [](char c) { return c == ' ' || c == '\t'; });
   constexpr std::string_view weighted = "gzip;q=";
-  for (const auto part : std::views::split(codings, ',')) {
-    const std::string_view coding(part.begin(), part.end());
+  for (const std::string_view coding : parts_of(codings, ',')) {
     if (coding == "gzip") return true;
     if (coding.starts_with(weighted)) return coding.find_first_not_of("0.", weighted.size()) != std::string_view::npos;
   }

@@ -8,11 +8,11 @@
 #include <boost/url/rfc/unreserved_chars.hpp>
 #include <boost/url/url.hpp>
 #include <chrono>
-#include <ranges>
 #include <set>
 
 #include "base/base64.h"
 #include "base/human_readable.h"
+#include "base/text.h"
 #include "runtime/real/curl_session.h"
 #include "schemas/json_node.h"
 
@@ -24,10 +24,9 @@ using ErrorKind = RegistryError::Kind;
 
 std::vector<std::string_view> split_urls(std::string_view list) {
   std::vector<std::string_view> urls;
-  for (const auto part : std::views::split(list, ',')) {
-    std::string_view url(part);
-    while (url.starts_with(' ')) url.remove_prefix(1);
-    while (url.ends_with(' ') || url.ends_with('/')) url.remove_suffix(1);
+  for (const std::string_view part : parts_of(list, ',')) {
+    std::string_view url = trimmed(part);
+    while (url.ends_with('/')) url.remove_suffix(1);
     urls.push_back(url);
   }
   return urls;

@@ -22,19 +22,14 @@ std::optional<PartitionList> parse_partition_list(std::string_view text) {
   PartitionList list{.topic = std::string(text.substr(0, colon)), .partitions = {}};
   if (list.topic.empty()) return std::nullopt;
   if (colon == std::string_view::npos) return list;
-  std::string_view rest = text.substr(colon + 1);
-  if (rest.empty()) return std::nullopt;
-  while (true) {
-    const size_t comma = rest.find(',');
-    const std::string_view item = rest.substr(0, comma);
+  if (colon + 1 == text.size()) return std::nullopt;
+  for (const std::string_view item : parts_of(text.substr(colon + 1), ',')) {
     const size_t dash = item.find('-');
     const auto first = parse_index(item.substr(0, dash));
     const auto last = dash == std::string_view::npos ? first : parse_index(item.substr(dash + 1));
     if (!first || !last || *last < *first) return std::nullopt;
     for (int32_t index = *first; index <= *last; ++index) list.partitions.push_back(index);
     if (list.partitions.size() > static_cast<size_t>(max_partition_list_size)) return std::nullopt;
-    if (comma == std::string_view::npos) break;
-    rest.remove_prefix(comma + 1);
   }
   std::ranges::sort(list.partitions);
   const auto duplicates = std::ranges::unique(list.partitions);

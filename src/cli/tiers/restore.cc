@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <memory>
-#include <ranges>
 
 #include "base/log.h"
 #include "base/text.h"
@@ -49,8 +48,8 @@ result<void, std::string> check_restored_store(const RestoreArguments& arguments
 
 result<void, std::string> check_restore_arguments(RestoreArguments& arguments, const StoreConfig& config) {
   MOLDAU_CHECK(check_restored_store(arguments, *config.tiering.store));
-  for (const auto part : std::views::split(arguments.brokers, ',')) {
-    const auto id = parse_number<int32_t>(std::string_view(part), 0);
+  for (const std::string_view part : parts_of(arguments.brokers, ',')) {
+    const auto id = parse_number<int32_t>(part, 0);
     if (!id) return fail(fmt::format("invalid --brokers '{}': use node ids, such as 1,2,3", arguments.brokers));
     arguments.options.brokers.insert(*id);
   }

@@ -19,9 +19,7 @@ static std::string decode_percent(std::string_view text, bool plus_is_space) {
 }
 
 static auto nonempty_parts(std::string_view text, char separator) {
-  return text | std::views::split(separator) |
-         std::views::transform([](auto part) { return std::string_view(part.begin(), part.end()); }) |
-         std::views::filter([](std::string_view part) { return !part.empty(); });
+  return parts_of(text, separator) | std::views::filter([](std::string_view part) { return !part.empty(); });
 }
 
 std::optional<ApiRequest> parse_api_request(std::string_view method, std::string_view target) {

@@ -37,15 +37,12 @@ using Positions = std::map<int32_t, int64_t>;
 
 std::optional<Positions> parse_positions(std::string_view text) {
   Positions positions;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(','), text.size());
-    const std::string_view entry = text.substr(0, end);
+  for (const std::string_view entry : parts_of(text, ',')) {
     const size_t colon = entry.find(':');
     const auto partition = parse_number<int32_t>(entry.substr(0, colon), 0);
     const auto offset = parse_number(entry.substr(colon + 1), 0);
     if (colon == std::string_view::npos || !partition || !offset) return std::nullopt;
     positions[*partition] = *offset;
-    text.remove_prefix(std::min(end + 1, text.size()));
   }
   return positions;
 }

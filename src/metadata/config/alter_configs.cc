@@ -8,6 +8,7 @@
 #include <set>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "metadata/config/config_checks.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/schedule_rules.h"
@@ -60,14 +61,10 @@ const ConfigKey* find_key(ResourceType type, std::string_view name) {
 }
 
 std::vector<std::string> split_entries(std::string_view list) {
-  std::vector<std::string> out;
-  while (!list.empty()) {
-    const auto comma = list.find(',');
-    if (comma != 0) out.emplace_back(list.substr(0, comma));
-    if (comma == std::string_view::npos) break;
-    list.remove_prefix(comma + 1);
-  }
-  return out;
+  std::vector<std::string> entries;
+  for (const std::string_view entry : parts_of(list, ','))
+    if (!entry.empty()) entries.emplace_back(entry);
+  return entries;
 }
 
 // Applies APPEND or SUBTRACT to a list config; an unset config starts from its default.

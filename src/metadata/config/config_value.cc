@@ -177,15 +177,9 @@ std::optional<ConfigValue> parse_as_type(ConfigType type, std::string_view text)
 }  // namespace
 
 std::vector<std::string> split_list(std::string_view text) {
-  text = trimmed(text);
   std::vector<std::string> entries;
-  if (text.empty()) return entries;
-  while (true) {
-    const auto comma = text.find(',');
-    entries.emplace_back(trimmed(text.substr(0, comma)));
-    if (comma == std::string_view::npos) return entries;
-    text.remove_prefix(comma + 1);
-  }
+  for (const std::string_view entry : parts_of(trimmed(text), ',')) entries.emplace_back(trimmed(entry));
+  return entries;
 }
 
 std::optional<int64_t> parse_integer(std::string_view text, int64_t min, int64_t max) {

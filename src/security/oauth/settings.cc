@@ -5,8 +5,6 @@
 #include "base/text.h"
 
 namespace moldau::oauth {
-namespace {}  // namespace
-
 std::optional<std::string> Settings::get_string(std::string_view key) const {
   const auto found = configs_.find(key);
   if (found == configs_.end() || trimmed(found->second).empty()) return std::nullopt;
@@ -17,16 +15,7 @@ std::string Settings::get_string_or(std::string_view key, std::string_view defau
   return get_string(key).value_or(std::string(default_value));
 }
 
-std::vector<std::string> Settings::get_list(std::string_view key) const {
-  std::vector<std::string> entries;
-  const std::string all = get_string_or(key, "");
-  for (std::string_view rest = all; !rest.empty();) {
-    const auto comma = std::min(rest.find(','), rest.size());
-    if (const auto entry = trimmed(rest.substr(0, comma)); !entry.empty()) entries.emplace_back(entry);
-    rest.remove_prefix(std::min(comma + 1, rest.size()));
-  }
-  return entries;
-}
+std::vector<std::string> Settings::get_list(std::string_view key) const { return list_entries(get_string_or(key, "")); }
 
 bool Settings::get_bool(std::string_view key) const { return lower_case(get_string_or(key, "")) == "true"; }
 

@@ -28,15 +28,8 @@ bool Settings::is_explicitly_empty(std::string_view key) const {
 }
 
 std::vector<std::string> Settings::list(std::string_view key) const {
-  std::vector<std::string> entries;
   const std::string* text = find(key);
-  std::string_view rest = text == nullptr ? std::string_view() : *text;
-  while (!rest.empty()) {
-    const size_t comma = rest.find(',');
-    if (const std::string_view entry = trimmed(rest.substr(0, comma)); !entry.empty()) entries.emplace_back(entry);
-    rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
-  }
-  return entries;
+  return list_entries(text == nullptr ? std::string_view() : *text);
 }
 
 std::string Settings::configured_key(std::string_view key) const {
