@@ -4,7 +4,7 @@
 // read-modify-write instructions. `collect` may run concurrently on any other thread: each value is read atomically,
 // but the values do not form a consistent snapshot. A metric lives until its registry is destroyed or the metric is
 // retired (because its topic was deleted, for example). Values that are cheap to compute on demand (log sizes, lag) do
-// not belong here: the scrape handler builds their MetricFamily directly.
+// not belong here: the scrape handler adds them to MetricFamilies.
 #pragma once
 
 #include <array>
@@ -12,6 +12,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -100,6 +101,28 @@ struct MetricFamily {
   std::string help;  // one sentence
   MetricKind kind = MetricKind::counter;
   std::vector<MetricSample> samples;
+
+  // Appends a sample of a counter or a gauge.
+  void add(auto value, MetricLabels labels = {}) {
+    samples.push_back({.labels = std::move(labels), .value = static_cast<double>(value)});
+  }
+};
+
+// The metrics that are computed during a scrape. The references that it returns stay valid until take().
+class MetricFamilies {
+ public:
+  MetricFamily& gauge(std::string name, std::string help) {
+    return families_.emplace_back(std::move(name), std::move(help), MetricKind::gauge);
+  }
+  MetricFamily& counter(std::string name, std::string help) {
+    return families_.emplace_back(std::move(name), std::move(help), MetricKind::counter);
+  }
+  [[nodiscard]] std::vector<MetricFamily> take() {
+    return {std::move_iterator(families_.begin()), std::move_iterator(families_.end())};
+  }
+
+ private:
+  std::deque<MetricFamily> families_;
 };
 
 class MetricRegistry {

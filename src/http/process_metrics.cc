@@ -14,10 +14,6 @@ namespace moldau::http {
 
 namespace {
 
-MetricFamily single_sample_family(std::string name, std::string help, MetricKind kind, double value) {
-  return {std::move(name), std::move(help), kind, {MetricSample{.value = value}}};
-}
-
 // Returns the fields of /proc/self/stat after the command's name, which may contain spaces and parentheses.
 std::vector<std::string> process_stat() {
   std::ifstream file("/proc/self/stat");
@@ -42,17 +38,14 @@ std::optional<double> boot_time_seconds() {
 }
 
 // Adds the process's disk I/O counters, if /proc/self/io is readable.
-void add_disk_bytes(std::vector<MetricFamily>& families) {
+void add_disk_bytes(MetricFamilies& families) {
   std::ifstream file("/proc/self/io");
   for (std::string name; file >> name;) {
     double bytes = 0;
     file >> bytes;
-    if (name == "read_bytes:")
-      families.push_back(
-          single_sample_family("moldau_disk_read_bytes_total", "Bytes read from disks.", MetricKind::counter, bytes));
+    if (name == "read_bytes:") families.counter("moldau_disk_read_bytes_total", "Bytes read from disks.").add(bytes);
     if (name == "write_bytes:")
-      families.push_back(single_sample_family("moldau_disk_written_bytes_total", "Bytes written to disks.",
-                                              MetricKind::counter, bytes));
+      families.counter("moldau_disk_written_bytes_total", "Bytes written to disks.").add(bytes);
   }
 }
 
@@ -68,37 +61,32 @@ int count_open_fds() {
 }  // namespace
 
 std::vector<MetricFamily> process_metrics(std::string_view version) {
-  std::vector<MetricFamily> families;
-  const auto gauge = [&families](std::string name, std::string help, double value) {
-    families.push_back(single_sample_family(std::move(name), std::move(help), MetricKind::gauge, value));
-  };
+  MetricFamilies families;
   const std::vector<std::string> stat = process_stat();
   const auto field = [&stat](size_t number) { return std::stod(stat[number - 3]); };  // numbered as in proc(5)
   if (stat.size() >= 22) {
     const auto ticks_per_second = static_cast<double>(::sysconf(_SC_CLK_TCK));
-    families.push_back(single_sample_family("process_cpu_seconds_total", "CPU time used, user and system.",
-                                            MetricKind::counter, (field(14) + field(15)) / ticks_per_second));
-    gauge("process_threads", "Number of threads in the process.", field(20));
-    gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.", field(23));
-    gauge("process_resident_memory_bytes", "Resident memory size in bytes.",
-          field(24) * static_cast<double>(::sysconf(_SC_PAGESIZE)));
+    families.counter("process_cpu_seconds_total", "CPU time used, user and system.")
+        .add((field(14) + field(15)) / ticks_per_second);
+    families.gauge("process_threads", "Number of threads in the process.").add(field(20));
+    families.gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.").add(field(23));
+    families.gauge("process_resident_memory_bytes", "Resident memory size in bytes.")
+        .add(field(24) * static_cast<double>(::sysconf(_SC_PAGESIZE)));
     if (const auto boot = boot_time_seconds())
-      gauge("process_start_time_seconds", "Process start time, in seconds since the Unix epoch.",
-            *boot + field(22) / ticks_per_second);
+      families.gauge("process_start_time_seconds", "Process start time, in seconds since the Unix epoch.")
+          .add(*boot + field(22) / ticks_per_second);
   }
   add_disk_bytes(families);
-  if (const int count = count_open_fds(); count >= 0) gauge("process_open_fds", "Open file descriptors.", count);
+  if (const int count = count_open_fds(); count >= 0)
+    families.gauge("process_open_fds", "Open file descriptors.").add(count);
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0)
-    gauge("process_max_fds", "The limit on open file descriptors.", static_cast<double>(limit.rlim_cur));
+    families.gauge("process_max_fds", "The limit on open file descriptors.").add(limit.rlim_cur);
   const struct mallinfo2 heap = ::mallinfo2();
-  gauge("moldau_heap_bytes", "Heap bytes in use.", static_cast<double>(heap.uordblks + heap.hblkhd));
-  families.push_back(
-      {"moldau_build_info",
-       "Always 1; the labels identify the build.",
-       MetricKind::gauge,
-       {MetricSample{.labels = {{"version", std::string(version)}, {"compiler", __VERSION__}}, .value = 1}}});
-  return families;
+  families.gauge("moldau_heap_bytes", "Heap bytes in use.").add(heap.uordblks + heap.hblkhd);
+  families.gauge("moldau_build_info", "Always 1; the labels identify the build.")
+      .add(1, {{"version", std::string(version)}, {"compiler", __VERSION__}});
+  return families.take();
 }
 
 }  // namespace moldau::http

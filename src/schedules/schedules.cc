@@ -1,5 +1,6 @@
 #include "schedules/schedules.h"
 
+#include <ranges>
 #include <unordered_map>
 
 #include "replicas/topic_settings.h"
@@ -89,15 +90,13 @@ task<std::vector<MetricFamily>> Schedules::collect_metrics() {
       found.emplace_back(replicas::partition_labels(schedule->partition().topic(), key.partition), schedule->status());
     return found;
   });
-  std::vector<MetricFamily> families;
+  MetricFamilies families;
   // A negative value means unknown, and is omitted.
-  const auto add = [&](std::string name, std::string help, std::function<double(const ScheduleStatus&)> value_of) {
-    const MetricKind kind = name.ends_with("_total") ? MetricKind::counter : MetricKind::gauge;
-    families.push_back({std::move(name), std::move(help), kind, {}});
-    for (const auto& statuses : per_shard)
-      for (const auto& [labels, status] : statuses)
-        if (const double value = value_of(status); value >= 0)
-          families.back().samples.push_back({.labels = labels, .value = value});
+  const auto add = [&](const std::string& name, const std::string& help,
+                       std::function<double(const ScheduleStatus&)> value_of) {
+    MetricFamily& family = name.ends_with("_total") ? families.counter(name, help) : families.gauge(name, help);
+    for (const auto& [labels, status] : per_shard | std::views::join)
+      if (const double value = value_of(status); value >= 0) family.add(value, labels);
   };
   add("moldau_schedule_waiting_records", "Records of a schedule topic that have not been delivered yet.",
       &ScheduleStatus::waiting_count);
@@ -113,7 +112,7 @@ task<std::vector<MetricFamily>> Schedules::collect_metrics() {
       &ScheduleStatus::delivered_count);
   add("moldau_schedule_expired_records_total", "Records that expired before they could be delivered.",
       &ScheduleStatus::expired_count);
-  co_return families;
+  co_return families.take();
 }
 
 }  // namespace moldau::schedules

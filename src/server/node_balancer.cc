@@ -174,15 +174,12 @@ std::vector<std::string> NodeBalancer::problems(const metadata::MetadataImage*) 
 }
 
 task<std::vector<MetricFamily>> NodeBalancer::collect_metrics() {
-  const size_t moves = session_ ? session_->balancer.remaining_moves() : 0;
-  co_return std::vector<MetricFamily>{{.name = "moldau_balancer_remaining_moves",
-                                       .help = "Moves of the balancer's current plan that have not completed.",
-                                       .kind = MetricKind::gauge,
-                                       .samples = {{.value = static_cast<double>(moves)}}},
-                                      {.name = "moldau_balancer_blocked",
-                                       .help = "1 if the balancer is paused or cannot reach its goals.",
-                                       .kind = MetricKind::gauge,
-                                       .samples = {{.value = obstacle_.empty() ? 0.0 : 1.0}}}};
+  MetricFamilies families;
+  families.gauge("moldau_balancer_remaining_moves", "Moves of the balancer's current plan that have not completed.")
+      .add(session_ ? session_->balancer.remaining_moves() : 0);
+  families.gauge("moldau_balancer_blocked", "1 if the balancer is paused or cannot reach its goals.")
+      .add(!obstacle_.empty());
+  co_return families.take();
 }
 
 }  // namespace moldau::server

@@ -1,6 +1,7 @@
 #include "share/share_readers.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "metadata/group_settings.h"
 #include "share/share_reader.h"
@@ -148,22 +149,16 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
     }
     return found;
   });
-  std::vector<MetricFamily> families{{.name = "moldau_share_group_in_flight_records",
-                                      .help = "Records that are acquired by members or awaiting redelivery.",
-                                      .kind = MetricKind::gauge,
-                                      .samples = {}},
-                                     {.name = "moldau_share_group_lag_records",
-                                      .help = "Records whose delivery is not complete, including in-flight records.",
-                                      .kind = MetricKind::gauge,
-                                      .samples = {}}};
-  for (const auto& shard : by_shard) {
-    for (const Backlog& backlog : shard) {
-      families[0].samples.push_back({.labels = backlog.labels, .value = static_cast<double>(backlog.in_flight)});
-      families[1].samples.push_back(
-          {.labels = backlog.labels, .value = static_cast<double>(backlog.in_flight + backlog.undelivered)});
-    }
+  MetricFamilies families;
+  MetricFamily& in_flight = families.gauge("moldau_share_group_in_flight_records",
+                                           "Records that are acquired by members or awaiting redelivery.");
+  MetricFamily& lag = families.gauge("moldau_share_group_lag_records",
+                                     "Records whose delivery is not complete, including in-flight records.");
+  for (const Backlog& backlog : by_shard | std::views::join) {
+    in_flight.add(backlog.in_flight, backlog.labels);
+    lag.add(backlog.in_flight + backlog.undelivered, backlog.labels);
   }
-  co_return families;
+  co_return families.take();
 }
 
 }  // namespace moldau::share

@@ -25,12 +25,6 @@ std::string sanitize_to_ascii(std::string text) {
   return text;
 }
 
-MetricFamily counter_family(std::string name, std::string help, uint64_t value) {
-  MetricFamily family{.name = std::move(name), .help = std::move(help), .kind = MetricKind::counter, .samples = {}};
-  family.samples.push_back({.value = static_cast<double>(value)});
-  return family;
-}
-
 size_t exposed_bytes(const Client& client, const ReportedMetric& metric) {
   size_t bytes = 256 + client.client_id.size() + metric.name.size();
   for (const auto& label : metric.labels) bytes += sizeof label + label.first.size() + label.second.size();
@@ -178,12 +172,12 @@ std::vector<MetricFamily> ClientTelemetry::collect(int64_t now_ms) {
           sample.labels.emplace_back(name, sanitize_to_ascii(value));
     }
   }
-  std::vector<MetricFamily> all_families;
-  all_families.push_back(
-      counter_family("moldau_client_metrics_pushes_total", "PushTelemetry requests accepted.", push_count_));
-  all_families.push_back(counter_family("moldau_client_metrics_dropped_total",
-                                        "Client metrics dropped because of a limit or an unsupported type.",
-                                        dropped_metric_count_));
+  MetricFamilies own;
+  own.counter("moldau_client_metrics_pushes_total", "PushTelemetry requests accepted.").add(push_count_);
+  own.counter("moldau_client_metrics_dropped_total",
+              "Client metrics dropped because of a limit or an unsupported type.")
+      .add(dropped_metric_count_);
+  std::vector<MetricFamily> all_families = own.take();
   for (auto& [name, family] : families) all_families.push_back(std::move(family));
   return all_families;
 }

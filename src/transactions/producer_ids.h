@@ -22,13 +22,10 @@ class ProducerIds {
   // Returns the next id. Null if the current block is used up and the next block has not arrived; the client must then
   // retry.
   [[nodiscard]] std::optional<ProducerId> allocate();
-  // Whether to send AllocateProducerIds now. After returning true, it returns false until on_block() or
-  // on_block_timed_out().
+  // Whether to send AllocateProducerIds now. After returning true, it returns false until on_block().
   [[nodiscard]] bool should_request_block(int64_t now_ms);
   // Processes the controller's response. After an error or an invalid block, the next request waits 50 ms.
   void on_block(const protocol::AllocateProducerIdsResponse& response, int64_t now_ms);
-  // Called when the request times out. The next request may be sent immediately.
-  void on_block_timed_out() { is_requested_ = false; }
 
  private:
   struct Block {

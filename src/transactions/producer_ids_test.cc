@@ -37,13 +37,11 @@ TEST(ProducerIds, are_allocated_in_order_across_blocks) {
   EXPECT_EQ(ids.allocate()->value(), 5'000);
 }
 
-TEST(ProducerIds, retry_later_after_an_error_but_immediately_after_a_timeout) {
+TEST(ProducerIds, retry_later_after_an_error) {
   ProducerIds ids;
   EXPECT_TRUE(ids.should_request_block(100));
   ids.on_block({.error_code = ErrorCode::stale_broker_epoch}, 100);
   EXPECT_FALSE(ids.should_request_block(149));
-  EXPECT_TRUE(ids.should_request_block(150));
-  ids.on_block_timed_out();
   EXPECT_TRUE(ids.should_request_block(150));
 }
 

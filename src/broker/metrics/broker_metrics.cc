@@ -6,16 +6,7 @@ namespace moldau::broker {
 
 namespace {
 
-MetricFamily& add_gauge_family(std::vector<MetricFamily>& families, std::string name, std::string help) {
-  return families.emplace_back(
-      MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}});
-}
-
-void add_gauge(std::vector<MetricFamily>& families, std::string name, std::string help, auto value) {
-  add_gauge_family(families, std::move(name), std::move(help)).samples.push_back({.value = static_cast<double>(value)});
-}
-
-void add_log_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats, SeriesGranularity granularity) {
+void add_log_metrics(MetricFamilies& families, const BrokerStats& stats, SeriesGranularity granularity) {
   LogMetricsBuilder logs(families, stats, granularity, [](const LogStats&) { return true; });
   logs.add("moldau_log_size_bytes", "Total size of a partition's log segments.",
            [](const LogStats& log) { return log.size_bytes; });
@@ -42,22 +33,23 @@ void add_log_metrics(std::vector<MetricFamily>& families, const BrokerStats& sta
                   [](const LogStats& log) { return log.is_at_min_isr; });
 }
 
-void add_partition_counts(std::vector<MetricFamily>& families, const BrokerStats& stats) {
+void add_partition_counts(MetricFamilies& families, const BrokerStats& stats) {
   const auto count = [&](bool LogStats::* flag) { return std::ranges::count(all_logs(stats), true, flag); };
-  add_gauge(families, "moldau_partitions", "Partition replicas hosted by this broker.",
-            std::ranges::distance(all_logs(stats)));
-  add_gauge(families, "moldau_leader_partitions", "Partitions that this broker leads.", count(&LogStats::is_leader));
-  add_gauge(families, "moldau_under_replicated_partitions",
-            "Partitions led by this broker that have a replica outside the ISR.",
-            count(&LogStats::is_under_replicated));
-  add_gauge(
-      families, "moldau_under_min_isr_partitions",
-      "Partitions led by this broker that reject acks=all writes because the ISR is smaller than min.insync.replicas.",
-      count(&LogStats::is_under_min_isr));
+  families.gauge("moldau_partitions", "Partition replicas hosted by this broker.")
+      .add(std::ranges::distance(all_logs(stats)));
+  families.gauge("moldau_leader_partitions", "Partitions that this broker leads.").add(count(&LogStats::is_leader));
+  families
+      .gauge("moldau_under_replicated_partitions", "Partitions led by this broker that have a replica outside the ISR.")
+      .add(count(&LogStats::is_under_replicated));
+  families
+      .gauge("moldau_under_min_isr_partitions",
+             "Partitions led by this broker that reject acks=all writes because the ISR is smaller than "
+             "min.insync.replicas.")
+      .add(count(&LogStats::is_under_min_isr));
 }
 
 // Cluster-wide metrics, reported by controllers.
-void add_cluster_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats) {
+void add_cluster_metrics(MetricFamilies& families, const BrokerStats& stats) {
   const metadata::MetadataImage& image = *stats.image;
   size_t offline = 0;
   size_t non_preferred = 0;
@@ -67,28 +59,27 @@ void add_cluster_metrics(std::vector<MetricFamily>& families, const BrokerStats&
       if (!partition.replicas.empty() && partition.leader != partition.replicas.front()) ++non_preferred;
     }
   const auto fenced = std::ranges::count_if(image.brokers, [](const auto& broker) { return broker.second->fenced; });
-  add_gauge(families, "moldau_active_controller", "1 on the active controller.", stats.is_active_controller);
-  add_gauge(families, "moldau_missing_voters", "Voters that have not fetched from this active controller for 10 s.",
-            stats.missing_voters);
-  add_gauge(families, "moldau_active_brokers", "Active (unfenced) brokers in the cluster.",
-            static_cast<int64_t>(image.brokers.size()) - fenced);
-  add_gauge(families, "moldau_fenced_brokers", "Fenced brokers in the cluster: down, isolated or full.", fenced);
-  add_gauge(families, "moldau_cluster_topics", "Topics in the cluster.", image.topics_by_id.size());
-  add_gauge(families, "moldau_cluster_partitions", "Partitions in the cluster.", image.partition_count);
-  add_gauge(families, "moldau_offline_partitions", "Partitions in the cluster that have no leader.", offline);
-  add_gauge(families, "moldau_not_preferred_leaders",
-            "Partitions in the cluster that are not led by their preferred replica.", non_preferred);
+  families.gauge("moldau_active_controller", "1 on the active controller.").add(stats.is_active_controller);
+  families.gauge("moldau_missing_voters", "Voters that have not fetched from this active controller for 10 s.")
+      .add(stats.missing_voters);
+  families.gauge("moldau_active_brokers", "Active (unfenced) brokers in the cluster.")
+      .add(static_cast<int64_t>(image.brokers.size()) - fenced);
+  families.gauge("moldau_fenced_brokers", "Fenced brokers in the cluster: down, isolated or full.").add(fenced);
+  families.gauge("moldau_cluster_topics", "Topics in the cluster.").add(image.topics_by_id.size());
+  families.gauge("moldau_cluster_partitions", "Partitions in the cluster.").add(image.partition_count);
+  families.gauge("moldau_offline_partitions", "Partitions in the cluster that have no leader.").add(offline);
+  families
+      .gauge("moldau_not_preferred_leaders", "Partitions in the cluster that are not led by their preferred replica.")
+      .add(non_preferred);
 }
 
-void add_group_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats) {
+void add_group_metrics(MetricFamilies& families, const BrokerStats& stats) {
   const auto add = [&](std::string name, std::string help, auto value_of) {
-    MetricFamily& metric = add_gauge_family(families, std::move(name), std::move(help));
+    MetricFamily& metric = families.gauge(std::move(name), std::move(help));
     for (const GroupOffset& offset : stats.offsets)
       if (const std::optional<double> value = value_of(offset))
-        metric.samples.push_back({.labels = {{"group", offset.group},
-                                             {"topic", offset.topic},
-                                             {"partition", std::to_string(offset.partition)}},
-                                  .value = *value});
+        metric.add(*value,
+                   {{"group", offset.group}, {"topic", offset.topic}, {"partition", std::to_string(offset.partition)}});
   };
   using Value = std::optional<double>;
   add("moldau_group_committed_offset", "Committed offset of a group.",
@@ -98,63 +89,60 @@ void add_group_metrics(std::vector<MetricFamily>& families, const BrokerStats& s
   });
   add("moldau_group_lag_seconds", "Consumer lag of a group, as the age of the first unconsumed record.",
       [](const GroupOffset& offset) { return offset.lag ? Value(offset.lag->seconds) : std::nullopt; });
-  MetricFamily& groups = add_gauge_family(families, "moldau_groups", "Groups by type and state.");
+  MetricFamily& groups = families.gauge("moldau_groups", "Groups by type and state.");
   for (const auto& [kind, count] : stats.groups.groups)
-    groups.samples.push_back({.labels = {{"type", std::string(kind.first)}, {"state", std::string(kind.second)}},
-                              .value = static_cast<double>(count)});
-  MetricFamily& members = add_gauge_family(families, "moldau_group_members", "Number of members in a group.");
-  for (const auto& [group, count] : stats.members)
-    members.samples.push_back({.labels = {{"group", group}}, .value = static_cast<double>(count)});
-  add_gauge(families, "moldau_group_series_omitted", "Offsets and groups omitted from this scrape to limit memory use.",
-            stats.omitted_group_series);
-  add_gauge(families, "moldau_group_rebalances", "Rebalances since this node became the groups' coordinator.",
-            stats.groups.rebalances);
+    groups.add(count, {{"type", std::string(kind.first)}, {"state", std::string(kind.second)}});
+  MetricFamily& members = families.gauge("moldau_group_members", "Number of members in a group.");
+  for (const auto& [group, count] : stats.members) members.add(count, {{"group", group}});
+  families.gauge("moldau_group_series_omitted", "Offsets and groups omitted from this scrape to limit memory use.")
+      .add(stats.omitted_group_series);
+  families.gauge("moldau_group_rebalances", "Rebalances since this node became the groups' coordinator.")
+      .add(stats.groups.rebalances);
 }
 
-void add_transaction_metrics(std::vector<MetricFamily>& families, const TransactionStats& stats, int64_t now_ms) {
+void add_transaction_metrics(MetricFamilies& families, const TransactionStats& stats, int64_t now_ms) {
   using transactions::TransactionState;
   MetricFamily& by_state =
-      add_gauge_family(families, "moldau_transactions", "Transactional ids that this node coordinates, by state.");
+      families.gauge("moldau_transactions", "Transactional ids that this node coordinates, by state.");
   for (int8_t i = 0; i <= static_cast<int8_t>(TransactionState::complete_abort); ++i) {
     const auto state = static_cast<TransactionState>(i);
     const auto count = stats.by_state.find(state);
-    by_state.samples.push_back({.labels = {{"state", std::string(name_of(state))}},
-                                .value = count == stats.by_state.end() ? 0.0 : static_cast<double>(count->second)});
+    by_state.add(count == stats.by_state.end() ? 0.0 : static_cast<double>(count->second),
+                 {{"state", std::string(name_of(state))}});
   }
   const int64_t age_ms = stats.oldest_start_ms == INT64_MAX ? 0 : std::max<int64_t>(now_ms - stats.oldest_start_ms, 0);
-  add_gauge(families, "moldau_transactions_oldest_open_seconds", "Age of the oldest open transaction.",
-            static_cast<double>(age_ms) / 1000);
+  families.gauge("moldau_transactions_oldest_open_seconds", "Age of the oldest open transaction.")
+      .add(static_cast<double>(age_ms) / 1000);
 }
 
-void add_log_dir_metrics(std::vector<MetricFamily>& families, const std::vector<DirectoryStats>& directories) {
-  MetricFamily last_shutdowns{
-      "moldau_log_directory_last_stop", "Type of the previous shutdown, by log directory.", MetricKind::gauge, {}};
-  MetricFamily sizes{
-      "moldau_log_directory_size_bytes", "Total size of a log directory's file system.", MetricKind::gauge, {}};
-  MetricFamily free_space{
-      "moldau_log_directory_free_bytes", "Free space in a log directory's file system.", MetricKind::gauge, {}};
+void add_log_dir_metrics(MetricFamilies& families, const std::vector<DirectoryStats>& directories) {
+  MetricFamily& last_shutdowns =
+      families.gauge("moldau_log_directory_last_stop", "Type of the previous shutdown, by log directory.");
+  MetricFamily& sizes =
+      families.gauge("moldau_log_directory_size_bytes", "Total size of a log directory's file system.");
+  MetricFamily& free_space =
+      families.gauge("moldau_log_directory_free_bytes", "Free space in a log directory's file system.");
   for (const DirectoryStats& directory : directories) {
-    last_shutdowns.samples.push_back(
-        {.labels = {{"directory", directory.path}, {"how", directory.last_shutdown}}, .value = 1});
+    last_shutdowns.add(1, {{"directory", directory.path}, {"how", directory.last_shutdown}});
     if (!directory.space) continue;
     const MetricLabels labels{{"directory", directory.path}};
-    sizes.samples.push_back({.labels = labels, .value = static_cast<double>(directory.space->total_bytes)});
-    free_space.samples.push_back({.labels = labels, .value = static_cast<double>(directory.space->free_bytes)});
+    sizes.add(directory.space->total_bytes, labels);
+    free_space.add(directory.space->free_bytes, labels);
   }
-  for (MetricFamily* entry : {&last_shutdowns, &sizes, &free_space}) families.push_back(std::move(*entry));
 }
 
 }  // namespace
 
 std::vector<MetricFamily> broker_metrics(const BrokerStats& stats, SeriesGranularity granularity) {
-  std::vector<MetricFamily> families;
-  add_gauge(families, "moldau_memory_alarm", "Memory alarm level, from 0 (none) to 3.",
-            std::to_underlying(stats.memory_alarm));
-  add_gauge(families, "moldau_clock_ahead_seconds",
-            "Size of a forward wall clock jump, in seconds; 0 while the node trusts the clock.",
-            static_cast<double>(stats.clock_ahead_ms) / 1000);
-  add_gauge(families, "moldau_metadata_offset", "Offset of the newest metadata record that this node has applied.",
-            stats.image->offset.value());
+  MetricFamilies families;
+  families.gauge("moldau_memory_alarm", "Memory alarm level, from 0 (none) to 3.")
+      .add(std::to_underlying(stats.memory_alarm));
+  families
+      .gauge("moldau_clock_ahead_seconds",
+             "Size of a forward wall clock jump, in seconds; 0 while the node trusts the clock.")
+      .add(static_cast<double>(stats.clock_ahead_ms) / 1000);
+  families.gauge("moldau_metadata_offset", "Offset of the newest metadata record that this node has applied.")
+      .add(stats.image->offset.value());
   if (stats.is_controller) add_cluster_metrics(families, stats);
   add_log_dir_metrics(families, stats.directories);
   add_partition_counts(families, stats);
@@ -162,7 +150,7 @@ std::vector<MetricFamily> broker_metrics(const BrokerStats& stats, SeriesGranula
   add_kafka_exporter_metrics(families, stats, granularity);
   add_group_metrics(families, stats);
   add_transaction_metrics(families, stats.transactions, stats.wall_clock_ms);
-  return families;
+  return families.take();
 }
 
 }  // namespace moldau::broker

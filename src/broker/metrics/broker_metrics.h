@@ -17,7 +17,6 @@ enum class SeriesGranularity : uint8_t { partitions, topics };
 
 // Adds metrics compatible with kafka_exporter. Each partition is reported only by its leader, and each topic only by
 // the leader of partition 0, so that sums across brokers are correct.
-void add_kafka_exporter_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats,
-                                SeriesGranularity granularity);
+void add_kafka_exporter_metrics(MetricFamilies& families, const BrokerStats& stats, SeriesGranularity granularity);
 
 }  // namespace moldau::broker

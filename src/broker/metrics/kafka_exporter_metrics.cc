@@ -4,28 +4,20 @@
 
 namespace moldau::broker {
 
-void add_kafka_exporter_metrics(std::vector<MetricFamily>& families, const BrokerStats& stats,
-                                SeriesGranularity granularity) {
-  const auto gauge = [&families](std::string name, std::string help) -> MetricFamily& {
-    return families.emplace_back(
-        MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}});
-  };
+void add_kafka_exporter_metrics(MetricFamilies& families, const BrokerStats& stats, SeriesGranularity granularity) {
   const auto is_serving = [](const auto& broker) { return !broker.second->fenced; };
-  gauge("kafka_brokers", "Active (unfenced) brokers in the cluster.")
-      .samples.push_back({.value = static_cast<double>(std::ranges::count_if(stats.image->brokers, is_serving))});
+  families.gauge("kafka_brokers", "Active (unfenced) brokers in the cluster.")
+      .add(std::ranges::count_if(stats.image->brokers, is_serving));
   if (const metadata::Broker* self = stats.image->find_broker(stats.broker_id);
       self != nullptr && !self->endpoints.empty())
-    gauge("kafka_broker_info", "Always 1; the labels give this broker's id and address.")
-        .samples.push_back(
-            {.labels = {{"id", std::to_string(self->id)},
-                        {"address", fmt::format("{}:{}", self->endpoints[0].host, self->endpoints[0].port)}},
-             .value = 1});
+    families.gauge("kafka_broker_info", "Always 1; the labels give this broker's id and address.")
+        .add(1, {{"id", std::to_string(self->id)},
+                 {"address", fmt::format("{}:{}", self->endpoints[0].host, self->endpoints[0].port)}});
 
-  MetricFamily& partitions = gauge("kafka_topic_partitions", "Number of partitions in a topic.");
+  MetricFamily& partitions = families.gauge("kafka_topic_partitions", "Number of partitions in a topic.");
   for (const LogStats& log : all_logs(stats))
     if (log.is_leader && log.state->index == 0)
-      partitions.samples.push_back(
-          {.labels = {{"topic", log.topic->name}}, .value = static_cast<double>(log.topic->partitions.size())});
+      partitions.add(log.topic->partitions.size(), {{"topic", log.topic->name}});
 
   LogMetricsBuilder logs(families, stats, granularity, [](const LogStats& log) { return log.is_leader; });
   logs.add("kafka_topic_partition_current_offset", "High watermark of a partition.",
@@ -44,24 +36,20 @@ void add_kafka_exporter_metrics(std::vector<MetricFamily>& families, const Broke
     logs.add("kafka_topic_partition_leader", "Broker id of a partition's leader.",
              [](const LogStats& log) { return log.state->leader; });
 
-  MetricFamily offsets{"kafka_consumergroup_current_offset_sum",
-                       "Sum of a group's committed offsets in a topic.",
-                       MetricKind::gauge,
-                       {}};
-  MetricFamily lags{
-      "kafka_consumergroup_lag_sum", "Total consumer lag of a group in a topic, in records.", MetricKind::gauge, {}};
+  MetricFamily& offsets =
+      families.gauge("kafka_consumergroup_current_offset_sum", "Sum of a group's committed offsets in a topic.");
+  MetricFamily& lags =
+      families.gauge("kafka_consumergroup_lag_sum", "Total consumer lag of a group in a topic, in records.");
   for (const GroupOffset& offset : stats.offsets) {
     // Offsets of the same group and topic are contiguous.
     const MetricLabels labels{{"consumergroup", offset.group}, {"topic", offset.topic}};
     if (offsets.samples.empty() || offsets.samples.back().labels != labels) {
-      offsets.samples.push_back({.labels = labels});
-      lags.samples.push_back({.labels = labels});
+      offsets.add(0, labels);
+      lags.add(0, labels);
     }
     offsets.samples.back().value += static_cast<double>(offset.offset);
     lags.samples.back().value += static_cast<double>(offset.lag ? offset.lag->records : 0);
   }
-  families.push_back(std::move(offsets));
-  families.push_back(std::move(lags));
 }
 
 }  // namespace moldau::broker

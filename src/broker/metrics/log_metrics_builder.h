@@ -14,8 +14,7 @@ class LogMetricsBuilder {
  public:
   // Appends to `families`. Includes only the logs for which `filter(log)` is true.
   template <class Filter>
-  LogMetricsBuilder(std::vector<MetricFamily>& families, const BrokerStats& stats, SeriesGranularity granularity,
-                    Filter filter)
+  LogMetricsBuilder(MetricFamilies& families, const BrokerStats& stats, SeriesGranularity granularity, Filter filter)
       : families_(families), granularity_(granularity) {
     for (const LogStats& log : all_logs(stats))
       if (filter(log)) logs_.push_back(&log);
@@ -25,8 +24,7 @@ class LogMetricsBuilder {
 
   template <class ValueOf>
   void add(std::string name, std::string help, ValueOf value_of) {
-    MetricFamily& metric = families_.emplace_back(
-        MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}});
+    MetricFamily& metric = families_.gauge(std::move(name), std::move(help));
     const metadata::Topic* last = nullptr;
     for (const LogStats* log : logs_) {
       if (granularity_ == SeriesGranularity::partitions || log->topic != last) {
@@ -40,7 +38,7 @@ class LogMetricsBuilder {
   }
 
  private:
-  std::vector<MetricFamily>& families_;
+  MetricFamilies& families_;
   SeriesGranularity granularity_;
   std::vector<const LogStats*> logs_;
 };

@@ -4,13 +4,9 @@
 
 namespace moldau::cli {
 
-static MetricFamily gauge(std::string name, std::string help, double value) {
-  return {.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {{.value = value}}};
-}
-
 void DoctorMetrics::update(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings) {
-  MetricFamily finding_family{
-      .name = "moldau_doctor_finding", .help = "1 for each finding of moldau doctor.", .kind = MetricKind::gauge};
+  MetricFamilies own;
+  MetricFamily& finding_family = own.gauge("moldau_doctor_finding", "1 for each finding of moldau doctor.");
   std::vector<std::string> problems;
   for (const doctor::Finding& finding : findings) {
     MetricLabels labels{{"severity", std::string(name_of(finding.severity))},
@@ -18,21 +14,19 @@ void DoctorMetrics::update(const doctor::ClusterSnapshot& snapshot, const doctor
     if (!finding.subject.topic.empty()) labels.emplace_back("topic", finding.subject.topic);
     if (finding.subject.partition >= 0) labels.emplace_back("partition", std::to_string(finding.subject.partition));
     if (!finding.subject.group.empty()) labels.emplace_back("group", finding.subject.group);
-    finding_family.samples.push_back({.labels = std::move(labels), .value = 1});
+    finding_family.add(1, std::move(labels));
     if (finding.severity != doctor::Severity::notice) problems.push_back(finding.summary);
   }
   size_t skipped = 0;
   for (const auto& [reason, names] : snapshot.not_examined) skipped += names.size();
+  own.gauge("moldau_doctor_examination_timestamp_seconds", "Unix time at which the last doctor run completed.")
+      .add(static_cast<double>(snapshot.now_ms) / 1000);
+  own.gauge("moldau_doctor_not_examined",
+            "Number of brokers, topics and groups skipped because they did not respond or access was denied.")
+      .add(skipped);
   std::vector<MetricFamily> families;
   // Merges findings with identical labels, such as two config findings that each cover many topics.
-  merge_metrics(families, {std::move(finding_family)});
-  families.push_back(gauge("moldau_doctor_examination_timestamp_seconds",
-                           "Unix time at which the last doctor run completed.",
-                           static_cast<double>(snapshot.now_ms) / 1000));
-  families.push_back(
-      gauge("moldau_doctor_not_examined",
-            "Number of brokers, topics and groups skipped because they did not respond or access was denied.",
-            static_cast<double>(skipped)));
+  merge_metrics(families, own.take());
   const std::lock_guard lock(mutex_);
   families_ = std::move(families);
   problems_ = std::move(problems);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <tuple>
 
 #include "base/log.h"
@@ -134,55 +135,35 @@ task<void> Cleaner::write_checkpoint(LogDir& directory) {
 task<std::vector<MetricFamily>> Cleaner::collect_metrics() {
   const std::vector<std::vector<ShardCleaner::LogStats>> per_shard =
       co_await per_shard_.on_all([](const ShardCleaner& cleaner) { return cleaner.stats(); });
-  std::vector<MetricFamily> families;
-  const auto gauge = [&families](std::string name, std::string help) -> MetricFamily& {
-    return families.emplace_back(
-        MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge});
-  };
-  const auto add_single_gauge = [&](std::string name, std::string help, double value) {
-    gauge(std::move(name), std::move(help)).samples.push_back({.value = value});
-  };
-  const auto labels = [](const ShardCleaner::LogStats& log) {
-    return MetricLabels{{"topic", log.topic}, {"partition", std::to_string(log.partition)}};
-  };
-  add_single_gauge("moldau_cleaner_seconds_since_last_run",
-                   "Seconds since the log cleaner last checked for a log to compact.",
-                   static_cast<double>(std::max<int64_t>(replicas_.wall_clock_ms() - last_scan_ms_, 0)) / 1000);
-  add_single_gauge("moldau_cleaner_max_dirty_ratio", "Dirty ratio of the dirtiest log at the log cleaner's last check.",
-                   max_dirty_ratio_);
-  add_single_gauge("moldau_cleaner_max_compaction_delay_seconds",
-                   "How far the most overdue log exceeds its max.compaction.lag.ms.",
-                   static_cast<double>(max_compaction_delay_ms_) / 1000);
-  MetricFamily ratios{.name = "moldau_log_dirty_ratio",
-                      .help = "Fraction of a compacted log that is awaiting compaction.",
-                      .kind = MetricKind::gauge,
-                      .samples = {}};
-  MetricFamily bytes{.name = "moldau_log_cleanable_bytes",
-                     .help = "Bytes in a compacted log that are awaiting compaction.",
-                     .kind = MetricKind::gauge,
-                     .samples = {}};
-  MetricFamily uncleanable_logs{.name = "moldau_log_uncleanable",
-                                .help = "1 if a log is uncleanable and is skipped until the node restarts.",
-                                .kind = MetricKind::gauge,
-                                .samples = {}};
-  double uncleanable_count = 0;
-  for (const auto& logs : per_shard) {
-    for (const ShardCleaner::LogStats& log : logs) {
-      ratios.samples.push_back({.labels = labels(log), .value = log.dirty_ratio});
-      bytes.samples.push_back({.labels = labels(log), .value = static_cast<double>(log.cleanable_bytes)});
-      if (log.uncleanable_reason.empty()) continue;
-      ++uncleanable_count;
-      MetricLabels labels_with_reason = labels(log);
-      labels_with_reason.emplace_back("reason", log.uncleanable_reason);
-      uncleanable_logs.samples.push_back({.labels = std::move(labels_with_reason), .value = 1});
-    }
+  MetricFamilies families;
+  families
+      .gauge("moldau_cleaner_seconds_since_last_run",
+             "Seconds since the log cleaner last checked for a log to compact.")
+      .add(static_cast<double>(std::max<int64_t>(replicas_.wall_clock_ms() - last_scan_ms_, 0)) / 1000);
+  families.gauge("moldau_cleaner_max_dirty_ratio", "Dirty ratio of the dirtiest log at the log cleaner's last check.")
+      .add(max_dirty_ratio_);
+  families
+      .gauge("moldau_cleaner_max_compaction_delay_seconds",
+             "How far the most overdue log exceeds its max.compaction.lag.ms.")
+      .add(static_cast<double>(max_compaction_delay_ms_) / 1000);
+  MetricFamily& ratios =
+      families.gauge("moldau_log_dirty_ratio", "Fraction of a compacted log that is awaiting compaction.");
+  MetricFamily& bytes =
+      families.gauge("moldau_log_cleanable_bytes", "Bytes in a compacted log that are awaiting compaction.");
+  MetricFamily& uncleanable_logs =
+      families.gauge("moldau_log_uncleanable", "1 if a log is uncleanable and is skipped until the node restarts.");
+  for (const ShardCleaner::LogStats& log : per_shard | std::views::join) {
+    MetricLabels labels = partition_labels(log.topic, log.partition);
+    ratios.add(log.dirty_ratio, labels);
+    bytes.add(log.cleanable_bytes, labels);
+    labels.emplace_back("reason", log.uncleanable_reason);
+    if (!log.uncleanable_reason.empty()) uncleanable_logs.add(1, std::move(labels));
   }
-  families.push_back(std::move(ratios));
-  families.push_back(std::move(bytes));
-  families.push_back(std::move(uncleanable_logs));
-  add_single_gauge("moldau_cleaner_uncleanable_partitions",
-                   "Number of uncleanable partitions, which are skipped until the node restarts.", uncleanable_count);
-  co_return families;
+  families
+      .gauge("moldau_cleaner_uncleanable_partitions",
+             "Number of uncleanable partitions, which are skipped until the node restarts.")
+      .add(uncleanable_logs.samples.size());
+  co_return families.take();
 }
 
 }  // namespace moldau::replicas

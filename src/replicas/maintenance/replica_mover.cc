@@ -1,5 +1,7 @@
 #include "replicas/maintenance/replica_mover.h"
 
+#include <ranges>
+
 #include "replicas/directories/directory_set.h"
 
 namespace moldau::replicas {
@@ -28,47 +30,31 @@ task<void> ReplicaMover::broker_settings_changed(const metadata::MetadataImage& 
 }
 
 task<std::vector<MetricFamily>> ReplicaMover::collect_metrics() {
-  struct Lag {
-    MetricLabels labels;
-    double records = 0;
-  };
-  const std::vector<std::vector<Lag>> per_shard = co_await per_shard_.on_all([](const ShardMover& mover) {
-    std::vector<Lag> shard_lags;
-    for (const ShardMover::MoveStatus& move : mover.moves())
-      shard_lags.push_back({{{"topic", move.future->topic()},
-                             {"partition", std::to_string(move.future->partition())},
-                             {"directory", move.future->log_dir()}},
-                            static_cast<double>(move.lag)});
+  const auto per_shard = co_await per_shard_.on_all([](const ShardMover& mover) {
+    std::vector<std::pair<MetricLabels, int64_t>> shard_lags;
+    for (const ShardMover::MoveStatus& move : mover.moves()) {
+      MetricLabels labels = partition_labels(move.future->topic(), move.future->partition());
+      labels.emplace_back("directory", move.future->log_dir());
+      shard_lags.emplace_back(std::move(labels), move.lag);
+    }
     return shard_lags;
   });
-  const auto gauge = [](std::string name, std::string help) {
-    return MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}};
-  };
-  MetricFamily lags =
-      gauge("moldau_future_replica_lag_records", "Number of records by which a future replica lags the current log.");
-  for (const auto& shard : per_shard)
-    for (const Lag& lag : shard) lags.samples.push_back({.labels = lag.labels, .value = lag.records});
-  MetricFamily offline = gauge("moldau_log_directory_offline", "1 for a log directory that has failed.");
-  MetricFamily offline_total = gauge("moldau_offline_log_directories", "Log directories that have failed.");
-  MetricFamily cordoned =
-      gauge("moldau_log_directory_cordoned", "1 for a cordoned log directory, which accepts no new partitions.");
-  MetricFamily states = gauge("moldau_log_directory_state", "1 for the state that a log directory is in.");
-  double offline_count = 0;
+  MetricFamilies families;
+  MetricFamily& lags = families.gauge("moldau_future_replica_lag_records",
+                                      "Number of records by which a future replica lags the current log.");
+  for (const auto& [labels, records] : per_shard | std::views::join) lags.add(records, labels);
+  MetricFamily& offline = families.gauge("moldau_log_directory_offline", "1 for a log directory that has failed.");
+  MetricFamily& cordoned = families.gauge("moldau_log_directory_cordoned",
+                                          "1 for a cordoned log directory, which accepts no new partitions.");
+  MetricFamily& states = families.gauge("moldau_log_directory_state", "1 for the state that a log directory is in.");
   for (const auto& directory : replicas_.directories->directories()) {
-    states.samples.push_back(
-        {.labels = {{"directory", directory->path()}, {"state", std::string(name_of(directory->state()))}},
-         .value = 1});
-    offline_count += directory->is_offline() ? 1 : 0;
-    offline.samples.push_back(
-        {.labels = {{"directory", directory->path()}}, .value = directory->is_offline() ? 1.0 : 0.0});
-    cordoned.samples.push_back(
-        {.labels = {{"directory", directory->path()}}, .value = directory->is_cordoned ? 1.0 : 0.0});
+    states.add(1, {{"directory", directory->path()}, {"state", std::string(name_of(directory->state()))}});
+    offline.add(directory->is_offline(), {{"directory", directory->path()}});
+    cordoned.add(directory->is_cordoned.load(), {{"directory", directory->path()}});
   }
-  offline_total.samples.push_back({.value = offline_count});
-  std::vector<MetricFamily> families;
-  for (MetricFamily* family : {&lags, &offline, &offline_total, &cordoned, &states})
-    families.push_back(std::move(*family));
-  co_return families;
+  families.gauge("moldau_offline_log_directories", "Log directories that have failed.")
+      .add(std::ranges::count(offline.samples, 1.0, &MetricSample::value));
+  co_return families.take();
 }
 
 }  // namespace moldau::replicas

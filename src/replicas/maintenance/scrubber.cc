@@ -74,33 +74,28 @@ task<void> Scrubber::broker_settings_changed(const metadata::MetadataImage& imag
 task<std::vector<MetricFamily>> Scrubber::collect_metrics() {
   const std::vector<ScrubStats> per_shard =
       co_await per_shard_.on_all([](const ShardScrubber& scrubber) { return collect_scrub_stats(scrubber); });
-  const auto gauge = [](std::string name, std::string help) {
-    return MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}};
-  };
-  MetricFamily age = gauge("moldau_scrub_seconds_since_last_pass",
-                           "Seconds since the scrubber last finished a pass over all segments, or since startup.");
-  MetricFamily partitions = gauge("moldau_quarantined_partitions", "Partitions with corrupt records.");
-  MetricFamily ranges =
-      gauge("moldau_quarantined_ranges", "Quarantined ranges in a partition, for which clients get CORRUPT_MESSAGE.");
-  MetricFamily bytes = gauge("moldau_quarantined_bytes", "Bytes in quarantined ranges.");
-  MetricFamily offsets = gauge("moldau_quarantined_offsets", "Offsets in quarantined ranges.");
+  MetricFamilies families;
+  MetricFamily& age =
+      families.gauge("moldau_scrub_seconds_since_last_pass",
+                     "Seconds since the scrubber last finished a pass over all segments, or since startup.");
+  MetricFamily& partitions = families.gauge("moldau_quarantined_partitions", "Partitions with corrupt records.");
+  MetricFamily& ranges = families.gauge("moldau_quarantined_ranges",
+                                        "Quarantined ranges in a partition, for which clients get CORRUPT_MESSAGE.");
+  MetricFamily& bytes = families.gauge("moldau_quarantined_bytes", "Bytes in quarantined ranges.");
+  MetricFamily& offsets = families.gauge("moldau_quarantined_offsets", "Offsets in quarantined ranges.");
   int64_t oldest_ms = INT64_MAX;
-  double corrupt_partitions = 0;
   for (const ScrubStats& shard : per_shard) {
     oldest_ms = std::min(oldest_ms, shard.last_pass_ms);
     for (const ScrubStats::Corruption& corruption : shard.corrupt_partitions) {
       const MetricLabels labels{{"topic", corruption.topic}, {"partition", std::to_string(corruption.partition)}};
-      ++corrupt_partitions;
-      ranges.samples.push_back({.labels = labels, .value = static_cast<double>(corruption.ranges)});
-      bytes.samples.push_back({.labels = labels, .value = static_cast<double>(corruption.bytes)});
-      offsets.samples.push_back({.labels = labels, .value = static_cast<double>(corruption.offsets)});
+      ranges.add(corruption.ranges, labels);
+      bytes.add(corruption.bytes, labels);
+      offsets.add(corruption.offsets, labels);
     }
   }
-  age.samples.push_back(
-      {.value = static_cast<double>(std::max<int64_t>(replicas_.wall_clock_ms() - oldest_ms, 0)) / 1000});
-  partitions.samples.push_back({.value = corrupt_partitions});
-  co_return std::vector<MetricFamily>{std::move(age), std::move(partitions), std::move(ranges), std::move(bytes),
-                                      std::move(offsets)};
+  age.add(static_cast<double>(std::max<int64_t>(replicas_.wall_clock_ms() - oldest_ms, 0)) / 1000);
+  partitions.add(ranges.samples.size());
+  co_return families.take();
 }
 
 }  // namespace moldau::replicas

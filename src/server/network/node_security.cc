@@ -241,12 +241,11 @@ std::vector<std::string> NodeSecurity::problems(int64_t now_ms) const {
 MetricFamily NodeSecurity::collect_metrics() const {
   MetricFamily family{.name = "moldau_certificate_expiry_seconds",
                       .help = "Expiry time of a listener's certificate, in seconds since the Unix epoch.",
-                      .kind = MetricKind::gauge,
-                      .samples = {}};
+                      .kind = MetricKind::gauge};
   const auto listeners = listeners_.load();
   for (const auto& [name, listener] : *listeners)
     if (const auto expires_s = listener->tls == nullptr ? std::nullopt : listener->tls->expires_s())
-      family.samples.push_back({.labels = {{"listener", name}}, .value = static_cast<double>(*expires_s)});
+      family.add(*expires_s, {{"listener", name}});
   return family;
 }
 

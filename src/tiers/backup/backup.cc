@@ -215,7 +215,7 @@ MetricFamily Backup::age_metric() const {
   MetricFamily family{"moldau_remote_backup_age_seconds",
                       "Age of the newest complete restore point; without one, the time since the broker started.",
                       MetricKind::gauge};
-  if (is_on()) family.samples.push_back({.value = static_cast<double>(age_ms()) / 1000});
+  if (is_on()) family.add(static_cast<double>(age_ms()) / 1000);
   return family;
 }
 
