@@ -195,7 +195,7 @@ class Site:
         for machine, started in [(machine, machine.launch()) for machine in machines]:
             machine.wait_until_ready(started)
 
-    def set_up(self, schedule_targets):
+    def set_up(self):
         controllers, others = self.machines[:CONTROLLERS], self.machines[CONTROLLERS:]
         for machine in controllers:
             self.follow("Format the controllers", machine, CLUSTER_ID=apache_kafka.CLUSTER_ID, RELEASE=self.layout.release)

@@ -196,7 +196,7 @@ class Soak:
     def run(self, schedule):
         """`schedule` yields the events."""
         def start(_):
-            self.site.set_up(schedule_targets=["reminders"])
+            self.site.set_up()
             self.applications.create()
             self.applications.start()
             self.applications.start_job()
