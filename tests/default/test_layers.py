@@ -26,6 +26,8 @@ CASES = {
     "not a lower layer": {"tools/layers/edges": EDGES.replace("runtime:", "runtime: driver")},
     "is not pure": {"tools/layers/edges": EDGES.replace("pure:", "pure: runtime")},
     "src/driver/part/ is missing from the table": {"docs/ARCHITECTURE.md": TABLE.replace("part", "old")},
+    "driver depends on the feature tiers": {"src/driver/b.cc": '#include "tiers/a.h"', "src/tiers/a.h": "",
+                                            "tools/layers/edges": "tiers:\n" + EDGES.replace("driver: runtime", "driver: tiers runtime")},
     "src/driver/old does not exist": {"docs/ARCHITECTURE.md": TABLE + "See `driver/old`."},
 }
 
