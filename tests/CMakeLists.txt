@@ -21,8 +21,8 @@ add_test(NAME vectors COMMAND check_vectors ${vectors})
 file(GLOB_RECURSE corpus CONFIGURE_DEPENDS data/corpus/*)
 add_custom_command(OUTPUT seeds.stamp DEPENDS programs/fuzz_seeds vectors.stamp ${corpus} COMMENT "Collecting the fuzz corpus"
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs/fuzz_seeds ${CMAKE_BINARY_DIR} && touch seeds.stamp)
-add_custom_target(fuzz_seeds DEPENDS seeds.stamp)
-add_dependencies(fuzz_seeds vectors moldau_messages)
+add_custom_target(fuzz_corpus DEPENDS seeds.stamp)
+add_dependencies(fuzz_corpus vectors moldau_messages)
 
 if(MOLDAU_SANITIZE MATCHES address)
   foreach(part 0 1)
