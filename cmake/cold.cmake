@@ -4,7 +4,7 @@ option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 
 # Regular expressions for paths below src/ or generated/, without `.cc`. A source is cold if it matches the first list and not the second.
 set(moldau_cold_sources
-  http/.* cli/.* client/.* console/.* tooling/.* controller/.* doctor/.* schemas/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
+  http/.* cli/.* client/.* console/.* tooling/.* controller/.* doctor/.* serde/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
   "balancer/[^/]*" tiers/.* metadata/config/.* protocol/messages/cold
   "objects/(credential_.*|directory_store|open_store|s3_.*|signature|time_formats)"
   "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
@@ -17,7 +17,7 @@ set(moldau_hot_exceptions
   broker/handlers/list_offsets "tiers/catalog/(block_checker|plans|remote_log|remote_segment)" "groups/streams/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"
   "cli/consume/(consume|consume_partitions|record_output)" cli/produce/.* "tooling/(decoded_records|record_format)"
-  "schemas/(avro_reader|avro_writer|framing|json_text|logical_values|protobuf_(json|schema|wire|writer)|record_codec|schema_cache)")
+  "serde/(avro_reader|avro_writer|framing|json_text|logical_values|protobuf_(json|schema|wire|writer)|record_codec|schema_cache)")
 
 # moldau_split_cold(SOURCES COLD): moves the cold sources from the list SOURCES to the list COLD.
 function(moldau_split_cold sources_name cold_name)

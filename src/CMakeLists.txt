@@ -34,7 +34,7 @@ moldau_module(share/partition LIBRARIES moldau_share_state)
 moldau_module(schedules/delivery LIBRARIES moldau_protocol)
 include(access)
 moldau_module(security LIBRARIES moldau_metadata moldau_sasl SOURCES ${access_generated})
-moldau_module(schemas LIBRARIES moldau_runtime moldau_protobuf moldau_re2 Boost::json Boost::url)
+moldau_module(serde LIBRARIES moldau_runtime moldau_protobuf moldau_re2 Boost::json Boost::url)
 moldau_module(telemetry LIBRARIES moldau_metadata)
 # The tests of these modules run a complete node (server/node_for_test.h).
 set(moldau_node_for_test moldau_server moldau_protocol_json)
@@ -58,7 +58,7 @@ foreach(module quorum replicas coordinators share schedules restore tiers broker
 endforeach()
 # Sanitizer builds cover these modules inside a node (tests/programs/moldau_node), and skip the many sources of the other subcommands.
 moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_balancer moldau_groups moldau_re2)
-moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor moldau_schemas Boost::json)
+moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor moldau_serde Boost::json)
 include(page)
 moldau_module(console NO_SANITIZED_TESTS LIBRARIES moldau_server moldau_tooling moldau_page Boost::url)
 # A library of its own, so that a new commit recompiles only four lines.
@@ -71,6 +71,6 @@ add_dependencies(moldau_build_info moldau_find_commit)
 moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_build_info moldau_console moldau_restore moldau_verify moldau_record_json)
 
 add_executable(moldau cli/main.cc)
-moldau_link_hot_first(moldau schemas tooling cli)
+moldau_link_hot_first(moldau serde tooling cli)
 target_link_libraries(moldau PRIVATE moldau_cli)
 set_target_properties(moldau PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

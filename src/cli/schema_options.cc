@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "cli/session.h"
-#include "schemas/schema_files.h"
+#include "serde/schema_files.h"
 
 namespace moldau::cli {
 
@@ -27,8 +27,7 @@ void add_schema_choices(Command command, SchemaArgs& args, std::string_view kind
                      "Protobuf message type of the values (default: the schema's first)");
 }
 
-client::client_result<std::unique_ptr<schemas::RecordCodec>> make_codec(const Context& context,
-                                                                        const SchemaArgs& args) {
+client::client_result<std::unique_ptr<serde::RecordCodec>> make_codec(const Context& context, const SchemaArgs& args) {
   const auto invalid = [](std::string message, std::string advice) {
     return fail(client::Error{
         .kind = client::Error::Kind::invalid, .message = std::move(message), .advice = std::move(advice)});
@@ -39,8 +38,8 @@ client::client_result<std::unique_ptr<schemas::RecordCodec>> make_codec(const Co
     if (value == nullptr && key.contains(".auth.")) value = properties.find(key);
     return value == nullptr ? std::string() : *value;
   };
-  schemas::CodecOptions options{.directory = args.directory, .key = args.key, .value = args.value};
-  schemas::RegistryOptions& registry = options.registry;
+  serde::CodecOptions options{.directory = args.directory, .key = args.key, .value = args.value};
+  serde::RegistryOptions& registry = options.registry;
   registry.url = property("url");
   // Schema ids mean something else in another registry, so the environment does not override a profile's.
   const char* from_environment = std::getenv("MOLDAU_SCHEMA_REGISTRY");
@@ -53,15 +52,15 @@ client::client_result<std::unique_ptr<schemas::RecordCodec>> make_codec(const Co
     registry.bearer_token = property("bearer.auth.token");
   }
   if (const std::string path = property("ssl.truststore.location"); !path.empty()) {
-    auto certificates = schemas::read_trusted_certificates(path);
+    auto certificates = serde::read_trusted_certificates(path);
     if (!certificates) return invalid(certificates.error(), "Correct schema.registry.ssl.truststore.location");
     registry.trusted_certificates = *std::move(certificates);
   }
-  if (const auto checked = schemas::check_registry_url(registry.url); !checked)
+  if (const auto checked = serde::check_registry_url(registry.url); !checked)
     return invalid(checked.error(), "Correct --schema-registry or the property schema.registry.url");
   if (std::error_code error; !args.directory.empty() && !std::filesystem::is_directory(args.directory, error))
     return invalid(fmt::format("{} is not a directory", args.directory), "Correct --schema-dir");
-  auto codec = std::make_unique<schemas::RecordCodec>(std::move(options));
+  auto codec = std::make_unique<serde::RecordCodec>(std::move(options));
   if (const auto checked = codec->check_files(); !checked)
     return invalid(checked.error(), "Correct --key-schema, --value-schema, --key-type or --value-type");
   return codec;

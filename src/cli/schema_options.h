@@ -5,15 +5,15 @@
 
 #include "cli/arguments.h"
 #include "cli/context.h"
-#include "schemas/record_codec.h"
+#include "serde/record_codec.h"
 
 namespace moldau::cli {
 
 struct SchemaArgs {
   std::string registry;
   std::string directory;
-  schemas::SchemaChoice key;
-  schemas::SchemaChoice value;
+  serde::SchemaChoice key;
+  serde::SchemaChoice value;
 };
 
 // Adds --schema-registry and --schema-dir.
@@ -24,7 +24,7 @@ void add_schema_choices(Command command, SchemaArgs& args, std::string_view kind
 
 // Combines `args` with the schema.registry.* client properties. Fails if an option, a property or a schema file is
 // invalid. Does not contact the registry.
-[[nodiscard]] client::client_result<std::unique_ptr<schemas::RecordCodec>> make_codec(const Context& context,
-                                                                                      const SchemaArgs& args);
+[[nodiscard]] client::client_result<std::unique_ptr<serde::RecordCodec>> make_codec(const Context& context,
+                                                                                    const SchemaArgs& args);
 
 }  // namespace moldau::cli

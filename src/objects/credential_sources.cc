@@ -53,10 +53,10 @@ task<store_result<std::string>> ask(const CredentialSources& sources, std::strin
   if (!response) co_return unusable(source, response.error().message, explain_transfer(response.error()).kind);
   if (response->status == 200) co_return std::string(as_text(response->body));
   const std::string code = error_code(*response);
-  const bool is_passing =
+  const bool is_transient =
       response->status >= 500 || response->status == 429 || code == "Throttling" || code == "IDPCommunicationError";
   co_return unusable(source, without_spaces(fmt::format("HTTP status {} {:.60}", response->status, code)),
-                     is_passing ? ErrorKind::unavailable : ErrorKind::misconfigured);
+                     is_transient ? ErrorKind::unavailable : ErrorKind::misconfigured);
 }
 
 TransferRequest local_request(std::string url) {

@@ -139,17 +139,17 @@ task<int64_t> NodeBalancer::poll() {
     session_ = std::make_unique<Session>(replicas_.environment, std::move(*options));
   else if (session_->has_failed)
     session_->cluster.emplace(replicas_.environment, std::move(*options));  // the brokers' addresses may have changed
-  const auto obstacle = co_await session_->balancer.poll(settings);
-  session_->has_failed = !obstacle;
-  if (!obstacle) {
+  const auto blocker = co_await session_->balancer.poll(settings);
+  session_->has_failed = !blocker;
+  if (!blocker) {
     if (is_started_)
       report(
           fmt::format("{}. The controller must be able to reach the brokers' listener (inter.broker.listener.name) as "
                       "one of super.users",
-                      obstacle.error().message));
+                      blocker.error().message));
     co_await session_->cluster->close();
   } else {
-    report(*obstacle ? fmt::format("{}. {}", (*obstacle)->message, (*obstacle)->advice) : "");
+    report(*blocker ? fmt::format("{}. {}", (*blocker)->message, (*blocker)->advice) : "");
   }
   if (session_->balancer.is_idle()) co_return settings.interval_ms;
   co_return std::min(settings.interval_ms, balancer::poll_interval_ms(replicas_.first_shard().image->partition_count));
@@ -160,13 +160,13 @@ task<void> NodeBalancer::close_session() {
   if (const std::unique_ptr<Session> session = std::move(session_)) co_await session->cluster->close();
 }
 
-void NodeBalancer::report(std::string obstacle) {
+void NodeBalancer::report(std::string blocker) {
   const int64_t now_ms = runtime::Shard::current().now_ms();
-  if (obstacle.empty() || obstacle_.empty()) blocked_since_ms_ = now_ms;
-  if (!obstacle.empty() && obstacle != obstacle_) log_warning("balancer: blocked: {}", obstacle);
-  obstacle_ = std::move(obstacle);
+  if (blocker.empty() || blocker_.empty()) blocked_since_ms_ = now_ms;
+  if (!blocker.empty() && blocker != blocker_) log_warning("balancer: blocked: {}", blocker);
+  blocker_ = std::move(blocker);
   const bool is_lasting = now_ms - blocked_since_ms_ >= balancer_blocked_timeout_ms;
-  problem_.with([&](std::string& text) { text = is_lasting ? "the balancer is blocked: " + obstacle_ : ""; });
+  problem_.with([&](std::string& text) { text = is_lasting ? "the balancer is blocked: " + blocker_ : ""; });
 }
 
 std::vector<std::string> NodeBalancer::problems(const metadata::MetadataImage*) const {
@@ -178,7 +178,7 @@ task<std::vector<MetricFamily>> NodeBalancer::collect_metrics() {
   families.gauge("moldau_balancer_remaining_moves", "Moves of the balancer's current plan that have not completed.")
       .add(session_ ? session_->balancer.remaining_moves() : 0);
   families.gauge("moldau_balancer_blocked", "1 if the balancer is paused or cannot reach its goals.")
-      .add(!obstacle_.empty());
+      .add(!blocker_.empty());
   co_return families.take();
 }
 

@@ -42,7 +42,7 @@ class NodeBalancer final : public replicas::Component {
   // Returns the time until the next poll.
   [[nodiscard]] runtime::task<int64_t> poll();
   [[nodiscard]] runtime::task<void> close_session();
-  void report(std::string obstacle);
+  void report(std::string blocker);
 
   replicas::Replicas& replicas_;
   quorum::ControllerChannel& controller_;
@@ -55,7 +55,7 @@ class NodeBalancer final : public replicas::Component {
   bool has_throttle_ =
       false;  // set by this controller or a predecessor; must be removed even if the balancer is disabled
   bool is_looping_ = false;
-  std::string obstacle_;
+  std::string blocker_;
   int64_t blocked_since_ms_ = 0;
   mutable runtime::Guarded<std::string> problem_;
 };

@@ -81,8 +81,7 @@ task<bool> DeadLetterReader::may_skip_invalid_records() {
   co_return is_dead_letter_topic_;
 }
 
-boost::json::object dead_letter_json(const DeadLetter& dead_letter, schemas::RecordCodec& codec,
-                                     size_t max_field_bytes) {
+boost::json::object dead_letter_json(const DeadLetter& dead_letter, serde::RecordCodec& codec, size_t max_field_bytes) {
   boost::json::object json{{"partition", dead_letter.topic.partition},
                            {"offset", dead_letter.offset},
                            {"timestamp", dead_letter.timestamp_ms},
@@ -93,10 +92,10 @@ boost::json::object dead_letter_json(const DeadLetter& dead_letter, schemas::Rec
                             {{"topic", dead_letter.source.topic},
                              {"partition", dead_letter.source.partition},
                              {"offset", dead_letter.source_offset}}}};
-  for (const schemas::Side side : {schemas::Side::key, schemas::Side::value}) {
-    const std::optional<Bytes>& bytes = side == schemas::Side::key ? dead_letter.record.key : dead_letter.record.value;
+  for (const serde::Side side : {serde::Side::key, serde::Side::value}) {
+    const std::optional<Bytes>& bytes = side == serde::Side::key ? dead_letter.record.key : dead_letter.record.value;
     if (!bytes) continue;
-    const schemas::Decoded decoded = codec.decode(dead_letter.source.topic, side, *bytes, dead_letter.record.headers);
+    const serde::Decoded decoded = codec.decode(dead_letter.source.topic, side, *bytes, dead_letter.record.headers);
     json[name_of(side)] = shortened(readable_text(decoded, *bytes), max_field_bytes);
     if (!decoded.error.empty()) json[fmt::format("{}_error", name_of(side))] = decoded.error;
   }

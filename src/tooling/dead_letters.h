@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/dead_letter.h"
-#include "schemas/record_codec.h"
+#include "serde/record_codec.h"
 
 namespace moldau::tooling {
 
@@ -43,7 +43,7 @@ class DeadLetterReader {
 };
 
 // The key and value are decoded if possible, and shortened. Blocks, like RecordCodec::decode().
-[[nodiscard]] boost::json::object dead_letter_json(const client::DeadLetter& dead_letter, schemas::RecordCodec& codec,
+[[nodiscard]] boost::json::object dead_letter_json(const client::DeadLetter& dead_letter, serde::RecordCodec& codec,
                                                    size_t max_field_bytes);
 
 }  // namespace moldau::tooling

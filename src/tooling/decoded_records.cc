@@ -20,7 +20,7 @@ client::task<std::optional<client::FetchedRecord>> fetch_quoted_record(client::C
   co_return std::move(record);
 }
 
-void describe_side(std::vector<std::string>& lines, std::string_view side, const schemas::Decoded& decoded) {
+void describe_side(std::vector<std::string>& lines, std::string_view side, const serde::Decoded& decoded) {
   constexpr size_t max_evidence_bytes = 500;
   if (!decoded.json.empty())
     lines.push_back(fmt::format("Its {}, decoded: {}", side, shortened(decoded.json, max_evidence_bytes)));
@@ -34,8 +34,8 @@ void describe_side(std::vector<std::string>& lines, std::string_view side, const
 
 }  // namespace
 
-DecodedRecord decode_record(schemas::RecordCodec& codec, std::string_view topic, const client::FetchedRecord& record) {
-  using enum schemas::Side;
+DecodedRecord decode_record(serde::RecordCodec& codec, std::string_view topic, const client::FetchedRecord& record) {
+  using enum serde::Side;
   DecodedRecord decoded;
   if (record.key) decoded.key = codec.decode(topic, key, *record.key, record.headers, record.omitted_key_bytes);
   if (record.value)
@@ -43,7 +43,7 @@ DecodedRecord decode_record(schemas::RecordCodec& codec, std::string_view topic,
   return decoded;
 }
 
-client::task<void> run_with_codec(runtime::Environment& environment, const schemas::RecordCodec& codec,
+client::task<void> run_with_codec(runtime::Environment& environment, const serde::RecordCodec& codec,
                                   runtime::Job work) {
   if (codec.options().has_schemas())
     co_await environment.run_off_shard(std::move(work));
@@ -51,9 +51,9 @@ client::task<void> run_with_codec(runtime::Environment& environment, const schem
     work();
 }
 
-std::string readable_text(const schemas::Decoded& decoded, ByteView bytes) {
+std::string readable_text(const serde::Decoded& decoded, ByteView bytes) {
   if (!decoded.json.empty()) return decoded.json;
-  const std::optional<std::string> guess = schemas::guess_json(decoded);
+  const std::optional<std::string> guess = serde::guess_json(decoded);
   if (decoded.id)
     return fmt::format("[schema {}] {}", decoded.id->to_string(), guess ? *guess : printable(as_text(decoded.payload)));
   return guess ? "[Protobuf?] " + *guess : printable(as_text(bytes));
@@ -66,7 +66,7 @@ std::string shortened(std::string text, size_t max_bytes) {
   return text + "...";
 }
 
-client::task<void> add_decoded_evidence(client::Cluster& cluster, schemas::RecordCodec& codec,
+client::task<void> add_decoded_evidence(client::Cluster& cluster, serde::RecordCodec& codec,
                                         std::vector<doctor::Finding>& findings) {
   constexpr int max_records = 20;
   constexpr int64_t time_limit_ms = 10'000;

@@ -4,34 +4,34 @@
 #include "client/cluster.h"
 #include "client/fetched_records.h"
 #include "doctor/finding.h"
-#include "schemas/record_codec.h"
+#include "serde/record_codec.h"
 
 namespace moldau::tooling {
 
 // Points into the record that it was made from. The members are empty for a null key or value.
 struct DecodedRecord {
-  schemas::Decoded key;
-  schemas::Decoded value;
+  serde::Decoded key;
+  serde::Decoded value;
 };
 
 // Blocks, like RecordCodec::decode().
-[[nodiscard]] DecodedRecord decode_record(schemas::RecordCodec& codec, std::string_view topic,
+[[nodiscard]] DecodedRecord decode_record(serde::RecordCodec& codec, std::string_view topic,
                                           const client::FetchedRecord& record);
 
 // Runs `work`, which uses `codec`, on a worker thread if it may wait for a registry or a file.
-client::task<void> run_with_codec(runtime::Environment& environment, const schemas::RecordCodec& codec,
+client::task<void> run_with_codec(runtime::Environment& environment, const serde::RecordCodec& codec,
                                   runtime::Job work);
 
 // Returns one line without control characters: the decoded JSON, or else as much as is known, as in
 // `[schema id 7] {"1":"fig"}`, or else the escaped bytes.
-[[nodiscard]] std::string readable_text(const schemas::Decoded& decoded, ByteView bytes);
+[[nodiscard]] std::string readable_text(const serde::Decoded& decoded, ByteView bytes);
 
 // Cuts UTF-8 text to at most `max_bytes`, and appends "..." if that removed anything.
 [[nodiscard]] std::string shortened(std::string text, size_t max_bytes);
 
 // Adds the decoded record to the evidence of the first few findings that quote one. A record that cannot be read is
 // left as it is.
-client::task<void> add_decoded_evidence(client::Cluster& cluster, schemas::RecordCodec& codec,
+client::task<void> add_decoded_evidence(client::Cluster& cluster, serde::RecordCodec& codec,
                                         std::vector<doctor::Finding>& findings);
 
 }  // namespace moldau::tooling

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/human_readable.h"
-#include "schemas/json_text.h"
+#include "serde/json_text.h"
 
 namespace moldau::tooling {
 
@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view placeholder_codes = "tpoTIkvhKV";
 
-void append_field(std::string& text, const std::optional<Bytes>& bytes, const schemas::Decoded& decoded,
+void append_field(std::string& text, const std::optional<Bytes>& bytes, const serde::Decoded& decoded,
                   bool is_for_terminal) {
   if (!decoded.json.empty())
     text += decoded.json;
@@ -32,7 +32,7 @@ std::string headers_text(const client::FetchedRecord& record) {
 
 // Appends the member `name` with the decoded JSON, the text or null, or else `name`_base64; then what else is known.
 void append_json_field(std::string& json, std::string_view name, const std::optional<Bytes>& bytes,
-                       const schemas::Decoded& decoded) {
+                       const serde::Decoded& decoded) {
   const auto begin = [&json, name](std::string_view suffix) -> std::string& {
     return json.append(",\"").append(name).append(suffix).append("\":");
   };
@@ -43,11 +43,11 @@ void append_json_field(std::string& json, std::string_view name, const std::opti
   else if (is_utf8(as_text(*bytes)))
     append_json_string(begin(""), as_text(*bytes));
   else
-    schemas::append_base64(begin("_base64"), *bytes);
-  if (const std::string schema = schemas::describe_schema(decoded); !schema.empty()) begin("_schema") += schema;
+    serde::append_base64(begin("_base64"), *bytes);
+  if (const std::string schema = serde::describe_schema(decoded); !schema.empty()) begin("_schema") += schema;
   if (!decoded.error.empty()) append_json_string(begin("_error"), to_utf8(decoded.error));
   if (decoded.json.empty())
-    if (const auto guess = schemas::guess_json(decoded)) begin("_guess") += *guess;
+    if (const auto guess = serde::guess_json(decoded)) begin("_guess") += *guess;
 }
 
 std::string json_text(const client::TopicPartition& partition, const client::FetchedRecord& record,

@@ -95,19 +95,19 @@ class Planner {
 
   // Unlike an undrained broker, a replica that cannot be replaced holds up no other goal.
   void replace_lost_replicas() {
-    std::optional<Problem> obstacle;
+    std::optional<Problem> blocker;
     for (const size_t index : largest_first_)
       for (const int32_t broker : model_.partitions[index].offline) {
         const Item item = placement_.item(index, model_.position_of(broker));
         if (!goals_.lost_replicas.contains({model_.partitions[index].id, broker}) ||
             !placement_.hosts(index, item.broker))
           continue;
-        if (!replace(item) && !obstacle) obstacle = explain_undrained(item);
+        if (!replace(item) && !blocker) blocker = explain_undrained(item);
       }
-    if (obstacle)
+    if (blocker)
       plan_.warnings.push_back(
-          {"a replica is offline, and the plan " + obstacle->message,
-           "Free space on its disk or replace it, as moldau doctor advises. Or: " + obstacle->advice});
+          {"a replica is offline, and the plan " + blocker->message,
+           "Free space on its disk or replace it, as moldau doctor advises. Or: " + blocker->advice});
   }
 
   bool replace(const Item& replica) {

@@ -87,7 +87,7 @@ ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_c
   if (!format)
     return fail_with_usage(context, fmt::format("invalid format '{}'", args.format),
                            "Use value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");
-  client::client_result<std::unique_ptr<schemas::RecordCodec>> codec;
+  client::client_result<std::unique_ptr<serde::RecordCodec>> codec;
   if (!args.is_raw) codec = make_codec(context, args.schemas);
   if (!codec) return fail_with(context, codec.error());
   RecordOutput output(context, options, std::move(*format), std::move(*codec), args.is_quiet || !is_output_terminal());

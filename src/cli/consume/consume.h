@@ -29,7 +29,7 @@ class RecordOutput {
  public:
   // Without a `codec`, nothing is decoded.
   RecordOutput(const Context& context, const ConsumeOptions& options, tooling::RecordFormat format,
-               std::unique_ptr<schemas::RecordCodec> codec, bool show_progress);
+               std::unique_ptr<serde::RecordCodec> codec, bool show_progress);
 
   // Prints one record. Returns false if the caller should stop, because --count has been reached or the output cannot
   // be written.
@@ -44,13 +44,13 @@ class RecordOutput {
 
  private:
   bool is_output_ok();
-  void explain(const client::TopicPartition& partition, int64_t offset, schemas::Side side,
-               const schemas::Decoded& decoded);
+  void explain(const client::TopicPartition& partition, int64_t offset, serde::Side side,
+               const serde::Decoded& decoded);
 
   const Context& context_;
   const ConsumeOptions& options_;
   tooling::RecordFormat format_;
-  std::unique_ptr<schemas::RecordCodec> codec_;
+  std::unique_ptr<serde::RecordCodec> codec_;
   bool is_terminal_;
   Progress progress_;
   int64_t undecoded_count_ = 0;

@@ -13,7 +13,7 @@ namespace moldau::cli {
 static constexpr int64_t max_explained_records = 10;
 
 RecordOutput::RecordOutput(const Context& context, const ConsumeOptions& options, tooling::RecordFormat format,
-                           std::unique_ptr<schemas::RecordCodec> codec, bool show_progress)
+                           std::unique_ptr<serde::RecordCodec> codec, bool show_progress)
     : context_(context),
       options_(options),
       format_(std::move(format)),
@@ -22,8 +22,8 @@ RecordOutput::RecordOutput(const Context& context, const ConsumeOptions& options
       progress_(show_progress) {}
 
 // Says why a key or value is printed as bytes.
-void RecordOutput::explain(const client::TopicPartition& partition, int64_t offset, schemas::Side side,
-                           const schemas::Decoded& decoded) {
+void RecordOutput::explain(const client::TopicPartition& partition, int64_t offset, serde::Side side,
+                           const serde::Decoded& decoded) {
   if (!decoded.error.empty() && ++undecoded_count_ <= max_explained_records) {
     progress_.clear();
     warn(context_, fmt::format("cannot decode the {} of {}-{}@{}: {}", name_of(side), partition.topic,
@@ -36,7 +36,7 @@ void RecordOutput::explain(const client::TopicPartition& partition, int64_t offs
 }
 
 bool RecordOutput::print_record(const client::TopicPartition& partition, const client::FetchedRecord& record) {
-  using enum schemas::Side;
+  using enum serde::Side;
   tooling::DecodedRecord decoded;
   // Unless the user names schemas, a pipe gets exactly the record's bytes.
   const bool may_replace = codec_ != nullptr && (is_terminal_ || codec_->options().has_schemas());

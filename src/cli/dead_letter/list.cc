@@ -29,7 +29,7 @@ std::string record_position_text(const client::TopicPartition& partition, int64_
   return fmt::format("{}-{}@{}", partition.topic, partition.partition, offset);
 }
 
-std::string value_text(const DeadLetter& dead_letter, schemas::RecordCodec& codec) {
+std::string value_text(const DeadLetter& dead_letter, serde::RecordCodec& codec) {
   if (!dead_letter.has_record_copy()) return "(not copied)";
   const auto json = tooling::dead_letter_json(dead_letter, codec, max_shown_value_bytes);
   return json.contains("value") ? std::string(json.at("value").get_string()) : "(null)";

@@ -26,7 +26,7 @@ struct DoctorArgs {
 
 struct DoctorOptions {
   doctor::CollectorOptions collector;
-  schemas::RecordCodec& codec;
+  serde::RecordCodec& codec;
 };
 
 constexpr int64_t default_watch_interval_ms = 60'000;

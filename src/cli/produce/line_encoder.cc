@@ -5,7 +5,7 @@
 namespace moldau::cli {
 
 using client::Error;
-using schemas::Side;
+using serde::Side;
 
 client::client_result<LineEncoder> LineEncoder::make(const Context& context, const SchemaArgs& args,
                                                      const std::string& topic) {
@@ -14,7 +14,7 @@ client::client_result<LineEncoder> LineEncoder::make(const Context& context, con
   if (!has_choice && args.key.type.empty() && args.value.type.empty() && args.directory.empty()) return encoder;
   MOLDAU_TRY(encoder.codec_, make_codec(context, {.registry = args.registry, .directory = args.directory}));
   for (const Side side : {Side::key, Side::value}) {
-    const schemas::SchemaChoice& choice = side == Side::key ? args.key : args.value;
+    const serde::SchemaChoice& choice = side == Side::key ? args.key : args.value;
     const std::string advice = fmt::format(
         "Use --{}-schema with a file, or with latest, an id or SUBJECT[:VERSION] and --schema-registry", name_of(side));
     if (choice.schema.empty() && (!choice.type.empty() || (side == Side::value && !has_choice)))
@@ -35,7 +35,7 @@ client::client_result<LineEncoder> LineEncoder::make(const Context& context, con
 
 client::client_result<> LineEncoder::encode(client::OutgoingRecord& record, int64_t line_number) const {
   for (const Side side : {Side::key, Side::value}) {
-    const std::optional<schemas::Encoder>& encoder = side == Side::key ? key_ : value_;
+    const std::optional<serde::Encoder>& encoder = side == Side::key ? key_ : value_;
     std::optional<Bytes>& field = side == Side::key ? record.key : record.value;
     if (!encoder || !field) continue;
     auto encoded = encoder->encode(as_text(*field));

@@ -21,9 +21,9 @@ class LineEncoder {
   [[nodiscard]] size_t find_separator(std::string_view line, std::string_view separator) const;
 
  private:
-  std::unique_ptr<schemas::RecordCodec> codec_;
-  std::optional<schemas::Encoder> key_;
-  std::optional<schemas::Encoder> value_;
+  std::unique_ptr<serde::RecordCodec> codec_;
+  std::optional<serde::Encoder> key_;
+  std::optional<serde::Encoder> value_;
 };
 
 }  // namespace moldau::cli

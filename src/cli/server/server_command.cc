@@ -16,7 +16,7 @@
 #include "cli/server/service_manager.h"
 #include "cli/server/start_http.h"
 #include "http/http_server.h"
-#include "schemas/isolated_codec.h"
+#include "serde/isolated_codec.h"
 #include "server/run_server.h"
 
 namespace moldau::cli {
@@ -65,7 +65,7 @@ bool exposes_plaintext_listener(const metadata::NetworkConfig& network) {
 }
 
 int run(Arguments& arguments) {
-  if (arguments.is_decoder) return schemas::serve_isolated_codec();
+  if (arguments.is_decoder) return serde::serve_isolated_codec();
   std::optional<SecureNode> secure;
   if (arguments.is_secure) {
     auto prepared = prepare_secure_node(

@@ -13,7 +13,7 @@
 
 #include "client/admin/topics.h"
 
-namespace moldau::schemas {
+namespace moldau::serde {
 class RecordCodec;
 }
 namespace moldau::server {
@@ -35,7 +35,7 @@ struct ApiRequest {
   std::stop_token canceled;      // signaled when the client disconnects
   server::Node* node = nullptr;  // only for what the Kafka protocol does not report
   int64_t node_uptime_ms = 0;
-  schemas::RecordCodec* codec = nullptr;
+  serde::RecordCodec* codec = nullptr;
   const History* history = nullptr;  // not filtered by ACLs; see visibility.h
   std::optional<std::string> user;   // null if the console's listener needs no login
   std::string client_host;           // the address from which the console connects to its node

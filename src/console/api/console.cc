@@ -19,8 +19,8 @@
 #include "console/api/sessions.h"
 #include "runtime/real/environment.h"
 #include "runtime/semaphore.h"
-#include "schemas/isolated_codec.h"
 #include "security/tls/context.h"
+#include "serde/isolated_codec.h"
 
 namespace moldau::console {
 
@@ -303,7 +303,7 @@ class Console final : public http::PageHandler {
 
   server::Node& node_;
   const int64_t started_ms_;  // on the clock of uptime_ms()
-  schemas::IsolatedCodec codec_;
+  serde::IsolatedCodec codec_;
   std::unique_ptr<runtime::RealEnvironment> environment_;
   std::thread thread_;
   // Accessed only on the console thread:

@@ -23,7 +23,7 @@ std::optional<Bytes> bytes_field(const boost::json::object& json, const std::str
 }
 
 // Applies the body's key_schema and key_type, or value_schema and value_type. The node's files cannot be named.
-task<client_result<>> encode_field(client::Cluster& cluster, const ApiRequest& request, schemas::Side side,
+task<client_result<>> encode_field(client::Cluster& cluster, const ApiRequest& request, serde::Side side,
                                    std::optional<Bytes>& field) {
   const std::string name(name_of(side));
   const auto is_given = [&request](const std::string& member) {
@@ -34,10 +34,11 @@ task<client_result<>> encode_field(client::Cluster& cluster, const ApiRequest& r
     if (is_given(member) && !request.body_string(member))
       co_return fail(bad_request(fmt::format("'{}' must be a string", member)));
   if (!field && is_given(name + "_base64")) co_return fail(bad_request(fmt::format("'{}_base64' is not base64", name)));
-  const schemas::SchemaChoice choice{.schema = request.body_string(name + "_schema").value_or(""),
-                                     .type = request.body_string(name + "_type").value_or("")};
+  const serde::SchemaChoice choice{.schema = request.body_string(name + "_schema").value_or(""),
+                                   .type = request.body_string(name + "_type").value_or("")};
   if (choice.schema.empty() || !field) co_return client_result<>{};
-  MOLDAU_CO_CHECK(co_await cluster.topic(request.path[1], false, false));  // before a stranger learns about a schema
+  MOLDAU_CO_CHECK(
+      co_await cluster.topic(request.path[1], false, false));  // before an unauthorized user learns about a schema
   result<Bytes, std::string> encoded;
   co_await tooling::run_with_codec(cluster.environment(), *request.codec, [&] {
     const auto encoder = request.codec->make_encoder(request.path[1], side, choice, false);
@@ -54,8 +55,8 @@ task<client_result<>> encode_field(client::Cluster& cluster, const ApiRequest& r
 task<ApiResult> produce_record(client::Cluster& cluster, const ApiRequest& request) {
   client::OutgoingRecord record{
       .topic = request.path[1], .key = bytes_field(request.body, "key"), .value = bytes_field(request.body, "value")};
-  MOLDAU_CO_CHECK(co_await encode_field(cluster, request, schemas::Side::key, record.key));
-  MOLDAU_CO_CHECK(co_await encode_field(cluster, request, schemas::Side::value, record.value));
+  MOLDAU_CO_CHECK(co_await encode_field(cluster, request, serde::Side::key, record.key));
+  MOLDAU_CO_CHECK(co_await encode_field(cluster, request, serde::Side::value, record.value));
   if (const auto* partition = request.body.if_contains("partition"); partition != nullptr && partition->is_int64())
     record.partition = static_cast<int32_t>(std::clamp<int64_t>(partition->get_int64(), INT32_MIN, INT32_MAX));
   if (const auto* headers = request.body.if_contains("headers"); headers != nullptr && headers->is_array())

@@ -9,7 +9,7 @@
 #include "base/human_readable.h"
 #include "base/log.h"
 #include "console/api/api_request.h"
-#include "schemas/schema_files.h"
+#include "serde/schema_files.h"
 
 namespace moldau::console {
 
@@ -32,7 +32,7 @@ class RecordJsonBuilder {
       : max_bytes_(is_full_record ? client::preview_field_max_bytes : preview_bytes), memory_bytes_(memory_bytes) {}
 
   void put_field(boost::json::object& json, const std::string& name, const std::optional<Bytes>& bytes,
-                 size_t omitted_bytes, const schemas::Decoded& decoded) {
+                 size_t omitted_bytes, const serde::Decoded& decoded) {
     if (!bytes) json[name] = nullptr;
     if (!decoded.json.empty()) json[name] = limited(decoded.json, 0);
     if (bytes) {
@@ -43,13 +43,13 @@ class RecordJsonBuilder {
         json[name + "_base64"] = to_base64(as_bytes(text));
     }
     json[name + "_size"] = bytes ? boost::json::value(bytes->size() + omitted_bytes) : nullptr;
-    if (const std::string schema = schemas::describe_schema(decoded); !schema.empty()) {
+    if (const std::string schema = serde::describe_schema(decoded); !schema.empty()) {
       json[name + "_schema"] = boost::json::parse(schema);
       memory_bytes_ += json_object_bytes + schema.size();
     }
     if (!decoded.error.empty()) json[name + "_error"] = limited(decoded.error, 0);
     if (decoded.json.empty() && omitted_bytes == 0)
-      if (const auto guess = schemas::guess_json(decoded)) json[name + "_guess"] = limited(*guess, 0);
+      if (const auto guess = serde::guess_json(decoded)) json[name + "_guess"] = limited(*guess, 0);
   }
 
   [[nodiscard]] bool is_truncated() const { return is_truncated_; }
@@ -71,16 +71,16 @@ class RecordJsonBuilder {
 
 }  // namespace
 
-schemas::CodecOptions codec_options_of(const metadata::ConfigMap& config) {
-  schemas::CodecOptions options{
+serde::CodecOptions codec_options_of(const metadata::ConfigMap& config) {
+  serde::CodecOptions options{
       .registry = {.url = metadata::node_value<"moldau.console.schema.registry.url">(config),
                    .user_info = metadata::node_value<"moldau.console.schema.registry.user.info">(config)},
       .directory = metadata::node_value<"moldau.console.schema.directory">(config),
       .max_bytes = 8 << 20};
-  auto checked = schemas::check_registry_url(options.registry.url);
+  auto checked = serde::check_registry_url(options.registry.url);
   if (const std::string path = metadata::node_value<"moldau.console.schema.registry.trusted.certificates">(config);
       !path.empty()) {
-    if (auto certificates = schemas::read_trusted_certificates(path))
+    if (auto certificates = serde::read_trusted_certificates(path))
       options.registry.trusted_certificates = *std::move(certificates);
     else
       checked = fail(certificates.error());

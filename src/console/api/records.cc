@@ -144,7 +144,7 @@ class RecordScanner {
   [[nodiscard]] boost::json::object take_json();
 
   client::Cluster& cluster_;
-  schemas::RecordCodec& codec_;
+  serde::RecordCodec& codec_;
   std::stop_token canceled_;
   std::string topic_;
   Filter filter_;

@@ -1,0 +1,18 @@
+// Kafka Connect's JsonConverter writes {"schema": ..., "payload": ...} with schemas.enable=true. Only the schema tells
+// that a base64 string is a decimal, or that a number is a date.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+
+namespace moldau::serde {
+
+inline constexpr std::string_view connect_json_prefix = R"({"schema":{"type":)";
+
+// Returns the payload with its decimals, dates and times as text. Returns nullopt if `bytes` is not such an envelope,
+// or needs more than `max_bytes` to parse.
+[[nodiscard]] std::optional<std::string> read_connect_json(ByteView bytes, size_t max_bytes);
+
+}  // namespace moldau::serde
