@@ -125,7 +125,7 @@ static bool is_from_node(const RequestContext& context) {
   if (connection.software_name != protocol::node_software_name || connection.is_forwarded) return false;
   return (connection.role == ListenerRole::controller ||
           connection.listener_name == context.broker.config.network.inter_broker_listener_name) &&
-         context.shard.authorizer->may(
+         context.shard.authorizer->is_granted(
              caller_of(connection),
              {security::Operation::cluster_action, security::ResourceType::cluster, security::cluster_name, false});
 }

@@ -37,6 +37,10 @@ class Authorizer {
   // Whether the caller may perform the operation on at least one resource of this type, existing or not (KIP-679).
   [[nodiscard]] virtual bool authorize_by_resource_type(const Caller& caller, Operation operation,
                                                         ResourceType type) const = 0;
+  // Like may(), but a resource is not open for want of ACLs. For a right that must have been given on purpose.
+  [[nodiscard]] virtual bool is_granted(const Caller& caller, const Action& action) const {
+    return may(caller, action);
+  }
   // Replaces the ACLs.
   virtual void set_acls(std::shared_ptr<const AclIndex> /*acls*/) {}
 };

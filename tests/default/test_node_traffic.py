@@ -102,9 +102,9 @@ def test_claim_to_be_a_node_needs_the_listener_and_cluster_action(world):
             connection.send(raw.produce_frame("secret", 0, raw.batch()))
             return raw.ProduceResponse(connection.receive()).error == 0
 
+    check(not may_write(node.port, "moldau-node"), "it suffices that the cluster has no ACLs")
+    moldau(world, "acl add ANONYMOUS ClusterAction --cluster")
     equal([may_write(node.port, "moldau-node"), may_write(node.port, "other"), may_write(node.port + 3, "moldau-node")], [True, False, False], "writes")
-    moldau(world, "acl add somebody ClusterAction --cluster")  # now the cluster has an ACL, and is closed to all others
-    check(not may_write(node.port, "moldau-node"), "the claim suffices without ClusterAction")
 
 
 def test_failover_reads_the_journal_once(world, cluster):

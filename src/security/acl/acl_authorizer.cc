@@ -48,6 +48,10 @@ bool AclAuthorizer::may(const Caller& caller, const Action& action) const {
   return false;
 }
 
+bool AclAuthorizer::is_granted(const Caller& caller, const Action& action) const {
+  return is_super_user(*caller.principal) || (acls_ != nullptr && acls_->decide(caller, action) == Verdict::allowed);
+}
+
 bool AclAuthorizer::authorize_by_resource_type(const Caller& caller, Operation operation, ResourceType type) const {
   // Like Kafka, first authorize a placeholder resource name. This covers super users and
   // allow.everyone.if.no.acl.found, which a search of the ACLs would miss.

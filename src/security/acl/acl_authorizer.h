@@ -22,6 +22,7 @@ class AclAuthorizer final : public Authorizer {
   [[nodiscard]] bool may(const Caller& caller, const Action& action) const override;
   [[nodiscard]] bool authorize_by_resource_type(const Caller& caller, Operation operation,
                                                 ResourceType type) const override;
+  [[nodiscard]] bool is_granted(const Caller& caller, const Action& action) const override;
   void set_acls(std::shared_ptr<const AclIndex> acls) override { acls_ = std::move(acls); }
 
  private:
