@@ -74,8 +74,8 @@ task<Outcome> Node::start() {
     // Load the ACLs now: other nodes send requests before a leader is elected and metadata is published.
     const metadata::MetadataImagePtr local_image = co_await quorum_.image();
     co_await broker_.acls_changed(*local_image);
-    const auto nodes = co_await node_principals(environment_, config_.node.network, config_.static_config);
-    for (const std::string& problem : find_lockouts(config_.node, *local_image, nodes)) log_warning("{}", problem);
+    // Other nodes' rights are checked later, with current ACLs. Those of controllers must hold without them.
+    if (config_.node.is_controller) co_await warn_of_lockouts(local_image, false);
   }
   is_controller_serving_ = config_.node.is_controller;  // other voters need this node's vote
   if (config_.node.is_in_cluster()) status_.set("the node is waiting for the metadata quorum to elect a leader");
@@ -146,11 +146,20 @@ task<Outcome> Node::start_broker() {
   maintenance_ = std::make_unique<replicas::Maintenance>(replicas_, *clock_monitor_);
   co_await maintenance_->start();
   co_await parts_.all.start();
+  co_await warn_of_lockouts(replicas_.first_shard().image, true);
   check_min_insync_replicas(config_.static_config, *replicas_.first_shard().image);
   for (const std::string& line : metadata::retired_settings_errors(*replicas_.first_shard().image))
     log_error("{}", line);
   broker_.ready = true;
   co_return Outcome{};
+}
+
+task<void> Node::warn_of_lockouts(metadata::MetadataImagePtr image, bool are_brokers_included) {
+  if (!config_.node.authorizer) co_return;
+  const auto nodes =
+      co_await node_principals(environment_, config_.node.network, config_.static_config, are_brokers_included);
+  for (const std::string& problem : find_lockouts(config_.node, *image, nodes))
+    if (logged_lockouts_.insert(problem).second) log_warning("{}", problem);
 }
 
 // Reports withdrawn (offline) replicas to the controller, and compares unverified logs with the other replicas. Runs

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -98,6 +99,7 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] runtime::task<result<void, std::string>> open_directories();
   [[nodiscard]] runtime::task<result<std::string, std::string>> agree_on_cluster_id();
   [[nodiscard]] runtime::task<result<void, std::string>> check_replicas();
+  runtime::task<void> warn_of_lockouts(metadata::MetadataImagePtr image, bool are_brokers_included);
   [[nodiscard]] runtime::task<result<void, std::string>> start_broker();
   [[nodiscard]] result<void, std::string> bind();
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
@@ -151,6 +153,7 @@ class Node final : private replicas::Subscriber {
   bool must_hand_over_ = false;              // stop() has begun, and hand_over() has not
   std::atomic<bool> logs_are_open_ = false;  // all logs are loaded and recovered; required for a clean shutdown
   bool are_logs_unverified_ = false;         // logs not yet compared with other replicas; no clean shutdown marker
+  std::set<std::string> logged_lockouts_;
 };
 
 }  // namespace moldau::server

@@ -83,7 +83,12 @@ def test_cluster_action_is_enough(world, cluster):
     settle(untiered_replicas)
     for broker in cluster.brokers:
         equal(broker.metric("moldau_quota_pauses_total"), 0, f"the throttles of {broker}")
-        check("locked out" not in broker.output(1000), broker.output(1000))
+
+    first.stop()
+    first.log_file.write_text("")
+    first.start()
+    eventually(lambda: ": ready" in first.output(1000), "the broker is ready")
+    check("locked out" not in first.output(1000) and "locked out" in cluster.broker(2).output(1000), "only a start before the ACL warns")
 
 
 def test_claim_to_be_a_node_needs_the_listener_and_cluster_action(world):

@@ -48,14 +48,14 @@ std::vector<std::string> find_lockouts(const metadata::NodeConfig& config, const
     problems.emplace_back(
         "no principal is authorized to administer this cluster or add ACLs: super.users is empty. Set "
         "super.users=User:NAME");
-  // A broker's copy of the ACLs may be older than its own admission. If it is denied, its registration says so.
-  if (!config.is_controller || !has_other_nodes(config, image)) return problems;
+  if (!has_other_nodes(config, image)) return problems;
   for (const security::Principal& node : nodes) {
     if (is_authorized(node, Operation::cluster_action)) continue;
     const std::string name = fmt::format("{}:{}", node.type, node.name);
     problems.push_back(fmt::format(
         "the cluster's own nodes are locked out: they connect to each other as {0}, which is not authorized for "
-        "ClusterAction on the cluster. Add {0} to super.users on every node, or add an ACL for their addresses",
+        "ClusterAction on the cluster. Add {0} to super.users on every node. An ACL is enough for brokers, but not for "
+        "controllers, which must form a quorum before they know the ACLs",
         name));
   }
   return problems;

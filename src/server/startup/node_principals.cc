@@ -43,7 +43,7 @@ static std::optional<Principal> sasl_principal(const metadata::ConfigMap& config
 }
 
 task<std::vector<Principal>> node_principals(runtime::Environment& environment, const metadata::NetworkConfig& network,
-                                             const metadata::ConfigMap& config) {
+                                             const metadata::ConfigMap& config, bool are_brokers_included) {
   struct Route {
     std::string_view listener_name;
     metadata::SecurityProtocol protocol;
@@ -52,7 +52,7 @@ task<std::vector<Principal>> node_principals(runtime::Environment& environment, 
   std::vector<Route> routes{
       {network.controller_listener_name, network.controller_protocol, "sasl.mechanism.controller.protocol"}};
   for (const metadata::ListenerEndpoint& listener : network.listeners)
-    if (listener.name == network.inter_broker_listener_name)
+    if (are_brokers_included && listener.name == network.inter_broker_listener_name)
       routes.push_back({listener.name, listener.protocol, "sasl.mechanism.inter.broker.protocol"});
   std::vector<Principal> all;
   for (const Route& route : routes) {

@@ -14,6 +14,7 @@ namespace moldau::server {
 // loaded the config.
 [[nodiscard]] runtime::task<std::vector<security::Principal>> node_principals(runtime::Environment& environment,
                                                                               const metadata::NetworkConfig& network,
-                                                                              const metadata::ConfigMap& config);
+                                                                              const metadata::ConfigMap& config,
+                                                                              bool are_brokers_included = true);
 
 }  // namespace moldau::server
