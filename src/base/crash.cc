@@ -15,10 +15,11 @@ namespace moldau {
 namespace {
 
 std::array<char, 200> crashed_build{};
+volatile std::sig_atomic_t crash_signal = 0;
 
 void write_crash_text(std::initializer_list<std::string_view> parts) {
-  for (const std::string_view part : parts) [[maybe_unused]]
-    const ssize_t ignored = ::write(STDERR_FILENO, part.data(), part.size());
+  for (const std::string_view part : parts)
+    if (::write(STDERR_FILENO, part.data(), part.size()) < 0) return;
 }
 
 void end_with(int signal) {
@@ -29,19 +30,26 @@ void end_with(int signal) {
   pthread_sigmask(SIG_UNBLOCK, &only, nullptr);
 }
 
+[[noreturn]] void raise_crash_signal() {
+  raise(crash_signal);
+  _exit(128 + crash_signal);  // process 1 of a container ignores its own signals
+}
+
 }  // namespace
 
 // Allocates nothing, because the heap may be corrupt.
 void crash(std::string_view cause, int signal) {
   end_with(signal);
+  // In case standard error is blocked.
+  crash_signal = signal;
   end_with(SIGALRM);
-  alarm(5);  // in case standard error is blocked
+  std::signal(SIGALRM, [](int) { raise_crash_signal(); });
+  alarm(5);
   flush_log();
   write_crash_text({"moldau: ", cause, "\n", crashed_build.data()});
   std::array<void*, 64> frames{};
   backtrace_symbols_fd(frames.data(), backtrace(frames.data(), frames.size()), STDERR_FILENO);
-  raise(signal);
-  _exit(128 + signal);  // process 1 of a container ignores its own signals
+  raise_crash_signal();
 }
 
 void reserve_crash_stack() {

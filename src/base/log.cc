@@ -52,7 +52,16 @@ std::string format_log_line(LogLevel level, std::string_view text) {
                   local.tm_mday, is_json ? 'T' : ' ', local.tm_hour, local.tm_min, local.tm_sec,
                   now.tv_nsec / 1'000'000, local.tm_gmtoff < 0 ? '-' : '+', zone_minutes / 60, zone_minutes % 60);
   const auto index = std::to_underlying(level);
-  if (!is_json) return fmt::format("{} {} {}\n", time, "DIWE"[index], text);
+  if (!is_json) {
+    std::string line = fmt::format("{} {} ", time, "DIWE"[index]);
+    // A name that a client has chosen must not forge a line, or drive a terminal.
+    for (const char c : text)
+      if (static_cast<unsigned char>(c) < ' ' || c == 0x7F)
+        line += fmt::format("\\x{:02x}", c);
+      else
+        line += c;
+    return line + '\n';
+  }
   constexpr std::string_view names[] = {"debug", "info", "warning", "error"};
   std::string line = fmt::format(R"({{"time":"{}","level":"{}","message":)", time, names[index]);
   append_json_string(line, to_utf8(std::string(text)));

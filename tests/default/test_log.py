@@ -33,19 +33,28 @@ def test_lines_have_a_time_zone(world, form):
 
 def test_node_serves_while_nobody_reads_its_log(world):
     node = world.new_node()
-    node.process = subprocess.Popen(node.command(), stderr=subprocess.PIPE)
-    fcntl.fcntl(node.process.stderr, fcntl.F_SETPIPE_SZ, 4096)
+    ours, theirs = os.pipe()
+    os.write(theirs, bytes(fcntl.fcntl(theirs, fcntl.F_SETPIPE_SZ, 4096)))  # it is full from the start
+    node.process = subprocess.Popen(node.command(), stderr=theirs)
+    os.close(theirs)
     eventually(node.is_responsive, "the node starts")
     for number in range(101):  # the creation of each is logged
         check(messages.call(node.port, "Metadata", 9, {"topics": [{"name": f"{number:0200}"}]}), "no response")
     world.node = node
     world.create("last")
     log = []
-    reader = threading.Thread(target=lambda stream: log.append(stream.read()), args=[node.process.stderr])
+    reader = threading.Thread(target=lambda stream: log.append(stream.read()), args=[world.enter_context(open(ours, "rb"))])
     reader.start()
     node.stop()
     reader.join()
     check(len(log[0]) > 3 * 4096 and b"stopped cleanly" in log[0], f"the log did not fill the pipe, or lost lines: {log}")
+
+
+def test_client_cannot_forge_a_line(world):
+    world.create("orders")
+    run(f"-b {world.bootstrap} produce orders", "x\n")
+    run(f"-b {world.bootstrap} consume orders -e -g 'x\nforged\x1b[2J'")
+    check(r"x\x0aforged\x1b[2J" in world.node.output(1000), world.node.output(1000))
 
 
 @pytest.mark.parametrize("cause", [signal.SIGSEGV, signal.SIGABRT])

@@ -83,20 +83,20 @@ int run(Arguments& arguments) {
   if (!config) return 2;
   const bool is_json = metadata::node_value<"moldau.log.format">(config->static_config) == "json";
   set_log_as_json(is_json);
-  log_info("starting {}", describe_build());
   if (arguments.config.file.empty() && exposes_plaintext_listener(config->node.network)) {
     fmt::print(stderr,
                "moldau: without a configuration file, a node accepts only local connections: add --secure to accept "
                "remote clients with TLS and SCRAM, or configure listeners in a file\n");
     return 2;
   }
+  start_log_thread();
+  report_crashes(describe_build());
+  log_info("starting {}", describe_build());
   // DescribeLogDirs and AlterReplicaLogDirs name a directory by its absolute path, as in Kafka.
   for (std::string& path : config->node.logs.log_dirs) make_absolute(path);
   make_absolute(config->node.logs.metadata_log_dir);
   for (const std::string& warning : config->warnings) log_warning("{}", warning);
   raise_open_file_limit();
-  start_log_thread();
-  report_crashes(describe_build());
   server::RunOptions options;
   options.on_starting = [loaded_config = *config](server::Node& node) -> std::shared_ptr<void> {
     auto http = loaded_config.node.extensions.http_port ? start_http(node, loaded_config) : nullptr;
