@@ -1,6 +1,7 @@
 #include "serde/isolated_codec.h"
 
 #include <fmt/format.h>
+#include <pthread.h>
 #include <spawn.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -76,6 +77,7 @@ std::vector<std::string> serve_codec_request(RecordCodec& codec, const std::vect
 
 int serve_isolated_codec() {
   closefrom(STDERR_FILENO + 1);
+  pthread_setname_np(pthread_self(), "moldau-decoder");
   std::ofstream("/proc/self/oom_score_adj") << 1000;  // if memory runs out, the kernel ends this process first
   size_t data_pages = 0;
   std::ifstream sizes("/proc/self/statm");
@@ -100,6 +102,8 @@ int serve_isolated_codec() {
 }
 
 result<void, std::string> IsolatedCodec::start_child() {
+  const std::scoped_lock lock(socket_mutex_);
+  if (is_stopped_) return fail(std::string("the node is stopping"));
   int sockets[2];
   int error = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) == 0 ? 0 : errno;
   if (error == 0) {
@@ -124,11 +128,18 @@ result<void, std::string> IsolatedCodec::start_child() {
   return {};
 }
 
+void IsolatedCodec::stop() {
+  const std::scoped_lock lock(socket_mutex_);
+  is_stopped_ = true;
+  if (socket_ >= 0) shutdown(socket_, SHUT_RDWR);
+}
+
 std::string IsolatedCodec::end_child() {
   if (socket_ < 0) return "";
   int status = 0;
   kill(child_, SIGKILL);  // a process that is already exiting keeps its status
   waitpid(child_, &status, 0);
+  const std::scoped_lock lock(socket_mutex_);
   close(std::exchange(socket_, -1));
   if (WIFEXITED(status) && WEXITSTATUS(status) == out_of_memory_status)
     return fmt::format("decoding needs more than {} MiB of memory", child_memory_bytes >> 20);

@@ -23,6 +23,8 @@ class IsolatedCodec final : public RecordCodec {
   result<Encoder, std::string> make_encoder(std::string_view topic, Side side, const SchemaChoice& choice,
                                             bool) override;
   std::optional<std::string> guess(const Decoded& decoded) override;
+  // Ends the child, which fails the call in progress and all later ones. Thread-safe.
+  void stop();
 
  private:
   // Returns the fields of the response, of which there are at least `count`.
@@ -33,6 +35,8 @@ class IsolatedCodec final : public RecordCodec {
 
   std::vector<std::string> arguments_;
   std::mutex child_mutex_;
+  std::mutex socket_mutex_;  // for stop(), and for changes of socket_
+  bool is_stopped_ = false;
   pid_t child_ = -1;
   int socket_ = -1;
 };

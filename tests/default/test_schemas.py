@@ -263,6 +263,17 @@ def test_console_outlives_its_decoder(world, cause, reason):
     check(select.select([ended], [], [], TIMEOUT)[0], "the decoder outlives its node")
 
 
+def test_node_stops_without_its_frozen_decoder(world):
+    registry = ScriptedRegistry(world)
+    world.node = world.start_node(moldau_console_schema_registry_url=registry.url)
+    registry.override = lambda request: os.kill(*decoder_processes(world.node), signal.SIGSTOP) or registry.hang(request)
+    write(world, "fruit", [FIG])
+    world.enter_context(concurrent.futures.ThreadPoolExecutor()).submit(console_records, world, "fruit")
+    eventually(lambda: registry.hanging, "the decoder is frozen")
+    world.node.stop()
+    check("has not responded" not in world.node.output(), world.node.output())
+
+
 def test_many_unknown_ids(world):
     """Binary values that merely start with a zero do not cost a request each."""
     registry = ScriptedRegistry(world)

@@ -17,11 +17,11 @@ def openssl(*args, stdin=None):
 
 
 class Authority:
-    def __init__(self, directory, days=30):
+    def __init__(self, directory, days=30, name="Test CA"):
         self.directory = pathlib.Path(directory)
         self.directory.mkdir(parents=True, exist_ok=True)
         self.key, self.certificate = self.directory / "ca.key.pem", self.directory / "ca.pem"
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", days, "-subj", "/CN=Test CA",
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", days, "-subj", f"/CN={name}",
                 "-keyout", self.key, "-out", self.certificate)
 
     def issue(self, name, days=30, subject=None, file=None):

@@ -91,6 +91,7 @@ class Console final : public http::PageHandler {
 
   ~Console() override {
     if (!thread_.joinable()) return;
+    codec_.stop();
     shard().post([this] {
       is_stopping_ = true;
       for (client::Cluster* cluster : active_clients_) cluster->cancel();
