@@ -40,7 +40,8 @@ LeaderError PartitionClient::make_error(ErrorCode code, std::string_view detail)
 }
 
 int32_t PartitionClient::leader() const {
-  const metadata::Topic* topic = replicas_->shards.of(runtime::Shard::current()).image->find_topic(topic_id_);
+  const metadata::MetadataImagePtr& image = replicas_->shards.of(runtime::Shard::current()).image;
+  const metadata::Topic* topic = image == nullptr ? nullptr : image->find_topic(topic_id_);
   const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(partition_);
   return partition == nullptr ? metadata::no_leader : partition->leader;
 }

@@ -10,7 +10,9 @@ using runtime::task;
 
 Peers Peers::of(const Replicas& replicas, std::optional<int64_t> request_timeout_ms) {
   const auto address_of = [&replicas](int32_t id) -> std::optional<runtime::Address> {
-    const metadata::Broker* broker = replicas.shards.of(runtime::Shard::current()).image->find_broker(id);
+    // At startup, another shard can have the first metadata, and act on it, before this one.
+    const metadata::MetadataImagePtr& image = replicas.shards.of(runtime::Shard::current()).image;
+    const metadata::Broker* broker = image == nullptr ? nullptr : image->find_broker(id);
     const metadata::Endpoint* endpoint =
         broker == nullptr ? nullptr : broker->find_endpoint(replicas.config.network.inter_broker_listener_name);
     if (endpoint == nullptr) return std::nullopt;
