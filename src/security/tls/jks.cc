@@ -152,6 +152,7 @@ result<std::vector<Entry>, StoreError> read_entries(ByteView bytes, std::string_
       entry.certificates.push_back(read_certificate(reader, version));
       if (!entry.certificates.back()) return fail(corrupt);
     }
+    if (entry.encrypted_key.empty() && entry.certificates.empty()) return fail(corrupt);
   }
   if (reader.failed()) return fail(corrupt);
   return entries;
