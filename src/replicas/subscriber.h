@@ -8,12 +8,12 @@
 #include <span>
 
 #include "metadata/image.h"
+#include "replicas/partition_key.h"
 #include "runtime/task.h"
 
 namespace moldau::replicas {
 
 class Partition;
-struct PartitionKey;
 struct ReplicaShard;
 
 class Subscriber {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/log/log_integrity.h"
 #include "storage/log/log_move.h"
 #include "storage/log/log_tiering.h"
 #include "storage/log/tiering.h"

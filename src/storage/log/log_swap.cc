@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "storage/log/log.h"
+#include "storage/log/log_integrity.h"
 #include "storage/log/manifest.h"
 
 namespace moldau::storage {

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "storage/checkpoints.h"
 #include "storage/log/log.h"
+#include "storage/log/log_integrity.h"
 #include "storage/log/tiering.h"
 #include "storage/segment/segment_verification.h"
 
