@@ -29,6 +29,7 @@ static groups::GroupConfig group_config(const metadata::GroupsConfig& from, cons
   to.offset_metadata_max_length = from.offset_metadata_max_bytes;
   to.offsets_retention_ms = from.offsets_retention_ms;
   to.offsets_retention_check_interval_ms = from.offsets_retention_check_interval_ms;
+  to.reads_added_partitions_from_start = from.reads_added_partitions_from_start;
   to.max_classic_group_bytes = plan.describe_responses_bytes;
   to.consumer = from.consumer;
   to.share = from.share;

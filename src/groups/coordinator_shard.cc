@@ -13,6 +13,7 @@
 #include "groups/error_responses.h"
 #include "groups/group_kinds.h"
 #include "groups/growth.h"
+#include "groups/offsets/added_partitions.h"
 #include "groups/offsets/lost_tails.h"
 #include "groups/operations.h"
 #include "groups/shard_state.h"
@@ -278,9 +279,12 @@ void CoordinatorShard::for_each_offset(
     for (const auto& [topic, partitions] : topics) {
       const TopicOffsetFilter filter(*state_, topic);
       for (const auto& [partition, entry] : partitions) {
-        if (const auto& offset = entry.committed(); offset && filter.includes(*offset))
+        if (const auto& offset = entry.committed();
+            partition != partition_count_index && offset && filter.includes(*offset))
           visit(group, topic, partition, *offset);
       }
+      for (const int32_t partition : uncommitted_added_partitions(*state_, group, topic, partitions))
+        visit(group, topic, partition, start_of_added_partition());
     }
   }
 }

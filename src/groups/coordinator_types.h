@@ -79,6 +79,7 @@ struct GroupConfig {
   int32_t offset_metadata_max_length = 4'096;             // offset.metadata.max.bytes; Kafka counts UTF-16 code units
   int64_t offsets_retention_ms = 10'080LL * 60'000;       // offsets.retention.minutes
   int64_t offsets_retention_check_interval_ms = 600'000;  // offsets.retention.check.interval.ms
+  bool reads_added_partitions_from_start = false;         // moldau.group.added.partitions.from.start
   size_t max_classic_group_bytes = 16 << 20;  // limits total member metadata, sent in one JoinGroup response
   metadata::ConsumerGroupsConfig consumer;
   metadata::ShareGroupsConfig share;

@@ -11,6 +11,8 @@
 namespace moldau::groups {
 namespace {
 
+// Not one of Kafka's record types, so its coordinators and tools skip it. Laid out like an offset commit.
+constexpr int16_t partition_count_record_type = 1000;
 constexpr int16_t group_value_version = 3;
 constexpr int16_t offset_value_version = 4;
 constexpr int16_t offset_value_version_with_expiry = 1;
@@ -20,7 +22,8 @@ Bytes offset_key_bytes(const OffsetKey& key) {
   message.group = key.group;
   message.topic = key.topic;
   message.partition = key.partition;
-  return with_prefix(protocol::OffsetCommitKey::record_type, message, 0);
+  const bool is_count = key.partition == partition_count_index;
+  return with_prefix(is_count ? partition_count_record_type : protocol::OffsetCommitKey::record_type, message, 0);
 }
 
 Bytes group_key_bytes(const std::string& group_id) {
@@ -113,7 +116,8 @@ result<ParsedRecord, std::string> parse_record(ByteView key, std::optional<ByteV
   if (key.size() < 2) return fail(std::string("the key has no record type"));
   const auto record_type = load_be<int16_t>(key.data());
   protocol::Reader rest(key.subspan(2));
-  if (record_type == 0 || record_type == 1) return parse_offset(rest, value);
+  if (record_type == 0 || record_type == 1 || record_type == partition_count_record_type)
+    return parse_offset(rest, value);
   if (record_type == 2) return parse_group(rest, value);
   if (is_record_of<ConsumerGroupRecord>(record_type)) {
     ParsedConsumerGroupRecord parsed{.group = rest.string(false), .record = {}};

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "groups/cleanup.h"
 #include "groups/group_kinds.h"
+#include "groups/offsets/added_partitions.h"
 #include "groups/operations.h"
 
 namespace moldau::groups {
@@ -34,28 +35,56 @@ bool is_expired(const EventContext& context, const Group& group, const OffsetKey
 
 bool is_group_expirable(const Group& group) { return type_of(group) != GroupType::share && is_empty(group); }
 
+// Call before deleting the offsets of `deleted`. Nothing commits the count again, so it is renewed here while the group
+// subscribes: the topic may be too quiet to have any offsets. Returns false if `tombstones` is full.
+bool expire_partition_count(const EventContext& context, const Group& group, const std::string& topic,
+                            const PartitionOffsets& partitions, const std::vector<int32_t>& deleted,
+                            Tombstones& tombstones) {
+  const CommittedOffset* count = find_partition_count(partitions);
+  if (count == nullptr || context.shard.cleanup.deleted_topics.contains(topic)) return true;
+  const OffsetKey key{group.id, topic, partition_count_index};
+  if (has_added_partition(partitions, deleted) ||
+      (leaves_only_partition_count(partitions, deleted) && is_expired(context, group, key, *count)))
+    return tombstones.add(key);
+  if (!is_subscribed(group, topic) ||
+      count->commit_timestamp_ms > context.now_ms - context.shard.config.offsets_retention_ms / 7)
+    return true;
+  return tombstones.add(
+      key,
+      CommittedOffset{.offset = count->offset, .commit_timestamp_ms = context.now_ms, .topic_id = count->topic_id});
+}
+
 // Adds tombstones for the group's expired offsets, and for the group itself if it is empty and has no offsets left.
 // Returns false if the limit on in-flight tombstones was reached.
 bool expire_group(EventContext& context, const Group& group, Tombstones& tombstones) {
   bool all_expired = true;
   size_t expired = 0;
-  if (const TopicOffsets* topics = context.shard.offsets.group_offsets(group.id)) {
+  const TopicOffsets* topics = context.shard.offsets.group_offsets(group.id);
+  if (topics != nullptr) {
     for (const auto& [topic, partitions] : *topics) {
+      std::vector<int32_t> deleted;
       for (const auto& [partition, entry] : partitions) {
-        if (!entry.latest) continue;
-        const OffsetKey key{group.id, topic, partition};
-        if (is_expired(context, group, key, *entry.latest) && tombstones.add(key)) {
-          ++expired;
-        } else {
+        if (!entry.latest || partition == partition_count_index) continue;
+        if (is_expired(context, group, {group.id, topic, partition}, *entry.latest))
+          deleted.push_back(partition);
+        else
           all_expired = false;
-        }
       }
+      if (!expire_partition_count(context, group, topic, partitions, deleted, tombstones)) break;
+      for (const int32_t partition : deleted)
+        if (tombstones.add(OffsetKey{group.id, topic, partition})) ++expired;
     }
   }
   context.shard.expired_offsets += expired;
   if (expired > 0) log_info("group {}: writing {} tombstones for expired offsets", group.id, expired);
   if (tombstones.is_full()) return false;
-  if (all_expired && is_group_expirable(group) && !context.shard.offsets.has_pending(group.id)) tombstones.add(group);
+  if (!all_expired || !is_group_expirable(group) || context.shard.offsets.has_pending(group.id)) return true;
+  if (topics != nullptr)  // partition counts alone do not keep a group
+    for (const auto& [topic, partitions] : *topics)
+      if (find_partition_count(partitions) != nullptr &&
+          !tombstones.add(OffsetKey{group.id, topic, partition_count_index}))
+        return false;
+  tombstones.add(group);
   return true;
 }
 

@@ -11,7 +11,7 @@ static constexpr size_t max_rewinds_per_batch = 100;
 
 static bool is_suspect(const ShardState& shard, const std::string& topic, int32_t partition,
                        const std::optional<CommittedOffset>& offset) {
-  if (!offset || offset->sequence > shard.suspects.last_sequence) return false;
+  if (!offset || partition == partition_count_index || offset->sequence > shard.suspects.last_sequence) return false;
   const auto end = shard.suspects.ends.find({topic, partition});
   return end == shard.suspects.ends.end() || offset->offset > end->second;
 }

@@ -3,6 +3,7 @@
 #include "groups/classic/rebalance.h"
 #include "groups/consumer/consumer_commits.h"
 #include "groups/error_responses.h"
+#include "groups/offsets/added_partitions.h"
 #include "groups/offsets/commit_records.h"
 #include "groups/operations.h"
 #include "groups/streams/streams_commits.h"
@@ -78,6 +79,8 @@ void offset_commit(EventContext& context, const Call& call, const OffsetCommitRe
   std::vector<CoordinatorRecord> records =
       make_commit_records(context, request, response, expiry_of(context.now_ms, request.retention_time_ms));
   context.shard.committed_offsets += records.size();
+  // For groups that fetched their offsets from a coordinator that stores no partition counts.
+  for (const auto& topic : request.topics) add_partition_count(context, group, topic.name, records);
   if (!records.empty()) append(context, std::move(records));
   reply_after_commit(context, call, std::move(response));
 }

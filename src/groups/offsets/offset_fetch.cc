@@ -1,9 +1,12 @@
 // OffsetFetch, versions 1 to 10, for one group. A missing offset is reported as -1 without an error, even if the group
 // does not exist.
 
+#include <algorithm>
+
 #include "groups/cleanup.h"
 #include "groups/consumer/consumer_commits.h"
 #include "groups/error_responses.h"
+#include "groups/offsets/added_partitions.h"
 #include "groups/offsets/lost_tails.h"
 #include "groups/operations.h"
 #include "groups/streams/streams_commits.h"
@@ -59,10 +62,12 @@ void fetch_requested(const ShardState& shard, const OffsetFetchGroup& request, b
     topic_response.name = topic.name;
     topic_response.topic_id = topic.topic_id;
     const TopicOffsetFilter filter(shard, topic.name, topic.topic_id);
+    // The client may know of a partition before this broker does.
+    const int32_t first_added = exists ? first_added_partition(shard, id, topic.name) : INT32_MAX;
     topic_response.partitions.reserve(topic.partition_indexes.size());
     for (const int32_t partition : topic.partition_indexes) {
       if (budget_part.is_full()) return;
-      const OffsetEntry* entry = exists ? shard.offsets.find(id, topic.name, partition) : nullptr;
+      const OffsetEntry* entry = exists && partition >= 0 ? shard.offsets.find(id, topic.name, partition) : nullptr;
       const CommittedOffset* offset = nullptr;
       if (entry != nullptr && visible_offset(shard, request, *entry)) offset = &*visible_offset(shard, request, *entry);
       // KIP-447: the client must retry until the transaction ends. If it resumed from the older offset and the
@@ -70,7 +75,9 @@ void fetch_requested(const ShardState& shard, const OffsetFetchGroup& request, b
       if (request.require_stable && shard.offsets.has_pending(id, topic.name, partition)) {
         topic_response.partitions.push_back(no_offset(partition, ErrorCode::unstable_offset_commit));
       } else if (offset == nullptr || !filter.includes(*offset)) {
-        topic_response.partitions.push_back(no_offset(partition, ErrorCode::none));
+        const bool is_added = first_added != INT32_MAX && partition >= first_added;
+        topic_response.partitions.push_back(is_added ? offset_response(partition, start_of_added_partition())
+                                                     : no_offset(partition, ErrorCode::none));
       } else {
         topic_response.partitions.push_back(offset_response(partition, *offset));
       }
@@ -89,15 +96,25 @@ void fetch_all(const ShardState& shard, const OffsetFetchGroup& request, bool ex
     topic_response.name = topic;
     budget_part.add(topic_response);
     const TopicOffsetFilter filter(shard, topic);
+    const auto add = [&](int32_t partition, const CommittedOffset& offset) {
+      const bool is_unstable = request.require_stable && shard.offsets.has_pending(id, topic, partition);
+      topic_response.partitions.push_back(is_unstable ? no_offset(partition, ErrorCode::unstable_offset_commit)
+                                                      : offset_response(partition, offset));
+      budget_part.add(topic_response.partitions.back());
+    };
     for (const auto& [partition, entry] : partitions) {
       if (budget_part.is_full()) return;
       const auto& offset = visible_offset(shard, request, entry);
-      if (!offset || !filter.includes(*offset)) continue;
-      const bool is_unstable = request.require_stable && shard.offsets.has_pending(id, topic, partition);
-      topic_response.partitions.push_back(is_unstable ? no_offset(partition, ErrorCode::unstable_offset_commit)
-                                                      : offset_response(partition, *offset));
-      budget_part.add(topic_response.partitions.back());
+      if (partition != partition_count_index && offset && filter.includes(*offset)) add(partition, *offset);
     }
+    for (const int32_t partition : uncommitted_added_partitions(shard, id, topic, partitions)) {
+      if (budget_part.is_full()) return;
+      const auto entry = partitions.find(partition);  // its first commit may be in flight
+      const bool is_listed = entry != partitions.end() && visible_offset(shard, request, entry->second) &&
+                             filter.includes(*visible_offset(shard, request, entry->second));
+      if (!is_listed) add(partition, start_of_added_partition());
+    }
+    std::ranges::sort(topic_response.partitions, {}, &OffsetFetchPartitionResponse::partition_index);
     if (!topic_response.partitions.empty()) response.topics.push_back(std::move(topic_response));
   }
 }
@@ -138,7 +155,16 @@ void offset_fetch(EventContext& context, const Call& call, const OffsetFetchGrou
   }
   if (const ErrorCode budget_error = budget_part.reserve(); budget_error != ErrorCode::none)
     return reply(context, call.token, offset_fetch_error(request.group, call.version, budget_error));
-  if (waits_for_latest(context.shard, request)) {
+  // The counts are committed before the consumer has a position. One batch each, because a group may have many topics.
+  bool has_new_counts = false;
+  if (request.group.topics && exists)
+    for (const auto& topic : *request.group.topics) {
+      std::vector<CoordinatorRecord> records;
+      add_partition_count(context, group, topic.name, records);
+      has_new_counts |= !records.empty();
+      if (!records.empty()) append(context, std::move(records));
+    }
+  if (has_new_counts || waits_for_latest(context.shard, request)) {
     reply_after_commit(context, call, std::move(response));
   } else {
     reply(context, call.token, std::move(response));

@@ -18,6 +18,9 @@
 
 namespace moldau::groups {
 
+// The entry of this partition holds a topic's partition count instead of an offset; see added_partitions.h.
+inline constexpr int32_t partition_count_index = INT32_MIN;
+
 struct OffsetKey {
   std::string group;
   std::string topic;

@@ -200,6 +200,7 @@ void fill_groups(const Reader& read, GroupsConfig& groups) {
   read("group.min.session.timeout.ms", groups.group_min_session_timeout_ms);
   read("group.max.session.timeout.ms", groups.group_max_session_timeout_ms);
   read("group.max.size", groups.group_max_size);
+  read("moldau.group.added.partitions.from.start", groups.reads_added_partitions_from_start);
   fill_consumer_groups(read, groups.consumer);
   fill_share_groups(read, groups.share);
   fill_streams_groups(read, groups.streams);

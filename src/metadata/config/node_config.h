@@ -124,6 +124,7 @@ struct GroupsConfig {
   int32_t group_min_session_timeout_ms = 6000;
   int32_t group_max_session_timeout_ms = 1800000;
   int32_t group_max_size = INT32_MAX;
+  bool reads_added_partitions_from_start = true;
   ConsumerGroupsConfig consumer;
   ShareGroupsConfig share;
   StreamsGroupsConfig streams;

@@ -34,7 +34,7 @@ void Positions::replay(ByteView batch) {
 void Positions::replay_offset(ByteView key, std::optional<ByteView> value, Offset offset, ProducerId transaction) {
   auto parsed = groups::parse_record(key, value);
   auto* const record = parsed ? std::get_if<groups::OffsetRecord>(&*parsed) : nullptr;
-  if (record == nullptr) return;
+  if (record == nullptr || record->key.partition == groups::partition_count_index) return;
   if (!record->offset) {
     committed_.erase(record->key);
     for (auto& [producer, offsets] : pending_) offsets.erase(record->key);
