@@ -189,12 +189,18 @@ class LocalSearch {
     return best;
   }
 
+  [[nodiscard]] bool can_move_alone(const Item& item, size_t to) const {
+    return space_.can_move(item, to) && space_.keeps_topics_spread(item, to, nullptr);
+  }
+
   // The lightest and the heaviest items that can move, and a sample of those in between.
   std::vector<ItemId> candidates(size_t from, size_t to, Dimension dimension) {
     const std::vector<ItemId>& sorted = bins_[from].sorted_by(dimension);
     std::vector<ItemId> found;
     const auto consider = [&](size_t position) {
-      if (space_.can_move(items_[sorted[position]], to)) found.push_back(sorted[position]);
+      const Item& item = items_[sorted[position]];
+      if (dimension == by_count ? can_move_alone(item, to) : space_.can_move(item, to))
+        found.push_back(sorted[position]);
     };
     size_t low = 0;
     size_t high = sorted.size();
@@ -235,6 +241,7 @@ class LocalSearch {
     if (outlier.dimension != by_count && !is_worthwhile) return;
     const double margin = std::abs(step.score) * preference_weight;
     if (best && step.score + margin <= best->score) return;
+    if (!space_.keeps_topics_spread(item, step.to, step.swapped ? &items_[*step.swapped] : nullptr)) return;
     step.score += margin * space_.preference(item, step.to);
     if (!best || step.score > best->score) best = step;
   }
@@ -254,7 +261,7 @@ class LocalSearch {
         if (broker == outlier.broker || links[broker]) continue;
         const auto [from, to] = outlier.direction(reached[next], broker);
         const std::vector<ItemId>& items = bins_[from].sorted_by(by_traffic);
-        const auto item = std::ranges::find_if(items, [&](ItemId id) { return space_.can_move(items_[id], to); });
+        const auto item = std::ranges::find_if(items, [&](ItemId id) { return can_move_alone(items_[id], to); });
         if (item == items.end()) continue;
         links[broker] = Link{reached[next], *item, to};
         reached.push_back(broker);

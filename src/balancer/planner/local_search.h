@@ -38,6 +38,8 @@ class SearchSpace {
  public:
   virtual ~SearchSpace() = default;
   [[nodiscard]] virtual bool can_move(const Item& item, size_t to) const = 0;
+  // Whether moving `item`, and `swapped` in the other direction if it is not null, leaves their topics spread out.
+  [[nodiscard]] virtual bool keeps_topics_spread(const Item& item, size_t to, const Item* swapped) const = 0;
   // Breaks ties between similar moves: from -1 (avoid) to 1 (prefer).
   [[nodiscard]] virtual double preference(const Item& item, size_t to) const = 0;
   virtual void move(const Item& item, size_t to) = 0;

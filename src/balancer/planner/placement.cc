@@ -64,16 +64,6 @@ std::optional<size_t> Placement::find_broker(const Item& replica, int max_rack_c
   return best ? std::optional(std::get<size_t>(*best)) : std::nullopt;
 }
 
-double Placement::spread(const TopicCounts& counts, const Item& item, size_t to) const {
-  const auto count_on = [&](size_t broker) {
-    const auto found = counts.find(topic_key(item.partition, broker));
-    return found == counts.end() ? 0 : found->second;
-  };
-  const int source = count_on(item.broker);
-  const int destination = count_on(to) + 1;
-  return static_cast<double>(source - destination) / (source + destination);
-}
-
 void Placement::move_replica(const Item& replica, size_t to) {
   Replica& slot = *std::ranges::find(replicas_[replica.partition], replica.broker, &Replica::broker);
   const std::optional<size_t> disk = find_disk(replica, to);
@@ -87,8 +77,6 @@ void Placement::move_replica(const Item& replica, size_t to) {
 
 void Placement::move_leader(size_t partition, size_t to) {
   std::vector<Replica>& replicas = replicas_[partition];
-  --topic_leaders_[topic_key(partition, replicas.front().broker)];
-  ++topic_leaders_[topic_key(partition, to)];
   std::swap(replicas.front(), *std::ranges::find(replicas, to, &Replica::broker));
 }
 
@@ -99,8 +87,6 @@ void Placement::account(size_t partition, const Replica& replica, int sign) {
     total_load_[dimension] += sign * weight[dimension];
   }
   if (replica.new_disk) headroom_bytes_[replica.broker][*replica.new_disk] -= sign * weight[by_size];
-  topic_replicas_[topic_key(partition, replica.broker)] += sign;
-  if (&replica == &replicas_[partition].front()) topic_leaders_[topic_key(partition, replica.broker)] += sign;
 }
 
 }  // namespace moldau::balancer

@@ -2,8 +2,6 @@
 // partitions are identified by their positions in the ClusterModel. Pure.
 #pragma once
 
-#include <unordered_map>
-
 #include "balancer/planner/local_search.h"
 #include "balancer/planner/plan.h"
 
@@ -32,21 +30,14 @@ class Placement {
   [[nodiscard]] std::optional<size_t> find_disk(const Item& replica, size_t broker) const;
   // The least loaded of the brokers that have space and the fewest rack conflicts, at most `max_rack_conflicts`.
   [[nodiscard]] std::optional<size_t> find_broker(const Item& replica, int max_rack_conflicts) const;
-  // How much a move would spread out the replicas or the leaders of the topic, from -1 to 1.
-  [[nodiscard]] double replica_spread(const Item& item, size_t to) const { return spread(topic_replicas_, item, to); }
-  [[nodiscard]] double leader_spread(const Item& item, size_t to) const { return spread(topic_leaders_, item, to); }
+  // The topic of each partition, as a number.
+  [[nodiscard]] const std::vector<size_t>& topics() const { return topics_; }
 
   // Moves a replica to find_disk() of broker `to`, which may be its current broker.
   void move_replica(const Item& replica, size_t to);
   void move_leader(size_t partition, size_t to);
 
  private:
-  using TopicCounts = std::unordered_map<size_t, int>;  // by topic_key()
-
-  [[nodiscard]] size_t topic_key(size_t partition, size_t broker) const {
-    return topics_[partition] * racks_.size() + broker;
-  }
-  [[nodiscard]] double spread(const TopicCounts& counts, const Item& item, size_t to) const;
   // Adds a replica to the totals (`sign` 1), or removes it (-1).
   void account(size_t partition, const Replica& replica, int sign);
 
@@ -59,8 +50,6 @@ class Placement {
   Weight total_load_{};
   // By broker and disk. A departing replica adds nothing, because its files are deleted only some time after its move.
   std::vector<std::vector<int64_t>> headroom_bytes_;
-  TopicCounts topic_replicas_;
-  TopicCounts topic_leaders_;
 };
 
 }  // namespace moldau::balancer

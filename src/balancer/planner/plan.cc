@@ -5,6 +5,7 @@
 #include <climits>
 
 #include "balancer/planner/placement.h"
+#include "balancer/planner/topic_spread.h"
 #include "base/human_readable.h"
 
 namespace moldau::balancer {
@@ -14,43 +15,65 @@ namespace {
 // New replicas fetch from the leader.
 bool is_movable(const Partition& partition) { return partition.leader >= 0 && !partition.is_reassigning(); }
 
-class ReplicaSpace final : public SearchSpace {
+class PlacementSpace : public SearchSpace {
  public:
-  ReplicaSpace(Placement& placement, const std::vector<bool>& is_pinned)
-      : placement_(placement), is_pinned_(is_pinned) {}
+  PlacementSpace(Placement& placement, const std::vector<bool>& is_pinned, TopicSpread& topics)
+      : placement_(placement), is_pinned_(is_pinned), topics_(topics) {}
+
+  [[nodiscard]] bool keeps_topics_spread(const Item& item, size_t to, const Item* swapped) const override {
+    return topics_.allows(item, to, swapped);
+  }
+  [[nodiscard]] double preference(const Item& item, size_t to) const override { return topics_.preference(item, to); }
+
+ protected:
+  Placement& placement_;
+  const std::vector<bool>& is_pinned_;
+  TopicSpread& topics_;
+};
+
+class ReplicaSpace final : public PlacementSpace {
+ public:
+  using PlacementSpace::PlacementSpace;
+
+  static std::vector<Item> items_of(const Placement& placement) {
+    std::vector<Item> items;
+    for (size_t index = 0; index < placement.topics().size(); ++index)
+      for (const Placement::Replica& replica : placement.replicas(index))
+        if (placement.is_eligible(replica.broker)) items.push_back(placement.item(index, replica.broker));
+    return items;
+  }
 
   [[nodiscard]] bool can_move(const Item& item, size_t to) const override {
     return !is_pinned_[item.partition] && placement_.find_disk(item, to) && !placement_.hosts(item.partition, to) &&
            placement_.rack_conflicts(item, to) <= placement_.rack_conflicts(item, item.broker);
   }
-  [[nodiscard]] double preference(const Item& item, size_t to) const override {
-    return placement_.replica_spread(item, to);
+  void move(const Item& item, size_t to) override {
+    topics_.record_move(item, to);
+    placement_.move_replica(item, to);
   }
-  void move(const Item& item, size_t to) override { placement_.move_replica(item, to); }
   [[nodiscard]] bool are_moves_free() const override { return false; }
-
- private:
-  Placement& placement_;
-  const std::vector<bool>& is_pinned_;
 };
 
-class LeaderSpace final : public SearchSpace {
+class LeaderSpace final : public PlacementSpace {
  public:
-  LeaderSpace(Placement& placement, const std::vector<bool>& is_pinned)
-      : placement_(placement), is_pinned_(is_pinned) {}
+  using PlacementSpace::PlacementSpace;
+
+  static std::vector<Item> items_of(const Placement& placement) {
+    std::vector<Item> items;
+    for (size_t index = 0; index < placement.topics().size(); ++index)
+      if (const size_t leader = placement.replicas(index).front().broker; placement.is_eligible(leader))
+        items.emplace_back(placement.item(index, leader)).weight[by_size] = 0;
+    return items;
+  }
 
   [[nodiscard]] bool can_move(const Item& item, size_t to) const override {
     return !is_pinned_[item.partition] && placement_.hosts(item.partition, to);
   }
-  [[nodiscard]] double preference(const Item& item, size_t to) const override {
-    return placement_.leader_spread(item, to);
+  void move(const Item& item, size_t to) override {
+    topics_.record_move(item, to);
+    placement_.move_leader(item.partition, to);
   }
-  void move(const Item& item, size_t to) override { placement_.move_leader(item.partition, to); }
   [[nodiscard]] bool are_moves_free() const override { return true; }
-
- private:
-  Placement& placement_;
-  const std::vector<bool>& is_pinned_;
 };
 
 class Planner {
@@ -72,8 +95,8 @@ class Planner {
       for (size_t disk = 0; disk < model_.brokers[broker].disks.size(); ++disk) relieve_disk(broker, disk);
     if (!plan_.undrained && !goals_.only_drains && !goals_.only_urgent) {
       separate_racks();
-      const bool are_replicas_even = even_out_replicas();
-      plan_.is_even = even_out_leaders() && are_replicas_even;
+      const bool are_replicas_even = search<ReplicaSpace>();
+      plan_.is_even = search<LeaderSpace>() && are_replicas_even;
     }
     plan_.loads.resize(model_.brokers.size());
     for (const bool is_urgent : {true, false})
@@ -198,31 +221,29 @@ class Planner {
       }
   }
 
-  bool even_out_replicas() {
-    std::vector<Item> items;
-    for (size_t index = 0; index < model_.partitions.size(); ++index)
-      for (const Placement::Replica& replica : placement_.replicas(index))
-        if (placement_.is_eligible(replica.broker)) items.push_back(placement_.item(index, replica.broker));
-    return search<ReplicaSpace>(items);
-  }
-
-  bool even_out_leaders() {
-    std::vector<Item> items;
-    for (size_t index = 0; index < model_.partitions.size(); ++index)
-      if (const size_t leader = placement_.replicas(index).front().broker; placement_.is_eligible(leader))
-        items.emplace_back(placement_.item(index, leader)).weight[by_size] = 0;
-    return search<LeaderSpace>(items);
-  }
-
-  // Returns whether every broker ends within the tolerance.
+  // Spreads each topic, and then evens out the totals. Returns whether every broker ends within the tolerance.
   template <class Space>
-  bool search(const std::vector<Item>& items) {
+  bool search() {
     const auto search_in = [&](Placement& placement) {
-      Space space(placement, is_pinned_);
-      return even_out(space, items, placement.eligible_brokers(), goals_.tolerance);
+      std::vector<Item> items = Space::items_of(placement);
+      TopicSpread topics(placement.topics(), placement.eligible_brokers(), items, goals_.tolerance.percent);
+      Space space(placement, is_pinned_, topics);
+      SearchResult result;
+      // Evening out can make way for spreading. It never undoes that, so this ends.
+      for (bool is_first = true; topics.spread(space, items) || is_first; is_first = false) {
+        const SearchResult round = even_out(space, items, placement.eligible_brokers(), goals_.tolerance);
+        result = {.is_even = round.is_even, .gain = result.gain + round.gain};
+        items = Space::items_of(placement);
+      }
+      return result;
     };
-    if (goals_.tolerance.min_gain > 0)
-      if (Placement trial = placement_; search_in(trial).gain < goals_.tolerance.min_gain) return false;
+    if (goals_.tolerance.min_gain > 0) {
+      std::vector<Item> items = Space::items_of(placement_);
+      TopicSpread topics(placement_.topics(), placement_.eligible_brokers(), items, drift_tolerance.percent);
+      Space space(placement_, is_pinned_, topics);
+      if (!topics.spread(space, items))
+        if (Placement trial = placement_; search_in(trial).gain < goals_.tolerance.min_gain) return false;
+    }
     return search_in(placement_).is_even;
   }
 

@@ -70,10 +70,10 @@ struct Plan {
   [[nodiscard]] int64_t bytes() const;
 };
 
-// Drains brokers, replaces lost replicas, relieves full disks, separates replicas that share a rack, and evens out
-// replicas, bytes, traffic and leaders, in this order of priority. Brokers that are cordoned or not running receive
-// nothing, and do not count toward the mean. Partitions that are leaderless or being reassigned stay where they are.
-// Those with an offline replica move only urgently.
+// Drains brokers, replaces lost replicas, relieves full disks, separates replicas that share a rack, spreads each
+// topic, and evens out replicas, bytes, traffic and leaders, in this order of priority. Brokers that are cordoned or
+// not running receive nothing, and do not count toward the mean. Partitions that are leaderless or being reassigned
+// stay where they are. Those with an offline replica move only urgently.
 [[nodiscard]] Plan plan_balance(const ClusterModel& model, const Goals& goals);
 
 // Whether the partition's move in progress takes a replica off a drained broker or a full disk, or replaces a lost one.
