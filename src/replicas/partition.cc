@@ -45,6 +45,7 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
   partition_epoch_ = registration.partition_epoch;
   leader_epoch_ = registration.leader_epoch;
   leader_id_ = registration.leader;
+  is_in_isr_ = std::ranges::find(registration.isr, context_.options.broker) != registration.isr.end();
   has_directory_ = !registration.directory_of(context_.options.broker).is_reserved_directory();
   // With three or more in-sync replicas the log end offset need not be persisted: any two of them that restart after a
   // crash can detect a lost log tail by comparing their logs (unclean_shutdown.h).
@@ -212,10 +213,17 @@ void Partition::maybe_advance_high_watermark() {
   if (to) set_high_watermark(*to);
 }
 
+void Partition::record_arrival(Offset high_watermark) {
+  // After a restart, the high watermark first passes records that arrived before it.
+  const Offset from = std::max(log_->high_watermark(), opened_end_offset_);
+  if (from < high_watermark) arrival_times_.record(from, high_watermark, log_->environment().wall_clock_ms());
+}
+
 void Partition::set_high_watermark(Offset to) {
   if (to <= log_->high_watermark()) return;
   MOLDAU_ASSERT_MSG(leader_state_.has_value() && to <= log_->log_end_offset(),
                     "only a leader may commit, and only up to its log end offset");
+  record_arrival(to);
   const Offset high_watermark = log_->update_high_watermark(to);
   waiters_.complete_up_to(high_watermark);
   publish_changes();
@@ -224,6 +232,7 @@ void Partition::set_high_watermark(Offset to) {
 void Partition::update_follower_high_watermark(Offset high_watermark) {
   MOLDAU_ASSERT(high_watermark <= log_->log_end_offset());
   if (high_watermark <= log_->high_watermark()) return;
+  if (is_in_isr_) record_arrival(high_watermark);
   log_->update_high_watermark(high_watermark);
   publish_changes();
 }

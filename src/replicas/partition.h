@@ -17,6 +17,7 @@
 #include "metadata/image.h"
 #include "protocol/batch_validation.h"
 #include "protocol/error_code.h"
+#include "replicas/arrival_times.h"
 #include "replicas/commit_waiters.h"
 #include "replicas/fetch_watch.h"
 #include "replicas/partition_context.h"
@@ -295,6 +296,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] bool is_remote(Offset offset) const {
     return offset < log_->local_start_offset() && offset >= log_->log_start_offset();
   }
+  [[nodiscard]] const ArrivalTimes& arrival_times() const { return arrival_times_; }
   [[nodiscard]] RemoteTier& remote_tier() const { return *context_.remote_tier; }
   // Makes waiting consumers read again, because a download from remote storage has ended.
   void wake_consumers() { consumer_watches_.fire(); }
@@ -336,6 +338,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] Offset local_end_offset();
   [[nodiscard]] bool should_throttle(int32_t follower) const;
   void set_high_watermark(Offset to);
+  void record_arrival(Offset high_watermark);
   runtime::task<storage::log_result<storage::AppendInfo>> append_to_log(storage::LeaderAppend append);
   [[nodiscard]] runtime::task<AppendResult> complete_append(const storage::AppendInfo& info, AppendOptions options);
   [[nodiscard]] protocol::ErrorCode update_follower_fetch_state(const FollowerIdentity& follower, Offset offset);
@@ -368,6 +371,9 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   bool has_redirected_consumers_ = false;
   CommitWaiters waiters_;
   std::function<protocol::RecordsCheck()> make_records_check_;
+  ArrivalTimes arrival_times_;
+  Offset opened_end_offset_ = log_->log_end_offset();
+  bool is_in_isr_ = false;
   bool has_directory_ = true;
   bool is_beyond_repair_ = false;
   bool is_backed_up_ = false;

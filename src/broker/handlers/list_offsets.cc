@@ -1,11 +1,12 @@
 // ListOffsets: looks up an offset by timestamp or by a sentinel such as earliest or latest (KIP-79, KIP-734, KIP-405,
-// KIP-1005).
+// KIP-1005). For the `moldau` command, it also counts records and looks up arrival times.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
 #include "broker/reply.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
+#include "replicas/count_records.h"
 #include "replicas/peer_replica.h"
 
 namespace moldau::broker {
@@ -20,6 +21,7 @@ using security::Operation;
 namespace {
 
 constexpr int16_t first_version_with_offset_not_available = 5;
+constexpr size_t max_counted_ranges = 10'000;  // in one request; each may need a read
 
 struct SpecialTimestamp {
   int64_t timestamp_ms;
@@ -55,7 +57,7 @@ enum class OffsetRequester : uint8_t { consumer, read_committed_consumer, follow
 
 task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested,
                        OffsetRequester requester, ErrorCode not_available_error, int64_t timeout_ms,
-                       ListOffsetsResult& partition_result) {
+                       storage::CountingBudget& budget, ListOffsetsResult& partition_result) {
   if (const ErrorCode epoch_error = partition.check_leader_epoch(requested.current_leader_epoch);
       epoch_error != ErrorCode::none)
     co_return reject(partition_result, epoch_error);
@@ -75,6 +77,16 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
     if (!is_end_offset_known) co_return reject(partition_result, not_available_error);
     partition_result.offset = end.value();
     partition_result.leader_epoch = partition.leader_epoch();
+    for (const replicas::CountedRange& range : requested.counted_ranges) {
+      const replicas::RecordCount count = co_await replicas::count_records(partition, range, budget);
+      partition_result.record_counts.push_back(count);
+      if (runtime::Shard::current().should_yield()) co_await runtime::yield();
+    }
+    co_return;
+  }
+  if (requested.is_arrival_time && requested.timestamp >= 0) {
+    if (!is_end_offset_known) co_return reject(partition_result, not_available_error);
+    partition_result.offset = (co_await replicas::offset_at_arrival_time(partition, requested.timestamp)).value();
     co_return;
   }
   const bool was_awaiting_repair = partition.awaits_repair();
@@ -110,6 +122,8 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
   ListOffsetsResponse response;
   response.topics.resize(request.topics.size());
   std::vector<PartitionCall> calls;
+  storage::CountingBudget budget{replicas::counting_budget_bytes};
+  size_t counted_ranges = 0;
   for (size_t i = 0; i < request.topics.size(); ++i) {
     const auto& requested_topic = request.topics[i];
     auto& topic_response = response.topics[i];
@@ -128,20 +142,25 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
         reject(partition_result, ErrorCode::unsupported_version);
         continue;
       }
+      if ((counted_ranges += requested.counted_ranges.size()) > max_counted_ranges) {
+        reject(partition_result, ErrorCode::invalid_request);
+        continue;
+      }
       if (!topic->has(requested.partition_index)) {
         reject(partition_result, ErrorCode::unknown_topic_or_partition);
         continue;
       }
-      calls.push_back(
-          {.access = topic->access,
-           .key = {topic->topic->id, requested.partition_index},
-           .current_leader_epoch = requested.current_leader_epoch,
-           .run =
-               [&requested, &partition_result, requester, not_available_error, timeout_ms](Partition& partition) {
-                 return find_offset(partition, requested, requester, not_available_error, timeout_ms, partition_result);
-               },
-           .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
-           .accepts_any_replica = is_debugging_consumer});
+      calls.push_back({.access = topic->access,
+                       .key = {topic->topic->id, requested.partition_index},
+                       .current_leader_epoch = requested.current_leader_epoch,
+                       .run =
+                           [&requested, &partition_result, &budget, requester, not_available_error,
+                            timeout_ms](Partition& partition) {
+                             return find_offset(partition, requested, requester, not_available_error, timeout_ms,
+                                                budget, partition_result);
+                           },
+                       .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
+                       .accepts_any_replica = is_debugging_consumer});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

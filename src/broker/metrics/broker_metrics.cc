@@ -16,7 +16,7 @@ void add_log_metrics(MetricFamilies& families, const BrokerStats& stats, SeriesG
            [](const LogStats& log) { return log.end_offset; });
   logs.add(
       "moldau_log_unstable_records",
-      "Records between the last stable offset and the high watermark, not yet visible to read_committed consumers.",
+      "Offsets between the last stable offset and the high watermark, not yet visible to read_committed consumers.",
       [](const LogStats& log) { return log.unstable_records; });
   logs.add("moldau_log_segments", "Number of log segments in a partition.",
            [](const LogStats& log) { return log.segments; });
@@ -87,7 +87,7 @@ void add_group_metrics(MetricFamilies& families, const BrokerStats& stats) {
   add("moldau_group_lag_records", "Consumer lag of a group, in records.", [](const GroupOffset& offset) {
     return offset.lag ? Value(static_cast<double>(offset.lag->records)) : std::nullopt;
   });
-  add("moldau_group_lag_seconds", "Consumer lag of a group, as the age of the first unconsumed record.",
+  add("moldau_group_lag_seconds", "Consumer lag of a group, as the time since the first unconsumed record arrived.",
       [](const GroupOffset& offset) { return offset.lag ? Value(offset.lag->seconds) : std::nullopt; });
   MetricFamily& groups = families.gauge("moldau_groups", "Groups by type and state.");
   for (const auto& [kind, count] : stats.groups.groups)

@@ -5,10 +5,10 @@
 #include "broker/partition_requests.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_batch.h"
+#include "replicas/count_records.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
 #include "replicas/remote_tier.h"
-#include "storage/log/log_bytes.h"
 
 namespace moldau::broker {
 
@@ -97,7 +97,7 @@ task<void> collect_groups(const Broker& broker, const runtime::Shard& shard, Sha
     const groups::CoordinatorShard& coordinator = host->second->machine();
     coordinator.for_each_offset([&](const std::string& group, const std::string& topic, int32_t index,
                                     const groups::CommittedOffset& committed) {
-      if (fits(group.size() + topic.size(), 5))
+      if (committed.offset >= 0 && fits(group.size() + topic.size(), 5))
         stats.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
     });
     coordinator.for_each_group([&](const std::string& group, size_t members) {
@@ -126,24 +126,11 @@ task<ShardStats> collect_shard_stats(const Broker& broker, const metadata::Metad
   co_return stats;
 }
 
-// Measures a group's lag in a partition. The time lag is based on the max timestamp of the first unconsumed batch,
-// or of its segment if that is only in remote storage.
-task<void> measure_partition_lag(replicas::Partition& partition, GroupOffset& offset, int64_t now_ms) {
-  const std::shared_ptr<storage::Log> keep_alive = partition.shared_log();
-  storage::Log& log = *keep_alive;
-  const Offset from = std::max(Offset(offset.offset), log.log_start_offset());
-  offset.lag = GroupOffset::Lag{.records = std::max<int64_t>(log.high_watermark() - Offset(offset.offset), 0)};
-  if (from >= log.high_watermark()) co_return;
-  int64_t timestamp_ms = -1;
-  if (partition.is_remote(from)) {
-    timestamp_ms = co_await partition.remote_tier().segment_timestamp_ms(partition, from);
-  } else {
-    Bytes bytes;
-    const auto read = co_await storage::read_log_bytes(log, from, protocol::record_batch_header_bytes, bytes);
-    if (!read || bytes.size() < protocol::record_batch_header_bytes) co_return;
-    timestamp_ms = protocol::read_header_any_magic(bytes).max_timestamp_ms;
-  }
-  if (timestamp_ms >= 0) offset.lag->seconds = static_cast<double>(std::max<int64_t>(now_ms - timestamp_ms, 0)) / 1000;
+task<void> measure_partition_lag(replicas::Partition& partition, GroupOffset& offset, storage::CountingBudget& budget) {
+  const replicas::RecordCount count =
+      co_await replicas::count_records(partition, {.from_offset = offset.offset, .finds_first = true}, budget);
+  offset.lag = {.records = count.records,
+                .seconds = static_cast<double>(std::max<int64_t>(count.first_age_ms, 0)) / 1000};
 }
 
 // Measures consumer lag on any local replica, because this node may coordinate a group without leading the partitions
@@ -152,16 +139,17 @@ struct LagCall {
   security::Authorized access;
   replicas::PartitionKey key;
   GroupOffset* offset = nullptr;
-  int64_t now_ms = 0;
+  storage::CountingBudget* budget = nullptr;
 
   [[nodiscard]] bool accepts(const replicas::Partition&) const { return true; }
   [[nodiscard]] task<void> run(replicas::Partition& partition) const {
-    return measure_partition_lag(partition, *offset, now_ms);
+    return measure_partition_lag(partition, *offset, *budget);
   }
   void reject(protocol::ErrorCode) const {}
 };
 
-task<void> measure_lag(const BrokerStats& stats, replicas::Replicas& replicas, std::span<GroupOffset> offsets) {
+task<void> measure_lag(const BrokerStats& stats, replicas::Replicas& replicas, std::span<GroupOffset> offsets,
+                       storage::CountingBudget& budget) {
   std::vector<LagCall> calls;
   for (GroupOffset& offset : offsets) {
     const metadata::Topic* topic = stats.image->find_topic(offset.topic);
@@ -169,7 +157,7 @@ task<void> measure_lag(const BrokerStats& stats, replicas::Replicas& replicas, s
     calls.push_back({.access = security::Authorized::as_node(),
                      .key = {topic->id, offset.partition},
                      .offset = &offset,
-                     .now_ms = stats.wall_clock_ms});
+                     .budget = &budget});
   }
   co_await call_partitions(replicas, std::move(calls));
 }
@@ -210,9 +198,10 @@ task<BrokerStats> collect_broker_stats(Broker& broker) {
     stats.transactions.oldest_start_ms =
         std::min(stats.transactions.oldest_start_ms, part.transactions.oldest_start_ms);
   }
+  storage::CountingBudget budget{replicas::counting_budget_bytes};
   for (size_t from = 0; from < stats.offsets.size(); from += items_per_yield) {
     const size_t count = std::min(items_per_yield, stats.offsets.size() - from);
-    co_await measure_lag(stats, broker.replicas, std::span(stats.offsets).subspan(from, count));
+    co_await measure_lag(stats, broker.replicas, std::span(stats.offsets).subspan(from, count), budget);
     co_await runtime::yield();
   }
   stats.directories = co_await collect_directories(broker.replicas);

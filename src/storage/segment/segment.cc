@@ -157,8 +157,10 @@ task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<co
     co_return fail(std::move(error));
   }
   if (position == 0) first_timestamp_ms_ = batches.front().max_timestamp_ms;
+  census_ = {.kind = position == 0 ? RecordCensus::Kind::plain : census_.kind};
   uint32_t batch_position = position;
   for (const RecordBatchHeader& batch : batches) {
+    if (!RecordCensus::is_plain(batch)) census_.kind = RecordCensus::Kind::mixed;
     index_batch(batch, batch_position, config.index_interval_bytes);
     layout_.add(batch);
     newest_batch_ = BatchLocation::of(batch, batch_position, batch_position);

@@ -35,6 +35,19 @@ struct BatchLocation {
   static BatchLocation of(const protocol::RecordBatchHeader& batch, uint32_t position, uint32_t scan_start);
 };
 
+// What is known about the number of records in a segment; see storage/log/count_records.h.
+struct RecordCensus {
+  enum class Kind : uint8_t { unknown, plain, mixed };  // plain: no transactions, and no batch has lost records
+  Kind kind = Kind::unknown;
+  bool is_estimate = false;
+  uint32_t counted_bytes = 0;  // `records` is valid while the segment has this size
+  int64_t records = 0;
+
+  [[nodiscard]] static bool is_plain(const protocol::RecordBatchHeader& batch) {
+    return batch.magic < 2 || (!batch.is_transactional() && batch.count == int64_t{batch.last_offset_delta} + 1);
+  }
+};
+
 class Segment {
  public:
   // `directory` is owned by the log and must outlive the segment.
@@ -112,6 +125,7 @@ class Segment {
 
   // The expected batch layout, regardless of the actual file contents.
   [[nodiscard]] SegmentLayout& layout() { return layout_; }
+  [[nodiscard]] RecordCensus& census() { return census_; }
   // Returns the segment's entry for the manifest and the seal (integrity checkpoint; see seal.h).
   [[nodiscard]] SegmentSummary summary() const;
   // Sets the expected largest timestamp. The time index is rebuilt if its last entry has a different timestamp.
@@ -208,6 +222,7 @@ class Segment {
   TransactionIndex transaction_index_;
   SegmentIntegrity integrity_;
   SegmentLayout layout_;
+  RecordCensus census_;
   int64_t expected_max_timestamp_ms_ = SegmentSummary::unknown_timestamp;
   int64_t expected_modified_ms_;  // a later modification time indicates an external write
   int64_t last_stat_ms_ = -1;
