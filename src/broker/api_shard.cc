@@ -45,6 +45,8 @@ ApiShard::ApiShard(replicas::ReplicaShard& replica_shard, SharedQuotaBuckets& bu
       partition_reads(replica_shard.metrics.counter(
           "moldau_fetch_partition_reads_total",
           "Partition reads for Fetch requests, including those that returned no records.")),
+      fetch_latency(replica_shard.metrics.histogram(
+          "moldau_fetch_latency_seconds", "Time to serve a Fetch request, without waiting for records to arrive.")),
       max_open_files_per_fetch(std::max<size_t>(replica_shard.replicas.environment.descriptor_limit() / 16 /
                                                     replica_shard.replicas.environment.shards().size(),
                                                 16)),

@@ -42,7 +42,8 @@ class ApiShard {
   DescribeLimiter describe_limiter;
   runtime::Mutex regex_mutex;  // allows one regex matching job at a time; see match_names.h
   FetchSessionCache fetch_sessions;
-  Counter& partition_reads;  // partition reads for Fetch requests
+  Counter& partition_reads;         // partition reads for Fetch requests
+  LatencyHistogram& fetch_latency;  // without the time spent waiting for records
   // The maximum number of files that one Fetch response keeps open per shard. Without this limit, consumers catching up
   // on many partitions could exhaust the file descriptors.
   const size_t max_open_files_per_fetch;

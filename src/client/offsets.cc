@@ -25,6 +25,8 @@ protocol::ListOffsetsRequest request_for(const std::vector<OffsetQuery>& queries
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partition_index = query.partition.partition;
     entry.timestamp = query.timestamp;
+    entry.is_arrival_time = query.is_arrival_time;
+    entry.counted_ranges = query.counted_ranges;
   }
   return request;
 }
@@ -112,6 +114,7 @@ task<client_result<std::vector<ListOffsetsResult>>> find_offsets(Cluster& cluste
           entry.offset = partition_response.offset;
           entry.timestamp = partition_response.timestamp;
           entry.leader_epoch = partition_response.leader_epoch;
+          entry.record_counts = partition_response.record_counts;
         }
       }
     }

@@ -9,8 +9,7 @@
 namespace moldau::doctor {
 
 // ListOffsets sentinels.
-inline constexpr int64_t earliest_local_offset = -4;  // the log start offset, if the topic is not tiered
-inline constexpr int64_t latest_tiered_offset = -5;   // KIP-1005; -1 if nothing has been uploaded
+inline constexpr int64_t latest_tiered_offset = -5;  // KIP-1005; -1 if nothing has been uploaded
 inline constexpr int16_t first_version_with_tiered_offsets = 9;
 
 // References to other configs are resolved, and -1 means no limit.

@@ -16,11 +16,13 @@ struct OffsetSample {
     int32_t partition = 0;
     int64_t start_offset = 0;
     int64_t high_watermark = 0;
+    int64_t new_records = -1;  // since the previous sample; -1 if they were not counted, as by Apache Kafka
   };
   struct Commit {
     int32_t partition = 0;
     int64_t offset = 0;
-    int64_t share_lag = -1;  // the lag that a share group reports; otherwise -1
+    int64_t share_lag = -1;       // the lag that a share group reports; otherwise -1
+    int64_t unread_records = -1;  // likewise -1 if they were not counted
   };
   // One group's offsets in one topic, sorted by partition.
   struct Reader {

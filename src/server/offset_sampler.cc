@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "broker/partition_requests.h"
 #include "client/groups/listed_groups.h"
 #include "coordinators/group_coordinators.h"
 #include "protocol/messages/list_offsets_request.h"
@@ -74,12 +75,11 @@ task<ShardSample> sample_shard(const broker::Broker& broker, const metadata::Met
                                    partition->log().high_watermark().value()});
     }
   }
-  const auto read_latencies = [&shard](protocol::ApiKey api, OffsetSample::Latencies& counts) {
-    const LatencyHistogram& histogram = *shard.api_metrics(std::to_underlying(api)).latency;
+  const auto read_latencies = [](const LatencyHistogram& histogram, OffsetSample::Latencies& counts) {
     for (size_t i = 0; i < counts.size(); ++i) counts[i] = histogram.bucket(static_cast<int>(i));
   };
-  read_latencies(protocol::ApiKey::produce, found.part.produce);
-  read_latencies(protocol::ApiKey::fetch, found.part.fetch);
+  read_latencies(*shard.api_metrics(std::to_underlying(protocol::ApiKey::produce)).latency, found.part.produce);
+  read_latencies(shard.fetch_latency, found.part.fetch);
   co_return found;
 }
 
@@ -157,6 +157,11 @@ task<client_result<>> sample_peer_groups(client::BrokerPtr peer, bool only_share
   co_return client_result<>{};
 }
 
+task<void> count_into(replicas::Partition& partition, replicas::CountedRange range, storage::CountingBudget& budget,
+                      replicas::RecordCount& result) {
+  result = co_await replicas::count_records(partition, std::move(range), budget);
+}
+
 replicas::Peers sampled_peers(const replicas::Replicas& replicas) {
   replicas::Peers peers = replicas::Peers::of(replicas, peer_timeout_ms);
   peers.options.response_max_bytes = 12 << 20;
@@ -187,7 +192,89 @@ task<OffsetSample> OffsetSampler::sample() {
     if (!peer->fenced && (id != broker_.config.node_id.value() || has_share_groups))
       requests.spawn(sample_peer(id, sample));
   co_await requests.join();
+  co_await count_records(sample);
   co_return sample;
+}
+
+task<void> OffsetSampler::count_records(OffsetSample& sample) {
+  std::map<int32_t, std::vector<Count>> by_leader;
+  std::unordered_map<replicas::PartitionKey, const OffsetSample::Log*, replicas::PartitionKeyHash> logs;
+  const StableOffsets previous = std::exchange(counted_until_, {});
+  size_t visited = 0;
+  const auto add = [&by_leader](const Count& count) {
+    if (count.from_offset >= count.log->high_watermark)
+      *count.records = 0;
+    else
+      by_leader[count.log->topic->find(count.log->partition)->leader].push_back(count);
+  };
+  for (OffsetSample::Log& log : sample.logs) {
+    if (++visited % sampled_partitions_per_step == 0) co_await runtime::yield();
+    if (log.topic->find(log.partition) == nullptr) continue;
+    const replicas::PartitionKey key{log.topic->id, log.partition};
+    logs[key] = &log;
+    counted_until_[key] = log.high_watermark;
+    if (const auto from = previous.find(key); from != previous.end()) add({&log, from->second, &log.new_records, true});
+  }
+  for (OffsetSample::Reader& reader : sample.readers) {
+    if (++visited % sampled_partitions_per_step == 0) co_await runtime::yield();
+    const metadata::Topic* topic = sample.image->find_topic(reader.topic);
+    if (topic == nullptr) continue;
+    for (OffsetSample::Commit& commit : reader.commits)
+      if (const auto log = logs.find({topic->id, commit.partition}); log != logs.end())
+        add({log->second, commit.offset, &commit.unread_records});
+  }
+  runtime::Scope requests;
+  for (auto& [leader, counts] : by_leader) requests.spawn(count_at(leader, std::move(counts)));
+  co_await requests.join();
+}
+
+// Records behind an open transaction count as produced once it has ended, along with its own.
+void OffsetSampler::store(const Count& count, const replicas::RecordCount& result) {
+  *count.records = result.records - (count.is_production ? result.blocked_records : 0);
+  if (count.is_production)
+    counted_until_[{count.log->topic->id, count.log->partition}] =
+        std::clamp(result.stable_offset, count.from_offset, count.log->high_watermark);
+}
+
+task<void> OffsetSampler::count_at(int32_t leader, std::vector<Count> counts) {
+  const auto range_of = [](const Count& count) {
+    return replicas::CountedRange{.from_offset = count.from_offset, .to_offset = count.log->high_watermark};
+  };
+  storage::CountingBudget budget{replicas::counting_budget_bytes};
+  for (std::span rest(counts); !rest.empty();) {
+    const std::span batch = rest.first(std::min(rest.size(), sampled_partitions_per_step));
+    rest = rest.subspan(batch.size());
+    std::vector<replicas::RecordCount> results(batch.size());
+    if (leader == broker_.config.node_id.value()) {
+      std::vector<broker::PartitionCall> calls;
+      for (size_t i = 0; i < batch.size(); ++i)
+        calls.push_back({.access = security::Authorized::as_node(),
+                         .key = {batch[i].log->topic->id, batch[i].log->partition},
+                         .run =
+                             [&, i](replicas::Partition& partition) {
+                               return count_into(partition, range_of(batch[i]), budget, results[i]);
+                             },
+                         .reject = [](protocol::ErrorCode) {}});
+      co_await broker::call_partitions(broker_.replicas, std::move(calls));
+    } else {
+      // Moldau responds in request order, even to a partition that appears twice. Apache Kafka returns no counts.
+      protocol::ListOffsetsRequest request{.replica_id = -1, .timeout_ms = peer_timeout_ms};
+      for (const Count& count : batch)
+        request.topics.push_back({.name = count.log->topic->name,
+                                  .partitions = {{.partition_index = count.log->partition,
+                                                  .timestamp = client::latest_offset,
+                                                  .counted_ranges = {range_of(count)}}}});
+      const auto connection = co_await peers_.connect(leader);
+      if (!connection) co_return;
+      const auto response = co_await (*connection)->call<protocol::ListOffsetsResponse>(std::move(request));
+      if (!response || response->message.topics.size() != batch.size()) co_return;
+      for (size_t i = 0; i < batch.size(); ++i)
+        for (const auto& partition : response->message.topics[i].partitions)
+          if (!partition.record_counts.empty()) results[i] = partition.record_counts.front();
+    }
+    for (size_t i = 0; i < batch.size(); ++i)
+      if (results[i].records >= 0) store(batch[i], results[i]);
+  }
 }
 
 task<void> OffsetSampler::sample_peer(int32_t id, OffsetSample& sample) {

@@ -2,12 +2,15 @@
 // latencies, for the console's charts.
 //
 // It reads this broker's part from the shards, and asks the other brokers as a client of the inter-broker listener.
-// Owned by the node and used on shard 0. It does nothing until it is called, and keeps only its connections.
+// Owned by the node and used on shard 0. It does nothing until it is called, and keeps only its connections and one
+// offset for each partition.
 #pragma once
 
 #include <map>
+#include <unordered_map>
 
 #include "broker/broker.h"
+#include "replicas/count_records.h"
 #include "replicas/peer_connections.h"
 #include "server/offset_sample.h"
 
@@ -24,10 +27,23 @@ class OffsetSampler {
   [[nodiscard]] runtime::task<void> stop() { return peers_.stop(); }
 
  private:
+  // A range to count at the leader of `log`, and where to put the result.
+  struct Count {
+    const OffsetSample::Log* log = nullptr;
+    int64_t from_offset = 0;
+    int64_t* records = nullptr;
+    bool is_production = false;
+  };
+
   runtime::task<void> sample_peer(int32_t id, OffsetSample& sample);
+  runtime::task<void> count_records(OffsetSample& sample);
+  runtime::task<void> count_at(int32_t leader, std::vector<Count> counts);
+  void store(const Count& count, const replicas::RecordCount& result);
 
   broker::Broker& broker_;
   replicas::PeerConnections peers_;
+  using StableOffsets = std::unordered_map<replicas::PartitionKey, int64_t, replicas::PartitionKeyHash>;
+  StableOffsets counted_until_;                 // where the next count of new records starts
   std::map<int32_t, int64_t> denied_until_us_;  // by broker; Apache Kafka's may need more than ClusterAction
 };
 

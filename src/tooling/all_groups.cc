@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
+#include <set>
 
 #include "client/query_brokers.h"
 #include "tooling/group_lag.h"
@@ -14,12 +14,6 @@ using client::GroupWithOffsets;
 using client::task;
 
 namespace {
-
-struct LogBounds {
-  int64_t start = -1;
-  int64_t end = -1;
-};
-using LogBoundsMap = std::map<client::TopicPartition, LogBounds>;
 
 task<client_result<std::vector<GroupWithOffsets>>> describe_groups_on_brokers(
     client::Cluster& cluster, const protocol::MetadataResponse& metadata) {
@@ -33,61 +27,51 @@ task<client_result<std::vector<GroupWithOffsets>>> describe_groups_on_brokers(
   co_return groups;
 }
 
-// Looks up each partition once, however many groups consume it. Deleted partitions are omitted.
-task<client_result<LogBoundsMap>> find_log_bounds(client::Cluster& cluster,
-                                                  const std::vector<GroupWithOffsets>& groups) {
-  MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
-  cluster.cache_topics(topics);
-  LogBoundsMap bounds;
-  std::vector<client::OffsetQuery> queries;
-  for (const GroupWithOffsets& group : groups) {
-    for (const client::CommittedOffset& committed : group.offsets) {
-      const auto& [name, index] = committed.partition;
-      if (bounds.contains(committed.partition)) continue;
-      const auto topic = std::ranges::lower_bound(topics, name, {}, &client::TopicMetadata::name);
-      if (topic == topics.end() || topic->name != name || static_cast<size_t>(index) >= topic->partitions.size())
-        continue;
-      bounds[committed.partition];
-      // A query for a partition without a leader would wait for the whole timeout.
-      if (topic->partitions[static_cast<size_t>(index)].leader_id < 0) continue;
-      queries.push_back({committed.partition, client::earliest_offset});
-      queries.push_back({committed.partition, client::latest_offset});
-    }
-  }
-  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, std::move(queries)));
-  for (size_t i = 0; i < found.size(); i += 2)
-    if (!found[i].error && !found[i + 1].error) bounds[found[i].partition] = {found[i].offset, found[i + 1].offset};
-  co_return bounds;
-}
-
-std::optional<int64_t> total_lag_of(const GroupWithOffsets& group, const LogBoundsMap& bounds) {
-  std::optional<int64_t> total;
-  if (group.error) return total;
-  for (const client::CommittedOffset& committed : group.offsets) {
-    const auto log = bounds.find(committed.partition);
-    if (log == bounds.end()) continue;
-    const int64_t lag = PartitionLag{.committed_offset = committed.offset,
-                                     .share_lag = committed.lag,
-                                     .log_start_offset = log->second.start,
-                                     .end_offset = log->second.end}
-                            .lag_records();
-    if (lag < 0) return std::nullopt;
-    total = total.value_or(0) + lag;
-  }
-  return total;
-}
-
 }  // namespace
 
 task<client_result<std::vector<GroupWithOffsets>>> describe_all_groups(client::Cluster& cluster) {
   return client::query_brokers(cluster, std::vector<std::string>{}, describe_groups_on_brokers);
 }
 
-task<client_result<std::vector<std::optional<int64_t>>>> total_lags(client::Cluster& cluster,
-                                                                    const std::vector<GroupWithOffsets>& groups) {
-  MOLDAU_CO_TRY(const LogBoundsMap bounds, co_await find_log_bounds(cluster, groups));
-  std::vector<std::optional<int64_t>> lags;
-  for (const GroupWithOffsets& group : groups) lags.push_back(total_lag_of(group, bounds));
+task<client_result<std::vector<GroupLag>>> total_lags(client::Cluster& cluster,
+                                                      const std::vector<GroupWithOffsets>& groups,
+                                                      const std::vector<client::TopicMetadata>& topics) {
+  cluster.cache_topics(topics);
+  std::vector<client::CountQuery> queries;
+  std::vector<std::pair<size_t, std::optional<int64_t>>> origins;  // the group, and its share lag
+  const auto exists = [&topics](const client::TopicPartition& partition) {
+    const auto topic = std::ranges::lower_bound(topics, partition.topic, {}, &client::TopicMetadata::name);
+    return topic != topics.end() && topic->name == partition.topic &&
+           static_cast<size_t>(partition.partition) < topic->partitions.size();
+  };
+  constexpr int64_t uncommitted = INT64_MAX;
+  for (size_t i = 0; i < groups.size(); ++i) {
+    std::set<client::TopicPartition> counted;
+    const auto add = [&](const client::TopicPartition& partition, int64_t offset, std::optional<int64_t> share_lag) {
+      if (offset < 0 || !exists(partition) || !counted.insert(partition).second) return;
+      queries.push_back({partition, offset});
+      origins.emplace_back(i, share_lag);
+    };
+    for (const client::CommittedOffset& committed : groups[i].offsets)
+      add(committed.partition, committed.offset, committed.lag);
+    for (const client::GroupMember& member : groups[i].description.members)
+      for (const client::TopicPartition& partition : member.assignment) add(partition, uncommitted, std::nullopt);
+  }
+  MOLDAU_CO_TRY(const auto counts, co_await client::count_records(cluster, queries));
+  std::vector<GroupLag> lags;
+  for (const GroupWithOffsets& group : groups) lags.push_back({.is_known = !group.error});
+  for (size_t i = 0; i < counts.size(); ++i) {
+    GroupLag& lag = lags[origins[i].first];
+    if (queries[i].from_offset == uncommitted) {
+      lag.total.add(0, !counts[i] || counts[i]->end_offset > counts[i]->start_offset);
+      continue;
+    }
+    lag.has_offsets = true;
+    lag.is_known = lag.is_known && counts[i].has_value();
+    if (!counts[i]) continue;
+    const client::RecordTotal part = client::lag_of(*counts[i], origins[i].second);
+    lag.total.add(part.records, part.is_estimate);
+  }
   co_return lags;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/groups/groups.h"
+#include "client/record_counts.h"
 
 namespace moldau::tooling {
 
@@ -14,9 +15,15 @@ namespace moldau::tooling {
 [[nodiscard]] client::task<client::client_result<std::vector<client::GroupWithOffsets>>> describe_all_groups(
     client::Cluster& cluster);
 
-// Returns the lag of each group in records, summed over the partitions with a committed offset. It is nullopt if the
-// group has no such partition, or if the lag of one is unknown, as for a partition without a leader.
-[[nodiscard]] client::task<client::client_result<std::vector<std::optional<int64_t>>>> total_lags(
-    client::Cluster& cluster, const std::vector<client::GroupWithOffsets>& groups);
+struct GroupLag {
+  client::RecordTotal total;  // an estimate if a member reads a partition that has records, but no committed offset
+  bool has_offsets = false;
+  bool is_known = false;  // false if that of one partition is unknown, as without a leader
+};
+
+// Returns the lag of each group. `topics` must be sorted by name; offsets of other topics are left out.
+[[nodiscard]] client::task<client::client_result<std::vector<GroupLag>>> total_lags(
+    client::Cluster& cluster, const std::vector<client::GroupWithOffsets>& groups,
+    const std::vector<client::TopicMetadata>& topics);
 
 }  // namespace moldau::tooling

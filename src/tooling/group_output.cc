@@ -78,12 +78,14 @@ boost::json::object lag_json(const PartitionLag& lag) {
       {"topic", lag.partition.topic},
       {"partition", lag.partition.partition},
       {"committed", json_or_null(lag.committed_offset)},
-      {"start", json_or_null(lag.log_start_offset)},
-      {"end", json_or_null(lag.end_offset)},
-      {"lag", json_or_null(lag.lag_records())},
+      {"start", json_or_null(lag.unread.start_offset)},
+      {"end", json_or_null(lag.unread.end_offset)},
+      {"lag", json_or_null(lag.lag ? lag.lag->records : -1)},
       {"lag_seconds",
-       lag.age_ms < 0 ? boost::json::value(nullptr) : boost::json::value(static_cast<double>(lag.age_ms) / 1000)}};
-  if (lag.is_remote) json["remote"] = true;
+       lag.age_ms() < 0 ? boost::json::value(nullptr) : boost::json::value(static_cast<double>(lag.age_ms()) / 1000)}};
+  if (lag.unread.is_first_remote) json["remote"] = true;
+  if (lag.lag && lag.lag->is_estimate) json["lag_is_estimate"] = true;
+  if (lag.unread.blocked_records > 0) json["behind_open_transaction"] = lag.unread.blocked_records;
   if (!lag.member_id.empty()) json["member"] = lag.member_id;
   if (lag.in_flight) json["in_flight"] = in_flight_json(*lag.in_flight);
   if (lag.error) json["error"] = lag.error->message;
@@ -93,8 +95,8 @@ boost::json::object lag_json(const PartitionLag& lag) {
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
 
 std::string time_lag_text(const PartitionLag& lag) {
-  if (lag.age_ms < 0) return lag.is_remote ? "remote" : "-";
-  return (lag.is_remote ? "> " : "") + format_duration(lag.age_ms);
+  if (lag.age_ms() < 0) return lag.unread.is_first_remote ? "remote" : "-";
+  return (lag.unread.is_first_remote ? "> " : "") + format_duration(lag.age_ms());
 }
 
 // Formats a pending change as "current -> target".
@@ -167,19 +169,19 @@ std::string share_group_lags_text(const std::vector<PartitionLag>& lags) {
                {"LAG", right},
                {"IN FLIGHT", right},
                {"OLDEST", right}});
-  int64_t total = 0;
+  client::RecordTotal total;
   size_t unknown_lag_count = 0;
   for (const PartitionLag& lag : lags) {
-    const int64_t remaining = lag.lag_records();
-    if (remaining < 0) ++unknown_lag_count;
-    total += std::max<int64_t>(0, remaining);
+    if (lag.lag) total.add(lag.lag->records, lag.lag->is_estimate);
+    if (!lag.lag) ++unknown_lag_count;
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
                lag.committed_offset < 0 ? "-" : format_count(lag.committed_offset),
-               lag.end_offset < 0 ? "?" : format_count(lag.end_offset), remaining < 0 ? "-" : format_count(remaining),
-               lag.in_flight ? format_count(lag.in_flight->count) : "-", time_lag_text(lag)});
+               lag.unread.end_offset < 0 ? "?" : format_count(lag.unread.end_offset),
+               lag.lag ? lag.lag->to_string() : "-", lag.in_flight ? format_count(lag.in_flight->count) : "-",
+               time_lag_text(lag)});
   }
   return table.to_string() +
-         fmt::format("Unprocessed records: {}{}\n", format_count(total),
+         fmt::format("Unprocessed records: {}{}\n", total.to_string(),
                      unknown_lag_count > 0 ? ", and unknown for " + pluralize(unknown_lag_count, "partition") : "") +
          in_flight_text(lags);
 }
@@ -193,21 +195,28 @@ std::string lags_text(const std::vector<PartitionLag>& lags) {
                {"LAG", right},
                {"BEHIND", right},
                {"MEMBER"}});
-  int64_t total = 0;
-  int64_t unknown_lag_count = 0;  // partitions without a committed offset
+  client::RecordTotal total;
+  size_t unknown_lag_count = 0;
+  int64_t blocked_count = 0;
   for (const PartitionLag& lag : lags) {
-    const int64_t records = lag.lag_records();
-    if (records > 0) total += records;
-    if (records < 0) ++unknown_lag_count;
+    if (lag.lag) total.add(lag.lag->records, lag.lag->is_estimate);
+    if (!lag.lag) ++unknown_lag_count;
+    blocked_count += lag.unread.blocked_records;
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
                lag.committed_offset < 0 ? "-" : format_count(lag.committed_offset),
-               lag.end_offset < 0 ? "?" : format_count(lag.end_offset), records < 0 ? "-" : format_count(records),
-               time_lag_text(lag), change_text(lag.member_id, lag.target_member_id)});
+               lag.unread.end_offset < 0 ? "?" : format_count(lag.unread.end_offset),
+               lag.lag ? lag.lag->to_string() : "-", time_lag_text(lag),
+               change_text(lag.member_id, lag.target_member_id)});
   }
-  std::string text = fmt::format("Total lag: {} record{}", format_count(total), total == 1 ? "" : "s");
+  std::string text = fmt::format("Total lag: {} record{}", total.to_string(), total.records == 1 ? "" : "s");
   if (unknown_lag_count > 0)
-    text += fmt::format(", and unknown for {} partition{} without a committed offset", unknown_lag_count,
-                        unknown_lag_count == 1 ? "" : "s");
+    text += fmt::format(", and unknown for {} without a {}", pluralize(unknown_lag_count, "partition"),
+                        std::ranges::any_of(lags, [](const PartitionLag& lag) { return lag.error.has_value(); })
+                            ? "committed offset or a leader that responds"
+                            : "committed offset");
+  if (blocked_count > 0)
+    text += fmt::format("\nBehind an open transaction: {}. See: moldau transaction list --open",
+                        format_count(blocked_count));
   return table.to_string() + text + "\n";
 }
 

@@ -42,7 +42,7 @@ client::task<std::optional<TopicTiers>> describe_tiers(client::Cluster& cluster,
     return entry.name == "remote.storage.enable" && entry.value == "true";
   };
   if (configs == nullptr || std::ranges::none_of(*configs, enables_tiering)) co_return std::nullopt;
-  const auto local_starts = co_await list_offsets_once(cluster, topic, doctor::earliest_local_offset);
+  const auto local_starts = co_await list_offsets_once(cluster, topic, client::earliest_local_offset);
   const auto last_uploaded = co_await list_offsets_once(cluster, topic, doctor::latest_tiered_offset);
   TopicTiers tiers(topic.partitions.size());
   for (size_t i = 0; i < tiers.size(); ++i) {

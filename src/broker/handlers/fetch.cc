@@ -225,6 +225,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
 
   const uint64_t initial_fetch_count = context.connection.follower_fetch_count;
   LastRead read;
+  int64_t woken_us = context.received_us;
   while (true) {
     const metadata::MetadataImagePtr image = context.image();
     const bool may_wait = shard.now_us() < deadline_us && !fetch.is_empty() && !context.connection.watch->closed();
@@ -237,7 +238,9 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     read = {};
     shrink_parked_fetch(context, request, fetch);
     co_await wait_for_change(context, fetch, deadline_us);
+    woken_us = shard.now_us();
   }
+  context.shard.fetch_latency.record_us(shard.read_clock_us() - woken_us);
   uint64_t total_bytes = 0;
   for (const FetchedPartition& partition : read.results) {
     if (partition.size_bytes == 0) continue;

@@ -18,16 +18,20 @@ namespace {
 // Nullopt means unknown.
 struct GroupFigures {
   std::optional<int64_t> members;
-  std::optional<int64_t> lag;
+  std::optional<client::RecordTotal> lag;
 };
 using FiguresByGroup = std::map<std::string, GroupFigures>;
 
 task<client::client_result<FiguresByGroup>> find_group_figures(client::Cluster& cluster) {
   MOLDAU_CO_TRY(const auto groups, co_await tooling::describe_all_groups(cluster));
-  MOLDAU_CO_TRY(const auto lags, co_await tooling::total_lags(cluster, groups));
+  MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
+  MOLDAU_CO_TRY(const auto lags, co_await tooling::total_lags(cluster, groups, topics));
   FiguresByGroup figures;
   for (size_t i = 0; i < groups.size(); ++i)
-    if (!groups[i].error) figures[groups[i].description.id] = {std::ssize(groups[i].description.members), lags[i]};
+    if (!groups[i].error)
+      figures[groups[i].description.id] = {
+          std::ssize(groups[i].description.members),
+          lags[i].is_known && lags[i].has_offsets ? std::optional(lags[i].total) : std::nullopt};
   co_return figures;
 }
 
@@ -41,7 +45,9 @@ void print_groups_json(const std::vector<client::GroupListing>& groups, FiguresB
         {"group", group.id}, {"state", group.state}, {"type", group.type}, {"protocol_type", group.protocol_type}};
     if (!is_brief) {
       json["members"] = number(figures[group.id].members);
-      json["lag"] = number(figures[group.id].lag);
+      const std::optional<client::RecordTotal>& lag = figures[group.id].lag;
+      json["lag"] = number(lag ? std::optional(lag->records) : std::nullopt);
+      if (lag && lag->is_estimate) json["lag_is_estimate"] = true;
     }
     list.push_back(std::move(json));
   }
@@ -57,7 +63,8 @@ void print_groups_text(const std::vector<client::GroupListing>& groups, FiguresB
   tooling::Table table(std::move(columns));
   for (const auto& group : groups) {
     std::vector<std::string> row{group.id, group.state, group.type, group.protocol_type};
-    if (!is_brief) row.insert(row.end(), {number(figures[group.id].members), number(figures[group.id].lag)});
+    const auto& [members, lag] = figures[group.id];
+    if (!is_brief) row.insert(row.end(), {number(members), lag ? lag->to_string() : "-"});
     table.add(std::move(row));
   }
   print(table.to_string());

@@ -13,6 +13,7 @@
 #include "cli/unknown_names.h"
 #include "client/admin/topics.h"
 #include "client/offsets.h"
+#include "client/record_counts.h"
 #include "tooling/settings.h"
 #include "tooling/table.h"
 #include "tooling/topic_schedule.h"
@@ -27,16 +28,11 @@ struct TopicDescribeOptions {
   bool with_all_settings = false;
 };
 
-struct PartitionOffsets {
-  int64_t start = -1;
-  int64_t end = -1;
-};
-
 // A topic's configs, or nullopt if the user is not authorized to describe them.
 using Settings = std::optional<std::vector<client::ConfigEntry>>;
 
 void show_topic_json(const client::TopicMetadata& topic, const Settings& configs,
-                     const std::vector<PartitionOffsets>& offsets, const std::optional<tooling::TopicTiers>& tiers,
+                     const std::vector<client::RecordCount>& offsets, const std::optional<tooling::TopicTiers>& tiers,
                      const std::optional<tooling::TopicSchedule>& schedule) {
   boost::json::array partitions;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -49,8 +45,10 @@ void show_topic_json(const client::TopicMetadata& topic, const Settings& configs
                                              {"leader_epoch", partition.leader_epoch},
                                              {"replicas", to_json_array(partition.replicas)},
                                              {"isr", to_json_array(partition.isr)},
-                                             {"start_offset", offsets[i].start},
-                                             {"end_offset", offsets[i].end}});
+                                             {"start_offset", offsets[i].start_offset},
+                                             {"end_offset", offsets[i].end_offset},
+                                             {"records", offsets[i].records},
+                                             {"records_is_estimate", offsets[i].is_estimate}});
   }
   boost::json::object json{{"topic", topic.name},
                            {"id", topic.id.to_string()},
@@ -62,7 +60,7 @@ void show_topic_json(const client::TopicMetadata& topic, const Settings& configs
   print_json(json);
 }
 
-std::string tiers_text(const std::vector<PartitionOffsets>& offsets, const tooling::TopicTiers& tiers) {
+std::string tiers_text(const std::vector<client::RecordCount>& offsets, const tooling::TopicTiers& tiers) {
   using enum tooling::Table::Align;
   const auto offset = [](int64_t value) { return value < 0 ? "?" : format_count(value); };
   // The offsets are not from the same instant.
@@ -77,14 +75,15 @@ std::string tiers_text(const std::vector<PartitionOffsets>& offsets, const tooli
                         {"LOCAL ONLY", right}});
   for (size_t i = 0; i < tiers.size(); ++i) {
     const auto [local_start, uploaded_end] = tiers[i];
-    table.add({std::to_string(i), offset(local_start), offset(uploaded_end), between(offsets[i].start, local_start),
-               between(local_start, uploaded_end), between(uploaded_end, offsets[i].end)});
+    table.add({std::to_string(i), offset(local_start), offset(uploaded_end),
+               between(offsets[i].start_offset, local_start), between(local_start, uploaded_end),
+               between(uploaded_end, offsets[i].end_offset)});
   }
   return table.to_string();
 }
 
 void show_topic_text(const client::TopicMetadata& topic, const Settings& configs,
-                     const std::vector<PartitionOffsets>& offsets, const std::optional<tooling::TopicTiers>& tiers,
+                     const std::vector<client::RecordCount>& offsets, const std::optional<tooling::TopicTiers>& tiers,
                      const std::optional<tooling::TopicSchedule>& schedule, bool with_all_settings) {
   print(fmt::format("Topic {}\n  id        {}\n", topic.name, topic.id.to_string()));
   if (schedule) print(fmt::format("  target    {}\n", schedule->target.empty() ? "?" : printable(schedule->target)));
@@ -107,14 +106,15 @@ void show_topic_text(const client::TopicMetadata& topic, const Settings& configs
                         {"ISR"},
                         {"START", right},
                         {"END", right},
-                        {"OFFSETS", right}});
+                        {"RECORDS", right}});
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const auto& partition = topic.partitions[i];
     const auto& range = offsets[i];
     table.add({std::to_string(i), partition.leader_id < 0 ? "none" : std::to_string(partition.leader_id),
                fmt::format("{}", fmt::join(partition.replicas, ",")), fmt::format("{}", fmt::join(partition.isr, ",")),
-               range.start < 0 ? "?" : format_count(range.start), range.end < 0 ? "?" : format_count(range.end),
-               range.start < 0 || range.end < 0 ? "?" : format_count(range.end - range.start)});
+               range.start_offset < 0 ? "?" : format_count(range.start_offset),
+               range.end_offset < 0 ? "?" : format_count(range.end_offset),
+               range.records < 0 ? "?" : client::RecordTotal{range.records, range.is_estimate}.to_string()});
   }
   print(table.to_string());
   if (tiers) print("\n" + tiers_text(offsets, *tiers));
@@ -142,22 +142,12 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
     if (!description && description.error().code != protocol::ErrorCode::topic_authorization_failed)
       co_return fail_with(context, description.error());
     const Settings configs = description ? Settings(*std::move(description)) : std::nullopt;
-    std::vector<client::OffsetQuery> queries;
-    for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      const client::TopicPartition partition{name, static_cast<int32_t>(i)};
-      if (topic.partitions[i].leader_id < 0) continue;
-      queries.push_back({partition, client::earliest_offset});
-      queries.push_back({partition, client::latest_offset});
-    }
-    const auto found = co_await client::find_offsets(cluster, queries);
-    if (!found) co_return fail_with(context, found.error());
-    std::vector<PartitionOffsets> offsets(topic.partitions.size());
-    for (size_t i = 0; i < found->size(); ++i) {
-      const auto& entry = (*found)[i];
-      if (entry.error) continue;
-      auto& target = offsets[static_cast<size_t>(entry.partition.partition)];
-      (queries[i].timestamp == client::earliest_offset ? target.start : target.end) = entry.offset;
-    }
+    std::vector<client::CountQuery> queries;
+    for (size_t i = 0; i < topic.partitions.size(); ++i) queries.push_back({{name, static_cast<int32_t>(i)}});
+    const auto counts = co_await client::count_records(cluster, std::move(queries));
+    if (!counts) co_return fail_with(context, counts.error());
+    std::vector<client::RecordCount> offsets;
+    for (const auto& count : *counts) offsets.push_back(count.value_or(client::RecordCount()));
     const auto* known_configs = configs ? &*configs : nullptr;
     const auto schedule = co_await tooling::describe_schedule(cluster, topic, known_configs);
     const auto tiers = co_await tooling::describe_tiers(cluster, topic, known_configs);

@@ -52,16 +52,23 @@ client::client_result<TrimTarget> trim_target_of(const TopicTrimOptions& options
   return target;
 }
 
-size_t deleted_records(const TrimPlan& plan) {
-  size_t total = 0;
-  for (const PartitionTrim& trim : plan.partitions) total += static_cast<size_t>(trim.deleted());
+client::RecordTotal deleted_records(const TrimPlan& plan) {
+  client::RecordTotal total;
+  for (const PartitionTrim& trim : plan.partitions) total.add(trim.deleted.records, trim.deleted.is_estimate);
   return total;
 }
+
+std::string deleted_records_text(const TrimPlan& plan) {
+  const client::RecordTotal total = deleted_records(plan);
+  return (total.is_estimate ? "about " : "") + pluralize(static_cast<size_t>(total.records), "record");
+}
+
+bool deletes_nothing(const TrimPlan& plan) { return std::ranges::all_of(plan.partitions, &PartitionTrim::is_empty); }
 
 // Deleting the first part of an open transaction would let the rest commit alone.
 std::optional<client::Error> open_transaction_error(const TrimPlan& plan) {
   for (const PartitionTrim& trim : plan.partitions)
-    if (trim.deleted() > 0 && trim.new_start > trim.stable_end)
+    if (!trim.is_empty() && trim.new_start > trim.stable_end)
       return client::Error{
           .kind = client::Error::Kind::server,
           .message =
@@ -78,7 +85,7 @@ void print_trim_plan(const TrimPlan& plan, const std::vector<UnreadRecords>& unr
       {{"PARTITION", right}, {"START", right}, {"NEW START", right}, {"END", right}, {"TO DELETE", right}});
   for (const PartitionTrim& trim : plan.partitions)
     table.add({std::to_string(trim.partition.partition), format_count(trim.start), format_count(trim.new_start),
-               format_count(trim.end), format_count(trim.deleted())});
+               format_count(trim.end), trim.deleted.to_string()});
   print(table.to_string());
   if (plan.is_compacted) print("The topic is compacted: a key disappears if its latest value is deleted.\n");
   for (size_t i = 0; i < std::min(unread.size(), max_listed_groups); ++i)
@@ -104,7 +111,7 @@ void print_trim_json(const TopicTrimOptions& options, const TrimPlan& plan, cons
   for (const auto& [group, count] : unread) groups[group] = count;
   print_json(boost::json::object{{"topic", plan.partitions.empty() ? "" : plan.partitions.front().partition.topic},
                                  {"dry_run", options.is_dry_run},
-                                 {"deleted", deleted_records(plan)},
+                                 {"deleted", deleted_records(plan).records},
                                  {"partitions", std::move(partitions)},
                                  {"unread", std::move(groups)}});
 }
@@ -113,14 +120,19 @@ void print_trim_json(const TopicTrimOptions& options, const TrimPlan& plan, cons
 task<ExitCode> execute_trim(const Context& context, TrimPlan& plan, client::Cluster& cluster) {
   std::map<client::TopicPartition, int64_t> offsets;
   for (const PartitionTrim& trim : plan.partitions)
-    if (trim.deleted() > 0) offsets[trim.partition] = trim.new_start;
+    if (!trim.is_empty()) offsets[trim.partition] = trim.new_start;
   const client::NewStartOffsets results = co_await client::delete_records(cluster, std::move(offsets));
   std::optional<client::Error> first_error;
   for (PartitionTrim& trim : plan.partitions) {
-    if (trim.deleted() == 0) continue;
+    if (trim.is_empty()) continue;
     const auto& new_start = results.at(trim.partition);
     if (new_start && *new_start >= trim.new_start) continue;
-    trim.new_start = std::max(trim.start, new_start.value_or(trim.start));
+    const int64_t planned_start = std::exchange(trim.new_start, std::max(trim.start, new_start.value_or(trim.start)));
+    const std::vector<client::CountQuery> rest{{trim.partition, trim.new_start, planned_start}};
+    trim.deleted.records = trim.is_empty() ? 0 : trim.deleted.records;
+    if (!trim.is_empty())
+      if (const auto kept = co_await client::count_records(cluster, rest); kept && kept->front())
+        trim.deleted.add(-kept->front()->records, kept->front()->is_estimate);
     if (first_error) continue;
     if (!new_start) {
       first_error = new_start.error();
@@ -143,7 +155,7 @@ task<ExitCode> trim_topic(const Context& context, const TopicTrimOptions& option
   if (!plan) co_return co_await fail_for_topic(context, cluster, source.topic, plan.error());
   if (const auto error = open_transaction_error(*plan); error && !options.is_forced)
     co_return fail_with(context, *error);
-  if (deleted_records(*plan) == 0) {
+  if (deletes_nothing(*plan)) {
     if (context.is_json)
       print_trim_json(options, *plan, {});
     else
@@ -156,17 +168,16 @@ task<ExitCode> trim_topic(const Context& context, const TopicTrimOptions& option
   if (!context.is_json) print_trim_plan(*plan, unread);
   ExitCode exit_code = ExitCode::ok;
   if (!options.is_dry_run) {
-    if (!confirm(
-            context, options.assume_yes,
-            fmt::format("Permanently delete {} of {}?", pluralize(deleted_records(*plan), "record"), source.topic)))
+    if (!confirm(context, options.assume_yes,
+                 fmt::format("Permanently delete {} of {}?", deleted_records_text(*plan), source.topic)))
       co_return ExitCode::failed;
     exit_code = co_await execute_trim(context, *plan, cluster);
   }
   if (context.is_json)
     print_trim_json(options, *plan, unread);
-  else if (deleted_records(*plan) > 0)
-    print(fmt::format("{} {} of {}.\n", options.is_dry_run ? "Would delete" : "Deleted",
-                      pluralize(deleted_records(*plan), "record"), source.topic));
+  else if (!deletes_nothing(*plan))
+    print(fmt::format("{} {} of {}.\n", options.is_dry_run ? "Would delete" : "Deleted", deleted_records_text(*plan),
+                      source.topic));
   co_return exit_code;
 }
 

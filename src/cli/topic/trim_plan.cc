@@ -85,20 +85,34 @@ task<client_result<TrimPlan>> plan_trim(client::Cluster& cluster, tooling::Parti
     const int64_t new_start = std::max(starts[i], wanted[i] < 0 ? ends[i] : std::min(wanted[i], ends[i]));
     plan.partitions.push_back({partition, starts[i], new_start, ends[i], stable_ends[i]});
   }
+  std::vector<client::CountQuery> queries;
+  for (const PartitionTrim& trim : plan.partitions) queries.push_back({trim.partition, trim.start, trim.new_start});
+  MOLDAU_CO_TRY(const auto counts, co_await client::count_records(cluster, std::move(queries)));
+  for (size_t i = 0; i < counts.size(); ++i) {
+    if (!counts[i]) co_return fail(Error(counts[i].error()));
+    plan.partitions[i].deleted = {counts[i]->records, counts[i]->is_estimate};
+  }
   co_return plan;
 }
 
 task<client_result<std::vector<UnreadRecords>>> find_unread_records(client::Cluster& cluster, const TrimPlan& plan) {
   MOLDAU_CO_TRY(const auto groups, co_await tooling::describe_all_groups(cluster));
-  std::vector<UnreadRecords> losses;
-  for (const client::GroupWithOffsets& group : groups) {
-    int64_t count = 0;
+  std::vector<client::CountQuery> queries;
+  std::vector<const std::string*> group_ids;
+  for (const client::GroupWithOffsets& group : groups)
     for (const client::CommittedOffset& committed : group.offsets) {
       const auto trim = std::ranges::lower_bound(plan.partitions, committed.partition, {}, &PartitionTrim::partition);
-      if (trim != plan.partitions.end() && trim->partition == committed.partition)
-        count += std::max<int64_t>(0, trim->new_start - std::max(trim->start, committed.offset));
+      if (trim == plan.partitions.end() || trim->partition != committed.partition) continue;
+      queries.push_back({committed.partition, committed.offset, trim->new_start});
+      group_ids.push_back(&group.description.id);
     }
-    if (count > 0) losses.push_back({group.description.id, count});
+  MOLDAU_CO_TRY(const auto counts, co_await client::count_records(cluster, std::move(queries)));
+  std::vector<UnreadRecords> losses;
+  for (size_t i = 0; i < counts.size(); ++i) {
+    if (!counts[i]) co_return fail(Error(counts[i].error()));
+    if (counts[i]->records == 0) continue;
+    if (losses.empty() || losses.back().group != *group_ids[i]) losses.push_back({*group_ids[i]});
+    losses.back().count += counts[i]->records;
   }
   std::ranges::sort(losses, [](const UnreadRecords& a, const UnreadRecords& b) {
     return a.count != b.count ? a.count > b.count : a.group < b.group;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/offsets.h"
+#include "client/record_counts.h"
 #include "tooling/partition_list.h"
 
 namespace moldau::cli {
@@ -23,7 +24,9 @@ struct PartitionTrim {
   int64_t end = 0;
   int64_t stable_end = 0;  // the first offset of the oldest open transaction; at least `end` if there is none
 
-  [[nodiscard]] int64_t deleted() const { return new_start - start; }
+  client::RecordTotal deleted{};
+
+  [[nodiscard]] bool is_empty() const { return new_start == start; }
 };
 
 struct TrimPlan {

@@ -11,6 +11,7 @@
 #include "console/api/list_query.h"
 #include "console/api/visibility.h"
 #include "server/node.h"
+#include "tooling/all_groups.h"
 
 namespace moldau::console {
 
@@ -20,62 +21,29 @@ namespace {
 // latest sample of the history chooses the page, and only that is described.
 constexpr size_t max_described_groups = 500;
 
-using client::TopicPartition;
-
-struct LogOffsets {
-  int64_t start = -1;
-  int64_t end = -1;
-  bool exists = false;
-};
-
-task<client_result<std::map<TopicPartition, LogOffsets>>> fetch_log_offsets(
-    client::Cluster& cluster, const ApiRequest& request, const std::vector<client::GroupWithOffsets>& groups) {
-  std::map<TopicPartition, LogOffsets> log_offsets;
+// The topics in which the groups have offsets, sorted by name.
+std::vector<client::TopicMetadata> consumed_topics(const metadata::MetadataImage& image,
+                                                   const std::vector<client::GroupWithOffsets>& groups) {
+  std::set<std::string_view> names;
   for (const auto& group : groups)
-    for (const auto& committed : group.offsets) log_offsets[committed.partition];
-  std::vector<client::OffsetQuery> queries;
-  const metadata::MetadataImagePtr image = request.node->image();
+    for (const auto& committed : group.offsets) names.insert(committed.partition.topic);
   std::vector<client::TopicMetadata> topics;
-  for (auto& [partition, offsets] : log_offsets) {
-    const metadata::Topic* topic = image->find_topic(partition.topic);
-    const auto index = static_cast<size_t>(partition.partition);
-    offsets.exists = topic != nullptr && index < topic->partitions.size();
-    if (!offsets.exists || topic->partitions[index].leader < 0) continue;
-    if (topics.empty() || topics.back().name != partition.topic) topics.push_back(to_topic_metadata(*topic));
-    queries.push_back({partition, client::earliest_offset});
-    queries.push_back({partition, client::latest_offset});
-  }
-  cluster.cache_topics(topics);  // so that offset lookups do not wait for leader elections
-  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries));
-  for (size_t i = 0; i < found.size(); ++i)
-    if (!found[i].error)
-      (queries[i].timestamp == client::earliest_offset ? log_offsets[found[i].partition].start
-                                                       : log_offsets[found[i].partition].end) = found[i].offset;
-  co_return log_offsets;
+  for (const std::string_view name : names)
+    if (const metadata::Topic* topic = image.find_topic(name)) topics.push_back(to_topic_metadata(*topic));
+  return topics;
 }
 
-boost::json::object group_summary(const client::GroupWithOffsets& group,
-                                  const std::map<TopicPartition, LogOffsets>& log_offsets) {
+boost::json::object group_summary(const client::GroupWithOffsets& group, const tooling::GroupLag& lag) {
   std::set<std::string> topics;
-  int64_t lag = 0;
-  bool is_lag_known = !group.error;
-  for (const auto& committed : group.offsets) {
-    topics.insert(committed.partition.topic);
-    const LogOffsets& log = log_offsets.at(committed.partition);
-    if (committed.lag)
-      lag += std::max<int64_t>(0, *committed.lag);
-    else if (log.end >= 0)
-      lag += std::max<int64_t>(0, log.end - std::max(committed.offset, log.start));
-    else if (log.exists)
-      is_lag_known = false;
-  }
+  for (const auto& committed : group.offsets) topics.insert(committed.partition.topic);
   for (const auto& member : group.description.members) topics.insert(member.topics.begin(), member.topics.end());
   return {{"group", group.description.id},
           {"state", group.description.state},
           {"type", group.description.type},
           {"members", group.error ? boost::json::value() : boost::json::value(group.description.members.size())},
           {"topics", boost::json::array(topics.begin(), topics.end())},
-          {"lag", is_lag_known ? boost::json::value(lag) : boost::json::value()}};
+          {"lag", lag.is_known ? boost::json::value(lag.total.records) : boost::json::value()},
+          {"lag_is_estimate", lag.total.is_estimate}};
 }
 
 // Groups with their coordinators.
@@ -112,9 +80,10 @@ task<client_result<boost::json::array>> summarize_groups(client::Cluster& cluste
                                                                           client::GroupDetail::members_and_offsets));
     std::ranges::move(described, std::back_inserter(groups));
   }
-  MOLDAU_CO_TRY(const auto log_offsets, co_await fetch_log_offsets(cluster, request, groups));
+  const std::vector<client::TopicMetadata> topics = consumed_topics(*request.node->image(), groups);
+  MOLDAU_CO_TRY(const auto lags, co_await tooling::total_lags(cluster, groups, topics));
   boost::json::array list;
-  for (const auto& group : groups) list.push_back(group_summary(group, log_offsets));
+  for (size_t i = 0; i < groups.size(); ++i) list.push_back(group_summary(groups[i], lags[i]));
   co_return list;
 }
 

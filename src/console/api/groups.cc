@@ -39,12 +39,13 @@ task<ApiResult> show_group(client::Cluster& cluster, const ApiRequest& request) 
       co_await client::describe_topic_configs(cluster, {names.begin(), names.end()}, {"retention.ms"}, &unauthorized);
   for (size_t i = 0; settings && i < lags.size(); ++i) {
     const auto topic = settings->find(lags[i].partition.topic);
-    if (topic == settings->end() || lags[i].age_ms <= 0 || lags[i].is_remote) continue;
+    if (topic == settings->end() || lags[i].unread.first_timestamp < 0 || lags[i].unread.is_first_remote) continue;
     const auto retention_ms = client::config_as_number(topic->second, "retention.ms");
     if (!retention_ms || *retention_ms < 0) continue;
-    // Time until retention can delete the group's oldest unconsumed record.
+    // Time until retention, which goes by timestamps, can delete the group's oldest unconsumed record.
+    const int64_t age_ms = std::max<int64_t>(0, cluster.environment().wall_clock_ms() - lags[i].unread.first_timestamp);
     json["partitions"].get_array()[i].get_object()["seconds_to_loss"] =
-        std::max<int64_t>(0, *retention_ms - lags[i].age_ms) / 1000;
+        std::max<int64_t>(0, *retention_ms - age_ms) / 1000;
   }
   co_return boost::json::value(std::move(json));
 }

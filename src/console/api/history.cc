@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "client/record_counts.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::console {
@@ -40,7 +41,12 @@ int64_t records_committed(const std::vector<OffsetSample::Commit>& before,
     if (i == before.size() || before[i].partition != commit.partition || index >= topic.partitions.size()) continue;
     // A client can commit any number, but cannot have consumed more records than there were.
     const int64_t end = topic.partitions[index].end;
-    if (end >= 0) records += std::clamp<int64_t>(commit.offset - before[i].offset, 0, end);
+    if (end < 0) continue;
+    int64_t advance = std::clamp<int64_t>(commit.offset - before[i].offset, 0, end);
+    const int64_t produced = topic.partitions[index].new_records;
+    if (produced >= 0 && before[i].unread_records >= 0 && commit.unread_records >= 0)  // without markers and gaps
+      advance = std::clamp<int64_t>(before[i].unread_records + produced - commit.unread_records, 0, advance);
+    records += advance;
   }
   return records;
 }
@@ -50,9 +56,11 @@ float lag_of_commits(const std::vector<OffsetSample::Commit>& commits, const His
   for (const OffsetSample::Commit& commit : commits) {
     const auto index = static_cast<size_t>(commit.partition);
     if (index >= topic.partitions.size()) continue;
-    const auto [start, end] = topic.partitions[index];
+    const auto [start, end, new_records] = topic.partitions[index];
     if (end < 0) return unknown_value;
-    records += commit.share_lag >= 0 ? commit.share_lag : std::max<int64_t>(0, end - std::max(commit.offset, start));
+    const int64_t unread =
+        commit.unread_records >= 0 ? commit.unread_records : std::max<int64_t>(0, end - std::max(commit.offset, start));
+    records += client::lag_of({.records = unread}, commit.share_lag).records;
   }
   return static_cast<float>(records);
 }
@@ -86,7 +94,7 @@ void History::record_topics(const OffsetSample& sample, float seconds, Totals& t
     std::vector<Topic::Range>& partitions = ranges[log.topic];
     partitions.resize(log.topic->partitions.size());
     if (const auto index = static_cast<size_t>(log.partition); index < partitions.size())
-      partitions[index] = {log.start_offset, log.high_watermark};
+      partitions[index] = {log.start_offset, log.high_watermark, log.new_records};
   }
   for (const auto& [name, described] : sample.image->topics_by_name) {
     Topic& topic = topics_[name];
@@ -102,7 +110,8 @@ void History::record_topics(const OffsetSample& sample, float seconds, Totals& t
         partitions[i] = {0, 0};
       const int64_t before = is_new ? 0 : topic.partitions[i].end;
       if (before >= 0 && partitions[i].end >= 0)
-        records += std::max<int64_t>(0, partitions[i].end - before);
+        records += partitions[i].new_records >= 0 ? partitions[i].new_records
+                                                  : std::max<int64_t>(0, partitions[i].end - before);
       else
         is_known = false;
     }

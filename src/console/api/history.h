@@ -41,6 +41,7 @@ class History {
     struct Range {
       int64_t start = -1;  // -1 if unknown
       int64_t end = -1;
+      int64_t new_records = -1;  // see OffsetSample::Log
     };
     Uuid id;
     std::vector<Range> partitions;

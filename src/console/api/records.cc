@@ -288,7 +288,7 @@ task<ApiResult> RecordScanner::read_backward(Positions before) {
   MOLDAU_CO_TRY(const auto log_starts, co_await lookup_offsets(client::earliest_offset, ""));
   Positions starts = log_starts;
   if (is_local_only_) {
-    MOLDAU_CO_TRY(starts, co_await lookup_offsets(doctor::earliest_local_offset, ""));
+    MOLDAU_CO_TRY(starts, co_await lookup_offsets(client::earliest_local_offset, ""));
   }
   MOLDAU_CO_TRY(const auto ends, co_await lookup_offsets(client::latest_offset, ""));
   for (auto& [partition, offset] : before)

@@ -14,17 +14,18 @@ namespace moldau::console {
 
 namespace {
 
-double sampled_records(const History& history, const std::string& name) {
+// Only chooses the topics of a page, whose records are then counted.
+double sampled_offsets(const History& history, const std::string& name) {
   int64_t records = 0;
   if (const History::Topic* topic = history.find_topic(name))
-    for (const auto& [start, end] : topic->partitions) records += end - start;
+    for (const History::Topic::Range& range : topic->partitions) records += range.end - range.start;
   return static_cast<double>(records);
 }
 
 double current_records(const client::TopicMetadata& topic, const PartitionSizes& sizes) {
   int64_t records = 0;
   for (auto size = sizes.lower_bound({topic.name, 0}); size != sizes.end() && size->first.topic == topic.name; ++size)
-    records += std::max<int64_t>(0, size->second.end_offset - size->second.start_offset);
+    records += std::max<int64_t>(0, size->second.count.records);
   return static_cast<double>(records);
 }
 
@@ -67,7 +68,7 @@ task<ApiResult> list_topic_page(client::Cluster& cluster, const ApiRequest& requ
   const auto key_of = [&](const metadata::Topic& topic) -> double {
     if (query.sort == "name") return 0;
     if (query.sort == "partitions") return static_cast<double>(topic.partitions.size());
-    if (query.sort == "records") return sampled_records(*request.history, topic.name);
+    if (query.sort == "records") return sampled_offsets(*request.history, topic.name);
     if (query.sort == "size") return static_cast<double>(bytes[&topic]);
     return query.sort == "rate" ? rate_or_zero(*request.history, topic.name) : trouble_of(topic);
   };

@@ -8,27 +8,18 @@
 namespace moldau::console {
 
 using client::TopicMetadata;
-using client::TopicPartition;
 
 namespace {
 
 task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<TopicMetadata>& topics,
                                   PartitionSizes& sizes) {
   cluster.cache_topics(topics);  // so that offset lookups do not wait for leader elections
-  std::vector<client::OffsetQuery> queries;
+  std::vector<client::CountQuery> queries;
   for (const TopicMetadata& topic : topics)
-    for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      if (topic.partitions[i].leader_id < 0) continue;
-      const TopicPartition partition{topic.name, static_cast<int32_t>(i)};
-      queries.push_back({partition, client::earliest_offset});
-      queries.push_back({partition, client::latest_offset});
-    }
-  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries));
-  for (size_t i = 0; i < found.size(); ++i) {
-    if (found[i].error) continue;
-    PartitionSize& size = sizes[found[i].partition];
-    (queries[i].timestamp == client::earliest_offset ? size.start_offset : size.end_offset) = found[i].offset;
-  }
+    for (size_t i = 0; i < topic.partitions.size(); ++i) queries.push_back({{topic.name, static_cast<int32_t>(i)}});
+  MOLDAU_CO_TRY(const auto counts, co_await client::count_records(cluster, queries));
+  for (size_t i = 0; i < counts.size(); ++i)
+    if (counts[i]) sizes[queries[i].partition].count = *counts[i];
   co_return client_result<>{};
 }
 
@@ -85,8 +76,10 @@ boost::json::object topic_json(const TopicMetadata& topic, const PartitionSizes&
                                              {"leader", number_or_null(partition.leader_id)},
                                              {"replicas", list_of(partition.replicas)},
                                              {"isr", list_of(partition.isr)},
-                                             {"start_offset", number_or_null(size.start_offset)},
-                                             {"end_offset", number_or_null(size.end_offset)},
+                                             {"start_offset", number_or_null(size.count.start_offset)},
+                                             {"end_offset", number_or_null(size.count.end_offset)},
+                                             {"records", number_or_null(size.count.records)},
+                                             {"records_is_estimate", size.count.is_estimate},
                                              {"size_bytes", number_or_null(size.size_bytes)}});
   }
   return {{"topic", topic.name},

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/offsets.h"
+#include "client/record_counts.h"
 #include "console/api/api_request.h"
 #include "metadata/image.h"
 
@@ -13,8 +14,7 @@ namespace moldau::console {
 
 // -1 stands for unknown.
 struct PartitionSize {
-  int64_t start_offset = -1;
-  int64_t end_offset = -1;
+  client::RecordCount count;
   int64_t size_bytes = -1;  // log size on the leader's disk
 };
 using PartitionSizes = std::map<client::TopicPartition, PartitionSize>;

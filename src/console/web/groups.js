@@ -168,7 +168,7 @@ export function Groups() {
                 <td class="extra"><${GroupState} name=${g.state} /></td>
                 <td class="number extra">${brief(g.members)}</td>
                 <td class="cut extra">${g.topics.join(", ")}</td>
-                <td class="number">${brief(g.lag)}</td>
+                <td class="number">${g.lag_is_estimate && "~"}${brief(g.lag)}</td>
                 <td class="number">${g.lag === 0 ? "0 s" : html`<${LagTime} group=${g.group} />`}</td>
               </tr>
             `,
@@ -377,7 +377,7 @@ function Positions({ partitions, isShared, memberName }) {
                 <td class="number">${p.partition}</td>
                 <td class="number extra">${p.committed == null ? "–" : count(p.committed)}</td>
                 <td class="number extra">${count(p.end)}</td>
-                <td class="number">${p.lag == null ? "–" : count(p.lag)}</td>
+                <td class="number">${p.lag_is_estimate && "~"}${p.lag == null ? "–" : count(p.lag)}</td>
                 <td class="number">${p.remote ? timeLag([p]) : duration(p.lag_seconds)}</td>
                 <td class="number extra ${p.seconds_to_loss < 3600 ? "critical" : ""}">
                   ${duration(p.seconds_to_loss)}

@@ -18,7 +18,7 @@ import { Pager, SortHeader, useList } from "./lists.js";
 import { hotPartition, updateRates, rateOf, ratesOf } from "./rates.js";
 import { brief, bytes, measured } from "./format.js";
 
-export const recordsIn = (p) => (p.end_offset == null || p.start_offset == null ? null : p.end_offset - p.start_offset);
+export const recordsIn = (p) => p.records;
 export const total = (numbers) => (numbers.some((n) => n == null) ? null : numbers.reduce((a, b) => a + b, 0));
 
 /** Weights for the distribution chart: each partition's produce rate, or its record count if the topic is idle. */
@@ -80,7 +80,7 @@ export function Topics() {
               <tr key=${t.topic}>
                 <th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
                 <td class="number extra">${t.partitions.length}</td>
-                <td class="number">${brief(total(t.partitions.map(recordsIn)))}</td>
+                <td class="number">${t.partitions.some((p) => p.records_is_estimate) && "~"}${brief(total(t.partitions.map(recordsIn)))}</td>
                 <td class="number extra">${bytes(total(t.partitions.map((p) => p.size_bytes)))}</td>
                 <td class="number extra">${measured(t.rate)}</td>
                 <td class="extra"><${Spark} values=${t.recent} label="Recent throughput" /></td>

@@ -27,7 +27,7 @@ int64_t timestamp_of(const CollectorContext& context, OffsetKind kind) {
     case OffsetKind::last_stable:
       return client::latest_offset;
     case OffsetKind::local_start:
-      return earliest_local_offset;
+      return client::earliest_local_offset;
     case OffsetKind::uploaded_end:
       return latest_tiered_offset;
     case OffsetKind::first_in_window:
