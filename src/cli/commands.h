@@ -26,6 +26,7 @@ void add_group_list(Command group, Context& context);
 void add_group_describe(Command group, Context& context);
 void add_group_alter(Command group, Context& context);
 void add_group_seek(Command group, Context& context);
+void add_group_offset_delete(Command group, Context& context);
 void add_group_delete(Command group, Context& context);
 void add_dead_letter(Command app, Context& context);  // also adds the subcommands below
 void add_dead_letter_list(Command dead_letter, Context& context);

@@ -40,6 +40,7 @@ constexpr Example all_examples[] = {
      "moldau group alter workers --set share.record.lock.duration.ms=45s"},
     {"See where reading the last two hours again would start", "moldau group seek billing --back 2h --dry-run"},
     {"Skip a record that the application cannot process", "moldau group seek billing --topic orders:3 --by 1"},
+    {"Forget a topic that the group no longer reads", "moldau group offset-delete billing --topic orders"},
     {"Delete a group that is no longer used", "moldau group delete billing-test"},
     {"See why jobs failed", "moldau dead-letter list dlq.jobs"},
     {"Try the jobs again after a fix", "moldau dead-letter resend dlq.jobs"},

@@ -8,6 +8,7 @@ void add_group(Command app, Context& context) {
   add_group_describe(group, context);
   add_group_alter(group, context);
   add_group_seek(group, context);
+  add_group_offset_delete(group, context);
   add_group_delete(group, context);
 }
 

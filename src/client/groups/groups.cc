@@ -23,6 +23,8 @@
 #include "protocol/messages/list_groups_response.h"
 #include "protocol/messages/offset_commit_request.h"
 #include "protocol/messages/offset_commit_response.h"
+#include "protocol/messages/offset_delete_request.h"
+#include "protocol/messages/offset_delete_response.h"
 #include "protocol/messages/offset_fetch_request.h"
 #include "protocol/messages/offset_fetch_response.h"
 #include "protocol/response_budget.h"
@@ -391,6 +393,31 @@ task<client_result<>> delete_group(Cluster& cluster, std::string group_id) {
   MOLDAU_CO_TRY(auto decoded, co_await cluster.call_coordinator<Response>(group_id, request, code_of));
   if (const ErrorCode code = code_of(decoded.message); code != ErrorCode::none)
     co_return fail(server_error(code, fmt::format("cannot delete group {}", group_id)));
+  co_return client_result<>{};
+}
+
+task<client_result<>> delete_offsets(Cluster& cluster, std::string group_id, std::vector<TopicPartition> partitions) {
+  using Response = protocol::OffsetDeleteResponse;
+  protocol::OffsetDeleteRequest request;
+  request.group_id = group_id;
+  for (const auto& [topic, index] : partitions) {
+    if (request.topics.empty() || request.topics.back().name != topic) request.topics.emplace_back().name = topic;
+    request.topics.back().partitions.emplace_back().partition_index = index;
+  }
+  const auto code_of = [](const Response& response) { return response.error_code; };
+  MOLDAU_CO_TRY(const auto decoded, co_await cluster.call_coordinator<Response>(group_id, request, code_of));
+  if (decoded.message.error_code != ErrorCode::none)
+    co_return fail(
+        server_error(decoded.message.error_code, fmt::format("cannot delete offsets of group {}", group_id)));
+  for (const auto& topic : decoded.message.topics)
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code == ErrorCode::none) continue;
+      Error error = server_error(partition.error_code, fmt::format("cannot delete the offsets of group {} for topic {}",
+                                                                   group_id, topic.name));
+      if (partition.error_code == ErrorCode::group_subscribed_to_topic)
+        error.advice = "Remove the topic from the members' subscriptions, or stop them";
+      co_return fail(std::move(error));
+    }
   co_return client_result<>{};
 }
 

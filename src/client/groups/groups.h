@@ -88,4 +88,7 @@ task<client_result<>> commit_offsets(Cluster& cluster, std::string group_id, std
                                      CommittingMember member = {});
 task<client_result<>> delete_group(Cluster& cluster, std::string group_id);
 
+// Deletes committed offsets (KIP-496). The group may have members, unless they subscribe to one of the topics.
+task<client_result<>> delete_offsets(Cluster& cluster, std::string group_id, std::vector<TopicPartition> partitions);
+
 }  // namespace moldau::client
