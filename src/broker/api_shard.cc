@@ -35,6 +35,7 @@ ApiShard::ApiShard(replicas::ReplicaShard& replica_shard, SharedQuotaBuckets& bu
       shard(replica_shard.shard),
       authorizer(make_authorizer(replica_shard)),
       rejections(replica_shard.metrics),
+      rejected_records(replica_shard.metrics),
       memory_plan(replica_shard.replicas.environment.memory_plan()),
       request_memory(
           memory_plan.requests_bytes,

@@ -13,6 +13,7 @@
 #include "broker/metered_client.h"
 #include "broker/notable_clients.h"
 #include "broker/notable_writers.h"
+#include "broker/rejected_records.h"
 #include "broker/rejection.h"
 #include "broker/request_memory.h"
 #include "protocol/api_table.h"
@@ -36,6 +37,7 @@ class ApiShard {
   std::unique_ptr<security::Authorizer> authorizer;  // used for all authorization checks on this shard
   uint64_t acl_version = 0;                          // incremented on every ACL change
   RejectionLog rejections;
+  RejectedRecords rejected_records;
   const runtime::MemoryPlan memory_plan;
   RequestMemory request_memory;
   protocol::ResponsePool describe_pool;

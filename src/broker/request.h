@@ -61,6 +61,7 @@ struct ClientConnection {
   bool is_forwarded = false;                // a broker forwarded the request in an Envelope
   bool is_node = false;                     // the latest request came from a node of this cluster; see dispatch.cc
   bool failed_with_not_controller = false;  // the last request failed with NOT_CONTROLLER
+  int64_t next_inspection_us = 0;           // see notable_clients.h
   int64_t throttled_until_us = 0;           // a quota mutes the connection until this time
 };
 

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include "protocol/error_code.h"
+
 namespace moldau::protocol {
 
 enum class ClientBehavior : int8_t {
@@ -21,6 +23,30 @@ enum class ClientBehavior : int8_t {
   denied_broker_version = 5,
   // A SCRAM user name contained an unescaped `,` or `=`.
   unescaped_scram_name = 6,
+  // A Produce request was rejected for good.
+  rejected_records = 7,
+  // A Produce request was rejected with an error that producers retry or recover from.
+  retried_records = 8,
+  // librdkafka fetched records from a partition with transactions.
+  librdkafka_reads_markers = 9,
+  // A producer that looks like KafkaJS wrote to a topic with several partitions, or to several topics.
+  kafkajs_writes_to_partitions = 10,
+  // A consumer with read_uncommitted was sent records of an aborted transaction.
+  reads_aborted_records = 11,
+  // A share consumer acknowledged records whose locks had expired.
+  acknowledged_too_late = 12,
+  // AlterConfigs, which replaces all configs of a topic, dropped its cleanup policy or retention.
+  dropped_topic_configs = 13,
 };
+
+// Whether a producer will not get the same batch accepted by retrying it.
+[[nodiscard]] constexpr bool is_final_rejection(ErrorCode error) {
+  using enum ErrorCode;
+  return error == corrupt_message || error == invalid_record || error == invalid_timestamp ||
+         error == message_too_large || error == record_list_too_large || error == unsupported_compression_type ||
+         error == unsupported_for_message_format || error == invalid_required_acks ||
+         error == invalid_topic_exception || error == topic_authorization_failed ||
+         error == transactional_id_authorization_failed || error == policy_violation || error == invalid_request;
+}
 
 }  // namespace moldau::protocol

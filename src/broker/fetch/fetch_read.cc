@@ -127,6 +127,14 @@ int64_t last_transaction_ms(const storage::ProducerState& state) {
   return last_ms;
 }
 
+// Looks back as well: a consumer that keeps up reads a transaction before it is aborted.
+task<bool> has_aborted_near(std::shared_ptr<storage::Log> log, Offset offset) {
+  constexpr int64_t distance = 1000;
+  const auto aborted = co_await log->aborted_transactions_between(std::max(offset - distance, log->log_start_offset()),
+                                                                  std::min(offset + distance, log->high_watermark()));
+  co_return aborted && !aborted->empty();
+}
+
 // Like Kafka, checks the leader epoch before the offset (KIP-320). Otherwise a stale replica could return
 // OFFSET_OUT_OF_RANGE and cause a needless offset reset. The caller has validated the topic and partition.
 task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
@@ -183,8 +191,11 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   // watermark sent is unknown, so every fetch would complete immediately and the follower would fetch in a tight loop.
   if (call.options->follower && partition.has_redirected_consumers() && item.sent_high_watermark >= 0)
     call.result->completes_fetch |= read.high_watermark != item.sent_high_watermark;
-  if (call.options->finds_transactions && read.size_bytes > 0)
+  if (call.options->finds_transactions && read.size_bytes > 0) {
     call.result->last_transaction_ms = last_transaction_ms(partition.log().producers());
+    if (!call.options->read_committed && call.result->last_transaction_ms >= 0 && !read.is_remote)
+      call.result->has_aborted_records = co_await has_aborted_near(partition.shared_log(), Offset(item.fetch_offset));
+  }
   call.result->is_throttled = call.options->follower && partition.is_throttled_as_leader();
   set_read_result(*call.result, std::move(read), call.options->read_committed);
   if (call.result->data.preferred_read_replica >= 0) {  // redirect the consumer

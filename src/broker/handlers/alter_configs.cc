@@ -168,6 +168,26 @@ task<void> wait_for_cordoned_log_dirs(const RequestContext& context, std::option
     if (!co_await backoff.wait()) break;
 }
 
+// The configs that protect a topic's records, and that this AlterConfigs resource would remove by leaving them out.
+std::string dropped_retention_configs(const metadata::MetadataImage& image, const auto& resource) {
+  std::string dropped;
+  if (!has_type(resource, metadata::ResourceType::topic)) return dropped;
+  for (const auto& [name, value] : image.find_configs(metadata::ResourceType::topic, resource.resource_name))
+    if ((name == "cleanup.policy" || name == "retention.ms" || name == "retention.bytes") &&
+        std::ranges::none_of(resource.configs, [&](const auto& config) { return config.name == name; }))
+      dropped += fmt::format("{}{}={}", dropped.empty() ? "" : " ", name, value);
+  return dropped;
+}
+
+void record_dropped_configs(RequestContext& context, const std::string& topic, const std::string& dropped) {
+  NotableClient client = describe_client(context, ClientBehavior::dropped_topic_configs);
+  log_warning("topic {}: AlterConfigs from {} has removed {}, because it replaces all configs", topic, client.host,
+              dropped);
+  client.topic = topic;
+  client.detail = dropped;
+  context.shard.notable_clients.record(std::move(client));
+}
+
 // Results are returned in request order.
 template <class Response, ApiKey api, class Request>
 task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request request) {
@@ -221,11 +241,18 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
   if (!request.resources.empty()) {
     const std::optional<ConfigResourceKey> cordoned = find_cordon_change(context, request);
     const std::optional<std::string> previous_cordoned_dirs = local_cordoned_log_dirs(context);
+    std::map<ConfigResourceKey, std::string> dropped;
+    if (api == ApiKey::alter_configs && !request.validate_only && !context.connection.is_forwarded)
+      for (const auto& resource : request.resources)
+        dropped[config_key_of(resource)] = dropped_retention_configs(*context.image(), resource);
     Response controller_response;
     if (should_forward)
       controller_response = co_await forward_configs<Response>(context, request);
     else
       controller_response = co_await call_controller(context, filtered.authorized, std::move(request));
+    for (const auto& entry : controller_response.responses)
+      if (entry.error_code == ErrorCode::none && !dropped[config_key_of(entry)].empty())
+        record_dropped_configs(context, entry.resource_name, dropped[config_key_of(entry)]);
     const auto is_successful_cordon_change = [&](const auto& entry) {
       return config_key_of(entry) == cordoned && entry.error_code == ErrorCode::none;
     };

@@ -176,6 +176,21 @@ void record_kafka_go_read(RequestContext& context, const FetchItem& item, const 
   context.shard.notable_clients.record(std::move(client));
 }
 
+void record_transactional_read(RequestContext& context, const FetchItem& item, const FetchedPartition& partition) {
+  if (partition.size_bytes > 0) mark_inspected(context);
+  if (is_kafka_go_reader(context.version, context.client_id)) return record_kafka_go_read(context, item, partition);
+  const auto record = [&](ClientBehavior behavior) {
+    NotableClient client = describe_client(context, behavior);
+    const metadata::Topic* topic = context.image()->find_topic(partition.topic_id);
+    client.topic = topic == nullptr ? item.topic : topic->name;
+    context.shard.notable_clients.record(std::move(client));
+  };
+  const std::string& software = context.connection.software_name;
+  if (partition.has_aborted_records) record(ClientBehavior::reads_aborted_records);
+  if (partition.last_transaction_ms >= 0 && (software == "librdkafka" || software.starts_with("confluent-kafka-")))
+    record(ClientBehavior::librdkafka_reads_markers);
+}
+
 }  // namespace
 
 task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
@@ -203,7 +218,9 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
                        .read_committed = request.isolation_level == 1,
                        .is_debugging_consumer = request.replica_id == replicas::debugging_consumer_id ||
                                                 request.replica_state.replica_id == replicas::debugging_consumer_id,
-                       .finds_transactions = is_kafka_go_reader(context.version, context.client_id),
+                       .finds_transactions = is_kafka_go_reader(context.version, context.client_id) ||
+                                             (!is_follower && !context.connection.software_name.starts_with("moldau") &&
+                                              is_due_for_inspection(context)),
                        .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes),
                        .max_files = context.shard.max_open_files_per_fetch};
   if (is_follower) {
@@ -248,7 +265,8 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     context.shard.record_fetched_bytes({partition.topic_id, partition.data.partition_index}, partition.size_bytes);
   }
   if (options.finds_transactions)
-    for (size_t i = 0; i < read.results.size(); ++i) record_kafka_go_read(context, *read.items[i], read.results[i]);
+    for (size_t i = 0; i < read.results.size(); ++i)
+      record_transactional_read(context, *read.items[i], read.results[i]);
   // If this response exceeds the fetch quota, the client's next fetch is throttled.
   if (context.metered_client != nullptr)
     context.metered_client->fetch.charge(static_cast<double>(total_bytes), shard.now_us());

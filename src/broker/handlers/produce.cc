@@ -227,6 +227,48 @@ void record_long_throttle(RequestContext& context, const ProduceRequest& request
   context.shard.notable_clients.record(std::move(client));
 }
 
+void record_rejections(RequestContext& context, const ProduceRequest& request, const ProduceResponse& response,
+                       const metadata::MetadataImage& image) {
+  constexpr size_t max_rejections = 1000;  // bounds the work for one request
+  size_t rejections = 0;
+  for (size_t i = 0; i < response.responses.size(); ++i)
+    for (size_t j = 0; j < response.responses[i].partition_responses.size(); ++j) {
+      const auto& result = response.responses[i].partition_responses[j];
+      if (result.error_code == ErrorCode::none || !RejectedRecords::is_rejection(result.error_code, request.acks))
+        continue;
+      if (++rejections > max_rejections) return;
+      const auto& topic = request.topic_data[i];
+      const ByteView batch = topic.partition_data[j].records.bytes;
+      const bool is_final = request.acks == 0 || protocol::is_final_rejection(result.error_code);
+      NotableClient client =
+          describe_client(context, is_final ? ClientBehavior::rejected_records : ClientBehavior::retried_records);
+      const metadata::Topic* by_id = topic.name.empty() ? image.find_topic(topic.topic_id) : nullptr;
+      client.topic = by_id != nullptr ? by_id->name : topic.name.empty() ? topic.topic_id.to_string() : topic.name;
+      client.error_code = result.error_code;
+      const bool has_count =
+          batch.size() >= protocol::record_batch_header_bytes && protocol::read_batch_header(batch).magic == 2;
+      client.record_count = has_count ? std::clamp(protocol::read_batch_header(batch).count, 1, 1'000'000) : 1;
+      client.is_without_acks = request.acks == 0;
+      client.detail = result.error_message.value_or(std::string(protocol::error_message(result.error_code)));
+      if (!result.record_errors.empty())
+        client.detail = result.record_errors.front().batch_index_error_message.value_or(client.detail);
+      context.shard.rejected_records.record(client);
+      context.shard.notable_clients.record(std::move(client));
+    }
+}
+
+// KafkaJS loses records if a leader moves during a send() to several partitions.
+void record_kafkajs_write(RequestContext& context, const std::vector<ProduceCall>& calls,
+                          const metadata::MetadataImage& image) {
+  if (calls.empty() || !is_due_for_inspection(context)) return;
+  const metadata::Topic& topic = *image.find_topic(calls.front().key.topic_id);
+  if (calls.size() == 1 && topic.partitions.size() == 1) return;
+  mark_inspected(context);
+  NotableClient client = describe_client(context, ClientBehavior::kafkajs_writes_to_partitions);
+  client.topic = topic.name;
+  context.shard.notable_clients.record(std::move(client));
+}
+
 }  // namespace
 
 task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) {
@@ -302,9 +344,12 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
     if (may_be_duplicated && response.throttle_time_ms > std::max(request.timeout_ms, 0))
       record_long_throttle(context, request, calls, *image, response.throttle_time_ms);
   }
+  if (may_be_kafkajs(context.connection.software_name, context.version, context.client_id, request.timeout_ms))
+    record_kafkajs_write(context, calls, *image);
   co_await call_partitions(context.broker.replicas, std::move(calls), context.metered_client);
   for (const auto& [key, first_sequence, result] : idempotent_batches)
     result->error_code = unconfirmed.complete(key, first_sequence, result->error_code, context.received_us);
+  record_rejections(context, request, response, *image);
   add_leader_hints(context, response);
   co_return request.acks == 0 ? make_acks_zero_reply(response) : make_reply(context, response);
 }

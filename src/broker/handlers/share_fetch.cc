@@ -100,6 +100,14 @@ task<void> acknowledge(RequestContext& context, const Gate<api>& gate, const std
                        .acknowledgements = &item});
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));
+  for (const PartitionAcknowledgements& item : acknowledgements) {
+    if (item.outcome.error != ErrorCode::invalid_record_state) continue;
+    NotableClient client = describe_client(context, ClientBehavior::acknowledged_too_late);
+    client.topic = image->find_topic(item.topic_partition.topic_id)->name;
+    client.detail = group;
+    client.record_count = 1;  // of requests
+    context.shard.notable_clients.record(std::move(client));
+  }
 }
 
 struct ReadCall {
