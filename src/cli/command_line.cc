@@ -18,7 +18,8 @@ namespace {
 
 constexpr const char* footer = R"(
 Exit codes: 0 success; 1 rejected or failed; 2 invalid command line; 3 no broker reachable; 4 corrupt data found;
-            5 timed out; 10 doctor has findings; 130 interrupted.
+            5 timed out; 10 doctor has findings; 11 doctor could not examine
+            everything; 130 interrupted.
 Environment: MOLDAU_BOOTSTRAP_SERVER, MOLDAU_COMMAND_CONFIG and MOLDAU_PROFILE set the defaults of
              --bootstrap-server, --command-config and --profile.
 

@@ -13,6 +13,7 @@ enum class ExitCode : int {
   corrupt = 4,         // a `log` or `tiers` command or `restore` found corruption
   timed_out = 5,       // a request timed out, or --idle ended `consume -n` early
   unhealthy = 10,      // `doctor` found problems
+  not_examined = 11,   // a check found no problem, but could not examine everything
   interrupted = 130,   // SIGINT or SIGTERM before the work was done
 };
 

@@ -23,6 +23,7 @@
 #include "client/cluster.h"
 #include "client/dead_letter.h"
 #include "client/groups/groups.h"
+#include "client/record_counts.h"
 #include "doctor/balance_snapshot.h"
 #include "protocol/messages/describe_producers_response.h"
 
@@ -59,7 +60,6 @@ struct TierSnapshot {
   int64_t uploaded_end = -1;  // records from here on are only local; at least `local_start`
   bool has_uploads = false;
   protocol::ErrorCode error = protocol::ErrorCode::none;  // why `uploaded_end` is unknown
-  int64_t last_stable = -1;
   bool is_window_remote = false;  // the lookback window may start in remote storage, so its start is an estimate
   BatchSample first_unuploaded;
   int64_t marker_timestamp_ms = -1;     // of the batch at find_upload_marker()
@@ -67,9 +67,10 @@ struct TierSnapshot {
 };
 
 struct PartitionSnapshot {
-  int64_t start = -1;                 // the log start offset
-  int64_t end = -1;                   // the high watermark
-  int64_t window_start_offset = -1;   // first offset in the lookback window; `end` if the window has no records
+  int64_t start = -1;  // the log start offset
+  int64_t end = -1;    // the high watermark
+  int64_t last_stable = -1;
+  int64_t window_start_offset = -1;   // first to arrive in the lookback window; `end` if the window has no records
   int64_t bytes = -1;                 // log size on the leader's disk
   std::vector<SampledRecord> sample;  // the newest records in the lookback window
   TierSnapshot tiers;
@@ -107,18 +108,30 @@ struct Commit {
 // A group's first unconsumed record, ignoring open and aborted transactions.
 struct UnreadRecord {
   int64_t offset = -1;
-  int64_t timestamp_ms = -1;
-  int64_t size_bytes = 0;
-  std::optional<Bytes> key;
-  Bytes value_prefix;
-  bool is_estimate = false;  // the record is remote and was not read; it is at least as old as `timestamp_ms`
+  int64_t timestamp_ms = -1;  // what retention goes by
+  int64_t arrival_ms = -1;    // on Apache Kafka, the timestamp
+  bool is_remote = false;     // it was not read, and may be older
+  bool is_blocked = false;    // by an open transaction, at which the group stands
+
+  // Only for a group that does not advance.
+  struct Content {
+    int64_t size_bytes = 0;
+    std::optional<Bytes> key;
+    Bytes value_prefix;
+  };
+  std::optional<Content> content;
 };
 
 struct ConsumerPosition {
   int64_t committed = -1;             // for a share group, the share-partition start offset
   int64_t first_pass_committed = -1;  // the committed offset in the first collection pass
+  bool is_assumed = false;            // it has never committed here, and `committed` is where it began at the latest
   std::vector<Commit> commits;        // within the lookback window, oldest first
   std::optional<UnreadRecord> next_record;
+  client::RecordTotal lag;
+  // One of `commits`, since which the group has been behind, and the end offset at its time; see lag_trend.h.
+  size_t baseline_commit = 0;
+  int64_t baseline_end = -1;
   std::optional<int64_t> share_lag;  // share groups only: records not yet completed; -1 if unknown
 };
 
@@ -161,6 +174,15 @@ struct TieredDisk {
   std::vector<client::TopicPartition> replicas;
 };
 
+// An open transaction with committed records behind it, which read_committed consumers cannot reach.
+struct BlockingTransaction {
+  client::TopicPartition partition;
+  int64_t start_offset = -1;
+  client::RecordTotal blocked;
+  int64_t blocked_since_ms = -1;  // when the first of them arrived
+  std::string id;                 // the transactional id; empty if unknown
+};
+
 struct ClusterSnapshot {
   int64_t now_ms = -1;              // wall-clock time of the second collection pass
   int64_t window_ms = 0;            // lookback window
@@ -177,6 +199,7 @@ struct ClusterSnapshot {
   std::vector<TieredDisk> tiered_disks;
   std::optional<client::BackupStatus> backup;                   // null without a store
   std::vector<client::OpenTransaction> untracked_transactions;  // open, but not in progress at a coordinator
+  std::vector<BlockingTransaction> blocking_transactions;
   BalanceSnapshot balance;  // empty without a controller, or if a broker is unresponsive
   std::map<std::string, TopicSnapshot> topics;
   std::map<std::string, GroupSnapshot> groups;
@@ -190,6 +213,8 @@ struct ClusterSnapshot {
   int64_t sampled_bytes = 0;
   std::map<std::string, std::set<std::string>> not_examined;  // names of skipped resources, by reason
 
+  // How long a record may wait before that alone is a problem: some consumers commit only once a minute.
+  [[nodiscard]] int64_t lag_threshold_ms() const { return std::min<int64_t>(300'000, window_ms / 2); }
   [[nodiscard]] bool is_running(int32_t broker_id) const {
     const auto broker = std::ranges::find(brokers, broker_id, &client::BrokerDescription::id);
     return broker != brokers.end() && !broker->is_fenced && !unresponsive_brokers.contains(broker_id);

@@ -41,7 +41,9 @@ struct SnapshotForTest : ClusterSnapshot {
     GroupSnapshot& group = groups[id];
     group.description = {.id = id, .state = "Stable", .type = "classic"};
     group.description.members = {{.id = "m1", .client_id = "worker", .host = "/10.0.0.1", .assignment = {partition}}};
-    group.positions[partition] = {.committed = committed, .first_pass_committed = committed};
+    group.positions[partition] = {.committed = committed,
+                                  .first_pass_committed = committed,
+                                  .lag = {find(partition) == nullptr ? 0 : find(partition)->end - committed}};
     return group;
   }
 };
@@ -50,9 +52,8 @@ struct SnapshotForTest : ClusterSnapshot {
 [[nodiscard]] inline UnreadRecord make_unread_record(int64_t offset, int64_t age_ms) {
   return {.offset = offset,
           .timestamp_ms = test_now_ms - age_ms,
-          .size_bytes = 20,
-          .key = to_bytes("user-7"),
-          .value_prefix = to_bytes("{\"amount\": NaN}")};
+          .arrival_ms = test_now_ms - age_ms,
+          .content = {{.size_bytes = 20, .key = to_bytes("user-7"), .value_prefix = to_bytes("{\"amount\": NaN}")}}};
 }
 
 }  // namespace moldau::doctor

@@ -51,6 +51,8 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
     entry.metadata = topic;
     entry.partitions.resize(topic.partitions.size());
   }
+  if (co_await client::may_hide_topics(cluster))
+    context.record_skipped("not authorized to describe all of them (DESCRIBE), so some may be hidden", "the topics");
   co_await collect_groups(context);
   co_await collect_lagging_replicas(context);
   const int64_t first_pass_us = runtime::Shard::current().now_us();
@@ -70,9 +72,11 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
   co_await collect_groups(context);
   snapshot.pass_interval_ms = (runtime::Shard::current().now_us() - first_pass_us) / 1000;
   co_await collect_offsets(context, OffsetKind::end);
+  co_await collect_offsets(context, OffsetKind::last_stable);
   snapshot.now_ms = cluster.environment().wall_clock_ms();
   co_await recheck_lagging_replicas(context);
   co_await collect_producers(context);
+  co_await collect_transactions(context);
   co_await collect_schedules(context);
   co_await collect_offsets(context, OffsetKind::uploaded_end);
   co_await collect_uploads(context);

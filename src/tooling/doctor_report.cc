@@ -86,11 +86,10 @@ std::string doctor_report(const ClusterSnapshot& snapshot, const Findings& findi
     if (count > max_findings_per_kind)
       text += fmt::format("{} of {} findings about {} are shown; --json lists all.\n\n", max_findings_per_kind,
                           format_count(static_cast<int64_t>(count)), pitfall);
-  const std::string_view caveat = snapshot.not_examined.empty() ? "" : ", as far as could be checked";
-  if (findings.empty())
-    text += fmt::format("Healthy{}: nothing found.\n", caveat);
-  else if (doctor::is_healthy(findings))
-    text += fmt::format("Healthy{}, apart from notices.\n", caveat);
+  if (doctor::is_healthy(snapshot, findings))
+    text += findings.empty() ? "Healthy: nothing found.\n" : "Healthy, apart from notices.\n";
+  else if (!doctor::has_problems(findings))
+    text += "Incomplete: no problem was found, but not everything could be examined.\n";
   for (const auto& [name, pending] : pending_by_topic(snapshot))
     if (pending.count > 0)
       text +=
@@ -121,7 +120,7 @@ boost::json::object doctor_json(const ClusterSnapshot& snapshot, const Findings&
                             {"waiting", pending.count},
                             {"due", pending.due_count},
                             {"next_due_ms", pending.next_due_ms ? boost::json::value(*pending.next_due_ms) : nullptr}});
-  return {{"healthy", doctor::is_healthy(findings)},
+  return {{"healthy", doctor::is_healthy(snapshot, findings)},
           {"findings", std::move(findings_json)},
           {"schedules", std::move(schedules)},
           {"not_examined", std::move(skipped)},

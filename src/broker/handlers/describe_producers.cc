@@ -142,6 +142,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
       for (const NotableWriter& writer : writers)
         if (gate.may<Operation::read, security::ResourceType::topic>(writer.topic, false))
           response.notable_writers->push_back(writer);
+    response.hides_clients = !gate.may_on_cluster<Operation::describe>(false);
     response.notable_clients = co_await list_notable_clients(context.broker, gate);
   }
   co_return make_reply(context, response);

@@ -37,7 +37,10 @@ constexpr int64_t max_doctor_timeout_ms = 5'000;
 task<ExitCode> diagnose_once(const Context& context, const DoctorOptions& options, client::Cluster& cluster,
                              DoctorMetrics& metrics) {
   const auto snapshot = co_await doctor::collect_snapshot(cluster, options.collector);
-  if (!snapshot) co_return fail_with(context, snapshot.error());
+  if (!snapshot) {
+    metrics.record_failure(snapshot.error().message);
+    co_return fail_with(context, snapshot.error());
+  }
   doctor::Findings findings = doctor::diagnose(*snapshot);
   co_await tooling::add_decoded_evidence(cluster, options.codec, findings);
   metrics.update(*snapshot, findings);
@@ -45,7 +48,8 @@ task<ExitCode> diagnose_once(const Context& context, const DoctorOptions& option
     print_json(tooling::doctor_json(*snapshot, findings));
   else
     print(tooling::doctor_report(*snapshot, findings));
-  co_return doctor::is_healthy(findings) ? ExitCode::ok : ExitCode::unhealthy;
+  if (doctor::has_problems(findings)) co_return ExitCode::unhealthy;
+  co_return doctor::is_healthy(*snapshot, findings) ? ExitCode::ok : ExitCode::not_examined;
 }
 
 task<ExitCode> diagnose_until_stopped(const Context& context, DoctorOptions options, int64_t interval_ms,

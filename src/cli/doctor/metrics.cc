@@ -1,5 +1,7 @@
 #include "cli/doctor/metrics.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 namespace moldau::cli {
@@ -18,7 +20,10 @@ void DoctorMetrics::update(const doctor::ClusterSnapshot& snapshot, const doctor
     if (finding.severity != doctor::Severity::notice) problems.push_back(finding.summary);
   }
   size_t skipped = 0;
-  for (const auto& [reason, names] : snapshot.not_examined) skipped += names.size();
+  for (const auto& [reason, names] : snapshot.not_examined) {
+    skipped += names.size();
+    problems.push_back(fmt::format("not examined: {}: {}", *names.begin(), reason));
+  }
   own.gauge("moldau_doctor_examination_timestamp_seconds", "Unix time at which the last doctor run completed.")
       .add(static_cast<double>(snapshot.now_ms) / 1000);
   own.gauge("moldau_doctor_not_examined",
@@ -30,6 +35,11 @@ void DoctorMetrics::update(const doctor::ClusterSnapshot& snapshot, const doctor
   const std::lock_guard lock(mutex_);
   families_ = std::move(families);
   problems_ = std::move(problems);
+}
+
+void DoctorMetrics::record_failure(const std::string& message) {
+  const std::lock_guard lock(mutex_);
+  problems_ = {"the cluster could not be examined: " + message};
 }
 
 std::vector<MetricFamily> DoctorMetrics::collect(http::MetricsGranularity) {

@@ -17,6 +17,9 @@ class DoctorMetrics final : public http::MetricsSource {
  public:
   void update(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings);
 
+  // The findings stay, with their timestamp, but /health fails.
+  void record_failure(const std::string& message);
+
   std::vector<MetricFamily> collect(http::MetricsGranularity detail) override;
   Readiness readiness() override;
   std::vector<std::string> problems() override;

@@ -96,6 +96,8 @@ export function Verdict({ user, internal }) {
     return banner(tone, `The doctor has found ${plural(found.length, "critical problem")}.`, underReplicated || online);
   if (underReplicated) return banner("warning", `Warning: ${underReplicated}`);
   if (tone) return banner(tone, `The doctor has ${plural(found.length, "warning")}.`, online);
-  if (doctor.data) return banner("good", "The cluster is healthy.", online);
+  if (doctor.data?.not_examined.length > 0)
+    return banner(undefined, online, "The doctor could not examine everything.");
+  if (doctor.data && !doctor.error) return banner("good", "The cluster is healthy.", online);
   return banner(undefined, online, doctor.error ? "Diagnostics have failed." : "Diagnostics are still running …");
 }

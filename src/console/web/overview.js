@@ -33,7 +33,7 @@ function Doctor({ doctor }) {
       found.length === 0 &&
       html`
         <p class=${skipped.length ? "" : "good"}>
-          Healthy${skipped.length > 0 && ", as far as could be examined"}: no problems found.
+          ${skipped.length ? "No problems found in what could be examined." : "Healthy: no problems found."}
         </p>
       `
     }

@@ -111,7 +111,6 @@ task<void> collect_uploads(CollectorContext& context) {
     return !partition.settings.uploads || uploaded_end < 0 || uploaded_end >= partition.snapshot->end;
   });
   if (partitions.empty()) co_return;
-  co_await collect_offsets(context, OffsetKind::last_stable);
   co_await collect_upload_history(context);
   // The budget for samples may not suffice for all partitions.
   std::ranges::sort(partitions, std::greater<>{}, [](const TieredPartition& partition) {

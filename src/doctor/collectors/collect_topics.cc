@@ -37,7 +37,7 @@ int64_t timestamp_of(const CollectorContext& context, OffsetKind kind) {
 }
 
 bool is_for_tiered_topics(OffsetKind kind) {
-  return kind == OffsetKind::local_start || kind == OffsetKind::uploaded_end || kind == OffsetKind::last_stable;
+  return kind == OffsetKind::local_start || kind == OffsetKind::uploaded_end;
 }
 
 void record_offset(PartitionSnapshot& partition, OffsetKind kind, int64_t offset) {
@@ -57,7 +57,7 @@ void record_offset(PartitionSnapshot& partition, OffsetKind kind, int64_t offset
       partition.tiers.has_uploads = offset >= 0;
       return;
     case OffsetKind::last_stable:
-      partition.tiers.last_stable = offset;
+      partition.last_stable = offset;
       return;
     case OffsetKind::first_in_window:
       partition.window_start_offset = offset >= 0 ? offset : partition.end;
@@ -101,6 +101,9 @@ task<void> fetch_offsets(CollectorContext& context, int32_t leader, std::vector<
           mark_leader_offline(topic.metadata.partitions[index]);
         else if (partition.error_code == ErrorCode::topic_authorization_failed)
           context.record_skipped("not authorized to list its offsets (DESCRIBE)", "topic " + topic_response.name);
+        else if (kind == OffsetKind::start && partition.error_code != ErrorCode::unknown_topic_or_partition)
+          context.record_skipped(fmt::format("cannot list its offsets: {}", protocol::error_name(partition.error_code)),
+                                 "topic " + topic_response.name);
       }
     }
   }
@@ -151,6 +154,7 @@ task<void> collect_offsets(CollectorContext& context, OffsetKind kind) {
       auto& query = request.topics.back().partitions.emplace_back();
       query.partition_index = static_cast<int32_t>(index);
       query.timestamp = timestamp;
+      query.is_arrival_time = kind == OffsetKind::first_in_window;
     }
   }
   runtime::Scope scope;

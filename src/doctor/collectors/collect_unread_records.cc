@@ -1,132 +1,147 @@
 #include <algorithm>
-#include <utility>
 
-#include "base/human_readable.h"
 #include "doctor/collectors/collectors.h"
+#include "doctor/lag_trend.h"
 #include "doctor/tier_settings.h"
 
 namespace moldau::doctor {
 
 namespace {
 
+// Records are read, and trends measured, only for the positions that have waited longest.
 constexpr size_t max_positions = 500;
-constexpr int max_fetch_rounds = 20;
 // Reading a remote record makes the broker download megabytes, from a store that may be slow.
 constexpr size_t max_remote_positions = 4;
 constexpr int64_t max_remote_read_us = 2'000'000;
 
-// A consumer position, which several groups often share.
-struct PartitionOffset {
-  TopicPartition partition;
-  int64_t offset = 0;
-  friend auto operator<=>(const PartitionOffset&, const PartitionOffset&) = default;
-};
 struct Backlog {
-  PartitionOffset location;
-  int64_t records = 0;
-  std::vector<ConsumerPosition*> positions;
+  TopicPartition partition;
+  ConsumerPosition* position = nullptr;
 };
 
-// Returns the positions at which a group may be stalled or lagging, largest lag first.
-std::vector<Backlog> find_backlogs(CollectorContext& context) {
+// A member without a committed offset may have begun at the end of the log, but it is due to process what has arrived
+// since. If its group commits nowhere, it may keep its offsets elsewhere.
+task<void> assume_missing_positions(CollectorContext& context) {
   ClusterSnapshot& snapshot = context.snapshot;
-  std::map<PartitionOffset, Backlog> found;
+  std::vector<client::OffsetQuery> queries;
+  std::vector<GroupSnapshot*> groups;
+  for (auto& [id, group] : snapshot.groups) {
+    int64_t since_ms = snapshot.now_ms - snapshot.window_ms;
+    if (!group.generations.empty()) since_ms = group.generations.back().time_ms + snapshot.lag_threshold_ms() / 10;
+    if (group.is_share_group() || !snapshot.has_group_history || group.description.state != "Stable" ||
+        snapshot.now_ms - since_ms < snapshot.lag_threshold_ms() / 5)
+      continue;
+    for (const client::GroupMember& member : group.description.members)
+      for (const TopicPartition& partition : member.assignment) {
+        const PartitionSnapshot* log = snapshot.find(partition);
+        if (group.positions.contains(partition) || log == nullptr || log->recent_records() == 0 ||
+            log->tiers.is_window_remote || context.is_leader_unresponsive(partition))
+          continue;
+        queries.push_back({partition, since_ms, true});
+        groups.push_back(&group);
+      }
+  }
+  const auto found = co_await client::find_offsets(context.cluster, queries);
+  for (size_t i = 0; i < queries.size(); ++i) {
+    const bool is_known = found && !(*found)[i].error;
+    const int64_t offset = is_known ? (*found)[i].offset : -1;
+    if (is_known && (offset < 0 || offset >= snapshot.find(queries[i].partition)->end)) continue;
+    if (is_known && !groups[i]->positions.empty())
+      groups[i]->positions[queries[i].partition] = {
+          .committed = offset, .first_pass_committed = offset, .is_assumed = true};
+    else
+      context.record_skipped("its lag is unknown, because it has not committed offsets",
+                             "group " + groups[i]->description.id);
+  }
+}
+
+// Returns the positions that have unconsumed records, oldest first.
+task<std::vector<Backlog>> count_backlogs(CollectorContext& context) {
+  ClusterSnapshot& snapshot = context.snapshot;
+  std::vector<client::CountQuery> queries;
+  std::vector<ConsumerPosition*> positions;
   for (auto& [id, group] : snapshot.groups)
     for (auto& [partition, position] : group.positions) {
-      const PartitionSnapshot* offsets = snapshot.find(partition);
-      if (offsets == nullptr || offsets->end < 0 || context.is_leader_unresponsive(partition)) continue;
-      const PartitionOffset location{partition, std::max(position.committed, offsets->start)};
-      const bool is_stalled = position.committed == position.first_pass_committed;
-      if (location.offset >= offsets->end || (!is_stalled && position.committed >= offsets->window_start_offset))
+      const PartitionSnapshot* log = snapshot.find(partition);
+      if (log == nullptr || position.committed < 0 || position.committed >= log->end ||
+          context.is_leader_unresponsive(partition))
         continue;
-      Backlog& backlog = found[location];
-      backlog.location = location;
-      backlog.records = offsets->end - location.offset;
-      backlog.positions.push_back(&position);
+      queries.push_back({partition, position.committed, log->end, true});
+      positions.push_back(&position);
     }
   std::vector<Backlog> backlogs;
-  for (auto& [location, backlog] : found) backlogs.push_back(std::move(backlog));
-  std::ranges::sort(backlogs, std::greater<>{}, &Backlog::records);
-  if (backlogs.size() > max_positions) {
-    context.record_skipped("too many lagging groups; only those with the largest lag were examined",
-                           pluralize(backlogs.size() - max_positions, "position"));
-    backlogs.resize(max_positions);
+  const auto counts = co_await client::count_records(context.cluster, queries);
+  if (!counts) context.record_skipped(counts.error().message, "the lag of groups");
+  for (size_t i = 0; counts && i < queries.size(); ++i) {
+    const auto& count = (*counts)[i];
+    const std::string topic = "topic " + queries[i].partition.topic;
+    if (!count) context.record_skipped("the lag of its groups: " + count.error().message, topic);
+    if (!count) continue;
+    ConsumerPosition& position = *positions[i];
+    position.lag = client::lag_of(*count, position.share_lag);
+    if (position.lag.records == 0) continue;
+    const bool is_blocked = count->first_offset >= count->stable_offset && position.committed <= count->stable_offset;
+    if (count->first_age_ms < 0 && !is_blocked && !count->is_first_remote)
+      context.record_skipped("cannot tell how long its unconsumed records have waited", topic);
+    position.next_record = {.offset = count->first_offset,
+                            .timestamp_ms = count->first_timestamp < 0 ? snapshot.now_ms : count->first_timestamp,
+                            .arrival_ms = snapshot.now_ms - std::max<int64_t>(count->first_age_ms, 0),
+                            .is_remote = count->is_first_remote,
+                            .is_blocked = is_blocked};
+    backlogs.push_back({queries[i].partition, &position});
   }
-  return backlogs;
+  std::ranges::sort(backlogs, {}, [](const Backlog& backlog) { return backlog.position->next_record->arrival_ms; });
+  co_return backlogs;
 }
 
-UnreadRecord to_unread_record(const client::FetchedRecord& record) {
-  return {.offset = record.offset,
-          .timestamp_ms = record.timestamp_ms,
-          .size_bytes = size_of(record),
-          .key = record.key,
-          .value_prefix = record.value.value_or(Bytes{})};
-}
-
-// Fetches the first record at or after each position, with at most one position per partition.
-task<void> read_first_records(CollectorContext& context, std::map<TopicPartition, Backlog> by_partition,
-                              int64_t deadline_us) {
-  client::Fetcher fetcher(context.cluster, client::for_preview({.isolation = client::Isolation::read_committed,
-                                                                .partition_max_bytes = 64 << 10,
-                                                                .first_record_only = true},
-                                                               max_value_prefix_bytes));
-  for (const auto& [partition, backlog] : by_partition) fetcher.assign(partition, backlog.location.offset);
-  for (int round = 0; round < max_fetch_rounds && !fetcher.positions().empty();
-       round += fetcher.has_buffered_records() ? 0 : 1) {
-    if (runtime::Shard::current().now_us() >= deadline_us) co_return;
-    const auto fetched = co_await fetcher.poll(100);
-    if (!fetched) co_return;
-    for (const client::FetchedPartition& entry : *fetched) {
-      if (!entry.records.empty())
-        for (ConsumerPosition* position : by_partition[entry.partition].positions)
-          position->next_record = to_unread_record(entry.records.front());
-      const int64_t end = std::min(entry.last_stable_offset, context.snapshot.find(entry.partition)->end);
-      if (!entry.records.empty() || entry.error || entry.next_offset >= end) fetcher.unassign(entry.partition);
-    }
+task<void> find_baselines(CollectorContext& context, const std::vector<Backlog>& backlogs) {
+  std::vector<client::OffsetQuery> queries;
+  std::vector<ConsumerPosition*> positions;
+  for (const auto& [partition, position] : backlogs) {
+    // A commit between the passes is not in the history.
+    if (position->committed != position->first_pass_committed &&
+        (position->commits.empty() || position->commits.back().offset != position->committed))
+      position->commits.push_back(
+          {context.snapshot.now_ms - context.snapshot.pass_interval_ms / 2, position->committed});
+    const auto baseline = find_baseline_commit(*position);
+    if (!baseline || queries.size() == max_positions || context.snapshot.find(partition)->tiers.is_window_remote)
+      continue;
+    position->baseline_commit = *baseline;
+    queries.push_back({partition, position->commits[*baseline].time_ms, true});
+    positions.push_back(position);
   }
+  const auto found = co_await client::find_offsets(context.cluster, queries);
+  for (size_t i = 0; found && i < queries.size(); ++i)
+    if (const auto& entry = (*found)[i]; !entry.error)
+      positions[i]->baseline_end = entry.offset >= 0 ? entry.offset : context.snapshot.find(entry.partition)->end;
 }
 
-task<void> read_backlogs(CollectorContext& context, std::vector<Backlog> pending, int64_t deadline_us) {
-  while (!pending.empty()) {  // runs more than once only if groups are at different offsets of one partition
-    std::map<TopicPartition, Backlog> by_partition;
-    std::erase_if(pending,
-                  [&](const Backlog& entry) { return by_partition.emplace(entry.location.partition, entry).second; });
-    co_await read_first_records(context, std::move(by_partition), deadline_us);
-  }
-}
-
-// A remote record is older than the first local one or, if there is none, than the local retention.
-task<void> estimate_remote_records(CollectorContext& context, const std::vector<Backlog>& backlogs) {
-  const ClusterSnapshot& snapshot = context.snapshot;
-  std::set<TopicPartition> partitions;
-  for (const Backlog& backlog : backlogs) partitions.insert(backlog.location.partition);
-  std::vector<LogPosition> local_starts;
-  for (const TopicPartition& partition : partitions)
-    if (const PartitionSnapshot& log = *snapshot.find(partition); log.tiers.local_start < log.end)
-      local_starts.push_back({partition, log.tiers.local_start});
-  auto oldest_local = co_await sample_batches(context, std::move(local_starts));
-  for (const Backlog& backlog : backlogs) {
-    const auto& [partition, offset] = backlog.location;
-    const PartitionSnapshot& log = *snapshot.find(partition);
-    int64_t timestamp_ms = oldest_local[partition].timestamp_ms;
-    if (log.tiers.local_start >= log.end)
-      timestamp_ms =
-          snapshot.now_ms -
-          std::max<int64_t>(0, tier_settings(snapshot.topics.at(partition.topic).settings).local_retention_ms);
-    for (ConsumerPosition* position : backlog.positions)
-      position->next_record = UnreadRecord{
-          .offset = offset, .timestamp_ms = timestamp_ms < 0 ? snapshot.now_ms : timestamp_ms, .is_estimate = true};
+task<void> read_contents(CollectorContext& context, const std::vector<Backlog>& backlogs, int64_t deadline_us) {
+  std::vector<client::CountQuery> queries;
+  for (const Backlog& backlog : backlogs) queries.push_back({backlog.partition, backlog.position->next_record->offset});
+  const auto records =
+      co_await client::read_first_records(context.cluster, std::move(queries), max_value_prefix_bytes, deadline_us);
+  for (size_t i = 0; i < backlogs.size(); ++i) {
+    if (!records[i] || !*records[i]) continue;
+    const client::FetchedRecord& record = **records[i];
+    UnreadRecord& unread = *backlogs[i].position->next_record;
+    // The age of a remote record was that of a later one.
+    if (std::exchange(unread.is_remote, false) && record.timestamp_ms >= 0)
+      unread.arrival_ms -= std::max<int64_t>(0, unread.timestamp_ms - record.timestamp_ms);
+    unread.offset = record.offset;
+    if (record.timestamp_ms >= 0) unread.timestamp_ms = record.timestamp_ms;
+    unread.content = {size_of(record), record.key, record.value.value_or(Bytes{})};
   }
 }
 
 // Keeps the few remote positions that retention.ms will reach first. Only for those does the exact age matter.
 void keep_most_endangered(const ClusterSnapshot& snapshot, std::vector<Backlog>& backlogs) {
   std::erase_if(backlogs, [&snapshot](const Backlog& backlog) {
-    return tier_settings(snapshot.topics.at(backlog.location.partition.topic).settings).retention_ms < 0;
+    return tier_settings(snapshot.topics.at(backlog.partition.topic).settings).retention_ms < 0;
   });
   std::ranges::sort(backlogs, std::greater<>{}, [&snapshot](const Backlog& backlog) {
-    const PartitionSnapshot& log = *snapshot.find(backlog.location.partition);
-    return static_cast<double>(backlog.records) / static_cast<double>(log.end - log.start);
+    const PartitionSnapshot& log = *snapshot.find(backlog.partition);
+    return static_cast<double>(backlog.position->lag.records) / static_cast<double>(log.end - log.start + 1);
   });
   if (backlogs.size() > max_remote_positions) backlogs.resize(max_remote_positions);
 }
@@ -134,16 +149,22 @@ void keep_most_endangered(const ClusterSnapshot& snapshot, std::vector<Backlog>&
 }  // namespace
 
 task<void> collect_unread_records(CollectorContext& context) {
-  std::vector<Backlog> local;
+  co_await assume_missing_positions(context);
+  const std::vector<Backlog> backlogs = co_await count_backlogs(context);
+  co_await find_baselines(context, backlogs);
+  std::vector<Backlog> stalled;
   std::vector<Backlog> remote;
-  for (Backlog& backlog : find_backlogs(context)) {
-    const bool is_remote = context.snapshot.find(backlog.location.partition)->is_remote(backlog.location.offset);
-    (is_remote ? remote : local).push_back(std::move(backlog));
+  for (const Backlog& backlog : backlogs) {
+    const ConsumerPosition& position = *backlog.position;
+    if (position.next_record->is_remote)
+      remote.push_back(backlog);
+    else if (position.committed == position.first_pass_committed && !position.next_record->is_blocked &&
+             stalled.size() < max_positions)
+      stalled.push_back(backlog);
   }
-  co_await read_backlogs(context, std::move(local), INT64_MAX);
-  co_await estimate_remote_records(context, remote);
+  co_await read_contents(context, stalled, INT64_MAX);
   keep_most_endangered(context.snapshot, remote);
-  co_await read_backlogs(context, std::move(remote), runtime::Shard::current().now_us() + max_remote_read_us);
+  co_await read_contents(context, remote, runtime::Shard::current().now_us() + max_remote_read_us);
 }
 
 }  // namespace moldau::doctor

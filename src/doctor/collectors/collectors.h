@@ -31,8 +31,8 @@ struct CollectorContext {
 };
 
 enum class OffsetKind : uint8_t { end, start, local_start, uploaded_end, first_in_window, last_stable };
-// Collects offsets for every partition that has a leader. Call in OffsetKind declaration order. `local_start`,
-// `uploaded_end` and `last_stable` apply only to tiered topics, so they need collect_configs().
+// Collects offsets for every partition that has a leader. Call in OffsetKind declaration order. `local_start` and
+// `uploaded_end` apply only to tiered topics, so they need collect_configs().
 task<void> collect_offsets(CollectorContext& context, OffsetKind kind);
 task<void> collect_configs(CollectorContext& context);
 // Collects the size of each partition on its leader's disk, and the free space for tiered partitions.
@@ -43,6 +43,8 @@ task<void> collect_lagging_replicas(CollectorContext& context);
 task<void> recheck_lagging_replicas(CollectorContext& context);
 // Collects producers that use acks=0, acks=1 or large batches. Only Moldau brokers track them.
 task<void> collect_producers(CollectorContext& context);
+// Collects the open transactions that block records, and those that no coordinator knows.
+task<void> collect_transactions(CollectorContext& context);
 // Collects the status of schedule topics. Call after collect_configs() and collect_producers().
 task<void> collect_schedules(CollectorContext& context);
 // Estimates the start of each lookback window that reaches into remote storage, where a lookup by timestamp would need
@@ -58,7 +60,7 @@ task<void> collect_groups(CollectorContext& context);
 task<void> collect_group_history(CollectorContext& context);
 // Collects dead letters and the dead-letter configs of share groups.
 task<void> collect_dead_letters(CollectorContext& context);
-// Collects the next unconsumed record of stalled or lagging groups.
+// Collects the lag of each group, its trend, and the next unconsumed record.
 task<void> collect_unread_records(CollectorContext& context);
 
 // Samples the newest records of the busiest topics.

@@ -2,10 +2,13 @@
 // tests/clients/traps reproduces them.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <ranges>
+#include <utility>
 
+#include "base/text.h"
 #include "doctor/detectors/detectors.h"
 #include "doctor/detectors/formatting.h"
 #include "protocol/api_key.h"
@@ -21,6 +24,7 @@ constexpr std::string_view kafka_go = "kafka-go";
 constexpr std::string_view platformatic = "@platformatic/kafka";
 constexpr std::string_view aiokafka = "aiokafka";
 constexpr std::string_view librdkafka = "librdkafka";
+constexpr std::string_view kafkajs = "KafkaJS";
 constexpr std::string_view raise_quota = "Or raise its producer_byte_rate: see moldau quota list";
 
 struct Library {
@@ -38,6 +42,8 @@ Library library_of(const FlaggedClient& client) {
   if (!software.empty()) return {};
   if (client.client_id.ends_with("(github.com/segmentio/kafka-go)")) return {kafka_go};
   if (client.client_id.starts_with("aiokafka-")) return {aiokafka};
+  if (client.client_id == "kafkajs") return {kafkajs};
+  if (client.behavior == std::to_underlying(ClientBehavior::kafkajs_writes_to_partitions)) return {kafkajs, true};
   const auto api = static_cast<protocol::ApiKey>(client.api_key);
   if (api == protocol::ApiKey::add_partitions_to_txn && client.api_version >= 4) return {platformatic, true};
   if (api != protocol::ApiKey::produce || client.api_version < 8) return {};
@@ -139,8 +145,130 @@ Finding unescaped_user_names() {
           .remedies = {"In the client's user name, write =2C for each , and =3D for each ="}};
 }
 
+std::string rejection_remedy(const FlaggedClient& client) {
+  using enum protocol::ErrorCode;
+  switch (client.error_code) {
+    case invalid_timestamp:
+      return fmt::format(
+          "Fix the producer's clock or event times (in Telegraf: producer_timestamp = \"now\"), or allow them: moldau "
+          "topic alter {} --set message.timestamp.after.max.ms=...",
+          client.topic);
+    case message_too_large:
+    case record_list_too_large:
+      return fmt::format("Send smaller batches, or: moldau topic alter {} --set max.message.bytes=...", client.topic);
+    case topic_authorization_failed:
+    case transactional_id_authorization_failed:
+      return fmt::format(
+          "Grant user {} Write on the topic, and on its transactional id if it has one: see moldau acl add",
+          client.user);
+    case unknown_topic_or_partition:
+    case unknown_topic_id:
+      return "Create the topic or its missing partitions, or restart the producer";
+    case not_enough_replicas:
+    case kafka_storage_error:
+      return "Check moldau cluster status, and /health on the partition's leader";
+    default:
+      return "Fix what the error names. One bad record rejects its whole batch";
+  }
+}
+
+std::optional<Finding> rejected_records(const ClusterSnapshot& snapshot, const FlaggedClient& client, bool is_final) {
+  // Producers ride out a failover.
+  const int64_t min_retried_ms = snapshot.lag_threshold_ms() / 10;
+  if (!is_final && (client.last_timestamp - client.first_timestamp < min_retried_ms ||
+                    snapshot.now_ms - client.last_timestamp > 60'000))
+    return std::nullopt;
+  Finding finding{.pitfall = "rejected records",
+                  .subject = {.topic = client.topic},
+                  .summary = fmt::format("Records for topic {} are rejected with {}", client.topic,
+                                         protocol::error_name(client.error_code)),
+                  .evidence = {fmt::format("Error: {}", client.detail)},
+                  .remedies = {rejection_remedy(client)}};
+  if (client.is_without_acks) {
+    finding.evidence.emplace_back("With acks=0 the producer is not told, so they are lost");
+    finding.remedies.emplace_back("Use acks=all");
+  } else if (is_final) {
+    finding.remedies.emplace_back("Check that the producer reports failed deliveries: Telegraf and Bytewax drop them");
+  }
+  if (is_final && library_of(client).name == "kafka-python")
+    finding.remedies.emplace_back(
+        "After a rejection, every later send of an idempotent kafka-python producer fails: replace the producer");
+  return finding;
+}
+
+// Only a group commits on close().
+std::optional<Finding> commits_on_close(const ClusterSnapshot& snapshot, const FlaggedClient& client) {
+  for (const auto& [id, group] : snapshot.groups)
+    for (const client::GroupMember& member : group.description.members)
+      if (member.client_id == client.client_id &&
+          std::ranges::count(member.assignment, client.topic, &client::TopicPartition::topic) > 0)
+        return Finding{.severity = Severity::notice,
+                       .pitfall = "commit on close",
+                       .subject = {.topic = client.topic, .group = id},
+                       .summary = fmt::format("Group {} can skip records of topic {}, which has transactions: on "
+                                              "close(), librdkafka commits past what it has only prefetched",
+                                              id, client.topic),
+                       .remedies = {"Unless that is done already, set enable.auto.offset.store=false and store each "
+                                    "offset after processing"}};
+  return std::nullopt;
+}
+
+Finding lost_on_leader_move(const FlaggedClient& client) {
+  return {.severity = Severity::notice,
+          .pitfall = "loss after a leader move",
+          .subject = {.topic = client.topic},
+          .summary = fmt::format("KafkaJS can lose records of topic {} if a leader moves during a send() to several "
+                                 "partitions, and reports success",
+                                 client.topic),
+          .remedies = {"Write to one partition with each send(), or pause these producers while leaders move"}};
+}
+
+Finding uncommitted_reads(const FlaggedClient& client) {
+  return {.severity = Severity::notice,
+          .pitfall = "aborted records",
+          .subject = {.topic = client.topic},
+          .summary = fmt::format("Consumers receive the records of aborted transactions in topic {}", client.topic),
+          .remedies = {"Unless that is intended, set isolation.level=read_committed"}};
+}
+
+// One late acknowledgement is a pause. Spring's listeners acknowledge a whole poll late.
+Finding expired_locks(const FlaggedClient& client) {
+  return {
+      .severity = client.record_count > 1 ? Severity::warning : Severity::notice,
+      .pitfall = "expired locks",
+      .subject = {.topic = client.topic, .group = client.detail},
+      .summary = fmt::format(
+          "Group {} acknowledges records of topic {} after their locks have expired, so they are processed again",
+          client.detail, client.topic),
+      .remedies = {"Acquire fewer records at a time: share.acquire.mode=record_limit, and a lower max.poll.records",
+                   fmt::format("Or lock them for longer: moldau group alter {} --set share.record.lock.duration.ms=...",
+                               client.detail)}};
+}
+
+std::optional<Finding> dropped_configs(const ClusterSnapshot& snapshot, const FlaggedClient& client) {
+  const client::ConfigEntries& settings = snapshot.topics.at(client.topic).settings;
+  const auto is_in_effect = [&](std::string_view setting) {
+    const auto entry = settings.find(std::string(setting.substr(0, setting.find('='))));
+    return entry != settings.end() && (entry->second.source == client::ConfigEntry::Source::topic ||
+                                       entry->second.value == setting.substr(setting.find('=') + 1));
+  };
+  if (std::ranges::all_of(parts_of(client.detail, ' '), is_in_effect)) return std::nullopt;
+  return Finding{
+      .pitfall = "dropped settings",
+      .subject = {.topic = client.topic},
+      .summary = fmt::format("A client has removed {} from topic {}, which can make records expire", client.detail,
+                             client.topic),
+      .evidence = {"It used AlterConfigs, as kaf does, which removes all settings that it does not name"},
+      .remedies = {fmt::format("To restore them: moldau topic alter {} --set {}", client.topic, client.detail)}};
+}
+
+bool needs_no_topic(protocol::ErrorCode error) {
+  using enum protocol::ErrorCode;
+  return error == unknown_topic_or_partition || error == unknown_topic_id || error == topic_authorization_failed;
+}
+
 // The finding for one client, without the evidence that names it.
-std::optional<Finding> trap_of(const FlaggedClient& client) {
+std::optional<Finding> trap_of(const ClusterSnapshot& snapshot, const FlaggedClient& client) {
   const auto behavior = static_cast<ClientBehavior>(client.behavior);
   switch (behavior) {
     case ClientBehavior::kafka_go_reads_aborted_records:
@@ -159,6 +287,19 @@ std::optional<Finding> trap_of(const FlaggedClient& client) {
       return library_of(client).name == platformatic ? std::optional(rejected_transactions()) : std::nullopt;
     case ClientBehavior::unescaped_scram_name:
       return unescaped_user_names();
+    case ClientBehavior::rejected_records:
+    case ClientBehavior::retried_records:
+      return rejected_records(snapshot, client, behavior == ClientBehavior::rejected_records);
+    case ClientBehavior::librdkafka_reads_markers:
+      return commits_on_close(snapshot, client);
+    case ClientBehavior::kafkajs_writes_to_partitions:
+      return snapshot.brokers.size() > 1 ? std::optional(lost_on_leader_move(client)) : std::nullopt;
+    case ClientBehavior::reads_aborted_records:
+      return uncommitted_reads(client);
+    case ClientBehavior::acknowledged_too_late:
+      return expired_locks(client);
+    case ClientBehavior::dropped_topic_configs:
+      return dropped_configs(snapshot, client);
   }
   return std::nullopt;  // reported by a newer broker
 }
@@ -170,14 +311,18 @@ Findings find_client_traps(const ClusterSnapshot& snapshot) {
   struct Trap {
     Finding finding;
     std::map<std::string, std::string> library_by_sender;
+    int64_t rejected_records = 0;
   };
   std::map<std::string, Trap> by_summary;
   for (const FlaggedClient& client : snapshot.flagged_clients) {
     if (client.last_timestamp < snapshot.now_ms - snapshot.window_ms) continue;
-    if (!client.topic.empty() && !snapshot.topics.contains(client.topic)) continue;
-    const std::optional<Finding> finding = trap_of(client);
+    if (!client.topic.empty() && !snapshot.topics.contains(client.topic) && !needs_no_topic(client.error_code))
+      continue;
+    const std::optional<Finding> finding = trap_of(snapshot, client);
     if (!finding) continue;
     Trap& trap = by_summary.try_emplace(finding->summary, Trap{.finding = *finding}).first->second;
+    trap.finding.severity = std::min(trap.finding.severity, finding->severity);
+    if (client.error_code != protocol::ErrorCode::none) trap.rejected_records += client.record_count;
     // Only some of a client's requests may reveal its library.
     std::string& library = trap.library_by_sender[describe_sender(client)];
     if (library.empty()) library = describe_library(client);
@@ -189,6 +334,9 @@ Findings find_client_traps(const ClusterSnapshot& snapshot) {
       lines.push_back(fmt::format("{}: {}", library.empty() ? "Unknown library" : library, sender));
     if (trap.library_by_sender.size() > lines.size())
       lines.push_back(fmt::format("and {} more", trap.library_by_sender.size() - lines.size()));
+    if (trap.rejected_records > 0)
+      lines.push_back(fmt::format("Rejected so far: {}, counting each attempt",
+                                  pluralize(static_cast<size_t>(trap.rejected_records), "record")));
     trap.finding.evidence.insert(trap.finding.evidence.begin(), lines.begin(), lines.end());
     findings.push_back(std::move(trap.finding));
   }

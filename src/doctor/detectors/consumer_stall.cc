@@ -57,14 +57,21 @@ bool is_assigned(const GroupSnapshot& group, const client::TopicPartition& parti
   });
 }
 
+bool is_faust_at_gap(const GroupSnapshot& group, const ConsumerPosition& position) {
+  return position.next_record && position.next_record->offset > position.committed + 1 &&
+         std::ranges::any_of(group.description.members,
+                             [](const client::GroupMember& member) { return member.client_id.starts_with("faust-"); });
+}
+
 std::optional<ConsumerStall> find_consumer_stall(const ClusterSnapshot& snapshot, const GroupSnapshot& group,
                                                  const client::TopicPartition& partition,
                                                  const ConsumerPosition& position) {
   if (group.is_share_group()) return std::nullopt;  // share groups archive a poison record, so it cannot block them
-  if (!snapshot.has_group_history || !position.next_record || position.committed != position.first_pass_committed)
+  if (!snapshot.has_group_history || !position.next_record || position.next_record->is_blocked || position.is_assumed ||
+      position.committed != position.first_pass_committed)
     return std::nullopt;
 
-  const int64_t since_ms = std::max(committed_since(snapshot, position), position.next_record->timestamp_ms);
+  const int64_t since_ms = std::max(committed_since(snapshot, position), position.next_record->arrival_ms);
   const ConsumerStall found{.since_ms = since_ms,
                             .rejoins = rejoins_since(group, since_ms),
                             .exceeded_poll_interval_ms = exceeded_poll_interval_since(group, since_ms)};

@@ -25,6 +25,9 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings find_stalled_schedules(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_ignored_delivery_times(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_hanging_transactions(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_open_transactions(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_expired_timestamps(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_unassigned_partitions(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_lag(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_poison_records(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_rebalance_storms(const ClusterSnapshot& snapshot);
@@ -36,7 +39,9 @@ using Findings = std::vector<Finding>;
 
 // Runs all detectors and returns their findings, most severe first.
 [[nodiscard]] Findings diagnose(const ClusterSnapshot& snapshot);
-// Whether no finding is more severe than a notice.
-[[nodiscard]] bool is_healthy(const Findings& findings);
+// Whether a finding is more severe than a notice.
+[[nodiscard]] bool has_problems(const Findings& findings);
+// Whether there are no problems, and everything was examined.
+[[nodiscard]] bool is_healthy(const ClusterSnapshot& snapshot, const Findings& findings);
 
 }  // namespace moldau::doctor

@@ -4,10 +4,16 @@
 
 #include <algorithm>
 
+#include "base/human_readable.h"
+
 namespace moldau::doctor {
 
 std::string format_partition(const client::TopicPartition& partition) {
   return fmt::format("{}-{}", partition.topic, partition.partition);
+}
+
+std::string format_records(const client::RecordTotal& total) {
+  return (total.is_estimate ? "about " : "") + pluralize(static_cast<size_t>(total.records), "record");
 }
 
 std::string format_list(const std::vector<std::string>& names, size_t max_names) {

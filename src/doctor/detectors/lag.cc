@@ -8,13 +8,15 @@
 #include "doctor/detectors/consumer_stall.h"
 #include "doctor/detectors/detectors.h"
 #include "doctor/detectors/formatting.h"
+#include "doctor/lag_trend.h"
+#include "protocol/topic_name.h"
 
 namespace moldau::doctor {
 
 namespace {
 
-constexpr int64_t lag_threshold_ms = 300'000;  // a smaller lag is normal: some consumers commit only once a minute
-constexpr int64_t abandoned_ms = 86'400'000;   // an empty group with this much lag counts as abandoned
+constexpr int64_t min_behind_ms = 5'000;
+constexpr int64_t abandoned_ms = 86'400'000;  // an empty group with this much lag counts as abandoned
 
 // When retention will delete a group's first unconsumed record, and the config that controls it.
 struct RetentionDeadline {
@@ -25,26 +27,44 @@ struct RetentionDeadline {
 
 // A group's lag in one topic.
 struct TopicLag {
-  int64_t records = 0;
-  int64_t deleted = 0;     // records deleted before being consumed
-  int64_t oldest_ms = -1;  // the timestamp of the oldest unread record
+  client::RecordTotal total;
+  int64_t deleted = 0;         // offsets deleted before being consumed
+  bool may_be_markers = true;  // those could all have been transaction markers
+  int64_t oldest_ms = -1;      // when the oldest unread record arrived
   bool is_oldest_estimated = false;
-  int32_t partition = -1;     // the partition that holds the oldest unread record
-  size_t partitions = 0;      // number of lagging partitions
-  size_t stalled = 0;         // lagging partitions stuck on a poison record, which is reported separately
-  double consumed_per_s = 0;  // summed over lagging partitions
-  double produced_per_s = 0;
+  int32_t partition = -1;                // the partition that holds the oldest unread record
+  size_t partitions = 0;                 // number of lagging partitions
+  size_t stalled = 0;                    // of those, the ones that another finding explains
+  LagTrend trend;                        // summed over lagging partitions
+  bool is_falling_behind = false;        // in any partition
   RetentionDeadline retention_deadline;  // the earliest upcoming deletion
-  bool has_recent_commits = false;       // the group committed offsets within the lookback window
+  bool is_faust_at_gap = false;
+  bool has_assumed_position = false;
+  bool awaits_commits = true;       // it was caught up at its latest commits, and the next are not overdue
+  bool is_committing = false;       // without members, and as often as before
+  bool has_recent_commits = false;  // the group committed offsets within the lookback window
 };
 
-double committed_per_s(const ConsumerPosition& position) {
-  if (position.commits.size() < 2) return 0;
-  const Commit& first = position.commits.front();
-  const Commit& last = position.commits.back();
-  return last.time_ms <= first.time_ms ? 0
-                                       : static_cast<double>(last.offset - first.offset) * 1000 /
-                                             static_cast<double>(last.time_ms - first.time_ms);
+// A consumer that is behind at its commits cannot merely be committing rarely. If it is only seconds behind, it must be
+// so slow that its lag is already minutes of work.
+bool is_falling_behind(const ClusterSnapshot& snapshot, const ConsumerPosition& position, const LagTrend& trend) {
+  const double work_ms = static_cast<double>(position.lag.records) * 1000 / std::max(trend.consumed_per_s, 0.001);
+  const int64_t threshold_ms = snapshot.lag_threshold_ms();
+  return trend.produced_per_s > 1.2 * trend.consumed_per_s && trend.behind_ms >= min_behind_ms &&
+         (trend.behind_ms >= threshold_ms / 10 || work_ms >= static_cast<double>(threshold_ms));
+}
+
+bool is_next_commit_ahead(const ClusterSnapshot& snapshot, const ConsumerPosition& position) {
+  const std::vector<Commit>& commits = position.commits;
+  if (commits.size() < 2) return false;
+  const int64_t interval_ms = commits.back().time_ms - commits[commits.size() - 2].time_ms;
+  return snapshot.now_ms - commits.back().time_ms < 2 * interval_ms + snapshot.pass_interval_ms + 5'000;
+}
+
+bool is_committing_without_members(const ClusterSnapshot& snapshot, const GroupSnapshot& group,
+                                   const ConsumerPosition& position) {
+  return !group.is_share_group() && is_next_commit_ahead(snapshot, position) &&
+         (group.generations.empty() || group.generations.back().time_ms < position.commits.back().time_ms);
 }
 
 // Whether the group is stable but no longer has the partition assigned to any member.
@@ -82,22 +102,36 @@ std::map<std::string, TopicLag> lags_of(const ClusterSnapshot& snapshot, const G
       continue;
     TopicLag& lag = lags[partition.topic];
     lag.has_recent_commits = lag.has_recent_commits || !position.commits.empty();
-    lag.deleted += std::max<int64_t>(0, offsets->start - position.committed);
-    if (!position.next_record || position.share_lag == 0) continue;
+    lag.is_committing |= is_committing_without_members(snapshot, group, position);
+    if (position.committed >= 0) lag.deleted += std::max<int64_t>(0, offsets->start - position.committed);
+    constexpr int64_t max_trailing_markers = 3;
+    lag.may_be_markers = lag.may_be_markers && offsets->start - position.committed <= max_trailing_markers &&
+                         snapshot.topics.contains(std::string(protocol::transaction_state_topic));
+    if (!position.next_record) continue;
     ++lag.partitions;
-    if (find_consumer_stall(snapshot, group, partition, position)) ++lag.stalled;
-    lag.records +=
-        position.share_lag.value_or(-1) > 0 ? *position.share_lag : offsets->end - position.next_record->offset;
-    lag.consumed_per_s += committed_per_s(position);
-    lag.produced_per_s +=
-        static_cast<double>(offsets->recent_records()) * 1000 / static_cast<double>(snapshot.window_ms);
+    lag.has_assumed_position |= position.is_assumed;
+    lag.awaits_commits = lag.awaits_commits && is_next_commit_ahead(snapshot, position) &&
+                         position.next_record->arrival_ms > position.commits.back().time_ms - min_behind_ms;
+    lag.is_faust_at_gap |= is_faust_at_gap(group, position);
+    const bool is_blocked = position.next_record->is_blocked && !group.description.members.empty();
+    const bool is_explained = is_blocked || find_consumer_stall(snapshot, group, partition, position);
+    if (is_explained) ++lag.stalled;
+    lag.total.add(position.lag.records, position.lag.is_estimate);
+    if (const auto trend = lag_trend(snapshot, *offsets, position)) {
+      lag.trend.consumed_per_s += trend->consumed_per_s;
+      lag.trend.produced_per_s += trend->produced_per_s;
+      lag.is_falling_behind |= !is_explained && is_falling_behind(snapshot, position, *trend);
+    } else {
+      lag.trend.produced_per_s +=
+          static_cast<double>(offsets->recent_records()) * 1000 / static_cast<double>(snapshot.window_ms);
+    }
     const RetentionDeadline retention_deadline =
         retention_deadline_of(snapshot, snapshot.topics.at(partition.topic), *offsets, *position.next_record);
     if (retention_deadline.remaining_ms < lag.retention_deadline.remaining_ms)
       lag.retention_deadline = retention_deadline;
-    if (lag.oldest_ms >= 0 && lag.oldest_ms <= position.next_record->timestamp_ms) continue;
-    lag.oldest_ms = position.next_record->timestamp_ms;
-    lag.is_oldest_estimated = position.next_record->is_estimate;
+    if (lag.oldest_ms >= 0 && lag.oldest_ms <= position.next_record->arrival_ms) continue;
+    lag.oldest_ms = position.next_record->arrival_ms;
+    lag.is_oldest_estimated = position.next_record->is_remote;
     lag.partition = partition.partition;
   }
   return lags;
@@ -105,14 +139,17 @@ std::map<std::string, TopicLag> lags_of(const ClusterSnapshot& snapshot, const G
 
 // Returns the time to catch up at current rates, or null if the group is not catching up.
 std::optional<int64_t> estimate_catch_up_ms(const TopicLag& lag) {
-  if (lag.consumed_per_s <= lag.produced_per_s * 1.05) return std::nullopt;
-  return static_cast<int64_t>(static_cast<double>(lag.records) * 1000 / (lag.consumed_per_s - lag.produced_per_s));
+  const auto& [consumed_per_s, produced_per_s, behind_ms] = lag.trend;
+  if (lag.is_falling_behind || consumed_per_s <= produced_per_s * 1.05) return std::nullopt;
+  return static_cast<int64_t>(
+      std::min(1e15, static_cast<double>(lag.total.records) * 1000 / (consumed_per_s - produced_per_s)));
 }
 
 void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const GroupSnapshot& group,
                   const std::string& name, const TopicLag& lag) {
   const std::string& id = group.description.id;
-  const bool has_members = !group.description.members.empty();
+  // A consumer that assigns partitions itself is no member, but commits.
+  const bool has_members = !group.description.members.empty() || lag.is_committing;
   const int64_t age_ms = lag.oldest_ms < 0 ? 0 : snapshot.now_ms - lag.oldest_ms;
   // By default, coordinators retain an empty group's offsets for a week, even if the group is no longer used.
   const bool is_abandoned = !has_members && (age_ms > abandoned_ms || (lag.deleted > 0 && !lag.has_recent_commits));
@@ -120,23 +157,32 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
 
   if (lag.deleted > 0 && !is_abandoned)
     findings.push_back(
-        {.severity = Severity::critical,
+        {.severity = lag.may_be_markers ? Severity::notice : Severity::critical,
          .pitfall = "lag",
          .subject = subject,
-         .summary = fmt::format("{} in topic {} were deleted before group {} consumed them",
+         .summary = fmt::format("Up to {} in topic {} were deleted before group {} consumed them",
                                 pluralize(static_cast<size_t>(lag.deleted), "record"), name, id),
-         .evidence = {"The committed offset is below the log start offset"},
+         .evidence = {fmt::format("The committed offset is below the log start offset{}",
+                                  lag.may_be_markers ? ", but perhaps only by transaction markers" : "")},
          .remedies = {fmt::format("Increase retention: moldau topic alter {} --set retention.ms=...", name),
                       "auto.offset.reset determines where the group resumes: earliest or latest"}});
-  if (lag.records == 0) return;
+  if (lag.total.records == 0) return;
 
   Finding finding{
       .severity = is_abandoned ? Severity::notice : Severity::warning, .pitfall = "lag", .subject = subject};
-  finding.evidence.push_back(fmt::format(
-      "Lag: {} in {}; the oldest record, in partition {}, is {}{} old",
-      pluralize(static_cast<size_t>(lag.records), "record"), pluralize(lag.partitions, "partition"), lag.partition,
-      lag.is_oldest_estimated ? "in remote storage and at least " : "", format_duration(age_ms)));
-  if (has_members && group.is_share_group())
+  finding.evidence.push_back(
+      fmt::format("Lag: {} in {}; the oldest record, in partition {}, {} {}", format_records(lag.total),
+                  pluralize(lag.partitions, "partition"), lag.partition,
+                  lag.is_oldest_estimated ? "is in remote storage and has waited at least" : "has waited",
+                  format_duration(age_ms)));
+  if (lag.has_assumed_position)
+    finding.evidence.emplace_back(
+        "It has never committed an offset in a partition that it reads, so the lag may be larger. Check whether it "
+        "fails "
+        "on that partition's first record");
+  if (lag.is_faust_at_gap)
+    finding.remedies = {faust_remedy};
+  else if (has_members && group.is_share_group())
     finding.remedies = {"Add members: any number of them can share a partition"};
   else if (has_members)
     finding.remedies = {"Add consumers, up to the number of partitions, or speed up record processing"};
@@ -149,7 +195,15 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
         fmt::format("At the current rate, the group catches up in {}", format_duration(*catch_up_ms)));
 
   const int64_t remaining_ms = lag.retention_deadline.remaining_ms;
-  if (remaining_ms < age_ms / 3 && catch_up_ms.value_or(INT64_MAX) > remaining_ms) {
+  const int64_t threshold_ms = snapshot.lag_threshold_ms();
+  // Event times can be past the retention on arrival, however fast the group is.
+  const int64_t min_age_ms = lag.retention_deadline.setting == "retention.ms"
+                                 ? std::min(threshold_ms / 5, lag.retention_deadline.value / 2)
+                                 : 0;
+  const bool is_backfill_near_its_end = catch_up_ms && lag.retention_deadline.setting == "retention.ms" &&
+                                        remaining_ms < lag.retention_deadline.value / 4;
+  if ((remaining_ms < age_ms / 3 || is_backfill_near_its_end) && age_ms >= min_age_ms &&
+      catch_up_ms.value_or(INT64_MAX) > remaining_ms) {
     if (!is_abandoned) finding.severity = Severity::critical;
     finding.summary =
         fmt::format("Retention will delete records in topic {} that group {} has not consumed{}", name, id,
@@ -157,14 +211,24 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
     finding.remedies.insert(finding.remedies.begin(),
                             fmt::format("To buy time: moldau topic alter {} --set {}={}", name,
                                         lag.retention_deadline.setting, lag.retention_deadline.value * 2));
-  } else if (age_ms < lag_threshold_ms || lag.stalled == lag.partitions) {
+  } else if (lag.stalled == lag.partitions || (age_ms < threshold_ms / 5 && !lag.is_falling_behind)) {
     return;
+  } else if (lag.is_falling_behind) {
+    finding.summary = fmt::format("Group {} is falling behind on topic {}", id, name);
+    finding.evidence.push_back(
+        fmt::format("Its lagging partitions grow by {:.0f} offsets per second, and it commits {:.0f}",
+                    lag.trend.produced_per_s, lag.trend.consumed_per_s));
+  } else if (age_ms < threshold_ms) {
+    if (has_members && lag.awaits_commits) return;
+    finding.severity = Severity::notice;
+    finding.summary = fmt::format("Group {} {} {} behind on topic {}", id,
+                                  has_members ? "is" : "has no members, and is", format_duration(age_ms), name);
   } else if (has_members) {
     if (catch_up_ms) finding.severity = Severity::notice;
     finding.summary = fmt::format("Group {} is lagging {} behind on topic {}", id, format_duration(age_ms), name);
   } else if (group.is_share_group()) {
     finding.summary = fmt::format("Group {} has no members, and has not processed {} in topic {}", id,
-                                  pluralize(static_cast<size_t>(lag.records), "record"), name);
+                                  format_records(lag.total), name);
     finding.remedies.back() += ". This also discards dead letters that have not been written yet";
   } else {
     finding.summary =

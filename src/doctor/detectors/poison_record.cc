@@ -21,15 +21,14 @@ Findings find_poison_records(const ClusterSnapshot& snapshot) {
           .subject = {.topic = partition.topic, .partition = partition.partition, .group = id},
           .summary = fmt::format("Group {} has been stuck at offset {} of {} for at least {}", id, position.committed,
                                  format_partition(partition), format_duration(snapshot.now_ms - stall->since_ms))});
-      if (!record.is_estimate) {
+      if (record.content) {
         finding.record = {partition.topic, partition.partition, record.offset};
         finding.evidence.push_back(fmt::format("The record at offset {}: {}, {}, key {}, value {}", record.offset,
                                                format_timestamp(record.timestamp_ms),
-                                               format_size(static_cast<uint64_t>(record.size_bytes)),
-                                               quoted(record.key), quoted(record.value_prefix, 200)));
+                                               format_size(static_cast<uint64_t>(record.content->size_bytes)),
+                                               quoted(record.content->key), quoted(record.content->value_prefix, 200)));
       }
-      finding.evidence.push_back(fmt::format(
-          "Lag: {}", pluralize(static_cast<size_t>(snapshot.find(partition)->end - record.offset), "record")));
+      finding.evidence.push_back(fmt::format("Lag: {}", format_records(position.lag)));
       finding.remedies = {
           "Check the consumer's log. If it polls records in batches, the cause may be one of the following records",
           "Have the consumer send unprocessable records to a dead-letter topic and continue",
@@ -49,6 +48,7 @@ Findings find_poison_records(const ClusterSnapshot& snapshot) {
         finding.evidence.push_back(
             fmt::format("Members have rejoined {} times since then, which suggests a crash loop", stall->rejoins));
       }
+      if (is_faust_at_gap(group, position)) finding.remedies = {faust_remedy};
       if (snapshot.find(partition)->is_remote(record.offset)) {
         finding.evidence.emplace_back("The record is only in remote storage, so the cause may be the store");
         finding.remedies.insert(finding.remedies.begin(),

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "doctor/detectors/detectors.h"
@@ -165,15 +166,44 @@ std::optional<Finding> check_schedule_group(const ClusterSnapshot& snapshot, con
               topic.name)}};
 }
 
+// The symptom, for when no cause is known.
+std::optional<Finding> check_overdue_records(const ClusterSnapshot& snapshot, const ScheduleTopic& topic) {
+  int64_t due_records = 0;
+  int64_t overdue_ms = 0;
+  for (const auto& [index, status] : topic.snapshot.schedules) {
+    if (status.due_count <= 0 || status.next_due_timestamp < 0) continue;
+    due_records += status.due_count;
+    overdue_ms = std::max(overdue_ms, snapshot.now_ms - status.next_due_timestamp);
+  }
+  if (overdue_ms < snapshot.lag_threshold_ms() / 5) return std::nullopt;
+  const bool is_paced = !topic.settings.group.empty();
+  return Finding{
+      .pitfall = "overdue records",
+      .subject = {.topic = topic.name, .group = topic.settings.group},
+      .summary = fmt::format("A record in schedule topic {} is {} overdue", topic.name, format_duration(overdue_ms)),
+      .evidence = {"Due: " + pluralize(static_cast<size_t>(due_records), "record")},
+      .remedies = {
+          is_paced
+              ? fmt::format("Delivery keeps pace with group {}: speed it up", topic.settings.group)
+              : "Check /health and the log of the partition's leader, and any rate limit among the topic's settings",
+          fmt::format("To see each partition: moldau topic describe {}", topic.name)}};
+}
+
 }  // namespace
 
 Findings find_stalled_schedules(const ClusterSnapshot& snapshot) {
   Findings findings;
   for (const auto& [name, topic] : snapshot.topics) {
     const ScheduleTopic schedule{name, topic, schedule_settings(topic.settings)};
+    const size_t earlier_findings = findings.size();
     for (const auto detector :
          {check_kafka_leaders, check_delivery_stall, check_undeliverable_records, check_schedule_group})
       if (auto finding = detector(snapshot, schedule)) findings.push_back(std::move(*finding));
+    const auto explains = [](const Finding& finding) {
+      return finding.pitfall == stalled_delivery && finding.severity != Severity::notice;
+    };
+    if (std::ranges::none_of(std::span(findings).subspan(earlier_findings), explains))
+      if (auto finding = check_overdue_records(snapshot, schedule)) findings.push_back(std::move(*finding));
   }
   return findings;
 }

@@ -53,7 +53,7 @@ UploadState upload_state(const ClusterSnapshot& snapshot, const TierSettings& se
                          const PartitionSnapshot& partition) {
   const TierSnapshot& tiers = partition.tiers;
   const auto marker = find_upload_marker(settings, partition);
-  if (tiers.last_stable >= 0 && tiers.last_stable < (marker ? marker->offset : partition.window_start_offset))
+  if (partition.last_stable >= 0 && partition.last_stable < (marker ? marker->offset : partition.window_start_offset))
     return UploadState::in_transaction;
   if (tiers.attempts.empty()) return tiers.has_uploads ? UploadState::stopped : UploadState::not_started;
   const UploadAttempt& first = tiers.attempts.front();
@@ -143,12 +143,12 @@ Finding explain_uploads(UploadState state, const std::string& topic, const std::
       return {.summary = fmt::format("Uploads of topic {} have stopped", topic),
               .remedies = {see_leaders, check_store}};
     case UploadState::in_transaction:
-      return {.summary = fmt::format("An open transaction holds back the uploads of topic {}", topic),
-              .evidence = {fmt::format("In {}, it began at offset {}; only segments below that are uploaded",
-                                       format_partition(uploads.front().partition),
-                                       uploads.front().snapshot->tiers.last_stable)},
-              .remedies = {"Find its producer: moldau transaction list",
-                           "If no coordinator knows it: moldau transaction find-hanging"}};
+      return {
+          .summary = fmt::format("An open transaction holds back the uploads of topic {}", topic),
+          .evidence = {fmt::format("In {}, it began at offset {}; only segments below that are uploaded",
+                                   format_partition(uploads.front().partition), uploads.front().snapshot->last_stable)},
+          .remedies = {"Find its producer: moldau transaction list",
+                       "If no coordinator knows it: moldau transaction find-hanging"}};
     case UploadState::falling_behind:
       return {.summary = fmt::format("Topic {} is written faster than it is uploaded", topic),
               .remedies = {check_rate}};

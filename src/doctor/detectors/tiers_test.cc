@@ -32,7 +32,7 @@ struct TiersTest : ::testing::Test {
   void set(const std::string& name, const std::string& value) { topic.settings[name] = {.name = name, .value = value}; }
   // `age_ms` is the age of the records that are not uploaded.
   void grow_to(int64_t end, int64_t age_ms) {
-    partition.end = tiers.last_stable = end;
+    partition.end = partition.last_stable = end;
     partition.window_start_offset = end - 600;
     partition.bytes = (end - tiers.local_start) * 100 - 1;
     tiers.first_unuploaded = {.timestamp_ms = test_now_ms - age_ms, .bytes_per_record = 100};
@@ -120,7 +120,7 @@ TEST_F(TiersTest, freshly_enabled_topic_is_healthy) {
   EXPECT_EQ(only_finding().severity, Severity::notice);
   tiers.attempts = {{test_now_ms - 5'000, 0}, {test_now_ms - 5'000, 1'000}, {test_now_ms - 5'000, 2'000}};
   EXPECT_THAT(only_finding().summary, HasSubstr("catching up"));
-  EXPECT_TRUE(is_healthy(diagnose(snapshot)));
+  EXPECT_FALSE(has_problems(diagnose(snapshot)));
 }
 
 TEST_F(TiersTest, reports_repeated_attempts_at_once) {
@@ -146,16 +146,16 @@ TEST_F(TiersTest, partition_that_waits_for_its_turn_has_not_stopped) {
   TopicSnapshot& other = snapshot.topics["other"] = topic;
   other.metadata.name = "other";
   other.partitions.front().tiers.attempts = {{test_now_ms - minute_ms, 5'000}};
-  EXPECT_TRUE(is_healthy(diagnose(snapshot)));
+  EXPECT_FALSE(has_problems(diagnose(snapshot)));
 }
 
 TEST_F(TiersTest, blames_an_open_transaction) {
   stall();
-  tiers.last_stable = 9'400;
+  partition.last_stable = 9'400;
   const Finding finding = only_finding();
   EXPECT_THAT(finding.summary, HasSubstr("An open transaction"));
   EXPECT_THAT(finding.evidence.front(), HasSubstr("offset 9400"));
-  tiers.last_stable = 13'990;
+  partition.last_stable = 13'990;
   EXPECT_THAT(only_finding().summary, HasSubstr("have stopped"));
 }
 
@@ -180,8 +180,10 @@ TEST_F(TiersTest, notices_a_group_that_reads_from_the_store) {
 TEST_F(TiersTest, local_retention_endangers_no_unconsumed_record) {
   set("local.retention.bytes", "1000");
   ConsumerPosition& position = snapshot.add_group("billing", test_partition, 7'000).positions[test_partition];
-  position.next_record =
-      UnreadRecord{.offset = 7'000, .timestamp_ms = test_now_ms - 90 * minute_ms, .is_estimate = true};
+  position.next_record = UnreadRecord{.offset = 7'000,
+                                      .timestamp_ms = test_now_ms - 90 * minute_ms,
+                                      .arrival_ms = test_now_ms - 90 * minute_ms,
+                                      .is_remote = true};
   const Findings stuck = find_poison_records(snapshot);
   ASSERT_THAT(stuck, SizeIs(1));
   EXPECT_THAT(stuck[0].evidence, Contains(HasSubstr("the cause may be the store")));
@@ -189,7 +191,7 @@ TEST_F(TiersTest, local_retention_endangers_no_unconsumed_record) {
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::warning);
-  EXPECT_THAT(found[0].evidence[0], HasSubstr("at least 1h 30m old"));
+  EXPECT_THAT(found[0].evidence[0], HasSubstr("has waited at least 1h 30m"));
 }
 
 TEST_F(TiersTest, reports_remote_metadata_that_expires_before_its_segments) {
