@@ -8,6 +8,7 @@
 #include "balancer/planner/traffic_meter.h"
 #include "cli/cluster/balance_output.h"
 #include "cli/cluster/balancer_lock.h"
+#include "cli/cluster/leader_move_warning.h"
 #include "cli/cluster/replica_moves.h"
 #include "cli/commands.h"
 #include "cli/progress.h"
@@ -74,6 +75,7 @@ class BalanceCommand {
       MOLDAU_CO_TRY(const balancer::Plan plan, make_plan());
       print_balance_plan(context_, model_, plan, options_.move_options.is_dry_run);
       co_await warn_about_rejected_writes(plan);
+      if (is_first && !plan.moves.empty()) co_await warn_about_leader_moves(context_, cluster_);
       if (options_.move_options.is_dry_run) co_return client_result<>{};
       if (plan.moves.empty()) break;
       if (is_first) co_await warn_about_standing_rates();

@@ -6,6 +6,7 @@
 #include "balancer/executor.h"
 #include "base/human_readable.h"
 #include "cli/cluster/balancer_lock.h"
+#include "cli/cluster/leader_move_warning.h"
 #include "cli/cluster/replica_moves.h"
 #include "cli/cluster/replication_throttle.h"
 #include "cli/commands.h"
@@ -90,6 +91,7 @@ task<client::client_result<>> take_over_moves(const Context& context, const Drai
 // drained.
 task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, client::Cluster& cluster,
                                  StopRequest& stop) {
+  co_await warn_about_leader_moves(context, cluster);
   for (bool has_taken_over = false;;) {
     const auto renewed = co_await options.move_options.lock->renew();
     if (!renewed) co_return fail_with(context, renewed.error());

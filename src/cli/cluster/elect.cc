@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 
+#include "cli/cluster/leader_move_warning.h"
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "cli/units.h"
@@ -68,6 +69,7 @@ task<ExitCode> elect_preferred(const Context& context, const ElectOptions& optio
   if (!options.topic.empty() && !std::ranges::binary_search(*topics, options.topic, {}, &client::TopicMetadata::name))
     co_return fail_with(context, client::server_error(protocol::ErrorCode::unknown_topic_or_partition, options.topic));
   const auto [eligible, not_in_sync] = preferred_elections(*topics, options);
+  if (!eligible.empty()) co_await warn_about_leader_moves(context, cluster);
   const auto elected = co_await run_election(context, cluster, client::ElectionType::preferred, eligible);
   if (!elected) co_return fail_with(context, elected.error());
   const bool is_complete = *elected == eligible.size() && not_in_sync.empty();

@@ -5,6 +5,7 @@
 #include <boost/json/object.hpp>
 #include <memory>
 
+#include "cli/cluster/leader_move_warning.h"
 #include "cli/cluster/replica_moves.h"
 #include "cli/cluster/replication_throttle.h"
 #include "cli/commands.h"
@@ -65,6 +66,7 @@ task<ExitCode> begin_reassignment(const Context& context, const ReassignOptions&
   if (!placement) co_return fail_with(context, placement.error());
   const auto goal = goal_of(options, *placement, target_brokers);
   if (!goal) co_return reject_move(context, goal.error());
+  co_await warn_about_leader_moves(context, cluster);
   auto moves = plan_moves(placement->cluster, placement->topics, *goal);
   if (!moves) {
     print_error(context, moves.error() + "; nothing was moved", "List more brokers in --to, or start more brokers");
