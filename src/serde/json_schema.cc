@@ -5,7 +5,9 @@
 
 #include <boost/json.hpp>
 #include <boost/url/decode_view.hpp>
+#include <boost/url/parse.hpp>
 #include <boost/url/pct_string_view.hpp>
+#include <boost/url/url.hpp>
 #include <cmath>
 #include <map>
 #include <unordered_set>
@@ -85,7 +87,9 @@ class JsonSchema final : public Schema {
     if (tree.kind != JsonNode::Kind::object && tree.kind != JsonNode::Kind::boolean)
       return fail(std::string("it is not an object"));
     if (name.empty()) ignores_siblings_of_references_ = tree.text_of("$schema").contains("/draft-0");
-    documents_.emplace(name, to_value(text));
+    const json::value& document = documents_.emplace(name, to_value(text)).first->second;
+    index_resources(document, boost::urls::url("schema:/"), document);
+    if (memory_bytes_ > max_schema_memory_bytes) return fail(schema_too_large());
     return {};
   }
 
@@ -125,6 +129,7 @@ class JsonSchema final : public Schema {
   Violation check_combinations(const json::object& schema, const json::value& value);
   Violation check_items(const json::object& schema, const json::value& value);
   Violation check_properties(const json::object& schema, const json::value& value);
+  void index_resources(const json::value& schema, const boost::urls::url& base, const json::value& resource);
   const json::value* find_identified(const json::value& within, std::string_view keyword, std::string_view id);
   std::optional<bool> matches(std::string_view pattern, std::string_view text);
   void spend(size_t steps) {
@@ -133,6 +138,13 @@ class JsonSchema final : public Schema {
   }
 
   std::map<std::string, json::value, std::less<>> documents_;  // the root has no name
+  // A subschema with an `$id` is a resource of its own, and the base of the references in it.
+  struct Reference {
+    std::string url;  // absolute, without the fragment
+    const json::value* resource = nullptr;
+  };
+  std::map<std::string, const json::value*> resources_;
+  std::map<const json::object*, Reference> references_;
   std::map<std::string, RE2, std::less<>> patterns_;
   size_t memory_bytes_ = 0;
   bool ignores_siblings_of_references_ = false;  // up to draft 7
@@ -204,6 +216,32 @@ std::optional<bool> JsonSchema::matches(std::string_view pattern, std::string_vi
   return RE2::PartialMatch({text.data(), text.size()}, found->second);
 }
 
+void JsonSchema::index_resources(const json::value& schema, const boost::urls::url& base, const json::value& resource) {
+  if (memory_bytes_ > max_schema_memory_bytes) return;
+  if (const json::array* array = schema.if_array())
+    for (const json::value& item : *array) index_resources(item, base, resource);
+  const json::object* object = schema.if_object();
+  if (object == nullptr) return;
+  const auto resolve = [&](const char* keyword, const boost::urls::url& against) -> std::optional<boost::urls::url> {
+    const json::value* text = object->if_contains(keyword);
+    if (text == nullptr || !text->is_string()) return std::nullopt;
+    const auto relative = boost::urls::parse_uri_reference(text->get_string());
+    boost::urls::url url;
+    if (!relative || !boost::urls::resolve(against, *relative, url)) return std::nullopt;
+    memory_bytes_ += url.size();
+    url.remove_fragment();
+    return url;
+  };
+  std::optional<boost::urls::url> id = resolve("$id", base);
+  if (id && (id->buffer() == base.buffer() || (ignores_siblings_of_references_ && object->contains("$ref"))))
+    id.reset();
+  if (id) resources_.emplace(std::string(id->buffer()), &schema);
+  if (const auto url = resolve("$ref", id ? *id : base))
+    references_[object] = {std::string(url->buffer()), id ? &schema : &resource};
+  for (const auto& [name, member] : *object)
+    if (name != "enum" && name != "const") index_resources(member, id ? *id : base, id ? schema : resource);
+}
+
 const json::value* JsonSchema::find_identified(const json::value& within, std::string_view keyword,
                                                std::string_view id) {
   spend(1);
@@ -228,6 +266,11 @@ Violation JsonSchema::check_reference(const json::object& schema, const json::va
   std::string fragment(url.substr(std::min(name.size() + 1, url.size())));
   if (const auto escaped = boost::urls::make_pct_string_view(fragment)) fragment = escaped->decode();
   const json::value* document = name.empty() ? document_ : nullptr;
+  if (const auto resolved = references_.find(&schema); resolved != references_.end()) {
+    const auto resource = resources_.find(resolved->second.url);
+    if (name.empty() || resource != resources_.end())
+      document = name.empty() ? resolved->second.resource : resource->second;
+  }
   if (const auto found = documents_.find(name); document == nullptr && found != documents_.end())
     document = &found->second;
   for (const auto& [other_name, other] : documents_)

@@ -12,6 +12,7 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/struct.pb.h>
 #include <google/protobuf/timestamp.pb.h>
+#include <google/protobuf/unknown_field_set.h>
 #include <google/protobuf/wrappers.pb.h>
 
 #include <algorithm>
@@ -34,6 +35,41 @@ constexpr CommonFile common_files[] = {
     {"confluent/type/decimal.proto",
      "package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }"},
     {"google/type/date.proto", "package google.type; message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"},
+    {"google/type/calendar_period.proto",
+     "package google.type; enum CalendarPeriod { CALENDAR_PERIOD_UNSPECIFIED = 0; DAY = 1; WEEK = 2; FORTNIGHT = 3; "
+     "MONTH = 4; QUARTER = 5; HALF = 6; YEAR = 7; }"},
+    {"google/type/color.proto",
+     "package google.type; import 'google/protobuf/wrappers.proto'; message Color { float red = 1; float green = 2; "
+     "float blue = 3; google.protobuf.FloatValue alpha = 4; }"},
+    {"google/type/datetime.proto",
+     "package google.type; import 'google/protobuf/duration.proto'; message DateTime { int32 year = 1; int32 month = "
+     "2; int32 day = 3; int32 hours = 4; int32 minutes = 5; int32 seconds = 6; int32 nanos = 7; oneof time_offset { "
+     "google.protobuf.Duration utc_offset = 8; TimeZone time_zone = 9; } } message TimeZone { string id = 1; string "
+     "version = 2; }"},
+    {"google/type/dayofweek.proto",
+     "package google.type; enum DayOfWeek { DAY_OF_WEEK_UNSPECIFIED = 0; MONDAY = 1; TUESDAY = 2; WEDNESDAY = 3; "
+     "THURSDAY = 4; FRIDAY = 5; SATURDAY = 6; SUNDAY = 7; }"},
+    {"google/type/expr.proto",
+     "package google.type; message Expr { string expression = 1; string title = 2; string description = 3; string "
+     "location = 4; }"},
+    {"google/type/fraction.proto",
+     "package google.type; message Fraction { int64 numerator = 1; int64 denominator = 2; }"},
+    {"google/type/interval.proto",
+     "package google.type; import 'google/protobuf/timestamp.proto'; message Interval { google.protobuf.Timestamp "
+     "start_time = 1; google.protobuf.Timestamp end_time = 2; }"},
+    {"google/type/month.proto",
+     "package google.type; enum Month { MONTH_UNSPECIFIED = 0; JANUARY = 1; FEBRUARY = 2; MARCH = 3; APRIL = 4; MAY = "
+     "5; JUNE = 6; JULY = 7; AUGUST = 8; SEPTEMBER = 9; OCTOBER = 10; NOVEMBER = 11; DECEMBER = 12; }"},
+    {"google/type/phone_number.proto",
+     "package google.type; message PhoneNumber { message ShortCode { string region_code = 1; string number = 2; } "
+     "oneof kind { string e164_number = 1; ShortCode short_code = 2; } string extension = 3; }"},
+    {"google/type/postal_address.proto",
+     "package google.type; message PostalAddress { int32 revision = 1; string region_code = 2; string language_code = "
+     "3; string postal_code = 4; string sorting_code = 5; string administrative_area = 6; string locality = 7; string "
+     "sublocality = 8; repeated string address_lines = 9; repeated string recipients = 10; string organization = 11; "
+     "}"},
+    {"google/type/quaternion.proto",
+     "package google.type; message Quaternion { double x = 1; double y = 2; double z = 3; double w = 4; }"},
     {"google/type/decimal.proto", "package google.type; message Decimal { string value = 1; }"},
     {"google/type/latlng.proto", "package google.type; message LatLng { double latitude = 1; double longitude = 2; }"},
     {"google/type/money.proto",
@@ -42,6 +78,9 @@ constexpr CommonFile common_files[] = {
      "package google.type; message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; "
      "}"},
 };
+
+// A descriptor of libprotobuf 3.21 cannot have an edition, so an option that is otherwise dropped stands for it.
+constexpr const char* edition_mark = "editions";
 
 constexpr const char* special_types[] = {
     "Any",        "BoolValue", "BytesValue",  "DoubleValue", "Duration",  "FieldMask",   "FloatValue",  "Int32Value",
@@ -95,7 +134,6 @@ result<pb::FileDescriptorProto, std::string> parse_file(std::string text) {
     if (!parser.Parse(&tokens, &file) || !errors.text.empty()) return fail(errors.text);
     if (has_edition) file.set_syntax("editions");
   }
-  if (file.syntax() == "editions") file.set_syntax("proto2");  // whose fields have presence too
   return file;
 }
 
@@ -104,6 +142,27 @@ bool is_option_set(const auto& options, std::string_view name, std::string_view 
   return std::ranges::any_of(options.uninterpreted_option(), [name, value](const pb::UninterpretedOption& option) {
     return option.name_size() == 1 && option.name(0).name_part() == name && option.identifier_value() == value;
   });
+}
+
+// Whether an edition's options choose the packed encoding, if they choose one: as text, or in a descriptor, where
+// libprotobuf 3.21 keeps the features as an unknown field.
+std::optional<bool> packs_by_feature(const auto& options, int features_number) {
+  constexpr int encoding_number = 3;
+  constexpr uint64_t packed_value = 1;
+  for (const pb::UninterpretedOption& option : options.uninterpreted_option())
+    if (option.name_size() == 2 && option.name(1).name_part() == "repeated_field_encoding")
+      return option.identifier_value() == "PACKED";
+  for (int i = 0; i < options.unknown_fields().field_count(); ++i) {
+    const pb::UnknownField& field = options.unknown_fields().field(i);
+    pb::UnknownFieldSet features;
+    if (field.number() != features_number || field.type() != pb::UnknownField::TYPE_LENGTH_DELIMITED ||
+        !features.ParseFromString(field.length_delimited()))
+      continue;
+    for (int j = 0; j < features.field_count(); ++j)
+      if (features.field(j).number() == encoding_number && features.field(j).type() == pb::UnknownField::TYPE_VARINT)
+        return features.field(j).varint() == packed_value;
+  }
+  return std::nullopt;
 }
 
 // These drop what does not describe fields.
@@ -115,7 +174,8 @@ void reduce(pb::EnumDescriptorProto& enumeration) {
   for (auto& value : *enumeration.mutable_value()) value.clear_options();
 }
 
-void reduce(pb::DescriptorProto& message) {
+// `packs` is the file's default, if it has an edition.
+void reduce(pb::DescriptorProto& message, std::optional<bool> packs) {
   const bool is_map_entry = message.options().map_entry() || is_option_set(message.options(), "map_entry");
   message.clear_options();
   message.clear_extension();
@@ -126,11 +186,14 @@ void reduce(pb::DescriptorProto& message) {
     const bool is_packed = field.options().packed() || is_option_set(field.options(), "packed");
     const bool has_packed =
         field.options().has_packed() || is_packed || is_option_set(field.options(), "packed", "false");
+    constexpr int features_number = 21;
+    const bool is_expanded = packs && !packs_by_feature(field.options(), features_number).value_or(*packs);
     field.clear_options();
+    if (is_expanded) field.mutable_options()->set_packed(false);
     if (has_packed) field.mutable_options()->set_packed(is_packed);
   }
   for (auto& oneof : *message.mutable_oneof_decl()) oneof.clear_options();
-  for (auto& nested : *message.mutable_nested_type()) reduce(nested);
+  for (auto& nested : *message.mutable_nested_type()) reduce(nested, packs);
   for (auto& nested : *message.mutable_enum_type()) reduce(nested);
 }
 
@@ -154,13 +217,21 @@ Loaded FileLoader::load(const std::string& name, std::string_view text) {
   MOLDAU_TRY(pb::FileDescriptorProto file, parse_file(std::string(text)));
   if (file.package() == "google.protobuf" && find_well_known_file(file.name()) != nullptr) return import(file.name());
   file.set_name(name);
+  constexpr int features_number = 50;
+  const bool has_edition = file.syntax() == "editions";
+  const std::optional<bool> packs =
+      has_edition ? std::optional(packs_by_feature(file.options(), features_number).value_or(true)) : std::nullopt;
   file.clear_options();
+  if (has_edition) {
+    file.set_syntax("proto2");  // whose fields have presence too
+    file.mutable_options()->set_java_package(edition_mark);
+  }
   file.clear_service();
   file.clear_extension();
   file.clear_weak_dependency();
   file.clear_source_code_info();
   files_.memory_bytes += text.size() + 2 * file.SpaceUsedLong();
-  for (auto& message : *file.mutable_message_type()) reduce(message);
+  for (auto& message : *file.mutable_message_type()) reduce(message, packs);
   for (auto& enumeration : *file.mutable_enum_type()) reduce(enumeration);
   MOLDAU_CHECK(build(file));
   // The JSON mapping relies on the fields of the well-known types, so they must be the real ones.
@@ -202,6 +273,17 @@ Loaded FileLoader::import(const std::string& name) {
 }
 
 }  // namespace
+
+bool is_written_packed(const pb::FieldDescriptor& field) {
+  return field.is_packed() || (field.is_packable() && !field.options().has_packed() &&
+                               field.file()->options().java_package() == edition_mark);
+}
+
+bool is_confluent_decimal(const pb::Descriptor& type) {
+  return type.full_name() == "confluent.type.Decimal" && type.field_count() == 3 &&
+         type.field(0)->type() == pb::FieldDescriptor::TYPE_BYTES &&
+         type.field(2)->type() == pb::FieldDescriptor::TYPE_INT32;
+}
 
 result<ProtobufFiles, std::string> load_protobuf_files(const SchemaSource& source) {
   FileLoader loader(source);

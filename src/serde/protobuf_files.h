@@ -20,4 +20,9 @@ struct ProtobufFiles {
 
 [[nodiscard]] result<ProtobufFiles, std::string> load_protobuf_files(const SchemaSource& source);
 
+// Like FieldDescriptor::is_packed(), but knows that editions pack by default.
+[[nodiscard]] bool is_written_packed(const pb::FieldDescriptor& field);
+// Whether the type has Confluent's fields for a decimal: the unscaled value, the precision and the scale.
+[[nodiscard]] bool is_confluent_decimal(const pb::Descriptor& type);
+
 }  // namespace moldau::serde

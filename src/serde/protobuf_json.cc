@@ -73,6 +73,7 @@ class ProtobufPrinter {
   void print_map_entry(const pb::Descriptor& type, size_t position);
   void print_scalar(const FieldDescriptor& field, WireValue value);
   bool print_well_known(const pb::Descriptor& type, Range parts, Range fields);
+  bool print_decimal(Range fields);
   bool print_timestamp(int64_t seconds, int32_t nanos);
   bool print_with_library(pb::Message&& message, Range parts);
   bool print_any(const pb::Descriptor& any, std::string_view url, std::string_view bytes);
@@ -140,7 +141,10 @@ void ProtobufPrinter::print_message(const pb::Descriptor& type, Range parts, boo
   if (++depth_ > max_protobuf_depth)
     throw Unprintable{fmt::format("it is nested more than {} levels deep", max_protobuf_depth)};
   const Range fields = split(type, parts);
-  if (type.well_known_type() == pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED || !print_well_known(type, parts, fields)) {
+  const bool is_printed = type.well_known_type() != pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED
+                              ? print_well_known(type, parts, fields)
+                              : !is_inline && is_confluent_decimal(type) && print_decimal(fields);
+  if (!is_printed) {
     if (!is_inline) json_ += '{';
     print_fields(type, fields);
     if (!is_inline) json_ += '}';
@@ -253,6 +257,15 @@ void ProtobufPrinter::print_scalar(const FieldDescriptor& field, WireValue value
     default:
       return append_base64(json_, as_bytes(value.bytes));
   }
+}
+
+bool ProtobufPrinter::print_decimal(Range fields) {
+  const WireValue unscaled = last_value(take_field(fields, 0));
+  take_field(fields, 1);
+  const auto text =
+      format_decimal(as_bytes(unscaled.bytes), static_cast<int32_t>(last_value(take_field(fields, 2)).bits));
+  if (text) append_json_string(json_, *text);
+  return text.has_value();
 }
 
 // Returns false if the value has no special form, such as a timestamp after the year 9999.

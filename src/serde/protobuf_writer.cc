@@ -150,6 +150,18 @@ Encoded ProtobufWriter::encode_message(const pb::Descriptor& type, const JsonNod
   const auto kind = type.well_known_type();
   const bool is_object = value.kind == JsonKind::object;
   if (kind == WELLKNOWNTYPE_ANY && value.find("@type") != nullptr) return encode_any(type, value);
+  if (is_confluent_decimal(type) && (value.kind == JsonKind::string || value.kind == JsonKind::number)) {
+    const size_t scale = value.text.contains('.') ? value.text.size() - value.text.find('.') - 1 : 0;
+    const auto unscaled = parse_decimal(value.text, static_cast<int64_t>(scale), max_decimal_digits);
+    if (!unscaled) return expected("a decimal", value);
+    const std::string digits = *format_decimal(*unscaled, 0);
+    JsonNode fields{.kind = JsonKind::object};
+    fields.children = {
+        {JsonKind::string, type.field(0)->name(), to_base64(*unscaled)},
+        {JsonKind::number, type.field(1)->name(), std::to_string(digits.size() - (digits.starts_with('-') ? 1 : 0))},
+        {JsonKind::number, type.field(2)->name(), std::to_string(scale)}};
+    return encode_fields(type, fields, false);
+  }
   // A well-known type that has no special form is printed with its fields.
   if (kind == WELLKNOWNTYPE_UNSPECIFIED || kind == WELLKNOWNTYPE_ANY ||
       (is_object && kind != WELLKNOWNTYPE_STRUCT && kind != WELLKNOWNTYPE_VALUE))
@@ -273,7 +285,7 @@ Written ProtobufWriter::write_field(std::string& bytes, const FieldDescriptor& f
     const auto write_item = [&]() -> Written {
       if (field.is_map()) return write_map_entry(bytes, field, item);
       MOLDAU_TRY(const std::string content, encode_value(field, item));
-      if (field.is_packed())
+      if (is_written_packed(field))
         packed += content;
       else
         put_field(bytes, field.number(), type, content);

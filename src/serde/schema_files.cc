@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -10,6 +11,8 @@
 #include <set>
 
 #include "base/human_readable.h"
+#include "base/text.h"
+#include "serde/json_node.h"
 
 namespace moldau::serde {
 
@@ -37,6 +40,42 @@ result<std::string, std::string> read_prefix_of(const fs::path& path, size_t max
   return text;
 }
 
+// Adds the names of the types that an Avro schema uses to `used`, and the short names of those that it defines to
+// `defined`.
+void find_avro_names(const JsonNode& type, std::vector<std::string>& used, std::set<std::string>& defined) {
+  constexpr std::string_view keywords[] = {"null",   "boolean", "int",   "long", "float", "double", "bytes",
+                                           "string", "record",  "error", "enum", "array", "map",    "fixed"};
+  if (type.kind == JsonNode::Kind::string && std::ranges::find(keywords, type.text) == std::end(keywords) &&
+      !defined.contains(type.text.substr(type.text.rfind('.') + 1)))
+    used.push_back(type.text);
+  if (type.kind == JsonNode::Kind::array)
+    for (const JsonNode& option : type.children) find_avro_names(option, used, defined);
+  if (type.kind != JsonNode::Kind::object) return;
+  if (const std::string_view name = type.text_of("name"); !name.empty())
+    defined.emplace(name.substr(name.rfind('.') + 1));
+  for (const std::string_view member : {"type", "items", "values"})
+    if (const JsonNode* nested = type.find(member)) find_avro_names(*nested, used, defined);
+  if (const JsonNode* fields = type.find("fields"))
+    for (const JsonNode& field : fields->children)
+      if (const JsonNode* nested = field.find("type")) find_avro_names(*nested, used, defined);
+}
+
+// What the text of a schema may refer to. If it is invalid, its format will say so.
+std::vector<std::string> referenced_names(Format format, const std::string& text) {
+  std::vector<std::string> names;
+  if (format == Format::avro) {
+    std::set<std::string> defined;
+    if (const auto tree = parse_json(text, max_schema_memory_bytes)) find_avro_names(*tree, names, defined);
+    return names;
+  }
+  static const RE2 import(R"re(\bimport\s+(?:public\s+|weak\s+)?["']([^"']+)["'])re");
+  static const RE2 reference(R"re("\$ref"\s*:\s*"([^"#]+))re");
+  re2::StringPiece rest(text);
+  for (std::string name; RE2::FindAndConsume(&rest, format == Format::json ? reference : import, &name);)
+    names.push_back(name);
+  return names;
+}
+
 class SchemaFileReader {
  public:
   explicit SchemaFileReader(Format format) { source_.format = format; }
@@ -57,15 +96,7 @@ class SchemaFileReader {
     remaining_bytes_ -= text.size();
     if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
 
-    static const RE2 avro_name(
-        R"re("(?:name|namespace|doc|default)"\s*:\s*"(?:[^"\\]|\\.)*"|"([\w.]+)"|"(?:[^"\\]|\\.)*")re");
-    static const RE2 import(R"re(\bimport\s+(?:public\s+|weak\s+)?["']([^"']+)["'])re");
-    static const RE2 reference(R"re("\$ref"\s*:\s*"([^"#]+))re");
-    const RE2& pattern = source_.format == Format::avro   ? avro_name
-                         : source_.format == Format::json ? reference
-                                                          : import;
-    re2::StringPiece rest(text);
-    for (std::string name; RE2::FindAndConsume(&rest, pattern, &name);) {
+    for (const std::string& name : referenced_names(source_.format, text)) {
       const auto found = name.empty() ? std::nullopt : locate(path.parent_path(), name);
       if (!found || !seen_.insert(found->lexically_normal()).second) continue;
       MOLDAU_TRY(std::string referenced, read(*found));
@@ -109,6 +140,12 @@ result<SchemaSource, std::string> read_schema_file(const std::string& path) {
   if (!format) return fail(fmt::format("the name {} must end in .avsc, .proto or .json", path));
   std::error_code ignored;
   return SchemaFileReader(*format).read_root(fs::absolute(path, ignored));
+}
+
+std::string read_type_file(const std::string& directory, std::string_view topic, Side side) {
+  if (directory.empty() || topic.contains('/')) return "";
+  const auto text = read_prefix_of(fmt::format("{}/{}-{}.type", directory, topic, name_of(side)), 1000);
+  return text ? std::string(trimmed(*text)) : "";
 }
 
 std::optional<std::string> find_schema_file(const std::string& directory, std::string_view topic, Side side) {

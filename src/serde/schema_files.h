@@ -18,6 +18,10 @@ namespace moldau::serde {
 [[nodiscard]] std::optional<std::string> find_schema_file(const std::string& directory, std::string_view topic,
                                                           Side side);
 
+// Returns the content of TOPIC-key.type or TOPIC-value.type: one of Kafka's types or a Protobuf message. Empty if there
+// is none.
+[[nodiscard]] std::string read_type_file(const std::string& directory, std::string_view topic, Side side);
+
 // Reads the PEM certificates for RegistryOptions::trusted_certificates.
 [[nodiscard]] result<std::string, std::string> read_trusted_certificates(const std::string& path);
 
