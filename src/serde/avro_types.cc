@@ -7,6 +7,7 @@
 #include <map>
 
 #include "base/human_readable.h"
+#include "serde/connect_json.h"
 #include "serde/json_text.h"
 
 namespace moldau::serde {
@@ -50,6 +51,11 @@ void set_logical_type(AvroType& type, const JsonNode& json) {
   if (name == "big-decimal" && type.kind == AvroKind::bytes) type.logical = big_decimal;
   if (name == "uuid" && type.size == 16) type.logical = uuid;
   if (name == "duration" && type.size == 12) type.logical = duration;
+  if (const auto unit = connect_time_unit(json.text_of("connect.name"));
+      unit && (type.kind == AvroKind::int32 || type.kind == AvroKind::int64)) {
+    type.logical = time;
+    type.time_unit = *unit;
+  }
   for (const TimeType& candidate : avro_time_types)
     if (candidate.name == name && candidate.kind == type.kind) {
       type.logical = time;

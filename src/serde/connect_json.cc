@@ -15,6 +15,7 @@ namespace {
 struct ConnectType {
   std::optional<TimeUnit> time_unit;
   std::optional<int64_t> decimal_scale;
+  bool has_own_scale = false;  // a decimal as {"scale": 2, "value": base64}
   std::map<std::string_view, ConnectType> fields;
   std::vector<ConnectType> elements;  // at most one: of an array or map
 };
@@ -22,9 +23,8 @@ struct ConnectType {
 ConnectType connect_type_of(const JsonNode& schema) {
   ConnectType type;
   const std::string_view name = schema.text_of("name");
-  if (name == "org.apache.kafka.connect.data.Date") type.time_unit = {TimeUnit::Kind::date, 0};
-  if (name == "org.apache.kafka.connect.data.Time") type.time_unit = {TimeUnit::Kind::time, 3};
-  if (name == "org.apache.kafka.connect.data.Timestamp") type.time_unit = {TimeUnit::Kind::timestamp, 3};
+  type.time_unit = connect_time_unit(name);
+  type.has_own_scale = name == "io.debezium.data.VariableScaleDecimal";
   if (const JsonNode* parameters = schema.find("parameters");
       parameters != nullptr && name == "org.apache.kafka.connect.data.Decimal") {
     const std::string_view text = parameters->text_of("scale");
@@ -48,6 +48,10 @@ void apply_connect_type(const ConnectType& type, JsonNode& value) {
   if (value.kind == JsonNode::Kind::string && type.decimal_scale)
     if (const auto bytes = from_base64(value.text))
       value.text = format_decimal(*bytes, *type.decimal_scale).value_or(value.text);
+  if (const JsonNode* scale = type.has_own_scale ? value.find("scale") : nullptr; scale != nullptr && scale->integer())
+    if (const auto bytes = from_base64(value.text_of("value")))
+      if (auto text = format_decimal(*bytes, *scale->integer()))
+        value = {JsonNode::Kind::string, std::move(value.name), *std::move(text)};
   for (JsonNode& child : value.children) {
     const auto field = type.fields.find(child.name);
     if (field != type.fields.end())
@@ -58,6 +62,25 @@ void apply_connect_type(const ConnectType& type, JsonNode& value) {
 }
 
 }  // namespace
+
+std::optional<TimeUnit> connect_time_unit(std::string_view name) {
+  using enum TimeUnit::Kind;
+  // Debezium's timestamps are those of columns without a time zone.
+  constexpr std::pair<std::string_view, TimeUnit> units[] = {
+      {"org.apache.kafka.connect.data.Date", {date, 0}},
+      {"org.apache.kafka.connect.data.Time", {time, 3}},
+      {"org.apache.kafka.connect.data.Timestamp", {timestamp, 3}},
+      {"io.debezium.time.Date", {date, 0}},
+      {"io.debezium.time.Time", {time, 3}},
+      {"io.debezium.time.MicroTime", {time, 6}},
+      {"io.debezium.time.NanoTime", {time, 9}},
+      {"io.debezium.time.Timestamp", {local_timestamp, 3}},
+      {"io.debezium.time.MicroTimestamp", {local_timestamp, 6}},
+      {"io.debezium.time.NanoTimestamp", {local_timestamp, 9}}};
+  for (const auto& [known, unit] : units)
+    if (known == name) return unit;
+  return std::nullopt;
+}
 
 std::optional<std::string> read_connect_json(ByteView bytes, size_t max_bytes) {
   if (!as_text(bytes).starts_with(connect_json_prefix)) return std::nullopt;

@@ -6,10 +6,14 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "serde/logical_values.h"
 
 namespace moldau::serde {
 
 inline constexpr std::string_view connect_json_prefix = R"({"schema":{"type":)";
+
+// How a logical type of Connect or Debezium counts time; null for any other name.
+[[nodiscard]] std::optional<TimeUnit> connect_time_unit(std::string_view name);
 
 // Returns the payload with its decimals, dates and times as text. Returns nullopt if `bytes` is not such an envelope,
 // or needs more than `max_bytes` to parse.
