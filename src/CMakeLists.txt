@@ -58,7 +58,7 @@ foreach(module quorum replicas coordinators share schedules restore tiers broker
 endforeach()
 # Sanitizer builds cover these modules inside a node (tests/programs/moldau_node), and skip the many sources of the other subcommands.
 moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_balancer moldau_groups moldau_re2)
-moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor moldau_serde Boost::json)
+moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor moldau_serde moldau_record_json Boost::json)
 include(page)
 moldau_module(console NO_SANITIZED_TESTS LIBRARIES moldau_server moldau_tooling moldau_page Boost::url)
 # A library of its own, so that a new commit recompiles only four lines.
@@ -68,7 +68,7 @@ add_custom_target(moldau_find_commit BYPRODUCTS build_info.cc
 add_library(moldau_build_info STATIC ${CMAKE_CURRENT_BINARY_DIR}/build_info.cc)
 target_link_libraries(moldau_build_info PRIVATE moldau_options)
 add_dependencies(moldau_build_info moldau_find_commit)
-moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_build_info moldau_console moldau_restore moldau_verify moldau_record_json)
+moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_build_info moldau_console moldau_restore moldau_verify)
 
 add_executable(moldau cli/main.cc)
 moldau_link_hot_first(moldau serde tooling cli)

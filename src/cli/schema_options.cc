@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "cli/session.h"
+#include "serde/kafka_types.h"
 #include "serde/schema_files.h"
 
 namespace moldau::cli {
@@ -21,10 +22,23 @@ void add_schema_sources(Command command, SchemaArgs& args) {
 void add_schema_choices(Command command, SchemaArgs& args, std::string_view kinds) {
   command.add_option("--key-schema SCHEMA", args.key.schema, fmt::format("Schema of the keys: {}", kinds));
   command.add_option("--value-schema SCHEMA", args.value.schema, fmt::format("Schema of the values: {}", kinds));
-  command.add_option("--key-type MESSAGE", args.key.type,
-                     "Protobuf message type of the keys (default: the schema's first)");
-  command.add_option("--value-type MESSAGE", args.value.type,
-                     "Protobuf message type of the values (default: the schema's first)");
+  command.add_option(
+      "--key-type TYPE", args.key.type,
+      fmt::format("Type of the keys: {}; or a message of their Protobuf schema", serde::kafka_type_names));
+  command.add_option("--value-type TYPE", args.value.type, "Type of the values, likewise");
+  command
+      .add_option("--header-type NAME=TYPE", args.header_types,
+                  "Type of a header, such as attempt=integer; may be repeated")
+      .one_value_each();
+}
+
+client::client_result<tooling::RecordTypes> header_types_of(const SchemaArgs& args) {
+  tooling::RecordTypes types;
+  for (const std::string& text : args.header_types)
+    if (const auto added = types.add_header(text); !added)
+      return fail(client::Error{
+          .kind = client::Error::Kind::invalid, .message = added.error(), .advice = "Correct --header-type"});
+  return types;
 }
 
 client::client_result<std::unique_ptr<serde::RecordCodec>> make_codec(const Context& context, const SchemaArgs& args) {

@@ -11,8 +11,6 @@
 namespace moldau::groups {
 namespace {
 
-// Not one of Kafka's record types, so its coordinators and tools skip it. Laid out like an offset commit.
-constexpr int16_t partition_count_record_type = 1000;
 constexpr int16_t group_value_version = 3;
 constexpr int16_t offset_value_version = 4;
 constexpr int16_t offset_value_version_with_expiry = 1;

@@ -18,6 +18,9 @@
 
 namespace moldau::groups {
 
+// The record of `partition_count_index`. Not one of Kafka's types, so its coordinators and tools skip it.
+inline constexpr int16_t partition_count_record_type = 1000;
+
 // Builds an offset commit record. The value uses version 4, which has the topic id, unless the client set an expiry
 // time, which only version 1 can store.
 [[nodiscard]] CoordinatorRecord offset_record(const OffsetKey& key, const CommittedOffset& offset);

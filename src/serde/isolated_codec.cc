@@ -15,6 +15,7 @@
 
 #include "base/text.h"
 #include "serde/connect_json.h"
+#include "serde/kafka_types.h"
 
 namespace moldau::serde {
 
@@ -67,8 +68,9 @@ std::vector<std::string> serve_codec_request(RecordCodec& codec, const std::vect
     return {bytes ? "" : bytes.error(), bytes ? std::string(as_text(*bytes)) : ""};
   }
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
-  for (size_t i = 5; i + 1 < request.size(); i += 2) headers.emplace_back(request[i], to_bytes(request[i + 1]));
-  Decoded decoded = codec.decode(request[1], side, as_bytes(request.at(3)), headers, request.at(4).size());
+  for (size_t i = 6; i + 1 < request.size(); i += 2) headers.emplace_back(request[i], to_bytes(request[i + 1]));
+  Decoded decoded =
+      codec.decode(request[1], side, as_bytes(request.at(3)), headers, request.at(4).size(), request.at(5));
   return {decoded.error, std::move(decoded.json), decoded.file, std::string(decoded.format),
           decoded.type,  decoded.id ? "id" : ""};
 }
@@ -161,15 +163,17 @@ result<std::vector<std::string>, std::string> IsolatedCodec::call(const std::vec
   return response;
 }
 
-Decoded IsolatedCodec::decode(std::string_view topic, Side side, ByteView bytes, Headers headers,
-                              size_t omitted_bytes) {
+Decoded IsolatedCodec::decode(std::string_view topic, Side side, ByteView bytes, Headers headers, size_t omitted_bytes,
+                              std::string_view type) {
+  if (!find_kafka_type(type).empty()) return decode_as(type, bytes);
   const std::optional<Frame> frame = read_frame(side, bytes, headers);
   Decoded decoded{.payload = frame ? frame->payload : bytes, .codec = this};
   if (frame) decoded.id = frame->id;
-  if (options().directory.empty() &&
+  if (options().directory.empty() && type.empty() &&
       (frame ? options().registry.url.empty() : !as_text(bytes).starts_with(connect_json_prefix)))
     return decoded;
-  std::vector<std::string_view> request{"decode", topic, name_of(side), as_text(bytes), omitted_bytes > 0 ? "cut" : ""};
+  std::vector<std::string_view> request{"decode", topic, name_of(side), as_text(bytes), omitted_bytes > 0 ? "cut" : "",
+                                        type};
   for (const auto& [name, value] : headers)
     if (value) request.insert(request.end(), {name, as_text(*value)});
   auto response = call(request, 6);
@@ -177,10 +181,14 @@ Decoded IsolatedCodec::decode(std::string_view topic, Side side, ByteView bytes,
   if (!response) return decoded;
   decoded.json = std::move((*response)[1]);
   decoded.file = (*response)[2];
+  decoded.format = find_kafka_type((*response)[3]);
   for (const std::string_view format : {"avro", "protobuf", "json", "connect"})
     if (format == (*response)[3]) decoded.format = format;
   decoded.type = (*response)[4];
-  if ((*response)[5].empty()) decoded.id.reset();
+  if ((*response)[5].empty()) {
+    decoded.id.reset();
+    decoded.payload = bytes;
+  }
   return decoded;
 }
 

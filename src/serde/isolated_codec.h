@@ -18,7 +18,8 @@ class IsolatedCodec final : public RecordCodec {
       : RecordCodec(std::move(options)), arguments_(std::move(arguments)) {}
   ~IsolatedCodec() override { (void)end_child(); }
 
-  Decoded decode(std::string_view topic, Side side, ByteView bytes, Headers headers, size_t omitted_bytes = 0) override;
+  Decoded decode(std::string_view topic, Side side, ByteView bytes, Headers headers, size_t omitted_bytes = 0,
+                 std::string_view type = "") override;
   // Reads no files but those of the schema directory.
   result<Encoder, std::string> make_encoder(std::string_view topic, Side side, const SchemaChoice& choice,
                                             bool) override;

@@ -2,6 +2,8 @@
 #include <fmt/format.h>
 #include <google/protobuf/stubs/logging.h>
 
+#include <cctype>
+
 #include "base/human_readable.h"
 #include "serde/framing.h"
 #include "serde/json_node.h"
@@ -58,6 +60,21 @@ class ProtobufSchema final : public Schema {
     MOLDAU_CHECK(find_type(type));
     return {};
   }
+  [[nodiscard]] std::string type_for_topic(std::string_view topic) const override {
+    const auto letters_of = [](std::string_view text) {
+      std::string letters;
+      for (const char c : text)
+        if (std::isalnum(static_cast<unsigned char>(c)) != 0) letters += static_cast<char>(std::tolower(c));
+      return letters;
+    };
+    const std::string wanted = letters_of(topic.substr(topic.rfind('.') + 1));
+    for (int i = 0; i < files_.root->message_type_count(); ++i)
+      if (const std::string name = letters_of(files_.root->message_type(i)->name());
+          wanted == name || wanted == name + "s")
+        return files_.root->message_type(i)->full_name();
+    return "";
+  }
+
   [[nodiscard]] Format format() const override { return Format::protobuf; }
   [[nodiscard]] size_t memory_bytes() const override { return files_.memory_bytes; }
 

@@ -9,6 +9,7 @@
 #include "serde/connect_json.h"
 #include "serde/json_node.h"
 #include "serde/json_text.h"
+#include "serde/kafka_types.h"
 #include "serde/protobuf_json.h"
 #include "serde/schema_files.h"
 
@@ -52,6 +53,10 @@ RecordCodec::RecordCodec(CodecOptions options, Dependencies dependencies)
 result<void, std::string> RecordCodec::check_files() {
   const std::scoped_lock lock(mutex_);
   for (const SchemaChoice& choice : {options_.key, options_.value}) {
+    if (choice.schema.empty() && options_.directory.empty() && !choice.type.empty() &&
+        find_kafka_type(choice.type).empty())
+      return fail(fmt::format("the type '{}' is not {}, and a Protobuf message needs a schema file",
+                              printable(choice.type), kafka_type_names));
     if (choice.schema.empty()) continue;
     MOLDAU_TRY(const auto schema, cache_.load_file(choice.schema));
     MOLDAU_CHECK(schema->check_type(choice.type));
@@ -59,22 +64,45 @@ result<void, std::string> RecordCodec::check_files() {
   return {};
 }
 
-Decoded RecordCodec::decode(std::string_view topic, Side side, ByteView bytes, Headers headers, size_t omitted_bytes) {
+Decoded decode_as(std::string_view type, ByteView bytes) {
+  Decoded decoded{.format = find_kafka_type(type), .payload = bytes};
+  if (auto json = decode_kafka_type(decoded.format, bytes))
+    decoded.json = *std::move(json);
+  else
+    decoded.error = std::move(json).error();
+  return decoded;
+}
+
+Decoded RecordCodec::decode(std::string_view topic, Side side, ByteView bytes, Headers headers, size_t omitted_bytes,
+                            std::string_view chosen_type) {
+  std::string type(chosen_type.empty() ? std::string_view(choice_for(side).type) : chosen_type);
+  std::string path = choice_for(side).schema;
+  if (path.empty() && !options_.directory.empty()) {
+    const std::scoped_lock lock(mutex_);
+    SchemaCache::TopicFiles files = cache_.find_files(options_.directory, topic, side);
+    path = std::move(files.path);
+    if (type.empty()) type = std::move(files.type);
+  }
+  if (choice_for(side).schema.empty() && !find_kafka_type(type).empty()) return decode_as(type, bytes);
   const std::optional<Frame> frame = read_frame(side, bytes, headers);
   Decoded decoded{.payload = frame ? frame->payload : bytes, .codec = this};
   if (frame) decoded.id = frame->id;
   const bool uses_registry = frame && !options_.registry.url.empty();
-  std::string path = choice_for(side).schema;
-  if (uses_registry || !path.empty() || !options_.directory.empty()) {
+  if (!type.empty() && path.empty()) {
+    decoded.error = fmt::format("the type '{}' is not {}, and the topic has no .proto file",
+                                printable(type.substr(0, 100)), kafka_type_names);
+    return decoded;
+  }
+  if (uses_registry || !path.empty()) {
     const std::scoped_lock lock(mutex_);
-    if (path.empty() && !options_.directory.empty()) path = cache_.find_file(options_.directory, topic, side);
-    if (omitted_bytes > 0 && (uses_registry || !path.empty())) {
+    if (omitted_bytes > 0) {
       decoded.error = fmt::format("it is larger than {}; moldau consume decodes it", format_size(bytes.size()));
       return decoded;
     }
     if (uses_registry)
       decode_by_registry(*frame, std::hash<std::string_view>()(topic) * 2 + static_cast<size_t>(side), decoded);
-    if (decoded.json.empty() && !path.empty()) decode_by_file(path, bytes, frame, side, decoded);
+    if (decoded.json.empty() && !path.empty())
+      decode_by_file(path, bytes, frame, choice_for(side).schema.empty() ? topic : "", std::move(type), decoded);
   }
   if (!frame && path.empty())
     if (auto payload = read_connect_json(bytes, options_.max_bytes)) {
@@ -98,14 +126,14 @@ void RecordCodec::decode_by_registry(const Frame& frame, size_t stream, Decoded&
 }
 
 // A bare Avro payload often starts with a zero, so the bare reading comes first: it is what the file's writers send.
-void RecordCodec::decode_by_file(const std::string& path, ByteView bytes, const std::optional<Frame>& frame, Side side,
-                                 Decoded& decoded) {
+void RecordCodec::decode_by_file(const std::string& path, ByteView bytes, const std::optional<Frame>& frame,
+                                 std::string_view topic, std::string type, Decoded& decoded) {
   const CompiledSchema schema = cache_.load_file(path);
   if (!schema) {
     decoded.error = schema.error();
     return;
   }
-  const std::string& type = choice_for(side).type;
+  if (type.empty() && !topic.empty()) type = (*schema)->type_for_topic(topic);
   const size_t max_bytes = expansion_limit(options_, bytes.size());
   result<Document, std::string> document = fail(std::string());
   if (!frame || !frame->is_in_headers) document = (*schema)->decode({.bytes = bytes, .type = type}, max_bytes);
@@ -138,6 +166,9 @@ result<std::pair<std::shared_ptr<Schema>, int32_t>, std::string> RecordCodec::fi
 
 result<Encoder, std::string> RecordCodec::make_encoder(std::string_view topic, Side side, const SchemaChoice& choice,
                                                        bool allows_files) {
+  if (const std::string_view simple = find_kafka_type(choice.type); choice.schema.empty() && !simple.empty())
+    return Encoder{[simple](std::string_view text) { return encode_kafka_type(simple, text); }};
+  std::string type = choice.type;
   const std::scoped_lock lock(mutex_);
   std::string path = allows_files && format_of_file(choice.schema) ? choice.schema : "";
   if (choice.schema == "latest" && !cache_.has_registry() && !options_.directory.empty()) {
@@ -152,8 +183,12 @@ result<Encoder, std::string> RecordCodec::make_encoder(std::string_view topic, S
   } else {
     MOLDAU_TRY(schema, cache_.load_file(path));
   }
-  MOLDAU_CHECK(schema->check_type(choice.type));
-  const auto encode = [this, schema, id, type = choice.type](std::string_view json) -> result<Bytes, std::string> {
+  if (type.empty() && !path.empty() && choice.schema == "latest") {  // as decode() chooses it
+    type = read_type_file(options_.directory, topic, side);
+    if (type.empty()) type = schema->type_for_topic(topic);
+  }
+  MOLDAU_CHECK(schema->check_type(type));
+  const auto encode = [this, schema, id, type](std::string_view json) -> result<Bytes, std::string> {
     const std::scoped_lock encoding_lock(mutex_);
     MOLDAU_TRY(Bytes payload, schema->encode(json, type, id.has_value(), expansion_limit(options_, json.size())));
     return id ? write_frame(*id, payload) : payload;
@@ -171,6 +206,8 @@ bool RecordCodec::may_be_guessed(const Decoded& decoded) {
 
 std::optional<std::string> RecordCodec::guess(const Decoded& decoded) {
   if (!may_be_guessed(decoded)) return std::nullopt;
+  if (!decoded.id && decoded.payload.size() == 8 && decoded.payload.front() == std::byte{0})
+    return *decode_kafka_type("long", decoded.payload);
   constexpr size_t max_tree_bytes = 1 << 20;
   const std::string_view text = as_text(decoded.payload);
   if (decoded.id && (text.starts_with('{') || text.starts_with('[')))

@@ -15,7 +15,7 @@ namespace moldau::serde {
 struct SchemaChoice {
   // A file, or for encoding also an id, SUBJECT, SUBJECT:VERSION, or "latest" for the subject TOPIC-key or TOPIC-value.
   std::string schema;
-  std::string type;  // the Protobuf message type; default: the first
+  std::string type;  // the Protobuf message type, or without a schema one of kafka_types.h
 };
 
 struct CodecOptions {
@@ -26,7 +26,8 @@ struct CodecOptions {
   size_t max_bytes = 256 << 20;  // for the JSON text of a key or value, and for its parsed form
 
   [[nodiscard]] bool has_schemas() const {
-    return !registry.url.empty() || !directory.empty() || !key.schema.empty() || !value.schema.empty();
+    return !registry.url.empty() || !directory.empty() || !key.schema.empty() || !value.schema.empty() ||
+           !key.type.empty() || !value.type.empty();
   }
 };
 
@@ -38,7 +39,7 @@ struct Decoded {
   std::string error;  // why it was not, although a schema applies
   std::optional<SchemaId> id;
   std::string file;         // the schema's file name
-  std::string_view format;  // "avro", "protobuf", "json" or "connect"; empty if unknown
+  std::string_view format;  // "avro", "protobuf", "json", "connect" or one of Kafka's types; empty if unknown
   std::string type;
   ByteView payload;  // without the frame; points into the key or value
   RecordCodec* codec = nullptr;
@@ -62,17 +63,17 @@ class RecordCodec {
   [[nodiscard]] result<void, std::string> check_files();
 
   // Uses the registry if `bytes` has a frame, and otherwise or after a failure the local file. `omitted_bytes` is how
-  // much was truncated from `bytes`.
+  // much was truncated from `bytes`. A `type` overrides that of the options and of the directory.
   [[nodiscard]] virtual Decoded decode(std::string_view topic, Side side, ByteView bytes, Headers headers,
-                                       size_t omitted_bytes = 0);
+                                       size_t omitted_bytes = 0, std::string_view type = "");
 
   // With `allows_files`, a choice that ends in .avsc, .proto or .json is a path. "latest" falls back to the directory.
   // The encoder must not outlive this codec.
   [[nodiscard]] virtual result<Encoder, std::string> make_encoder(std::string_view topic, Side side,
                                                                   const SchemaChoice& choice, bool allows_files);
 
-  // What can be shown of an undecoded payload: the JSON text that follows a frame, or the field numbers of what looks
-  // like Protobuf. Returns nullopt for plain text and for anything else.
+  // What can be shown of an undecoded payload: the JSON text that follows a frame, the field numbers of what looks
+  // like Protobuf, or the number in what looks like a long. Returns nullopt for plain text and for anything else.
   [[nodiscard]] virtual std::optional<std::string> guess(const Decoded& decoded);
 
  protected:
@@ -83,8 +84,8 @@ class RecordCodec {
     return side == Side::key ? options_.key : options_.value;
   }
   void decode_by_registry(const Frame& frame, size_t stream, Decoded& decoded);
-  void decode_by_file(const std::string& path, ByteView bytes, const std::optional<Frame>& frame, Side side,
-                      Decoded& decoded);
+  void decode_by_file(const std::string& path, ByteView bytes, const std::optional<Frame>& frame,
+                      std::string_view topic, std::string type, Decoded& decoded);
   [[nodiscard]] result<std::pair<std::shared_ptr<Schema>, int32_t>, std::string> find_registered(
       std::string_view topic, Side side, std::string_view choice);
 
@@ -92,6 +93,9 @@ class RecordCodec {
   std::mutex mutex_;
   SchemaCache cache_;
 };
+
+// Decodes by one of Kafka's types, which must exist.
+[[nodiscard]] Decoded decode_as(std::string_view type, ByteView bytes);
 
 [[nodiscard]] inline std::optional<std::string> guess_json(const Decoded& decoded) {
   return decoded.codec == nullptr ? std::nullopt : decoded.codec->guess(decoded);

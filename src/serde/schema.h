@@ -64,6 +64,9 @@ class Schema {
   // Fails if encode() would reject `type`.
   [[nodiscard]] virtual result<void, std::string> check_type(std::string_view type) const;
 
+  // The Protobuf message type that is named like the topic, as Order is for `orders`; empty if there is none.
+  [[nodiscard]] virtual std::string type_for_topic(std::string_view /*topic*/) const { return ""; }
+
   [[nodiscard]] virtual Format format() const = 0;
   [[nodiscard]] virtual size_t memory_bytes() const = 0;  // an estimate
 };

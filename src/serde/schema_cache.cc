@@ -91,14 +91,18 @@ CompiledSchema SchemaCache::load_file(const std::string& path) {
                dependencies_.now_ms() + recheck_interval_ms);
 }
 
-std::string SchemaCache::find_file(const std::string& directory, std::string_view topic, Side side) {
+SchemaCache::TopicFiles SchemaCache::find_files(const std::string& directory, std::string_view topic, Side side) {
   auto& files = files_by_topic_[static_cast<size_t>(side)];
   if (const int64_t now_ms = dependencies_.now_ms(); now_ms >= files_expiry_ms_ || files.size() > max_cached_topics) {
     files_by_topic_ = {};
     files_expiry_ms_ = now_ms + recheck_interval_ms;
   }
   auto found = files.find(topic);
-  if (found == files.end()) found = files.emplace(topic, find_schema_file(directory, topic, side).value_or("")).first;
+  if (found == files.end())
+    found = files
+                .emplace(topic, TopicFiles{find_schema_file(directory, topic, side).value_or(""),
+                                           read_type_file(directory, topic, side)})
+                .first;
   return found->second;
 }
 

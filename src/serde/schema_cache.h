@@ -32,8 +32,12 @@ class SchemaCache {
   // Rereads the file every few seconds.
   [[nodiscard]] CompiledSchema load_file(const std::string& path);
 
-  // Like serde::find_schema_file(), but looks only every few seconds. Empty if there is no file.
-  [[nodiscard]] std::string find_file(const std::string& directory, std::string_view topic, Side side);
+  struct TopicFiles {
+    std::string path;
+    std::string type;
+  };
+  // Like find_schema_file() and read_type_file(), but looks only every few seconds. Empty where there is no file.
+  [[nodiscard]] TopicFiles find_files(const std::string& directory, std::string_view topic, Side side);
 
  private:
   struct Entry {
@@ -57,7 +61,7 @@ class SchemaCache {
   std::string outage_;  // why the registry is not asked before `outage_end_ms_`
   int64_t outage_end_ms_ = INT64_MIN;
   std::array<Misses, 64> misses_;
-  std::array<std::map<std::string, std::string, std::less<>>, 2> files_by_topic_;  // by Side
+  std::array<std::map<std::string, TopicFiles, std::less<>>, 2> files_by_topic_;  // by Side
   int64_t files_expiry_ms_ = INT64_MIN;
 };
 

@@ -2,8 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <boost/json/serialize.hpp>
+
 #include "base/human_readable.h"
 #include "client/fetcher.h"
+#include "serde/kafka_types.h"
+#include "tooling/internal_records.h"
 
 namespace moldau::tooling {
 
@@ -32,14 +36,79 @@ void describe_side(std::vector<std::string>& lines, std::string_view side, const
                                 shortened(readable_text(decoded, decoded.payload), max_evidence_bytes)));
 }
 
+// A long of 2^24 or more begins like a frame. If no schema confirms the frame, the long is the likelier reading.
+void prefer_long(serde::Decoded& decoded, ByteView bytes) {
+  if (bytes.size() != 8 || !decoded.id || !decoded.json.empty() || !decoded.format.empty() ||
+      decoded.payload.size() == 8)
+    return;
+  if (!decoded.error.empty()) decoded.error += ". It may be a long instead";
+  decoded.id.reset();
+  decoded.payload = bytes;
+}
+
+// Leaves a record alone that is too large, or not what its topic should hold.
+void decode_internal(const serde::RecordCodec& codec, RecordDecoder decoder, const client::FetchedRecord& record,
+                     DecodedRecord& decoded) {
+  constexpr size_t max_expansion = 32;
+  if (record.key_bytes() + record.value_bytes() > codec.options().max_bytes / max_expansion) return;
+  const auto view_of = [](const std::optional<Bytes>& bytes) {
+    return bytes ? std::optional<ByteView>(*bytes) : std::nullopt;
+  };
+  const boost::json::object json = decode_record_to_json(decoder, view_of(record.key), view_of(record.value));
+  if (!json.contains("type")) return;
+  const auto set = [&json](serde::Decoded& field, const char* member) {
+    if (json.contains(member) && !json.at(member).is_null())
+      field = {.json = to_utf8(boost::json::serialize(json.at(member))),
+               .format = "internal",
+               .type = std::string(json.at("type").as_string())};
+  };
+  set(decoded.key, "key");
+  set(decoded.value, json.contains("data") ? "data" : "value");
+  decoded.is_internal = true;
+}
+
 }  // namespace
 
-DecodedRecord decode_record(serde::RecordCodec& codec, std::string_view topic, const client::FetchedRecord& record) {
+const serde::Decoded& DecodedRecord::header(size_t index) const {
+  static const serde::Decoded undecoded;
+  return index < headers.size() ? headers[index] : undecoded;
+}
+
+result<void, std::string> RecordTypes::add_header(std::string_view text) {
+  const size_t equals = text.rfind('=');
+  if (equals == std::string_view::npos || serde::find_kafka_type(text.substr(equals + 1)).empty())
+    return fail(fmt::format("'{}' is not NAME=TYPE, where the type is {}", printable(text), serde::kafka_type_names));
+  headers[std::string(text.substr(0, equals))] = text.substr(equals + 1);
+  return {};
+}
+
+DecodedRecord decode_record(serde::RecordCodec& codec, std::string_view topic, const client::FetchedRecord& record,
+                            const RecordTypes& types) {
   using enum serde::Side;
   DecodedRecord decoded;
-  if (record.key) decoded.key = codec.decode(topic, key, *record.key, record.headers, record.omitted_key_bytes);
-  if (record.value)
-    decoded.value = codec.decode(topic, value, *record.value, record.headers, record.omitted_value_bytes);
+  if (const RecordDecoder decoder = decoder_for(topic); decoder != RecordDecoder::none) {
+    decode_internal(codec, decoder, record, decoded);
+    return decoded;
+  }
+  if (record.key) {
+    decoded.key = codec.decode(topic, key, *record.key, record.headers, record.omitted_key_bytes, types.key);
+    prefer_long(decoded.key, *record.key);
+  }
+  if (record.value) {
+    decoded.value = codec.decode(topic, value, *record.value, record.headers, record.omitted_value_bytes, types.value);
+    prefer_long(decoded.value, *record.value);
+  }
+  constexpr size_t max_typed_headers = 1000;
+  for (size_t i = 0; i < std::min(record.headers.size(), max_typed_headers); ++i) {
+    const auto& [name, bytes] = record.headers[i];
+    const auto chosen = types.headers.find(name);
+    const std::string_view type = chosen != types.headers.end() ? chosen->second : serde::type_of_known_header(name);
+    if (type.empty() || !bytes) continue;
+    serde::Decoded header = serde::decode_as(type, *bytes);
+    if (chosen == types.headers.end() && !header.error.empty()) continue;
+    decoded.headers.resize(i);
+    decoded.headers.push_back(std::move(header));
+  }
   return decoded;
 }
 
@@ -56,7 +125,8 @@ std::string readable_text(const serde::Decoded& decoded, ByteView bytes) {
   const std::optional<std::string> guess = serde::guess_json(decoded);
   if (decoded.id)
     return fmt::format("[schema {}] {}", decoded.id->to_string(), guess ? *guess : printable(as_text(decoded.payload)));
-  return guess ? "[Protobuf?] " + *guess : printable(as_text(bytes));
+  if (!guess) return printable(as_text(bytes));
+  return (guess->starts_with('{') ? "[Protobuf?] " : "[long?] ") + *guess;
 }
 
 std::string shortened(std::string text, size_t max_bytes) {

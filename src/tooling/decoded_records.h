@@ -1,6 +1,8 @@
 // Decoded keys and values for people, in the command line, the console and the doctor.
 #pragma once
 
+#include <map>
+
 #include "client/cluster.h"
 #include "client/fetched_records.h"
 #include "doctor/finding.h"
@@ -12,11 +14,25 @@ namespace moldau::tooling {
 struct DecodedRecord {
   serde::Decoded key;
   serde::Decoded value;
+  std::vector<serde::Decoded> headers{};  // empty if none has a type
+  bool is_internal = false;               // a record of one of Kafka's internal topics
+
+  [[nodiscard]] const serde::Decoded& header(size_t index) const;
+};
+
+// Types that a user has chosen: Kafka's own (serde/kafka_types.h), or for keys and values a Protobuf message.
+struct RecordTypes {
+  std::string key;
+  std::string value;
+  std::map<std::string, std::string, std::less<>> headers;
+
+  // Adds a header's type from "NAME=TYPE".
+  [[nodiscard]] result<void, std::string> add_header(std::string_view text);
 };
 
 // Blocks, like RecordCodec::decode().
 [[nodiscard]] DecodedRecord decode_record(serde::RecordCodec& codec, std::string_view topic,
-                                          const client::FetchedRecord& record);
+                                          const client::FetchedRecord& record, const RecordTypes& types = {});
 
 // Runs `work`, which uses `codec`, on a worker thread if it may wait for a registry or a file.
 client::task<void> run_with_codec(runtime::Environment& environment, const serde::RecordCodec& codec,

@@ -15,7 +15,11 @@ constexpr std::string_view placeholder_codes = "tpoTIkvhKV";
 
 void append_field(std::string& text, const std::optional<Bytes>& bytes, const serde::Decoded& decoded,
                   bool is_for_terminal) {
-  if (!decoded.json.empty())
+  if (decoded.format == "string" && !decoded.json.empty())
+    text += is_for_terminal ? printable(as_text(*bytes)) : std::string(as_text(*bytes));
+  else if (decoded.format == "uuid" && !decoded.json.empty())
+    text += decoded.json.substr(1, decoded.json.size() - 2);
+  else if (!decoded.json.empty())
     text += decoded.json;
   else if (bytes && is_for_terminal)
     text += readable_text(decoded, *bytes);
@@ -23,10 +27,15 @@ void append_field(std::string& text, const std::optional<Bytes>& bytes, const se
     text += as_text(*bytes);
 }
 
-std::string headers_text(const client::FetchedRecord& record) {
+std::string headers_text(const client::FetchedRecord& record, const DecodedRecord& decoded) {
   std::string text;
-  for (const auto& [name, value] : record.headers)
-    text += fmt::format("{}{}={}", text.empty() ? "" : ",", name, value ? as_text(*value) : "null");
+  for (size_t i = 0; const auto& [name, value] : record.headers) {
+    const std::string& json = decoded.header(i++).json;
+    text += fmt::format("{}{}={}", text.empty() ? "" : ",", name,
+                        !json.empty() ? json
+                        : value       ? as_text(*value)
+                                      : "null");
+  }
   return text;
 }
 
@@ -63,7 +72,9 @@ std::string json_text(const client::TopicPartition& partition, const client::Fet
   for (const auto& header : record.headers) {
     json += &header == record.headers.data() ? R"(,"headers":[{"name":)" : R"(,{"name":)";
     append_json_string(json, to_utf8(header.first));
-    append_json_field(json, "value", header.second, {});
+    if (!is_utf8(header.first)) serde::append_base64(json += R"(,"name_base64":)", as_bytes(header.first));
+    append_json_field(json, "value", header.second,
+                      decoded.header(static_cast<size_t>(&header - record.headers.data())));
     json += '}';
   }
   return json += record.headers.empty() ? "}\n" : "]}\n";
@@ -71,15 +82,15 @@ std::string json_text(const client::TopicPartition& partition, const client::Fet
 
 }  // namespace
 
-std::optional<RecordFormat> RecordFormat::parse(std::string_view text) {
+std::optional<RecordFormat> RecordFormat::parse(std::string_view text, std::optional<std::string> delimiter) {
   RecordFormat format;
   if (text == "json") {
     format.is_json_ = true;
-    return format;
+    return delimiter ? std::nullopt : std::optional(format);
   }
-  if (text == "value") text = "%v\\n";
-  if (text == "key-value") text = "%k\\t%v\\n";
-  if (text == "full") text = "%I  %t-%p@%o  %k  %v  %h\\n";
+  if (text == "value") text = "%v";
+  if (text == "key-value") text = "%k\\t%v";
+  if (text == "full") text = "%I  %t-%p@%o  %k  %v  %h";
   if (text.find('%') == std::string_view::npos) return std::nullopt;
   std::string literal;
   bool has_terminator = false;
@@ -119,7 +130,7 @@ std::optional<RecordFormat> RecordFormat::parse(std::string_view text) {
       literal += text[i];
     }
   }
-  if (!has_terminator) literal += '\n';
+  literal += delimiter.value_or(has_terminator ? "" : "\n");
   format.parts_.emplace_back(std::move(literal), '\0');
   return format;
 }
@@ -160,7 +171,7 @@ std::string RecordFormat::operator()(const client::TopicPartition& partition, co
         append_field(text, record.value, decoded.value, is_for_terminal);
         break;
       case 'h':
-        text += is_for_terminal ? printable(headers_text(record)) : headers_text(record);
+        text += is_for_terminal ? printable(headers_text(record, decoded)) : headers_text(record, decoded);
         break;
       case 'K':
         text += std::to_string(size_of(record.key));

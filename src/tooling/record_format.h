@@ -19,8 +19,9 @@ namespace moldau::tooling {
 class RecordFormat {
  public:
   // `text` is either a format name or a template; a template must contain a '%'. Returns nullopt for an unknown name,
-  // placeholder or escape sequence.
-  [[nodiscard]] static std::optional<RecordFormat> parse(std::string_view text);
+  // placeholder or escape sequence. A `delimiter` follows each record in place of the newline; json takes none.
+  [[nodiscard]] static std::optional<RecordFormat> parse(std::string_view text,
+                                                         std::optional<std::string> delimiter = std::nullopt);
 
   // Formats one record, with the JSON of a decoded key or value in place of its bytes. A newline is appended unless
   // the template already contains \n or \0. With `is_for_terminal`, the record's control characters are escaped.

@@ -46,6 +46,8 @@ struct ConsumeArgs {
   bool is_quiet = false;
   SchemaArgs schemas;
   bool is_raw = false;
+  std::string delimiter;
+  bool has_delimiter = false;
 };
 
 ExitCode fail_with_usage(const Context& context, std::string_view message, std::string_view advice) {
@@ -83,7 +85,17 @@ ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_c
   else if (args.isolation != "read_uncommitted")
     return fail_with_usage(context, fmt::format("invalid isolation level '{}'", args.isolation),
                            "Use read_committed or read_uncommitted");
-  auto format = tooling::RecordFormat::parse(context.is_json ? "json" : args.format);
+  if (args.has_delimiter && (context.is_json || args.format == "json"))
+    return fail_with_usage(context, "JSON has one record on each line", "Leave out --delimiter");
+  const SchemaArgs& schemas = args.schemas;
+  if (args.is_raw && !(schemas.key.type.empty() && schemas.value.type.empty() && schemas.header_types.empty() &&
+                       schemas.key.schema.empty() && schemas.value.schema.empty()))
+    return fail_with_usage(context, "--raw decodes nothing, so it takes no schema or type", "Leave out one of them");
+  auto types = header_types_of(schemas);
+  if (!types) return fail_with(context, types.error());
+  options.types = *std::move(types);
+  auto format = tooling::RecordFormat::parse(context.is_json ? "json" : args.format,
+                                             args.has_delimiter ? std::optional(args.delimiter) : std::nullopt);
   if (!format)
     return fail_with_usage(context, fmt::format("invalid format '{}'", args.format),
                            "Use value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");
@@ -134,11 +146,17 @@ void add_consume(Command app, Context& context) {
       .add_option("--isolation LEVEL", args->isolation,
                   "read_uncommitted, or read_committed to skip open and aborted transactions")
       .show_default();
+  const Argument delimiter =
+      command
+          .add_option("-D,--delimiter TEXT", args->delimiter,
+                      "Print this after each record instead of a newline; '' saves one record's exact bytes")
+          .may_be_empty();
   command.add_flag("--quiet", args->is_quiet, "Count the records without printing them");
   add_schema_sources(command, args->schemas);
   add_schema_choices(command, args->schemas, "a file ending in .avsc, .proto or .json");
   command.add_flag("--raw", args->is_raw, "Do not decode keys and values");
-  command.set_handler([args, tail, count, &context] {
+  command.set_handler([args, tail, count, delimiter, &context] {
+    args->has_delimiter = delimiter.is_given();
     args->format = without_kcat_placeholders(std::move(args->format));
     args->selection.has_group = !args->group.empty();
     if (tail.is_given()) args->selection.tail = args->tail;

@@ -11,6 +11,7 @@
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "client/fetcher.h"
+#include "tooling/decoded_records.h"
 #include "tooling/record_format.h"
 
 namespace moldau::cli {
@@ -22,6 +23,7 @@ struct ConsumeOptions {
   std::optional<int64_t> idle_ms;
   client::Isolation isolation = client::Isolation::read_uncommitted;
   bool is_quiet = false;
+  tooling::RecordTypes types;
 };
 
 // Prints records, and tells the caller to stop once --count records have been printed.
@@ -44,7 +46,7 @@ class RecordOutput {
 
  private:
   bool is_output_ok();
-  void explain(const client::TopicPartition& partition, int64_t offset, serde::Side side,
+  void explain(const client::TopicPartition& partition, int64_t offset, std::string_view part,
                const serde::Decoded& decoded);
 
   const Context& context_;

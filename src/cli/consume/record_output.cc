@@ -7,6 +7,7 @@
 
 #include "cli/consume/consume.h"
 #include "cli/units.h"
+#include "tooling/internal_records.h"
 
 namespace moldau::cli {
 
@@ -22,12 +23,12 @@ RecordOutput::RecordOutput(const Context& context, const ConsumeOptions& options
       progress_(show_progress) {}
 
 // Says why a key or value is printed as bytes.
-void RecordOutput::explain(const client::TopicPartition& partition, int64_t offset, serde::Side side,
+void RecordOutput::explain(const client::TopicPartition& partition, int64_t offset, std::string_view part,
                            const serde::Decoded& decoded) {
   if (!decoded.error.empty() && ++undecoded_count_ <= max_explained_records) {
     progress_.clear();
-    warn(context_, fmt::format("cannot decode the {} of {}-{}@{}: {}", name_of(side), partition.topic,
-                               partition.partition, offset, decoded.error));
+    warn(context_, fmt::format("cannot decode the {} of {}-{}@{}: {}", part, partition.topic, partition.partition,
+                               offset, decoded.error));
     if (undecoded_count_ == max_explained_records)
       warn(context_, "further decoding errors are only counted; --format json shows each");
   }
@@ -36,16 +37,19 @@ void RecordOutput::explain(const client::TopicPartition& partition, int64_t offs
 }
 
 bool RecordOutput::print_record(const client::TopicPartition& partition, const client::FetchedRecord& record) {
-  using enum serde::Side;
   tooling::DecodedRecord decoded;
   // Unless the user names schemas, a pipe gets exactly the record's bytes.
-  const bool may_replace = codec_ != nullptr && (is_terminal_ || codec_->options().has_schemas());
+  const bool may_replace =
+      codec_ != nullptr && (is_terminal_ || codec_->options().has_schemas() || !options_.types.headers.empty() ||
+                            tooling::decoder_for(partition.topic) != tooling::RecordDecoder::none);
   if (may_replace || (codec_ != nullptr && format_.is_json())) {
-    decoded = tooling::decode_record(*codec_, partition.topic, record);
+    decoded = tooling::decode_record(*codec_, partition.topic, record, options_.types);
     if (!may_replace && !decoded.key.json.empty()) decoded.key = {};
     if (!may_replace && !decoded.value.json.empty()) decoded.value = {};
-    if (format_.prints('k')) explain(partition, record.offset, key, decoded.key);
-    if (format_.prints('v')) explain(partition, record.offset, value, decoded.value);
+    if (format_.prints('k')) explain(partition, record.offset, "key", decoded.key);
+    if (format_.prints('v')) explain(partition, record.offset, "value", decoded.value);
+    for (size_t i = 0; i < decoded.headers.size() && format_.prints('h'); ++i)
+      explain(partition, record.offset, "header " + printable(record.headers[i].first), decoded.headers[i]);
   }
   if (!options_.is_quiet) print(format_(partition, record, decoded, is_terminal_));
   ++record_count_;

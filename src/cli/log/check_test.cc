@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/log/files.h"
-#include "cli/log/records.h"
 #include "protocol/batch_builder.h"
+#include "tooling/internal_records.h"
 
 namespace moldau::cli {
 namespace {
@@ -130,12 +130,14 @@ TEST(LogRecords, decodes_offset_commits_and_flags_unknown_records) {
       "ffffffff"
       "0000"
       "0000000000000001");
-  const auto json = decode_record_to_json(RecordDecoder::groups, key, value);
+  const auto json = tooling::decode_record_to_json(tooling::RecordDecoder::groups, key, value);
   EXPECT_EQ(json.at("type").as_string(), "OffsetCommit");
   EXPECT_EQ(json.at("key").at("group").as_string(), "g");
   EXPECT_EQ(json.at("value").at("offset").as_int64(), 7);
-  EXPECT_TRUE(decode_record_to_json(RecordDecoder::groups, from_hex("7fff"), std::nullopt).contains("undecoded"));
-  EXPECT_TRUE(decode_record_to_json(RecordDecoder::metadata, std::nullopt, from_hex("ff")).contains("undecoded"));
+  EXPECT_TRUE(tooling::decode_record_to_json(tooling::RecordDecoder::groups, from_hex("7fff"), std::nullopt)
+                  .contains("undecoded"));
+  EXPECT_TRUE(tooling::decode_record_to_json(tooling::RecordDecoder::metadata, std::nullopt, from_hex("ff"))
+                  .contains("undecoded"));
 }
 
 }  // namespace

@@ -10,7 +10,6 @@
 #include "cli/context.h"
 #include "cli/log/check.h"
 #include "cli/log/files.h"
-#include "cli/log/records.h"
 #include "cli/units.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_batch.h"
@@ -18,6 +17,7 @@
 #include "storage/segment/offset_index.h"
 #include "storage/segment/time_index.h"
 #include "storage/segment/transaction_index.h"
+#include "tooling/internal_records.h"
 #include "tooling/table.h"
 
 namespace moldau::cli {
@@ -73,12 +73,13 @@ void put_bytes(boost::json::object& json, std::string_view name, const std::opti
     json[std::string(name) + "_base64"] = to_base64(*bytes);
 }
 
-void dump_record(DumpPrinter& printer, RecordDecoder decoder, const protocol::RecordBatchHeader& batch,
+void dump_record(DumpPrinter& printer, tooling::RecordDecoder decoder, const protocol::RecordBatchHeader& batch,
                  const protocol::Record& record) {
   boost::json::object json{{"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}};
   std::string text = fmt::format("    {} {}", record.offset.value(), format_timestamp(record.timestamp_ms));
-  const boost::json::object decoded = batch.is_control() ? decode_control_record_to_json(record.key, record.value)
-                                                         : decode_record_to_json(decoder, record.key, record.value);
+  const boost::json::object decoded = batch.is_control()
+                                          ? tooling::decode_control_record_to_json(record.key, record.value)
+                                          : tooling::decode_record_to_json(decoder, record.key, record.value);
   if (!decoded.empty()) {
     text += " " + boost::json::serialize(decoded);
     json["decoded"] = decoded;
@@ -98,7 +99,7 @@ void dump_record(DumpPrinter& printer, RecordDecoder decoder, const protocol::Re
   printer.print_entry(text, std::move(json));
 }
 
-void dump_batch(DumpPrinter& printer, const LogDumpOptions& options, RecordDecoder decoder, uint64_t position,
+void dump_batch(DumpPrinter& printer, const LogDumpOptions& options, tooling::RecordDecoder decoder, uint64_t position,
                 ByteView bytes) {
   const protocol::RecordBatchHeader header = protocol::read_batch_header(bytes);
   const auto codec = header.codec();
@@ -178,7 +179,7 @@ void dump_legacy(DumpPrinter& printer, const LogDumpOptions& options, uint64_t p
   if (batch->records_error) printer.report_corruption(position, batch->records_error->message);
 }
 
-void dump_segment(DumpPrinter& printer, const LogDumpOptions& options, RecordDecoder decoder, ByteView bytes) {
+void dump_segment(DumpPrinter& printer, const LogDumpOptions& options, tooling::RecordDecoder decoder, ByteView bytes) {
   protocol::BatchCursor cursor(bytes);
   for (int64_t shown_count = 0; options.limit < 0 || shown_count < options.limit;) {
     const uint64_t position = cursor.position();
@@ -308,13 +309,13 @@ ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
         return ExitCode::failed;
       }
       printer.begin_file(file.path);
-      RecordDecoder decoder = decoder_for(file.topic);
-      if (options.decoder == "metadata") decoder = RecordDecoder::metadata;
-      if (options.decoder == "groups") decoder = RecordDecoder::groups;
-      if (options.decoder == "transactions") decoder = RecordDecoder::transactions;
-      if (options.decoder == "shares") decoder = RecordDecoder::shares;
-      if (options.decoder == "remote") decoder = RecordDecoder::remote;
-      if (options.decoder == "none") decoder = RecordDecoder::none;
+      tooling::RecordDecoder decoder = tooling::decoder_for(file.topic);
+      if (options.decoder == "metadata") decoder = tooling::RecordDecoder::metadata;
+      if (options.decoder == "groups") decoder = tooling::RecordDecoder::groups;
+      if (options.decoder == "transactions") decoder = tooling::RecordDecoder::transactions;
+      if (options.decoder == "shares") decoder = tooling::RecordDecoder::shares;
+      if (options.decoder == "remote") decoder = tooling::RecordDecoder::remote;
+      if (options.decoder == "none") decoder = tooling::RecordDecoder::none;
       switch (file.kind) {
         case LogFile::Kind::segment:
           dump_segment(printer, options, decoder, mapped->bytes());

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "serde/kafka_types.h"
+
 namespace moldau::cli {
 
 using client::Error;
@@ -10,21 +12,27 @@ using serde::Side;
 client::client_result<LineEncoder> LineEncoder::make(const Context& context, const SchemaArgs& args,
                                                      const std::string& topic) {
   LineEncoder encoder;
-  const bool has_choice = !args.key.schema.empty() || !args.value.schema.empty();
+  MOLDAU_TRY(encoder.types_, header_types_of(args));
+  const auto is_chosen = [](const serde::SchemaChoice& choice) {
+    return !choice.schema.empty() || !serde::find_kafka_type(choice.type).empty();
+  };
+  const bool has_choice = is_chosen(args.key) || is_chosen(args.value);
   if (!has_choice && args.key.type.empty() && args.value.type.empty() && args.directory.empty()) return encoder;
   MOLDAU_TRY(encoder.codec_, make_codec(context, {.registry = args.registry, .directory = args.directory}));
   for (const Side side : {Side::key, Side::value}) {
     const serde::SchemaChoice& choice = side == Side::key ? args.key : args.value;
     const std::string advice = fmt::format(
         "Use --{}-schema with a file, or with latest, an id or SUBJECT[:VERSION] and --schema-registry", name_of(side));
-    if (choice.schema.empty() && (!choice.type.empty() || (side == Side::value && !has_choice)))
+    if (!is_chosen(choice) && (!choice.type.empty() || (side == Side::value && !has_choice)))
       return fail(Error{.kind = Error::Kind::invalid,
                         .message = fmt::format("no schema is chosen for the {}s", name_of(side)),
-                        .advice = advice});
-    if (choice.schema.empty()) continue;
+                        .advice = choice.type.empty() ? advice
+                                                      : fmt::format("{}. Without one, the type is {}", advice,
+                                                                    serde::kafka_type_names)});
+    if (!is_chosen(choice)) continue;
     auto made = encoder.codec_->make_encoder(topic, side, choice, true);
     if (!made) return fail(Error{.kind = Error::Kind::server, .message = made.error(), .advice = advice});
-    if (!made->id && !encoder.codec_->options().registry.url.empty())
+    if (!made->id && !choice.schema.empty() && !encoder.codec_->options().registry.url.empty())
       warn(context, fmt::format("the {}s get no schema id, because their schema is a file; a consumer that uses the "
                                 "registry cannot read them",
                                 name_of(side)));
@@ -33,21 +41,20 @@ client::client_result<LineEncoder> LineEncoder::make(const Context& context, con
   return encoder;
 }
 
-client::client_result<> LineEncoder::encode(client::OutgoingRecord& record, int64_t line_number) const {
-  for (const Side side : {Side::key, Side::value}) {
-    const std::optional<serde::Encoder>& encoder = side == Side::key ? key_ : value_;
-    std::optional<Bytes>& field = side == Side::key ? record.key : record.value;
-    if (!encoder || !field) continue;
-    auto encoded = encoder->encode(as_text(*field));
-    if (!encoded)
-      return fail(Error{
-          .kind = Error::Kind::server,
-          .message =
-              fmt::format("line {}: the {} does not fit its schema: {}", line_number, name_of(side), encoded.error()),
-          .advice = line_number == 1 ? "Nothing was sent" : "The lines before it were sent; continue from this one"});
-    field = *std::move(encoded);
-  }
-  return {};
+result<Bytes, std::string> LineEncoder::encode(Side side, std::string_view text) const {
+  const std::optional<serde::Encoder>& encoder = side == Side::key ? key_ : value_;
+  if (!encoder) return to_bytes(text);
+  auto encoded = encoder->encode(text);
+  if (!encoded) return fail(fmt::format("the {} does not fit its schema: {}", name_of(side), encoded.error()));
+  return encoded;
+}
+
+result<Bytes, std::string> LineEncoder::encode_header(std::string_view name, std::string_view text) const {
+  const auto type = types_.headers.find(name);
+  if (type == types_.headers.end()) return to_bytes(text);
+  auto encoded = serde::encode_kafka_type(serde::find_kafka_type(type->second), text);
+  if (!encoded) return fail(fmt::format("the header {}: {}", printable(name), encoded.error()));
+  return encoded;
 }
 
 size_t LineEncoder::find_separator(std::string_view line, std::string_view separator) const {

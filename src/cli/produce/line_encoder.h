@@ -14,14 +14,17 @@ class LineEncoder {
   [[nodiscard]] static client::client_result<LineEncoder> make(const Context& context, const SchemaArgs& args,
                                                                const std::string& topic);
 
-  // Replaces the key and the value, unless they are null or have no schema. The error names the line and the field.
-  [[nodiscard]] client::client_result<> encode(client::OutgoingRecord& record, int64_t line_number) const;
-
+  [[nodiscard]] bool encodes(serde::Side side) const { return (side == serde::Side::key ? key_ : value_).has_value(); }
+  [[nodiscard]] bool encodes_header(std::string_view name) const { return types_.headers.contains(name); }
+  // These return the text itself where there is no schema or type. The error names the field.
+  [[nodiscard]] result<Bytes, std::string> encode(serde::Side side, std::string_view text) const;
+  [[nodiscard]] result<Bytes, std::string> encode_header(std::string_view name, std::string_view text) const;
   // Returns where `separator` ends the key of `line`, or npos. A key with a schema is JSON, and may contain it.
   [[nodiscard]] size_t find_separator(std::string_view line, std::string_view separator) const;
 
  private:
   std::unique_ptr<serde::RecordCodec> codec_;
+  tooling::RecordTypes types_;
   std::optional<serde::Encoder> key_;
   std::optional<serde::Encoder> value_;
 };

@@ -8,6 +8,7 @@
 #include "base/human_readable.h"
 #include "client/producer.h"
 #include "console/api/handlers.h"
+#include "serde/kafka_types.h"
 #include "tooling/decoded_records.h"
 
 namespace moldau::console {
@@ -36,7 +37,7 @@ task<client_result<>> encode_field(client::Cluster& cluster, const ApiRequest& r
   if (!field && is_given(name + "_base64")) co_return fail(bad_request(fmt::format("'{}_base64' is not base64", name)));
   const serde::SchemaChoice choice{.schema = request.body_string(name + "_schema").value_or(""),
                                    .type = request.body_string(name + "_type").value_or("")};
-  if (choice.schema.empty() || !field) co_return client_result<>{};
+  if ((choice.schema.empty() && serde::find_kafka_type(choice.type).empty()) || !field) co_return client_result<>{};
   MOLDAU_CO_CHECK(
       co_await cluster.topic(request.path[1], false, false));  // before an unauthorized user learns about a schema
   result<Bytes, std::string> encoded;

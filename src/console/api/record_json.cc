@@ -106,7 +106,7 @@ boost::json::object record_json(int32_t partition, const client::FetchedRecord& 
     const std::string header_name = printable(std::string_view(name).substr(0, preview_bytes));
     boost::json::object header{{"name", header_name}};
     memory_bytes += json_object_bytes + header_name.size();
-    builder.put_field(header, "value", value, 0, {});
+    builder.put_field(header, "value", value, 0, decoded.header(headers.size()));
     headers.push_back(std::move(header));
   }
   const size_t header_count = record.headers.size() + record.omitted_headers;

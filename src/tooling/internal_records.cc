@@ -1,13 +1,14 @@
-#include "cli/log/records.h"
+#include "tooling/internal_records.h"
 
 #include <fmt/format.h>
 
 #include <string>
 
+#include "groups/group_records.h"
 #include "protocol/json/message_types.h"
 #include "protocol/reader.h"
 
-namespace moldau::cli {
+namespace moldau::tooling {
 
 using protocol::MessageKind;
 using protocol::MessageType;
@@ -49,12 +50,15 @@ boost::json::object coordinator_record(std::string_view group, const std::option
                                        const std::optional<ByteView>& value) {
   if (!key) return decode_error_json("no key");
   protocol::Reader key_reader(*key);
-  const int16_t type_number = key_reader.int16();
+  int16_t type_number = key_reader.int16();
+  const bool is_partition_count = group == "group-coordinator" && type_number == groups::partition_count_record_type;
+  if (is_partition_count) type_number = 1;  // laid out like an offset commit
   const MessageType* key_type = find_type(group, MessageKind::coordinator_key, type_number);
   if (key_reader.failed() || key_type == nullptr)
     return decode_error_json(fmt::format("unknown record type {}", type_number));
   std::string_view name = key_type->name;
   name.remove_suffix(name.ends_with("Key") ? 3 : 0);
+  if (is_partition_count) name = "SubscribedPartitionCount";
   boost::json::object json{{"type", name}, {"key", json_of(*key_type, key_reader, 0)}, {"value", nullptr}};
   if (!value) return json;
   const MessageType* value_type = find_type(group, MessageKind::coordinator_value, type_number);
@@ -133,4 +137,4 @@ boost::json::object decode_control_record_to_json(const std::optional<ByteView>&
   return json;
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::tooling

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 
-namespace moldau::cli {
+namespace moldau::tooling {
 
 enum class RecordDecoder : uint8_t { none, metadata, groups, transactions, shares, remote };
 
@@ -25,4 +25,4 @@ enum class RecordDecoder : uint8_t { none, metadata, groups, transactions, share
 [[nodiscard]] boost::json::object decode_control_record_to_json(const std::optional<ByteView>& key,
                                                                 const std::optional<ByteView>& value);
 
-}  // namespace moldau::cli
+}  // namespace moldau::tooling
