@@ -48,6 +48,7 @@ struct FetchedRecord {
   std::optional<Bytes> key;
   std::optional<Bytes> value;
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
+  bool is_transactional = false;
   bool has_producer_id = false;  // written by an idempotent or transactional producer
   // How much FetchOptions::truncate_fields removed from the end of each field. A header is either kept or omitted,
   // never truncated.

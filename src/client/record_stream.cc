@@ -42,6 +42,7 @@ size_t RecordStream::next(FetchedRecord& record, int64_t first_offset, size_t fi
                             ? header_.max_timestamp_ms
                             : protocol::wrapping_sum(header_.base_timestamp_ms, timestamp_delta);
   record.has_producer_id = header_.has_producer_id();
+  record.is_transactional = header_.is_transactional();
   record.omitted_key_bytes = read_field(record.key, field_max_bytes);
   record.omitted_value_bytes = read_field(record.value, field_max_bytes);
   read_headers(record, field_max_bytes);

@@ -46,6 +46,7 @@ struct ConsumeArgs {
   bool is_quiet = false;
   SchemaArgs schemas;
   bool is_raw = false;
+  std::string where;
   std::string delimiter;
   bool has_delimiter = false;
 };
@@ -94,6 +95,9 @@ ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_c
   auto types = header_types_of(schemas);
   if (!types) return fail_with(context, types.error());
   options.types = *std::move(types);
+  auto filter = tooling::FieldFilter::parse(args.where);
+  if (!filter) return fail_with_usage(context, filter.error(), "Correct --where");
+  options.filter = *std::move(filter);
   auto format = tooling::RecordFormat::parse(context.is_json ? "json" : args.format,
                                              args.has_delimiter ? std::optional(args.delimiter) : std::nullopt);
   if (!format)
@@ -148,9 +152,11 @@ void add_consume(Command app, Context& context) {
       .show_default();
   const Argument delimiter =
       command
-          .add_option("-D,--delimiter TEXT", args->delimiter,
+          .add_option("-D,--delimiter SEPARATOR", args->delimiter,
                       "Print this after each record instead of a newline; '' saves one record's exact bytes")
           .may_be_empty();
+  command.add_option("--where CONDITIONS", args->where,
+                     "Print only records whose JSON fits, such as 'status=PAID and total>100'");
   command.add_flag("--quiet", args->is_quiet, "Count the records without printing them");
   add_schema_sources(command, args->schemas);
   add_schema_choices(command, args->schemas, "a file ending in .avsc, .proto or .json");

@@ -12,6 +12,7 @@
 #include "cli/session.h"
 #include "client/fetcher.h"
 #include "tooling/decoded_records.h"
+#include "tooling/record_filter.h"
 #include "tooling/record_format.h"
 
 namespace moldau::cli {
@@ -24,6 +25,7 @@ struct ConsumeOptions {
   client::Isolation isolation = client::Isolation::read_uncommitted;
   bool is_quiet = false;
   tooling::RecordTypes types;
+  tooling::FieldFilter filter;
 };
 
 // Prints records, and tells the caller to stop once --count records have been printed.

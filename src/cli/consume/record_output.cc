@@ -42,8 +42,16 @@ bool RecordOutput::print_record(const client::TopicPartition& partition, const c
   const bool may_replace =
       codec_ != nullptr && (is_terminal_ || codec_->options().has_schemas() || !options_.types.headers.empty() ||
                             tooling::decoder_for(partition.topic) != tooling::RecordDecoder::none);
-  if (may_replace || (codec_ != nullptr && format_.is_json())) {
+  const bool shows_decoded = may_replace || (codec_ != nullptr && format_.is_json());
+  if (shows_decoded || (codec_ != nullptr && !options_.filter.is_empty()))
     decoded = tooling::decode_record(*codec_, partition.topic, record, options_.types);
+  if (!options_.filter.matches(record, decoded)) {
+    explain(partition, record.offset, "value", decoded.value);
+    return true;
+  }
+  if (!shows_decoded) {
+    decoded = {};
+  } else {
     if (!may_replace && !decoded.key.json.empty()) decoded.key = {};
     if (!may_replace && !decoded.value.json.empty()) decoded.value = {};
     if (format_.prints('k')) explain(partition, record.offset, "key", decoded.key);

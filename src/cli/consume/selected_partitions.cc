@@ -1,8 +1,10 @@
 #include "cli/consume/selected_partitions.h"
 
 #include <algorithm>
+#include <numeric>
 #include <set>
 
+#include "client/record_counts.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::cli {
@@ -58,6 +60,42 @@ task<client_result<std::vector<TopicPartition>>> find_selected_partitions(client
   co_return std::vector(partitions.begin(), partitions.end());
 }
 
+// Moves each offset back until `wanted` records follow it. Markers and compaction gaps make that more than `wanted`
+// offsets.
+static task<client_result<>> include_records(client::Cluster& cluster, PartitionPositions& offsets,
+                                             const PartitionPositions& ends, int64_t wanted) {
+  struct Search {
+    int64_t enough = -1;  // an offset with enough records after it, once one is known
+    int64_t too_few = 0;
+  };
+  std::map<TopicPartition, Search> searches;
+  for (const auto& [partition, offset] : offsets) searches[partition].too_few = offset + 1;
+  while (!searches.empty()) {
+    std::vector<client::CountQuery> queries;
+    for (const auto& [partition, search] : searches)
+      queries.push_back({partition, offsets[partition], ends.at(partition)});
+    MOLDAU_CO_TRY(const auto counts, co_await client::count_records(cluster, queries));
+    for (size_t i = 0; i < queries.size(); ++i) {
+      const TopicPartition& partition = queries[i].partition;
+      Search& search = searches[partition];
+      int64_t& offset = offsets[partition];
+      const bool is_unknown =
+          !counts[i] || (counts[i]->is_estimate && search.enough < 0 && counts[i]->records >= wanted);
+      (is_unknown || counts[i]->records >= wanted || offset <= counts[i]->start_offset ? search.enough
+                                                                                       : search.too_few) = offset;
+      if (search.enough < 0) {
+        offset = std::max(counts[i]->start_offset, offset - (ends.at(partition) - offset));
+      } else if (search.too_few - search.enough > 1) {
+        offset = std::midpoint(search.enough, search.too_few);
+      } else {
+        offset = search.enough;
+        searches.erase(partition);
+      }
+    }
+  }
+  co_return client_result<>{};
+}
+
 task<client_result<PartitionPositions>> find_start_offsets(client::Cluster& cluster,
                                                            std::vector<TopicPartition> partitions, Position start,
                                                            client::Isolation isolation) {
@@ -84,6 +122,8 @@ task<client_result<PartitionPositions>> find_start_offsets(client::Cluster& clus
         break;
     }
   }
+  if (start.kind == Position::Kind::before_end && start.value > 0)
+    MOLDAU_CO_CHECK(co_await include_records(cluster, offsets, ends, start.value));
   co_return offsets;
 }
 

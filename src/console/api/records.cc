@@ -13,10 +13,12 @@
 #include "base/text.h"
 #include "client/fetcher.h"
 #include "client/offsets.h"
+#include "client/record_counts.h"
 #include "console/api/handlers.h"
 #include "console/api/record_json.h"
 #include "doctor/tier_settings.h"
 #include "tooling/partition_list.h"
+#include "tooling/record_filter.h"
 
 namespace moldau::console {
 
@@ -61,26 +63,17 @@ struct Filter {
   std::string_view value;
   std::string_view header;  // a name, or NAME=VALUE
 
-  // The page shows `"name": "fig"`, but decoded JSON has no spaces.
-  [[nodiscard]] static bool json_contains(std::string_view json, std::string_view part) {
-    if (json.empty() || json.contains(part)) return !json.empty();
-    std::string compact(part);
-    for (size_t at = 0; (at = compact.find("\": ", at)) != std::string::npos;) compact.erase(at += 2, 1);
-    return compact.size() < part.size() && json.contains(compact);
-  }
+  tooling::FieldFilter fields;
 
   [[nodiscard]] bool matches(const FetchedRecord& record, const tooling::DecodedRecord& decoded) const {
-    const auto contains = [](const std::optional<Bytes>& bytes, std::string_view part) {
-      return part.empty() || (bytes && as_text(*bytes).contains(part));
-    };
-    const auto matches_header = [&](const auto& entry) {
-      const size_t equals = header.find('=');
-      return entry.first == header.substr(0, equals) &&
-             (equals == std::string_view::npos || contains(entry.second, header.substr(equals + 1)));
-    };
-    return (contains(record.key, key) || json_contains(decoded.key.json, key)) &&
-           (contains(record.value, value) || json_contains(decoded.value.json, value)) &&
-           (header.empty() || std::ranges::any_of(record.headers, matches_header));
+    const size_t equals = header.find('=');
+    bool has_header = header.empty();
+    for (size_t i = 0; !has_header && i < record.headers.size(); ++i)
+      has_header = record.headers[i].first == header.substr(0, equals) &&
+                   (equals == std::string_view::npos ||
+                    tooling::contains_text(record.headers[i].second, decoded.header(i), header.substr(equals + 1)));
+    return has_header && tooling::contains_text(record.key, decoded.key, key) &&
+           tooling::contains_text(record.value, decoded.value, value) && fields.matches(record, decoded);
   }
 };
 
@@ -115,7 +108,8 @@ class RecordScanner {
         topic_(request.path[1]),
         filter_{.key = request.query_parameter("key"),
                 .value = request.query_parameter("value"),
-                .header = request.query_parameter("header")},
+                .header = request.query_parameter("header"),
+                .fields = {}},
         isolation_(request.query_parameter("committed") == "1" ? client::Isolation::read_committed
                                                                : client::Isolation::read_uncommitted),
         is_full_record_(request.query_parameter("whole") == "1"),
@@ -124,6 +118,8 @@ class RecordScanner {
         shard_(runtime::Shard::current()),
         deadline_us_(shard_.now_us() + max_read_time_us) {}
 
+  // Reads the parameters that can be invalid.
+  client_result<> configure(const ApiRequest& request);
   task<ApiResult> read_forward(Positions from);
   task<ApiResult> read_backward(Positions before);
   task<client_result<Positions>> lookup_offsets(int64_t timestamp, const std::string& partitions);
@@ -141,6 +137,8 @@ class RecordScanner {
   // Moves `matches_` into the response.
   void append_matches_to_response(ScanRanges& ranges);
   [[nodiscard]] bool is_past_deadline() const { return shard_.read_clock_us() >= deadline_us_; }
+  // Tells aborted and open transactions from committed ones, which a read_uncommitted fetch does not.
+  task<void> mark_transactions();
   [[nodiscard]] boost::json::object take_json();
 
   client::Cluster& cluster_;
@@ -148,6 +146,7 @@ class RecordScanner {
   std::stop_token canceled_;
   std::string topic_;
   Filter filter_;
+  tooling::RecordTypes types_;
   client::Isolation isolation_;
   bool is_full_record_;
   bool is_local_only_;  // a backward read stops before records that the broker would have to download
@@ -164,6 +163,40 @@ class RecordScanner {
   int64_t scanned_ = 0;
   int64_t scanned_bytes_ = 0;
 };
+
+client_result<> RecordScanner::configure(const ApiRequest& request) {
+  auto fields = tooling::FieldFilter::parse(request.query_parameter("where"));
+  if (!fields) return fail(bad_request(fields.error()));
+  filter_.fields = *std::move(fields);
+  types_ = {.key = std::string(request.query_parameter("key_type")),
+            .value = std::string(request.query_parameter("value_type")),
+            .headers = {}};
+  for (const std::string& entry : list_entries(request.query_parameter("header_types")))
+    if (const auto added = types_.add_header(entry); !added) return fail(bad_request(added.error()));
+  return {};
+}
+
+task<void> RecordScanner::mark_transactions() {
+  std::vector<client::CountQuery> queries;
+  std::vector<boost::json::object*> marked;
+  for (boost::json::value& entry : records_) {
+    boost::json::object& record = entry.get_object();
+    if (!record.contains("transaction")) continue;
+    const int64_t offset = record["offset"].to_number<int64_t>();
+    queries.push_back({{topic_, record["partition"].to_number<int32_t>()}, offset, offset + 1, true});
+    marked.push_back(&record);
+  }
+  const auto counts = co_await client::count_records(cluster_, queries);
+  for (size_t i = 0; counts && i < queries.size(); ++i) {
+    const auto& count = (*counts)[i];
+    if (!count || count->is_estimate || count->is_first_remote || queries[i].from_offset < count->start_offset)
+      continue;
+    // Behind an open transaction, one that has been aborted looks the same.
+    (*marked[i])["transaction"] = count->records > 0                              ? "committed"
+                                  : queries[i].from_offset < count->stable_offset ? "aborted"
+                                                                                  : "uncommitted";
+  }
+}
 
 boost::json::object RecordScanner::take_json() {
   boost::json::object json{{"scanned", scanned_}};
@@ -215,15 +248,17 @@ bool RecordScanner::scan_record(ScanRanges& ranges, int32_t partition, const Fet
   ScanRange& range = ranges.at(partition);
   if (record.offset >= range.end || (is_forward_ && (range.resume_offset || range.match_count >= limit_))) return false;
   scanned_bytes_ += static_cast<int64_t>(record.key_bytes() + record.value_bytes());
-  const tooling::DecodedRecord decoded = tooling::decode_record(codec_, topic_, record);
+  const tooling::DecodedRecord decoded = tooling::decode_record(codec_, topic_, record, types_);
   const bool is_match = filter_.matches(record, decoded);
   for (const auto& [part, field] : {std::pair(filter_.key, &decoded.key), std::pair(filter_.value, &decoded.value)})
-    if (!is_match && !part.empty() && !field->error.empty()) undecoded_reason_ = field->error;
+    if (!is_match && (!part.empty() || !filter_.fields.is_empty()) && !field->error.empty())
+      undecoded_reason_ = field->error;
   if (is_match) {
     range.time_ms = std::max(range.time_ms, record.timestamp_ms);
     Match entry{
         .partition = partition, .offset = record.offset, .time_ms = range.time_ms, .scanned_before = range.scanned};
     entry.json = record_json(partition, record, decoded, is_full_record_, entry.memory_bytes);
+    if (record.is_transactional) entry.json["transaction"] = "unknown";
     match_bytes_ += entry.memory_bytes;
     matches_.push_back(std::move(entry));
     ++range.match_count;
@@ -277,6 +312,7 @@ task<ApiResult> RecordScanner::read_forward(Positions from) {
     from[partition] = range.resume_offset.value_or(range.next);
     is_at_end = is_at_end && from[partition] >= range.end;
   }
+  co_await mark_transactions();
   boost::json::object response = take_json();
   response["next"] = positions_text(from);
   response["at_end"] = is_at_end;
@@ -329,6 +365,7 @@ task<ApiResult> RecordScanner::read_backward(Positions before) {
     has_progressed = true;
     step = std::min(step * 4, max_backward_step);
   }
+  co_await mark_transactions();
   boost::json::object response = take_json();
   response["before"] = positions_text(before);
   const bool has_remote_records = is_local_only_ && std::ranges::any_of(before, [&log_starts](const auto& position) {
@@ -383,6 +420,7 @@ task<void> wait_for_records(client::Cluster& cluster, const ApiRequest& request)
 // "start", a timestamp in epoch milliseconds, or an offset ("@17"). By default, reads backward from the end.
 task<ApiResult> read_records(client::Cluster& cluster, const ApiRequest& request) {
   RecordScanner scanner(cluster, request);
+  MOLDAU_CO_CHECK(scanner.configure(request));
   const std::string partitions(request.query_parameter("partitions"));
   for (const std::string_view direction : {"next", "before"}) {
     const std::string_view text = request.query_parameter(direction);

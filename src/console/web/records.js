@@ -12,13 +12,13 @@ const emptyResult = { records: [], scanned: 0 };
 
 const id = (r) => `${r.partition}:${r.offset}`;
 
-function Details({ topic, record, format }) {
+function Details({ topic, record, format, types }) {
   const [whole, setWhole] = useState();
   const [error, setError] = useState();
   const shown = whole ?? record;
   const load = async () => {
     try {
-      const query = new URLSearchParams({ next: id(record), limit: 1, whole: 1 });
+      const query = new URLSearchParams({ next: id(record), limit: 1, whole: 1, ...types });
       setWhole((await callApi(`topics/${encodeURIComponent(topic)}/records?${query}`)).records[0]);
     } catch (failure) {
       setError(failure);
@@ -54,7 +54,7 @@ function Details({ topic, record, format }) {
   `;
 }
 
-function Table({ topic, records, format, first }) {
+function Table({ topic, records, format, first, types }) {
   const [open, setOpen] = useState(first);
   return html`
     <div class="wide">
@@ -88,13 +88,15 @@ function Table({ topic, records, format, first }) {
                 <td class="number">${r.partition}</td>
                 <td class="number">${r.offset}</td>
                 <td class="cut"><${Summary} part=${partOf(r, "key")} /></td>
-                <td class="cut"><${Summary} part=${partOf(r, "value")} /></td>
+                <td class="cut">
+                  ${transactionNotes[r.transaction] && html`<span class="tag failed" title=${transactionNotes[r.transaction]}>${r.transaction}</span>`}<${Summary} part=${partOf(r, "value")} />
+                </td>
               </tr>
               ${
                 open === id(r) &&
                 html`
                   <tr class="details">
-                    <td colspan="5"><${Details} key=${id(r)} topic=${topic} record=${r} format=${format} /></td>
+                    <td colspan="5"><${Details} key=${id(r)} topic=${topic} record=${r} format=${format} types=${types} /></td>
                   </tr>
                 `
               }
@@ -106,7 +108,26 @@ function Table({ topic, records, format, first }) {
   `;
 }
 
-const defaultCriteria = { from: "newest", at: "", partitions: "", key: "", value: "", header: "" };
+const defaultCriteria = {
+  from: "newest",
+  at: "",
+  partitions: "",
+  key: "",
+  value: "",
+  header: "",
+  where: "",
+  key_type: "",
+  value_type: "",
+  header_types: "",
+};
+const filterNames = ["key", "value", "header", "where"];
+const typeNames = ["key_type", "value_type", "header_types"];
+const kafkaTypes = ["long", "integer", "short", "double", "float", "uuid", "string"];
+
+const transactionNotes = {
+  aborted: "Its transaction was aborted, so read_committed consumers skip it",
+  uncommitted: "Its transaction is open or was aborted, so read_committed consumers have not received it",
+};
 
 /** Parses the search criteria in a URL. Times are in UTC, so that links work across time zones. */
 function parseCriteria(query) {
@@ -134,6 +155,8 @@ export function Records({ topic, partitions, isTiered, query: address }) {
   const [isBusy, setBusy] = useState(true);
   const [isFollowing, setFollowing] = useState(false);
   const [error, setError] = useState();
+  const [areTypesOpen, setTypesOpen] = useState(false);
+  const showsTypes = areTypesOpen || typeNames.some((name) => criteria[name]);
   const running = useRef();
   const slash = useSlash();
 
@@ -142,15 +165,15 @@ export function Records({ topic, partitions, isTiered, query: address }) {
     running.current = new AbortController();
     return running.current.signal;
   };
-  const filters = () =>
-    Object.fromEntries(
-      ["key", "value", "header"].filter((name) => applied.current?.[name]).map((name) => [name, applied.current[name]]),
-    );
+  const given = (names) =>
+    Object.fromEntries(names.filter((name) => applied.current?.[name]).map((name) => [name, applied.current[name]]));
   const chosen = () => (applied.current.partitions === "" ? {} : { partitions: applied.current.partitions });
   const local = isTiered ? { local: 1 } : {}; // downloads need an explicit request
-  const isFiltered = Object.keys(filters()).length > 0;
+  const isFiltered = Object.keys(given(filterNames)).length > 0;
   const get = (query, signal) =>
-    callApi(`${path}?${new URLSearchParams({ limit: pageSize, ...filters(), ...query })}`, { signal });
+    callApi(`${path}?${new URLSearchParams({ limit: pageSize, ...given([...filterNames, ...typeNames]), ...query })}`, {
+      signal,
+    });
 
   /** Reads until a page is full or the topic ends. Responses are bounded, so a search may take several requests. */
   const search = async (query, before = emptyResult) => {
@@ -300,6 +323,17 @@ export function Records({ topic, partitions, isTiered, query: address }) {
         <input ref=${slash} value=${criteria.value} onInput=${set("value")} placeholder="( / )" />
       <//>
       <${Field} label="Header"><input value=${criteria.header} onInput=${set("header")} placeholder="name=value" /><//>
+      <${Field} label="Fields"><input value=${criteria.where} onInput=${set("where")} placeholder="total>100 and status=PAID" /><//>
+      ${
+        showsTypes &&
+        html`
+          <datalist id="kafka-types">${kafkaTypes.map((type) => html`<option value=${type} />`)}</datalist>
+          <${Field} label="Key type"><input list="kafka-types" value=${criteria.key_type} onInput=${set("key_type")} /><//>
+          <${Field} label="Value type"><input list="kafka-types" value=${criteria.value_type} onInput=${set("value_type")} placeholder="shop.Order" title="Or a Protobuf message type" /><//>
+          <${Field} label="Header types"><input value=${criteria.header_types} onInput=${set("header_types")} placeholder="attempt=integer" /><//>
+        `
+      }
+      ${!showsTypes && html`<button type="button" class="plain" onClick=${() => setTypesOpen(true)}>Types …</button>`}
       <button>Show</button>
       <button type="button" class=${isFollowing ? "" : "plain"} aria-pressed=${isFollowing} onClick=${follow}>
         ${isFollowing ? "Following" : "Follow"}
@@ -320,7 +354,7 @@ export function Records({ topic, partitions, isTiered, query: address }) {
     }
     ${
       result.records.length > 0 &&
-      html`<${Table} key=${first} topic=${topic} records=${result.records} format=${format} first=${first} />`
+      html`<${Table} key=${first} topic=${topic} records=${result.records} format=${format} first=${first} types=${given(typeNames)} />`
     }
     <p class="quiet" role="status">
       ${

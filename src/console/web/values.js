@@ -3,7 +3,7 @@ import { session } from "./api.js";
 import { html } from "./components.js";
 import { bytes } from "./format.js";
 
-const formatNames = { avro: "Avro", protobuf: "Protobuf", json: "JSON Schema", connect: "Connect JSON" };
+const formatNames = { avro: "Avro", protobuf: "Protobuf", json: "JSON Schema", connect: "Connect JSON", internal: "" };
 const maxColoredTokens = 5000;
 
 function hex(data) {
@@ -64,7 +64,7 @@ export function partOf(holder, name) {
 
 function schemaLabel({ format, id, global_id, guid, type, file }) {
   const source = file ?? (id ? `schema id ${id}` : global_id ? `global id ${global_id}` : guid && `schema ${guid}`);
-  return [formatNames[format], type, source].filter(Boolean).join(" · ");
+  return [formatNames[format] ?? format, type, source].filter(Boolean).join(" · ");
 }
 
 /** The content of a part. `format` is "auto", "text" or "hex". */
@@ -86,8 +86,8 @@ export function Summary({ part }) {
   const tag = part.error
     ? html`<span class="tag failed" title=${part.error}>not decoded</span>`
     : part.schema
-      ? html`<span class="tag">${formatNames[part.schema.format] ?? schemaLabel(part.schema)}</span>`
-      : part.guess && html`<span class="tag">Protobuf?</span>`;
+      ? html`<span class="tag">${formatNames[part.schema.format] || schemaLabel(part.schema)}</span>`
+      : part.guess && html`<span class="tag">${part.guess.startsWith("{") ? "Protobuf?" : "long?"}</span>`;
   return html`${tag}${text ?? `${bytes(part.size)} of binary data`}`;
 }
 
@@ -112,7 +112,7 @@ export function Part({ label, part, format }) {
       part.guess &&
       format === "auto" &&
       html`
-        <p class="quiet">Without a schema, it reads as follows. Numbers as names are Protobuf field numbers.</p>
+        <p class="quiet">${/^\d/.test(part.guess) ? "As a long, it reads as follows." : "Without a schema, it reads as follows. Numbers as names are Protobuf field numbers."}</p>
         <pre tabindex="0">${colored(part.guess)}</pre>
       `
     }

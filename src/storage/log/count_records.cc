@@ -33,7 +33,7 @@ class CountingScan {
   // Reads until the end of the range, or for about `max_bytes`; with `stops_at_first`, only up to the first record.
   task<log_result<>> run(int64_t max_bytes, bool stops_at_first) {
     stops_at_first_ = stops_at_first;
-    for (int64_t step = stops_at_first ? census_min_read_bytes : census_max_read_bytes; bytes < max_bytes && !is_done();
+    for (int64_t step = census_min_read_bytes; bytes < max_bytes && !is_done();
          step = std::min(step * 4, census_max_read_bytes)) {
       const auto read_bytes = static_cast<uint32_t>(std::clamp(max_bytes - bytes, census_min_read_bytes, step));
       MOLDAU_CO_TRY(const ReadInfo read, co_await log_.read(position, read_bytes, true, ReadIsolation::log_end));
