@@ -13,6 +13,7 @@
 #include "broker/listener_role.h"
 #include "broker/logger_level.h"
 #include "broker/producer_ids.h"
+#include "broker/request.h"
 #include "coordinators/group_coordinators.h"
 #include "coordinators/transaction_coordinators.h"
 #include "quorum/controller_channel.h"
@@ -57,6 +58,8 @@ class Broker final : public replicas::Component {
   // node; callable from any shard.
   using ConfigValidator = std::function<runtime::task<result<void, std::string>>(metadata::ConfigMap effective)>;
   ConfigValidator validate_config;
+  // Runs in place of a client's request, whose handler `serve` has not started. Only `moldau dev` sets it, for faults.
+  std::function<runtime::task<Reply>(RequestContext&, runtime::task<Reply> serve)> intercept;
   std::vector<metadata::ListenerEndpoint> advertised_listeners;  // port 0 is replaced by the bound port
   std::atomic<bool> ready{false};                                // the broker has recovered, registered and is serving
 

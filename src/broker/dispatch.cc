@@ -178,9 +178,11 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
 
   const bool should_forward =
       is_forwarded_unchanged(api) && connection.role == ListenerRole::broker && broker.controller.is_remote();
-  task<Reply> work = should_forward                     ? forward(context, frame)
-                     : is_describe_or_list_api(api.key) ? shard.describe_limiter.run(handler.handle(context))
-                                                        : handler.handle(context);
+  task<Reply> serve = should_forward                     ? forward(context, frame)
+                      : is_describe_or_list_api(api.key) ? shard.describe_limiter.run(handler.handle(context))
+                                                         : handler.handle(context);
+  const bool is_intercepted = broker.intercept && !connection.is_node && connection.role == ListenerRole::broker;
+  task<Reply> work = is_intercepted ? broker.intercept(context, std::move(serve)) : std::move(serve);
   // Quotas apply only after authentication. Otherwise an unauthenticated client could consume another client's quota,
   // or fill memory with quota state for arbitrary client ids.
   const bool is_authenticated = connection.sasl == nullptr || connection.sasl->is_authenticated();

@@ -18,7 +18,7 @@ namespace {
 
 constexpr const char* footer = R"(
 Exit codes: 0 success; 1 rejected or failed; 2 invalid command line; 3 no broker reachable; 4 corrupt data found;
-            5 timed out; 10 doctor has findings; 11 doctor could not examine
+            5 timed out; 10 doctor has findings; 11 a check could not examine
             everything; 130 interrupted.
 Environment: MOLDAU_BOOTSTRAP_SERVER, MOLDAU_COMMAND_CONFIG and MOLDAU_PROFILE set the defaults of
              --bootstrap-server, --command-config and --profile.
@@ -77,7 +77,8 @@ std::unique_ptr<CommandLine> make_command_line(Context& context) {
   app.add_flag("--json", context.is_json, "Print results and errors as JSON, one value per line");
 
   add_server(app);
-  add_dev(app);
+  add_dev(app, context);
+  add_fault(app, context);
   add_topic(app, context);
   add_produce(app, context);
   add_consume(app, context);

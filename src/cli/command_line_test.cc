@@ -34,7 +34,7 @@ void expect_usage_error(std::vector<const char*> args, const char* expected_erro
 }
 
 TEST(CommandLine, a_missing_or_unknown_command_lists_the_available_ones) {
-  expect_usage_error({}, "missing command; available: server, dev, topic,");
+  expect_usage_error({}, "missing command; available: server, dev, fault, topic,");
   expect_usage_error({"topics"}, "unknown command 'topics'; available: server,");
   expect_usage_error({"topic"}, "topic: missing command; available: create, list,");
   expect_usage_error({"group", "move"}, "group: unknown command 'move'; available: list,");

@@ -9,7 +9,8 @@ namespace moldau::cli {
 struct Context;
 
 void add_server(Command app);
-void add_dev(Command app);
+void add_dev(Command app, Context& context);
+void add_fault(Command app, Context& context);
 void add_topic(Command app, Context& context);  // also adds the subcommands below
 void add_topic_create(Command topic, Context& context);
 void add_topic_list(Command topic, Context& context);

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
+#include "runtime/backoff.h"
 
 namespace moldau::replicas {
 
@@ -127,6 +128,8 @@ task<LifecycleResult> Lifecycle::register_broker(BrokerRegistrationRequest reque
   const metadata::QuorumConfig& config = replicas_.config.quorum;
   const int64_t deadline_us = deadline_in(config.initial_broker_registration_timeout_ms);
   bool has_warned = false;
+  // In a new cluster, the controller is active within milliseconds.
+  runtime::Backoff backoff({.initial_ms = 10, .max_ms = registration_retry_ms});
   while (true) {
     const auto response = co_await controller_.send(security::Authorized::as_node(), request,
                                                     BrokerRegistrationRequest::valid_versions.max);
@@ -143,7 +146,7 @@ task<LifecycleResult> Lifecycle::register_broker(BrokerRegistrationRequest reque
           "node.id={} is in use: the controller still has an active session for that broker. If it was this node's "
           "previous process, the session will expire soon; otherwise give each node a unique node.id",
           replicas_.config.node_id);
-    co_await runtime::sleep_ms(registration_retry_ms);
+    co_await backoff.wait();
   }
   heartbeats_.every(config.broker_heartbeat_interval_ms, [this] { return send_periodic_heartbeat(); });
   co_return LifecycleResult{};

@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "metadata/group_settings.h"
+#include "replicas/count_records.h"
 #include "share/share_reader.h"
 
 namespace moldau::share {
@@ -123,14 +124,33 @@ task<void> ShareReaders::wake_reader(SharePartitionKey key) {
   });
 }
 
+namespace {
+
+struct Backlog {
+  MetricLabels labels;
+  int64_t in_flight = 0;
+  int64_t undelivered = 0;
+  std::shared_ptr<replicas::Partition> partition;  // until the records from `undelivered_offset` on are counted
+  int64_t undelivered_offset = 0;
+};
+
+task<std::vector<Backlog>> count_undelivered(std::vector<Backlog> backlogs, storage::CountingBudget& budget) {
+  for (Backlog& backlog : backlogs) {
+    const std::shared_ptr<replicas::Partition> partition = std::move(backlog.partition);
+    const replicas::RecordCount count =
+        co_await replicas::count_records(*partition, {.from_offset = backlog.undelivered_offset}, budget);
+    backlog.undelivered = count.records;
+  }
+  co_return backlogs;
+}
+
+}  // namespace
+
 task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
-  struct Backlog {
-    MetricLabels labels;
-    int64_t in_flight = 0;
-    int64_t undelivered = 0;
-  };
+  storage::CountingBudget budget{replicas::counting_budget_bytes};
   const size_t max_bytes = replicas_.environment.memory_plan().describe_responses_bytes;
-  const std::vector<std::vector<Backlog>> by_shard = co_await per_shard_.on_all([max_bytes](const ShardReaders& local) {
+  const std::vector<std::vector<Backlog>> by_shard = co_await per_shard_.on_all([max_bytes,
+                                                                                 &budget](const ShardReaders& local) {
     std::vector<Backlog> found;
     size_t bytes = 0;
     for (const auto& [key, reader] : local.readers) {
@@ -144,10 +164,10 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
       found.push_back(
           {.labels = {{"group", key.group}, {"topic", partition.topic()}, {"partition", std::to_string(key.partition)}},
            .in_flight = share_partition->in_flight_count(),
-           .undelivered =
-               std::max<int64_t>(0, partition.log().high_watermark().value() - share_partition->end_offset())});
+           .partition = partition.shared_from_this(),
+           .undelivered_offset = share_partition->end_offset()});
     }
-    return found;
+    return count_undelivered(std::move(found), budget);
   });
   MetricFamilies families;
   MetricFamily& in_flight = families.gauge("moldau_share_group_in_flight_records",

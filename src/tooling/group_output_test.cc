@@ -36,15 +36,16 @@ client::GroupDescription reconciling_group() {
 }
 
 std::vector<PartitionLag> lags() {
-  return {
-      {.partition = {"orders", 0},
-       .committed_offset = 1200,
-       .log_start_offset = 0,
-       .end_offset = 1500,
-       .age_ms = 4000,
-       .member_id = "a",
-       .target_member_id = "a"},
-      {.partition = {"orders", 1}, .log_start_offset = 0, .end_offset = 20, .member_id = "a", .target_member_id = "b"}};
+  return {{.partition = {"orders", 0},
+           .committed_offset = 1200,
+           .unread = {.start_offset = 0, .end_offset = 1500, .first_age_ms = 4000},
+           .lag = {{300}},
+           .member_id = "a",
+           .target_member_id = "a"},
+          {.partition = {"orders", 1},
+           .unread = {.start_offset = 0, .end_offset = 20},
+           .member_id = "a",
+           .target_member_id = "b"}};
 }
 
 TEST(GroupOutput, shows_current_and_target_owners) {
@@ -88,10 +89,8 @@ TEST(GroupOutput, shows_share_group_lag) {
   group.members = {{.id = "a", .uses_classic_protocol = false}};
   const std::vector<PartitionLag> lags{{.partition = {"jobs", 0},
                                         .committed_offset = 1200,
-                                        .share_lag = 3,
-                                        .log_start_offset = 0,
-                                        .end_offset = 1500,
-                                        .age_ms = 4000}};
+                                        .unread = {.start_offset = 0, .end_offset = 1500, .first_age_ms = 4000},
+                                        .lag = {{3}}}};
   EXPECT_THAT(group_text(group, lags), ::testing::HasSubstr("TOPIC  PARTITION  START    END  LAG  IN FLIGHT  OLDEST\n"
                                                             "jobs           0  1,200  1,500    3          -   4.0 s\n"
                                                             "Unprocessed records: 3\n"));
@@ -110,7 +109,7 @@ TEST(GroupOutput, lists_in_flight_records_and_counts_the_rest) {
                                                    {9, 9, available, 1, "", 0},
                                                    {10, 19, acquired, 1, "a", 27'000}}};
   const std::vector<PartitionLag> lags{
-      {.partition = {"jobs", 0}, .committed_offset = 7, .share_lag = 60, .in_flight = records}};
+      {.partition = {"jobs", 0}, .committed_offset = 7, .lag = {{60}}, .in_flight = records}};
   EXPECT_THAT(group_text(group, lags),
               ::testing::HasSubstr("IN FLIGHT      DELIVERIES  STATE                            MEMBER\n"
                                    "jobs-0@7                5  pending dead-letter topic write  -\n"

@@ -32,6 +32,35 @@ size_t racks_of(const ClusterModel& model, const BrokerIds& brokers) {
   return racks.size();
 }
 
+TEST(Plan, spreads_each_topic_although_the_totals_are_even) {
+  ModelForTest model(4);
+  model.add(50, {1, 2}, 0);
+  model.add(50, {3, 4}, 0);
+  balance(model);
+  for (const std::string& topic : model.topic_names())
+    for (const Broker& broker : model.brokers) {
+      const auto count_if = [&](auto predicate) {
+        return static_cast<double>(std::ranges::count_if(model.partitions, [&](const Partition& partition) {
+          return partition.id.topic == topic && predicate(partition);
+        }));
+      };
+      EXPECT_NEAR(count_if([&](const Partition& partition) { return contains(partition.replicas, broker.id); }), 25,
+                  2.5);
+      EXPECT_NEAR(count_if([&](const Partition& partition) { return partition.leader == broker.id; }), 12.5, 1.5);
+    }
+  EXPECT_THAT(balance(model).moves, IsEmpty());
+}
+
+TEST(Plan, spreads_small_topics_exactly) {
+  ModelForTest model(3);
+  for (const int32_t broker : {1, 2, 3}) model.add(6, {broker}, 0);
+  for (Partition& partition : model.partitions) partition.id.topic = std::to_string(partition.leader);
+  balance(model);
+  std::map<std::pair<std::string, int32_t>, int> counts;
+  for (const Partition& partition : model.partitions) ++counts[{partition.id.topic, partition.leader}];
+  EXPECT_THAT(counts, Each(::testing::Pair(::testing::_, 2)));
+}
+
 TEST(Plan, fills_a_new_broker_with_the_fewest_moves) {
   ModelForTest model(4);
   model.add(12, {1, 2, 3});

@@ -96,7 +96,8 @@ function Requests({ store, rateOf, costOf }) {
 function Backup({ backup }) {
   if (!backup || backup.error)
     return html`<p class="trouble">The state of the backup is unknown. ${backup && sentence(backup.error)}</p>`;
-  if (backup.interval_ms === 0) return html`<p class="quiet">The backup is off: this cluster makes no restore points.</p>`;
+  if (backup.interval_ms === 0)
+    return html`<p class="quiet">The backup is off: this cluster makes no restore points.</p>`;
   const hasPoint = backup.complete_point_ms >= 0;
   return html`
     <p class=${backup.is_outdated ? "trouble" : ""}>

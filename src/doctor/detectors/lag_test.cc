@@ -18,7 +18,7 @@ struct LagTest : ::testing::Test {
 };
 
 TEST_F(LagTest, ignores_small_lag) {
-  position.next_record = make_unread_record(900, minute_ms);
+  position.next_record = make_unread_record(900, 50'000);
   EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
@@ -47,7 +47,8 @@ TEST_F(LagTest, reports_large_lag) {
 TEST_F(LagTest, shrinking_lag_is_a_notice) {
   position.next_record = make_unread_record(900, 6 * minute_ms);
   position.first_pass_committed = 890;
-  position.commits = {{test_now_ms - 10'000, 800}, {test_now_ms, 900}};  // 10 records/s consumed, 1.7 produced
+  position.commits = {{test_now_ms - 10'000, 800}, {test_now_ms, 900}};
+  position.baseline_end = 983;  // 10 records/s consumed, 1.7 produced
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::notice);
@@ -69,14 +70,14 @@ TEST_F(LagTest, warns_before_retention_bytes_deletes_unconsumed_records) {
   // 1,000 records of 100 bytes in ten minutes, with a lag of 900 records.
   position.next_record = make_unread_record(100, 4 * minute_ms);
   topic.settings["retention.bytes"] = {.value = "200000"};
-  EXPECT_THAT(find_lag(snapshot), IsEmpty());
+  EXPECT_FALSE(has_problems(find_lag(snapshot)));
   topic.settings["retention.bytes"] = {.value = "95000"};
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::critical);
   EXPECT_THAT(found[0].remedies[0], HasSubstr("retention.bytes=190000"));
   topic.settings["segment.bytes"] = {.value = "50000"};
-  EXPECT_THAT(find_lag(snapshot), IsEmpty());
+  EXPECT_FALSE(has_problems(find_lag(snapshot)));
 }
 
 TEST_F(LagTest, reports_records_deleted_before_consumption) {
@@ -106,6 +107,48 @@ TEST_F(LagTest, warns_about_empty_group_until_it_is_abandoned) {
   EXPECT_EQ(found[0].severity, Severity::notice);
 }
 
+TEST_F(LagTest, an_old_event_time_is_no_lag) {
+  position.next_record = make_unread_record(900, 1'000);
+  position.next_record->timestamp_ms = test_now_ms - 30 * 24 * 60 * minute_ms;
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
+}
+
+TEST_F(LagTest, reports_a_growing_lag_long_before_the_threshold) {
+  position.next_record = make_unread_record(900, 40'000);
+  position.first_pass_committed = 890;
+  position.commits = {{test_now_ms - 10'000, 890}, {test_now_ms, 900}};
+  position.baseline_end = 1'000;
+  EXPECT_THAT(find_lag(snapshot), IsEmpty()) << "it works through a burst";
+  position.baseline_end = 970;
+  const Findings found = find_lag(snapshot);
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_EQ(found[0].severity, Severity::warning);
+  EXPECT_THAT(found[0].summary, HasSubstr("is falling behind"));
+}
+
+TEST_F(LagTest, a_blocked_group_has_one_finding_that_names_the_transaction) {
+  position.next_record = make_unread_record(901, 8 * minute_ms);
+  position.next_record->is_blocked = true;
+  snapshot.blocking_transactions = {{test_partition, 900, {99}, test_now_ms - 8 * minute_ms, "dead-job"}};
+  const Findings found = diagnose(snapshot);
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_EQ(found[0].severity, Severity::warning);
+  EXPECT_THAT(found[0].summary, HasSubstr("group billing"));
+  EXPECT_THAT(found[0].evidence.back(), HasSubstr("dead-job"));
+}
+
+TEST_F(LagTest, a_deleted_marker_is_no_lost_record) {
+  snapshot.add_topic("__transaction_state", 1);
+  topic.partitions[0].start = 901;
+  EXPECT_FALSE(has_problems(find_lag(snapshot)));
+}
+
+TEST_F(LagTest, what_was_not_examined_is_not_healthy) {
+  EXPECT_TRUE(is_healthy(snapshot, {}));
+  snapshot.not_examined["not authorized"].insert("topic orders");
+  EXPECT_FALSE(is_healthy(snapshot, {}));
+}
+
 TEST_F(LagTest, ignores_unassigned_topics) {
   position.next_record = make_unread_record(900, 20 * minute_ms);
   group.description.members[0].assignment.clear();
@@ -115,14 +158,12 @@ TEST_F(LagTest, ignores_unassigned_topics) {
 TEST_F(LagTest, share_group_lag_counts_only_unprocessed_records) {
   group.description.type = client::share_group_type;
   position.next_record = make_unread_record(900, 6 * minute_ms);
-  position.share_lag = 3;
+  position.lag = {3};
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_THAT(found[0].evidence[0], HasSubstr("3 records"));
   EXPECT_THAT(found[0].remedies[0], HasSubstr("any number of them can share a partition"));
   EXPECT_THAT(find_poison_records(snapshot), IsEmpty()) << "one record does not block a share group";
-  position.share_lag = 0;
-  EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 TEST_F(LagTest, ignores_dead_letter_resend_group) {
