@@ -87,6 +87,29 @@ tests:
               summary: "Group billing is lagging on topic orders by 22m 0s"
               runbook_url: https://moldau.example/docs/runbooks/consumer-lag.md
 
+  - name: one rejected batch alerts, and so does a transaction that stays open
+    interval: 1m
+    input_series:
+      - {series: 'moldau_rejected_batches_total{job="moldau", instance="a"}', values: '0x5 1x30'}
+      - {series: 'moldau_transactions_oldest_open_seconds{job="moldau", instance="a"}', values: '0+60x30'}
+    alert_rule_test:
+      - {alertname: MoldauRecordsRejected, eval_time: 4m, exp_alerts: []}
+      - alertname: MoldauRecordsRejected
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {job: moldau, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a has rejected produced records, which their producers may have dropped"
+              runbook_url: https://moldau.example/docs/doctor.md
+      - {alertname: MoldauTransactionOpen, eval_time: 9m, exp_alerts: []}
+      - alertname: MoldauTransactionOpen
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: moldau, instance: a, severity: warning}
+            exp_annotations:
+              summary: "A transaction has been open for 11m 0s, and holds up read_committed consumers"
+              runbook_url: https://moldau.example/docs/doctor.md
+
   - name: a disk that is filling up alerts, but a nearly full disk with stable usage does not
     interval: 1m
     input_series:

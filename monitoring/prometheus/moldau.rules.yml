@@ -161,6 +161,20 @@ groups:
           summary: "The clock on {{ $labels.instance }} has jumped ahead, so time-based retention is ignoring the jump"
           runbook_url: https://moldau.example/docs/operations.md#the-clock-has-jumped
 
+      - alert: MoldauRecordsRejected
+        expr: increase(moldau_rejected_batches_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has rejected produced records, which their producers may have dropped"
+          runbook_url: https://moldau.example/docs/doctor.md
+
+      - alert: MoldauTransactionOpen
+        expr: moldau_transactions_oldest_open_seconds > 600
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction has been open for {{ $value | humanizeDuration }}, and holds up read_committed consumers"
+          runbook_url: https://moldau.example/docs/doctor.md
+
       - alert: MoldauGroupBehind
         expr: max by (job, group, topic) (moldau_group_lag_seconds) > 600
         for: 10m
