@@ -49,7 +49,7 @@ class TrapWorld(World):
 
     def findings(self, *options, bootstrap=None):
         """Returns the doctor's findings about client libraries. Apache Kafka does not report clients."""
-        report = json.loads(self.moldau("doctor", "--json", *options, exit_codes=(0, 10), bootstrap=bootstrap))
+        report = json.loads(self.moldau("doctor", "--json", *options, exit_codes=(0, 10, 11), bootstrap=bootstrap))
         return [finding for finding in report["findings"] if finding["pitfall"] in table.rows()]
 
 

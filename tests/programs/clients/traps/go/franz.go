@@ -46,7 +46,15 @@ func franzSender(s settings) (sender, error) {
 }
 
 func franzRead(s settings, deliver func([]byte) bool) error {
-	client, err := franzClient(s, kgo.ConsumeTopics(s.Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	return franzConsume(s, deliver, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+}
+
+func franzFollow(s settings, deliver func([]byte) bool) error {
+	return franzConsume(s, deliver, kgo.ConsumerGroup(s.Topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+}
+
+func franzConsume(s settings, deliver func([]byte) bool, opts ...kgo.Opt) error {
+	client, err := franzClient(s, append(opts, kgo.ConsumeTopics(s.Topic))...)
 	if err != nil {
 		return err
 	}

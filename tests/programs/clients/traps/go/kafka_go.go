@@ -37,8 +37,16 @@ func kafkaGoSender(s settings) (sender, error) {
 }
 
 func kafkaGoRead(s settings, deliver func([]byte) bool) error {
-	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{s.Bootstrap}, Topic: s.Topic, IsolationLevel: kafka.ReadCommitted,
-		MaxWait: time.Second})
+	return kafkaGoConsume(s, deliver, kafka.ReaderConfig{IsolationLevel: kafka.ReadCommitted})
+}
+
+func kafkaGoFollow(s settings, deliver func([]byte) bool) error {
+	return kafkaGoConsume(s, deliver, kafka.ReaderConfig{GroupID: s.Topic, StartOffset: kafka.LastOffset})
+}
+
+func kafkaGoConsume(s settings, deliver func([]byte) bool, config kafka.ReaderConfig) error {
+	config.Brokers, config.Topic, config.MaxWait = []string{s.Bootstrap}, s.Topic, time.Second
+	reader := kafka.NewReader(config)
 	defer reader.Close()
 	for {
 		message, err := reader.ReadMessage(context.Background())

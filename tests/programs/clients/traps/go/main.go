@@ -27,6 +27,7 @@ type sender func(value string) error
 type library struct {
 	newSender func(settings) (sender, error)
 	read      func(s settings, deliver func(value []byte) (wantsMore bool)) error
+	follow    func(s settings, deliver func(value []byte) (wantsMore bool)) error
 }
 
 var errUnsupported = errors.New("unsupported")
@@ -40,8 +41,12 @@ var senders = map[settings]sender{}
 
 func run(l library, c command) (values []string, err error) {
 	switch c.Verb {
-	case "read":
-		err = l.read(c.Settings, func(value []byte) bool {
+	case "read", "follow":
+		consume := l.read
+		if c.Verb == "follow" {
+			consume = l.follow
+		}
+		err = consume(c.Settings, func(value []byte) bool {
 			values = append(values, string(value))
 			return string(value) != c.Value
 		})
@@ -58,8 +63,8 @@ func run(l library, c command) (values []string, err error) {
 }
 
 func main() {
-	l := map[string]library{"franz-go": {franzSender, franzRead}, "sarama": {saramaSender, saramaRead},
-		"kafka-go": {kafkaGoSender, kafkaGoRead}}[os.Args[1]]
+	l := map[string]library{"franz-go": {franzSender, franzRead, franzFollow}, "sarama": {saramaSender, saramaRead, saramaFollow},
+		"kafka-go": {kafkaGoSender, kafkaGoRead, kafkaGoFollow}}[os.Args[1]]
 	for input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout); ; {
 		var c command
 		if err := input.Decode(&c); err == io.EOF {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 
 	"github.com/IBM/sarama"
@@ -80,4 +81,35 @@ func saramaRead(s settings, deliver func([]byte) bool) error {
 	for deliver((<-partition.Messages()).Value) {
 	}
 	return errors.Join(partition.Close(), consumer.Close())
+}
+
+// saramaHandler passes the records of all claims to one channel.
+type saramaHandler chan []byte
+
+func (saramaHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (saramaHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+func (values saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for message := range claim.Messages() {
+		session.MarkMessage(message, "")
+		values <- message.Value
+	}
+	return nil
+}
+
+func saramaFollow(s settings, deliver func([]byte) bool) error {
+	group, err := sarama.NewConsumerGroup([]string{s.Bootstrap}, s.Topic, saramaConfig(s))
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	values := make(saramaHandler, 100000)
+	go func() {
+		for ctx.Err() == nil {
+			group.Consume(ctx, []string{s.Topic}, values)
+		}
+	}()
+	for deliver(<-values) {
+	}
+	cancel()
+	return group.Close()
 }

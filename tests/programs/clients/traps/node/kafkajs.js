@@ -28,3 +28,18 @@ export async function read(s, deliver) {
   await new Promise((resolve) => consumer.run({ autoCommit: false, eachMessage: async ({ message }) => deliver(message.value) || resolve() }));
   await consumer.disconnect();
 }
+
+export async function follow(s, deliver) {
+  const consumer = newClient(s).consumer({ groupId: s.topic, maxWaitTimeInMs: 500 });
+  await consumer.connect();
+  await consumer.subscribe({ topic: s.topic });
+  await new Promise((resolve) => consumer.run({ eachMessage: async ({ message }) => deliver(message.value) || resolve() }));
+  await consumer.disconnect();
+}
+
+let spreader;
+export async function spread(s, value) {
+  if (!spreader) await (spreader = newClient(s).producer()).connect();
+  await spreader.send({ topic: s.topic, messages: [0, 1].map((partition) => ({ partition, value })) });
+  return null;
+}

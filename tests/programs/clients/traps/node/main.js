@@ -6,9 +6,10 @@ const senders = new Map();
 
 async function run({ verb, value, settings }) {
   if (verb === "names") return library.names;
-  if (verb === "read") {
+  if (verb === "spread" || verb === "peek") return library[verb](settings, value);
+  if (verb === "read" || verb === "follow") {
     const values = [];
-    await library.read(settings, (bytes) => {
+    await library[verb](settings, (bytes) => {
       values.push(bytes.toString());
       return values.at(-1) !== value;
     });

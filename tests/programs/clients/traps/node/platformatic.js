@@ -37,3 +37,16 @@ export async function read(s, deliver) {
   for await (const message of stream) if (!deliver(message.value)) break;
   await consumer.close(true);
 }
+
+export async function follow(s, deliver) {
+  const consumer = new kafka.Consumer({ ...options(s), groupId: s.topic, maxWaitTime: 500 });
+  const stream = await consumer.consume({ topics: [s.topic], mode: "committed", fallbackMode: "latest" });
+  for await (const message of stream) if (!deliver(message.value)) break;
+  await consumer.close(true);
+}
+
+export async function peek(s) {
+  const consumer = new kafka.Consumer({ ...options(s), groupId: s.topic, maxWaitTime: 500 });
+  const stream = await consumer.consume({ topics: [s.topic], mode: "earliest", autocommit: true });
+  return [(await stream[Symbol.asyncIterator]().next()).value.value.toString()];
+}

@@ -1,4 +1,5 @@
 """Runs the commands of the trap tests with confluent-kafka, kafka-python or aiokafka: see ../README.md."""
+import contextlib
 import importlib
 import json
 import os
@@ -13,12 +14,13 @@ def run(verb, value, settings):
         return library.NAMES
     if verb == "share":
         return library.share(settings)
-    if verb == "read":
+    if verb in ("read", "follow"):
         values = []
-        for received in library.read(settings):
-            values.append(received.decode())
-            if values[-1] == value:
-                return values
+        with contextlib.closing(getattr(library, verb)(settings)) as records:
+            for received in records:
+                values.append(received.decode())
+                if values[-1] == value:
+                    return values
     key = json.dumps(settings)
     if key not in senders:
         senders[key] = library.new_sender(settings)

@@ -39,3 +39,12 @@ def read(s):
             yield wait(consumer.getone()).value
     finally:
         wait(consumer.stop())
+
+
+def follow(s):
+    consumer = wait(start(aiokafka.AIOKafkaConsumer, s["topic"], **options(s), group_id=s["topic"]))
+    try:
+        while True:
+            yield wait(consumer.getone()).value
+    finally:
+        wait(consumer.stop())

@@ -50,3 +50,10 @@ def share(s):
         consumer.acknowledge(messages[0], kafka.AcknowledgeType.ACCEPT)
         consumer.commit_sync()
         return [messages[0].value().decode(), *kafka.AcknowledgeType.__members__]
+
+
+def follow(s):
+    with contextlib.closing(kafka.Consumer(config(s, {"group.id": s["topic"]}))) as consumer:
+        consumer.subscribe([s["topic"]])
+        while True:
+            yield consumer.poll().value()

@@ -27,3 +27,9 @@ def read(s):
         consumer.assign([kafka.TopicPartition(s["topic"], 0)])
         for record in consumer:
             yield record.value
+
+
+def follow(s):
+    with contextlib.closing(kafka.KafkaConsumer(s["topic"], **options(s), group_id=s["topic"])) as consumer:
+        for record in consumer:
+            yield record.value
