@@ -265,7 +265,7 @@ task<void> Producer::send_batch(Partition& partition, BrokerPtr broker, std::sha
 }
 
 task<client_result<RecordMetadata>> Producer::send_produce_request(const Partition& partition, BrokerPtr broker,
-                                                                   const Batch& batch, Uuid topic_id) {
+                                                                   Batch& batch, Uuid topic_id) {
   protocol::ProduceRequest request;
   if (options_.transaction) request.transactional_id = options_.transaction->transactional_id;
   request.acks = options_.acks;
@@ -297,6 +297,9 @@ task<client_result<RecordMetadata>> Producer::send_produce_request(const Partiti
   std::string detail = partition_response.error_message.value_or("");
   if (!partition_response.record_errors.empty()) {
     const auto& first = partition_response.record_errors.front();
+    if (first.batch_index > 0 && first.batch_index < std::ssize(batch.callbacks) &&
+        is_definite_failure(server_error(code, "")))
+      std::swap(batch.callbacks.front(), batch.callbacks[static_cast<size_t>(first.batch_index)]);
     detail += fmt::format("{}record {} of the batch: {}", detail.empty() ? "" : "; ", first.batch_index,
                           first.batch_index_error_message.value_or("rejected"));
   }
@@ -337,8 +340,9 @@ void Producer::handle_result(Partition& partition, const std::shared_ptr<Batch>&
   // duplicate without appending it.
   bool is_outcome_unknown = error.kind != Error::Kind::server && error.kind != Error::Kind::invalid;
   is_outcome_unknown |= batch->may_be_appended;
-  if (options_.idempotent && (is_outcome_unknown || error.code == ErrorCode::out_of_order_sequence_number ||
-                              error.code == ErrorCode::invalid_producer_epoch)) {
+  const bool loses_sequence = is_outcome_unknown || error.code == ErrorCode::out_of_order_sequence_number ||
+                              error.code == ErrorCode::invalid_producer_epoch;
+  if (options_.stops_at_failure || (options_.idempotent && loses_sequence)) {
     fail_all(error);
   } else if (options_.idempotent) {
     partition.is_retry_pending = true;  // renumber later batches to close the sequence gap

@@ -45,7 +45,8 @@ struct ProducerOptions {
   size_t buffer_max_bytes = 32U << 20;  // send() waits while unacknowledged data exceeds this
   int64_t delivery_timeout_ms = 120'000;
   bool allow_auto_create = true;
-  int32_t first_sequence = 0;  // initial sequence of each partition; a new producer id may start anywhere
+  bool stops_at_failure = false;  // with idempotence, no record is written after a failed one of its partition
+  int32_t first_sequence = 0;     // initial sequence of each partition; a new producer id may start anywhere
   std::optional<TransactionalIdentity> transaction = {};
 };
 
@@ -70,7 +71,8 @@ class Producer {
   Producer(Cluster& cluster, ProducerOptions options);
   ~Producer();
 
-  // Waits for buffer space and queues a record. On error, the record was not queued and `callback` is not called.
+  // Waits for buffer space and queues a record. On error, the record was not queued and `callback` is not called. If
+  // the leader rejects a batch because of one record, that record's callback runs first.
   task<client_result<>> send(OutgoingRecord record, Callback callback = {});
   // Sends all queued records without lingering, and waits until they have completed.
   task<void> flush();
@@ -93,8 +95,8 @@ class Producer {
   task<void> prepare_retry(Partition& partition);
   task<client_result<BrokerPtr>> leader_of(const Partition& partition, const client_result<TopicPtr>& topic);
   task<void> send_batch(Partition& partition, BrokerPtr broker, std::shared_ptr<Batch> batch, Uuid topic_id);
-  task<client_result<RecordMetadata>> send_produce_request(const Partition& partition, BrokerPtr broker,
-                                                           const Batch& batch, Uuid topic_id);
+  task<client_result<RecordMetadata>> send_produce_request(const Partition& partition, BrokerPtr broker, Batch& batch,
+                                                           Uuid topic_id);
   void handle_result(Partition& partition, const std::shared_ptr<Batch>& batch,
                      const client_result<RecordMetadata>& outcome);
   void complete_batch(Partition& partition, const std::shared_ptr<Batch>& batch,

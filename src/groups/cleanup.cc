@@ -15,9 +15,10 @@ Tombstones::Tombstones(EventContext& context) : context_(context) {
   for (const InFlightAppend& entry : context.shard.in_flight) in_flight_bytes_ += entry.cleanup_bytes;
 }
 
-bool Tombstones::add(const OffsetKey& key) {
+bool Tombstones::add(const OffsetKey& key, const std::optional<CommittedOffset>& renewed) {
   if (is_full()) return false;
-  if (keys_.insert(key).second) bytes_ += tombstone_bytes(records_.emplace_back(offset_tombstone(key)));
+  if (keys_.insert(key).second)
+    bytes_ += tombstone_bytes(records_.emplace_back(renewed ? offset_record(key, *renewed) : offset_tombstone(key)));
   return true;
 }
 

@@ -20,8 +20,8 @@ class Tombstones {
   // Whether no tombstones are buffered or in flight.
   [[nodiscard]] bool is_idle() const { return in_flight_bytes_ + bytes_ == 0; }
   // Adds a tombstone for the offset. Returns false, without adding it, if the limit on in-flight bytes has been
-  // reached. Adding a key twice is harmless.
-  [[nodiscard]] bool add(const OffsetKey& key);
+  // reached. Adding a key twice is harmless. With `renewed`, it writes that value instead of a tombstone.
+  [[nodiscard]] bool add(const OffsetKey& key, const std::optional<CommittedOffset>& renewed = std::nullopt);
   // Adds the tombstones for the group's metadata records. Call this after adding the tombstones for the group's
   // offsets.
   void add(const Group& group);

@@ -88,7 +88,7 @@ def check_pitfalls(world, target):
         return [text for text in expected if text not in metrics]
 
     settle(missing_in_metrics)
-    while running:
+    while len(running) > 1:  # the healthy clients go on, or their group would have a lag
         with running.pop() as process:
             process.kill()
     start_pitfall_programs("cured")

@@ -24,7 +24,7 @@ def examples(command):
 def test_examples_get_as_far_as_connecting(world):
     """The unit tests parse the examples; this also runs each command's own checks of their values."""
     (world.directory / "moldau").symlink_to(moldau_binary().resolve())
-    for name in ("orders.jsonl", "password.txt"):
+    for name in ("orders.jsonl", "saved.jsonl", "order.bin", "password.txt"):
         (world.directory / name).write_text("x\n")
     environment = {**os.environ, "PATH": f"{world.directory}:{os.environ['PATH']}", "MOLDAU_BOOTSTRAP_SERVER": f"127.0.0.1:{world.port}"}
     lines = [line for line in examples("") if not re.search(" -b |--watch|http://", line)]

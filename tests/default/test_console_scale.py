@@ -1,6 +1,8 @@
 """The console's lists, its files and /metrics stay small. bench/console measures their cost."""
 import gzip
+import os
 import re
+import time
 import urllib.request
 
 import pytest
@@ -57,9 +59,14 @@ def test_lists(world):
 def test_metrics_are_bounded(world):
     """A scrape keeps the largest topic and the lagging group, although their names are last, and its sums are right."""
     port, topics, groups = world.node.port, [f"t{n:04}" for n in range(1020)], [f"g{n:04}" for n in range(2600)]
-    crowd.create_topics(port, topics)
-    crowd.produce(port, topics[0], 1)
+    crowd.create_topics(port, topics[-1:])
     crowd.produce(port, topics[-1], 9, age_seconds=3600)
+    world.node.stop()  # so that the records seem to have arrived an hour ago
+    for segment in world.directory.rglob(f"{topics[-1]}-0/*.log"):
+        os.utime(segment, (time.time() - 3600,) * 2)
+    world.node.start()
+    crowd.create_topics(port, topics[:-1])
+    crowd.produce(port, topics[0], 1)
     crowd.commit_offsets(port, [(group, topics[0], 1) for group in groups[:-1]] + [(groups[-1], topics[-1], 2)])
     body, coding = download(world, "/metrics")
     equal(coding, "gzip", "the content coding")

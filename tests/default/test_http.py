@@ -94,7 +94,7 @@ def test_metrics(world):
     group = {"group": "measured-group", "topic": "measured-here"}
     equal(sample(after, "moldau_group_lag_records", partition="1", **group), 31, "lag in records")
     lag = sample(after, "moldau_group_lag_seconds", partition="1", **group)
-    check(3590 < lag < time.time() - an_hour_ago / 1000 + 1, f"lag in seconds: {lag}")
+    check(0 < lag < time.time() - an_hour_ago / 1000 - 3599, f"lag in seconds, which counts from the arrival: {lag}")
     equal(sample(after, "moldau_group_lag_seconds", partition="0", **group), 0, "lag in seconds of an empty partition")
     equal(sample(after, "kafka_consumergroup_lag", consumergroup="measured-group", topic="measured-here", partition="1"), 31, "kafka_exporter lag")
     equal(sample(after, "kafka_consumergroup_lag_sum", consumergroup="measured-group", topic="measured-here"), 31, "kafka_exporter lag sum")

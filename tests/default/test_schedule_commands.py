@@ -130,7 +130,7 @@ def test_missing_permissions(world):
     moldau(world, "acl add ANONYMOUS write --topic later")
     eventually(lambda: as_json(world, "topic describe later")["settings"] is None, "access to the configs is denied")
     produce_pending(world, 1, 2)
-    equal(as_json(world, "doctor")["schedules"], [{"topic": "later", "waiting": 3, "due": 0, "next_due_ms": IN_2100}], "schedules in the doctor's report")
+    equal(as_json(world, "doctor", codes=(11,))["schedules"], [{"topic": "later", "waiting": 3, "due": 0, "next_due_ms": IN_2100}], "schedules in the doctor's report")
     check("TOPIC_AUTHORIZATION_FAILED" in moldau(world, "topic cancel later --all", codes=(1,)).stderr, "no reason is given")
 
 

@@ -83,8 +83,8 @@ std::string broker_line(const ClusterHealth& health) {
 std::string health_summary(const ClusterReport& report, const ClusterHealth& health) {
   if (!report.controller_id) return "has no active controller, so this report may be stale";
   if (health.affects_clients()) return "is unavailable to some producers or consumers";
-  return health.is_healthy() ? "is available, but is missing controllers"
-                             : "is available, but is missing brokers or replicas";
+  return fmt::format("{} missing {}", report.may_hide_topics ? "is" : "is available, but is",
+                     health.is_healthy() ? "controllers" : "brokers or replicas");
 }
 
 boost::json::array partitions_json(const std::vector<TopicPartition>& partitions) {
@@ -106,7 +106,8 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
                                             : fmt::format("  {:<18}{} (moldau cluster reassign --list)\n", "moving",
                                                           pluralize(report.reassignments.size(), "partition"));
   if (health.is_healthy() && report.controller_id && report.unresponsive_voters.empty())
-    return fmt::format("Cluster {} is healthy: {}, {}, controller {}.\n", report.cluster.id,
+    return fmt::format("Cluster {} {}: {}, {}, controller {}.\n", report.cluster.id,
+                       report.may_hide_topics ? "shows no problem" : "is healthy",
                        pluralize(health.live_brokers.size(), "broker"), topic_summary, *report.controller_id) +
            reassignment_line;
   std::string text = fmt::format("Cluster {} {}.\n", report.cluster.id, health_summary(report, health));
@@ -129,7 +130,9 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
 
 boost::json::object health_json(const ClusterReport& report, const ClusterHealth& health) {
   return {{"cluster", report.cluster.id},
-          {"healthy", health.is_healthy() && report.controller_id.has_value() && report.unresponsive_voters.empty()},
+          {"healthy", health.is_healthy() && report.controller_id.has_value() && report.unresponsive_voters.empty() &&
+                          !report.may_hide_topics},
+          {"may_hide_topics", report.may_hide_topics},
           {"clients_hurt", health.affects_clients()},
           {"controller", report.controller_id ? boost::json::value(*report.controller_id) : nullptr},
           {"brokers", boost::json::object{{"up", ids_json(health.live_brokers)},

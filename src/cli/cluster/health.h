@@ -20,8 +20,12 @@ struct ClusterReport {
   std::map<std::string, int64_t> min_insync_replicas;  // by topic
   std::vector<client::Reassignment> reassignments;     // sorted by partition
   std::optional<int32_t> controller_id;                // null if no controller responds
-  std::vector<int32_t> unresponsive_voters;            // voters that have stopped fetching from the leader
+  bool may_hide_topics = false;
+  std::vector<int32_t> unresponsive_voters;  // voters that have stopped fetching from the leader
 };
+
+inline constexpr const char* hidden_topics_note =
+    "Topics may be hidden, because you are not authorized to describe all of them.\n";
 
 struct ClusterHealth {
   std::vector<int32_t> live_brokers;

@@ -11,6 +11,7 @@ static task<client::client_result<ClusterReport>> collect_cluster_report(client:
   ClusterReport report;
   MOLDAU_CO_TRY(report.cluster, co_await client::describe_cluster(cluster));
   MOLDAU_CO_TRY(report.topics, co_await cluster.all_topics());
+  report.may_hide_topics = co_await client::may_hide_topics(cluster);
   std::vector<std::string> names;
   for (const auto& topic : report.topics) names.push_back(topic.name);
   constexpr const char* setting = "min.insync.replicas";
@@ -41,8 +42,9 @@ static task<ExitCode> show_status(const Context& context, client::Cluster& clust
   if (context.is_json)
     print_json(health_json(*report, health));
   else
-    print(health_text(*report, health));
-  co_return health.affects_clients() || !report->controller_id ? ExitCode::failed : ExitCode::ok;
+    print(health_text(*report, health) + (report->may_hide_topics ? hidden_topics_note : ""));
+  if (health.affects_clients() || !report->controller_id) co_return ExitCode::failed;
+  co_return report->may_hide_topics ? ExitCode::not_examined : ExitCode::ok;
 }
 
 void add_cluster_status(Command cluster, Context& context) {

@@ -59,6 +59,12 @@ task<client_result<ClusterDescription>> describe_cluster(Cluster& cluster) {
   co_return description;
 }
 
+task<bool> may_hide_topics(Cluster& cluster) {
+  const auto response = co_await cluster.metadata(std::vector<std::string>(1, "__moldau_permission_check"));
+  co_return response && !response->topics.empty() &&
+      response->topics.front().error_code == ErrorCode::topic_authorization_failed;
+}
+
 static std::vector<QuorumReplica> quorum_replicas(const std::vector<DescribeQuorumResponse::ReplicaState>& states) {
   std::vector<QuorumReplica> replicas;
   for (const auto& state : states)

@@ -10,6 +10,10 @@ namespace moldau::doctor {
 // Whether the partition is assigned to a member of the group.
 [[nodiscard]] bool is_assigned(const GroupSnapshot& group, const client::TopicPartition& partition);
 
+[[nodiscard]] bool is_faust_at_gap(const GroupSnapshot& group, const ConsumerPosition& position);
+inline constexpr const char* faust_remedy =
+    "Faust stops committing at a gap in the offsets, as compaction leaves, although it goes on processing. Restart it";
+
 struct ConsumerStall {
   int64_t since_ms = -1;  // when the stall began, as far back as the lookback window shows
   size_t rejoins = 0;     // number of times that members left and rejoined during the stall

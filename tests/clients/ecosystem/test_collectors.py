@@ -157,10 +157,14 @@ TELEGRAF = "1.37.2"
 TELEGRAF_PLUGINS = "custom,inputs.exec,inputs.kafka_consumer,outputs.file,outputs.kafka,parsers.influx,serializers.influx"
 
 
+def install_telegraf():
+    module = "github.com/influxdata/telegraf"
+    return install.go_program(f"{module}/cmd/telegraf", module, f"v{TELEGRAF}", TELEGRAF_PLUGINS)
+
+
 @program("Telegraf", TELEGRAF, "collector", "produces metrics and consumes them in a group")
 def test_telegraf(world):
-    module = "github.com/influxdata/telegraf"
-    telegraf = install.go_program(f"{module}/cmd/telegraf", module, f"v{TELEGRAF}", TELEGRAF_PLUGINS)
+    telegraf = install_telegraf()
     agent = """
         [agent]
         interval = "200ms"

@@ -47,23 +47,28 @@ def count_words(node, application, end, *args):
 SPARK = "4.3.0"
 
 
+def spark_jars():
+    """Installs Spark's Kafka connector, and returns its jars, separated by commas."""
+    connector = INSTALLED / f"spark-sql-kafka-{SPARK}"
+    maven.download(connector, f"org.apache.spark:spark-sql-kafka-0-10_2.13:{SPARK}")
+    return ",".join(map(str, (connector / "lib").glob("*.jar")))
+
+
 @program("Spark Structured Streaming", SPARK, "processing",
          "counts the words of a topic, is killed, and resumes from its checkpoint")
 def test_spark(world):
-    connector = INSTALLED / f"spark-sql-kafka-{SPARK}"
-    maven.download(connector, f"org.apache.spark:spark-sql-kafka-0-10_2.13:{SPARK}")
-    jars = ",".join(map(str, (connector / "lib").glob("*.jar")))
+    jars = spark_jars()
     with world.start_node() as node, python_application(world, "spark_words", f"pyspark=={SPARK}") as application:
         count_words(node, application, application.kill, node.bootstrap, jars, world.directory / "checkpoints")
 
 
 FAUST = "0.15.3"
+FAUST_PACKAGES = (f"faust-streaming=={FAUST}", "aiokafka==0.14.0")
 
 
 @program("Faust", FAUST, "processing", "counts the words of a topic, is restarted, and resumes from its changelog")
 def test_faust(world):
-    requirements = (f"faust-streaming=={FAUST}", "aiokafka==0.14.0")
-    with world.start_node() as node, python_application(world, "faust_words", *requirements) as application:
+    with world.start_node() as node, python_application(world, "faust_words", *FAUST_PACKAGES) as application:
         count_words(node, application, application.stop, node.bootstrap)
     return "pin `aiokafka` to 0.14: newer versions lack a function that Faust calls"
 
