@@ -317,9 +317,14 @@ def new_certificates(soak):
 @without_outage
 def added_partitions(soak):
     for topic in workload.GROWING_TOPICS:
-        if soak.applications.partitions[topic] < MAX_PARTITIONS:
+        added = soak.applications.partitions[topic]
+        if added < MAX_PARTITIONS:
+            soak.site.run(f"moldau consume {topic} --group stopped -n 1")
             soak.site.run(f"moldau topic add-partitions {topic} -n 1 -y")
             soak.applications.partitions[topic] += 1
+            eventually(lambda: (added, 0) in {(each["partition"], each["committed"]) for each in soak.site.query("group describe stopped")["partitions"]},
+                       f"a stopped group begins {topic}-{added} at offset 0")
+            soak.site.run("moldau group delete stopped -y")
 
 
 @event

@@ -12,7 +12,7 @@ from tests.soak.known import FAILED_PROCEDURE, KNOWN_FAILURES, NO_RECOVERY, NO_S
 from tests.soak.monitor import Monitor
 
 CRASH, LASTING_ALARM, IDLE_CHECK = "crash", "lasting alarm", "idle check"
-UNAUTHORIZED_ACCESS, INCOMPLETE_BACKUP = "unauthorized access", "incomplete backup"
+UNAUTHORIZED_ACCESS, INCOMPLETE_BACKUP, WRONG_COUNT = "unauthorized access", "incomplete backup", "wrong count"
 
 # The manual's longest failover takes 30 s. The rest is for the clients' timeouts and backoffs.
 WRITE_SECONDS = 60
@@ -260,10 +260,17 @@ class Soak:
         self.expect(NO_SERVICE, applications.busy_consumers)
         self.logs = {topic: applications.read(topic) for topic in workload.TOPICS}
         applications.kill()
+        self.expect(WRONG_COUNT, lambda: self.miscounted_partitions("totals"))
         self.report_all(anomalies.violations(applications.clients, applications.events, self.logs))
         self.expect(INCOMPLETE_BACKUP, lambda: self.site.missing_from_backup(workload.TOPICS))
         self.occasions = anomalies.occasions(self.site.layout, applications.events, self.logs) | self.site.verify_store()
         self.report_all((IDLE_CHECK, f"there were no {name}") for name, count in self.occasions.items() if count <= 0)
+
+    def miscounted_partitions(self, topic):
+        """Compares the count of `topic describe` with what a consumer gets."""
+        counts = {each["partition"]: each["records"] for each in self.site.query(f"topic describe {topic}")["partitions"]}
+        return [f"{topic}-{partition} has {len(records)} records, not {counts[partition]}"
+                for partition, records in self.applications.read(topic).items() if len(records) != counts[partition]]
 
     def check_flushed_records(self):
         self.applications.stop_writers()
