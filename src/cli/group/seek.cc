@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "cli/commands.h"
+#include "cli/positions.h"
 #include "cli/session.h"
 #include "cli/units.h"
 #include "tooling/seek_plan.h"
@@ -111,12 +112,8 @@ void add_group_seek(Command group, Context& context) {
     if (!target) return ExitCode::usage;
     std::vector<tooling::PartitionList> partition_lists;
     for (const std::string& topic : options->topics) {
-      auto list = tooling::parse_partition_list(topic);
-      if (!list) {
-        print_error(context, fmt::format("invalid topic or partition list '{}'", topic),
-                    "Use --topic orders or --topic orders:0,2,5-7");
-        return ExitCode::usage;
-      }
+      auto list = parse_topic_argument(topic, "");
+      if (!list) return fail_with(context, list.error());
       partition_lists.push_back(std::move(*list));
     }
     return run_with_cluster(
