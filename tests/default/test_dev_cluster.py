@@ -85,6 +85,16 @@ def test_doctor_without_records():
             cluster.fault("clear")
 
 
+def test_killed_while_starting():
+    with subprocess.Popen([moldau_binary(), "dev", "--nodes", "3"], stdout=subprocess.PIPE) as supervisor:
+        children = pathlib.Path(f"/proc/{supervisor.pid}/task/{supervisor.pid}/children")
+        while supervisor.poll() is None and not children.read_text():
+            pass
+        supervisor.kill()
+        supervisor.communicate(timeout=TIMEOUT)  # the nodes keep the pipe open for as long as they run
+        equal(supervisor.returncode, -9, "the exit code of the supervisor")
+
+
 def test_bad_input(world):
     check("has no faults on demand" in moldau(world, "fault lose Produce", code=1).stderr, "a server refuses faults")
     for arguments in ("--topic orders:0", "--nodes 3 --override log.dirs=/tmp/x", "--console --override moldau.http.listener=",

@@ -281,6 +281,7 @@ ExitCode supervise_dev(Context context, const DevOptions& options, const fs::pat
                 "Leave out the override of moldau.http.listener");
     return ExitCode::usage;
   }
+  cluster->supervisor_pid = getpid();
   cluster->node_count = options.nodes;
   DevSupervisor supervisor(*cluster, directory, *std::move(sources), parent);
   if (const auto exit_code = supervisor.run_until_ready()) return *exit_code;

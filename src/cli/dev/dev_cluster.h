@@ -42,6 +42,7 @@ struct DevFault {
 struct DevCluster {
   static constexpr int32_t max_nodes = 9;
 
+  int32_t supervisor_pid;  // it may have been killed before a node can ask for its parent
   int32_t node_count;
   std::array<DevNode, max_nodes> nodes;  // node ids start at 1
   std::array<DevFault, 32> faults;

@@ -37,7 +37,6 @@ static std::jthread exit_with_parent(fs::path directory, pid_t parent) {
 }
 
 ExitCode run_dev_node(const fs::path& directory, int32_t node_id, const ConfigSource& source) {
-  const pid_t supervisor = getppid();
   DevCluster* cluster = DevCluster::open(directory);
   auto config = load_config(source);
   if (cluster == nullptr || !config) return ExitCode::usage;
@@ -57,8 +56,8 @@ ExitCode run_dev_node(const fs::path& directory, int32_t node_id, const ConfigSo
       fmt::print(stderr, "moldau: cannot listen on port {} for HTTP\n", *port);
       _exit(std::to_underlying(ExitCode::failed));
     }
-    return std::make_shared<std::pair<std::shared_ptr<void>, std::jthread>>(std::move(server),
-                                                                            exit_with_parent(directory, supervisor));
+    return std::make_shared<std::pair<std::shared_ptr<void>, std::jthread>>(
+        std::move(server), exit_with_parent(directory, cluster->supervisor_pid));
   };
   options.on_ready = [&shared = cluster->nodes.at(static_cast<size_t>(node_id - 1))](server::Node& node) {
     node.listeners()->addresses.front().to_string().copy(shared.address.data(), shared.address.size() - 1);
