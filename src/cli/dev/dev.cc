@@ -225,40 +225,43 @@ class DevSupervisor {
   sigset_t signals_{};
 };
 
-// Returns once every node knows a leader for each partition, because a client may ask any of them.
-task<client::client_result<>> create_dev_topics(client::Cluster& cluster, const std::vector<client::NewTopic>& topics,
-                                                int32_t node_count) {
+// Returns once the broker knows all nodes, and a leader for each partition of the topics.
+task<client::client_result<>> await_dev_metadata(client::Cluster& cluster, client::BrokerPtr broker,
+                                                 std::span<const client::NewTopic> topics, int32_t node_count) {
   protocol::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   request.topics.emplace();
-  for (const client::NewTopic& topic : topics) {
-    MOLDAU_CO_CHECK(co_await client::create_topic(cluster, topic));
-    request.topics->emplace_back().name = topic.name;
-  }
+  for (const client::NewTopic& topic : topics) request.topics->emplace_back().name = topic.name;
   const auto is_served = [](const auto& topic) {
     return !topic.partitions.empty() &&
            std::ranges::all_of(topic.partitions, [](const auto& partition) { return partition.leader_id >= 0; });
   };
+  for (const int64_t deadline_us = cluster.retry_deadline_us(); runtime::Shard::current().now_us() < deadline_us;) {
+    MOLDAU_CO_TRY(const auto response, co_await broker->call<protocol::MetadataResponse>(request));
+    if (std::ssize(response.message.brokers) == node_count && std::ranges::all_of(response.message.topics, is_served))
+      co_return client::client_result<>{};
+    co_await runtime::sleep_ms(2);
+  }
+  co_return fail(client::Error{.kind = client::Error::Kind::timed_out,
+                               .message = "the nodes have not learned of each other and of the topics in time"});
+}
+
+// A client may ask any node, so all must know the topics.
+task<client::client_result<>> create_dev_topics(client::Cluster& cluster, const std::vector<client::NewTopic>& topics,
+                                                int32_t node_count) {
+  MOLDAU_CO_TRY(const client::BrokerPtr first, co_await cluster.any_broker());
+  MOLDAU_CO_CHECK(co_await await_dev_metadata(cluster, first, {}, node_count));
+  for (const client::NewTopic& topic : topics) MOLDAU_CO_CHECK(co_await client::create_topic(cluster, topic));
   MOLDAU_CO_TRY(const auto metadata, co_await cluster.metadata(std::vector<std::string>()));
-  for (const auto& node : metadata.brokers)
-    for (const int64_t deadline_us = cluster.retry_deadline_us(); runtime::Shard::current().now_us() < deadline_us;) {
-      MOLDAU_CO_TRY(const client::BrokerPtr broker, co_await cluster.broker(node.node_id));
-      MOLDAU_CO_TRY(const auto response, co_await broker->call<protocol::MetadataResponse>(request));
-      if (std::ssize(response.message.brokers) == node_count && std::ranges::all_of(response.message.topics, is_served))
-        break;
-      co_await runtime::sleep_ms(2);
-    }
+  for (const auto& node : metadata.brokers) {
+    MOLDAU_CO_TRY(const client::BrokerPtr broker, co_await cluster.broker(node.node_id));
+    MOLDAU_CO_CHECK(co_await await_dev_metadata(cluster, broker, topics, node_count));
+  }
   co_return client::client_result<>{};
 }
 
 task<ExitCode> prepare_dev_cluster(const Context& context, const std::vector<client::NewTopic>& topics,
                                    int32_t node_count, client::Cluster& cluster) {
-  // The node that is asked may not have heard of the last one yet.
-  for (const int64_t deadline_us = cluster.retry_deadline_us(); runtime::Shard::current().now_us() < deadline_us;) {
-    const auto metadata = co_await cluster.metadata(std::vector<std::string>());
-    if (!metadata || std::ssize(metadata->brokers) == node_count) break;
-    co_await runtime::sleep_ms(2);
-  }
   const auto created = co_await create_dev_topics(cluster, topics, node_count);
   co_return created ? ExitCode::ok : fail_with(context, created.error());
 }
