@@ -12,6 +12,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.command import as_json, moldau, run
 from tests.harness.dev_cluster import DevCluster
+from tests.harness.messages import call
 from tests.harness.node import ROOT, moldau_binary
 
 pytestmark = pytest.mark.moldau_only("starts the moldau binary directly")
@@ -83,6 +84,24 @@ def test_doctor_without_records():
             cluster.fault(f"{fault} --always")
             check("cannot read its records" in moldau(cluster, "doctor", code=11).stdout, f"the doctor notices {fault}")
             cluster.fault("clear")
+
+
+def test_every_error():
+    """Clients retry many errors in silence, so these requests are sent by hand."""
+    partitions = {"topics": [{"name": "orders", "partitions": [{}]}]}
+    requests = {"Produce": (9, {"acks": 1, "topicData": [{"name": "orders", "partitionData": [{}]}]}),
+                "Fetch": (12, {"topics": [{"topic": "orders", "partitions": [{}]}]}),
+                "ListOffsets": (6, partitions), "OffsetCommit": (8, partitions), "TxnOffsetCommit": (3, partitions), "OffsetFetch": (7, {}),
+                "ShareGroupHeartbeat": (1, {}), "ShareFetch": (1, {}), "ShareAcknowledge": (1, {})}
+    with DevCluster("--topic", "orders") as cluster:
+        refusal = cluster.fault("error Metadata NOT_CONTROLLER", code=2).stderr
+        apis = refusal.split("Use one of ")[1].strip().rstrip(".").split(", ")
+        check(set(requests) <= set(apis), f"the APIs that take an error: {apis}")
+        for api in apis:
+            cluster.fault(f"error {api} POLICY_VIOLATION")
+            port, request = int(cluster.bootstrap.split(":")[1]), requests.get(api, (1, {}))
+            equal(["POLICY_VIOLATION" in str(call(port, api, *request)) for _ in range(2)], [True, False],
+                  f"whether two responses to {api} have the error")
 
 
 def test_killed_while_starting():
