@@ -25,8 +25,7 @@ struct FetchedPartition {
   bool is_throttled = false;         // the records count against the leader's replication throttle
   bool completes_fetch = false;      // respond immediately, e.g. for an error or a diverging epoch
   int64_t last_transaction_ms = -1;  // see FetchOptions::finds_transactions; -1 if none is known
-  bool has_aborted_records =
-      false;  // likewise: with read_uncommitted, aborted records are in this response or follow it
+  bool has_aborted_records = false;  // likewise: a read_uncommitted consumer is near aborted records
 };
 
 // Turns the result into an error.

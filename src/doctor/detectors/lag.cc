@@ -178,8 +178,7 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
   if (lag.has_assumed_position)
     finding.evidence.emplace_back(
         "It has never committed an offset in a partition that it reads, so the lag may be larger. Check whether it "
-        "fails "
-        "on that partition's first record");
+        "fails on that partition's first record");
   if (lag.is_faust_at_gap)
     finding.remedies = {faust_remedy};
   else if (has_members && group.is_share_group())
