@@ -12,7 +12,7 @@ from tests.harness.node import PROGRAMS, ROOT, moldau_binary
 from tests.harness.share_groups import deliveries, start_from_earliest
 
 PITFALL_PROGRAMS = ROOT / "examples" / "pitfalls"
-HAS_FINDINGS = 10  # the exit code
+HAS_PROBLEMS, NOT_EXAMINED = 10, 11  # exit codes
 
 # Text that differs by target, because Moldau exposes details that Apache Kafka does not.
 TARGET_SPECIFIC = {"oversized records": {"moldau": "Client ids that write batches of this size: rdkafka", "kafka": "To identify the producer"}}
@@ -37,7 +37,8 @@ def run_doctor(bootstrap, *options):
     result = subprocess.run([moldau_binary(), "doctor", "--json", "-b", bootstrap, *options], capture_output=True, text=True, timeout=TIMEOUT)
     check(result.stdout, f"moldau doctor exited with code {result.returncode}: {result.stderr}")
     report = json.loads(result.stdout)
-    equal(result.returncode, HAS_FINDINGS if report["findings"] else 0, "the exit code")
+    has_problems = any(finding["severity"] != "notice" for finding in report["findings"])
+    equal(result.returncode, HAS_PROBLEMS if has_problems else NOT_EXAMINED if report["not_examined"] else 0, f"the exit code for {report}")
     return report
 
 
