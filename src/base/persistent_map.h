@@ -3,6 +3,7 @@
 //
 // The metadata image consists of such maps, so an image of ten thousand topics costs only a few hundred bytes more than
 // its predecessor. Shared nodes are immutable, so threads may read and change their own copies concurrently.
+// An insertion changes unshared nodes in place, so a series of them copies each node at most once.
 // Implemented as an AVL tree, whose height is below 1.45 log2(size).
 #pragma once
 
@@ -19,7 +20,7 @@ namespace moldau {
 template <class Key, class Value, class Less = std::less<>>
 class PersistentMap {
   struct Node;
-  using NodePtr = std::shared_ptr<const Node>;
+  using NodePtr = std::shared_ptr<Node>;
   struct Node {
     std::pair<const Key, Value> entry;
     NodePtr left;
@@ -78,6 +79,11 @@ class PersistentMap {
   // Returns null if the key does not exist. The value lives as long as any map that contains it.
   template <class Lookup>
   [[nodiscard]] const Value* find(const Lookup& key) const {
+    const value_type* entry = find_entry(key);
+    return entry == nullptr ? nullptr : &entry->second;
+  }
+  template <class Lookup>
+  [[nodiscard]] const value_type* find_entry(const Lookup& key) const {
     const Node* node = root_.get();
     while (node != nullptr) {
       if (Less{}(key, node->entry.first)) {
@@ -85,7 +91,7 @@ class PersistentMap {
       } else if (Less{}(node->entry.first, key)) {
         node = node->right.get();
       } else {
-        return &node->entry.second;
+        return &node->entry;
       }
     }
     return nullptr;
@@ -97,8 +103,7 @@ class PersistentMap {
 
   // Returns true if the key is new, false if its value was replaced.
   bool insert_or_assign(Key key, Value value) {
-    bool is_new = true;
-    root_ = insert_node(root_, {std::move(key), std::move(value)}, is_new);
+    const bool is_new = insert_node(root_, {std::move(key), std::move(value)});
     if (is_new) ++size_;
     return is_new;
   }
@@ -148,7 +153,7 @@ class PersistentMap {
 
   // Not inlined: inlined copies of these two functions accounted for a tenth of this library's code size.
   [[gnu::noinline]] static NodePtr make_node(const value_type& entry, NodePtr left, NodePtr right) {
-    return std::make_shared<const Node>(entry, std::move(left), std::move(right));
+    return std::make_shared<Node>(entry, std::move(left), std::move(right));
   }
   [[gnu::noinline]] static NodePtr rebalance(const value_type& entry, NodePtr left, NodePtr right) {
     const int balance_factor = height_of(left) - height_of(right);
@@ -168,15 +173,43 @@ class PersistentMap {
     }
     return make_node(entry, std::move(left), std::move(right));
   }
-  static NodePtr insert_node(const NodePtr& node, value_type&& entry, bool& is_new) {
-    if (!node) return std::make_shared<const Node>(std::move(entry), nullptr, nullptr);
-    if (Less{}(entry.first, node->entry.first))
-      return rebalance(node->entry, insert_node(node->left, std::move(entry), is_new), node->right);
-    if (Less{}(node->entry.first, entry.first))
-      return rebalance(node->entry, node->left, insert_node(node->right, std::move(entry), is_new));
-    is_new = false;
-    return std::make_shared<const Node>(std::move(entry), node->left, node->right);
+  // Gives the caller a node that nobody else can see. Its parent must be such a node already.
+  static Node& unshare(NodePtr& node) {
+    if (node.use_count() > 1) node = make_node(node->entry, node->left, node->right);
+    (void)NodePtr(node);  // unlike use_count(), this synchronizes with a thread that has just released the node
+    return *node;
   }
+
+  static void update_height(Node& node) { node.height = 1 + std::max(height_of(node.left), height_of(node.right)); }
+
+  // Replaces `node` with its child on the side `up`.
+  static void rotate(NodePtr& node, NodePtr Node::* up, NodePtr Node::* down) {
+    NodePtr child = std::move(unshare(node).*up);
+    (*node).*up = std::move(unshare(child).*down);
+    update_height(*node);
+    (*child).*down = std::move(node);
+    update_height(*child);
+    node = std::move(child);
+  }
+
+  static bool insert_node(NodePtr& node, value_type&& entry) {
+    const bool is_left = node && Less{}(entry.first, node->entry.first);
+    if (!node || (!is_left && !Less{}(node->entry.first, entry.first))) {
+      const bool is_new = !node;
+      node = std::make_shared<Node>(std::move(entry), is_new ? nullptr : node->left, is_new ? nullptr : node->right);
+      return is_new;
+    }
+    const auto grown = is_left ? &Node::left : &Node::right;
+    const auto other = is_left ? &Node::right : &Node::left;
+    NodePtr& child = unshare(node).*grown;
+    const bool is_new = insert_node(child, std::move(entry));
+    update_height(*node);
+    if (child->height - height_of((*node).*other) <= 1) return is_new;
+    if (height_of((*child).*grown) < height_of((*child).*other)) rotate(child, other, grown);
+    rotate(node, grown, other);
+    return is_new;
+  }
+
   template <class Lookup>
   static NodePtr erase_node(const NodePtr& node, const Lookup& key) {
     if (Less{}(key, node->entry.first)) return rebalance(node->entry, erase_node(node->left, key), node->right);

@@ -19,9 +19,15 @@ void BrokerTopics::update(const metadata::MetadataImage& before, const metadata:
     const metadata::Topic* old = before.find_topic(id);
     const metadata::Topic* current = after.image->find_topic(id);
     for (const int32_t index : change.partitions) {
-      if (const metadata::Partition* partition = old == nullptr ? nullptr : old->find(index)) count(id, *partition, -1);
-      if (const metadata::Partition* partition = current == nullptr ? nullptr : current->find(index))
-        count(id, *partition, 1);
+      const metadata::Partition* from = old == nullptr ? nullptr : old->find(index);
+      const metadata::Partition* to = current == nullptr ? nullptr : current->find(index);
+      if (from == nullptr || to == nullptr || from->replicas != to->replicas) {
+        if (from != nullptr) count(id, *from, -1);
+        if (to != nullptr) count(id, *to, 1);
+      } else if (from->leader != to->leader) {
+        count(leaders_, from->leader, id, -1);
+        count(leaders_, to->leader, id, 1);
+      }
     }
   }
 }

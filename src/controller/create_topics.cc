@@ -184,6 +184,7 @@ ControllerResult<CreateTopicsResponse> Controller::handle(const CreateTopicsRequ
   const metadata::TopicConfig defaults = metadata::topic_defaults(
       metadata::broker_layers(*options_.config.static_config, current, options_.config.node_id).effective);
   metadata::ScheduleRules schedules(current, defaults);
+  const auto default_configs = metadata::describe_new_topic({}, options_.config, current);
   const auto create = [&](const CreatableTopic& topic) -> result<TopicResult, ApiError> {
     if (auto error = check_name(current, topic.name)) return fail(std::move(*error));
     MOLDAU_TRY(metadata::ConfigMap configs, requested_configs(topic));
@@ -204,7 +205,8 @@ ControllerResult<CreateTopicsResponse> Controller::handle(const CreateTopicsRequ
     created.error_message = std::nullopt;
     created.num_partitions = static_cast<int32_t>(partitions.size());
     created.replication_factor = static_cast<int16_t>(partitions.front().replicas.size());
-    created.configs = metadata::describe_new_topic(configs, options_.config, current);
+    created.configs =
+        configs.empty() ? default_configs : metadata::describe_new_topic(configs, options_.config, current);
     auto records = records_of(current, topic.name, created.topic_id, configs, partitions);
     outcome.records.insert(outcome.records.end(), std::make_move_iterator(records.begin()),
                            std::make_move_iterator(records.end()));

@@ -50,6 +50,7 @@ class MetadataDelta {
   [[nodiscard]] result<void, std::string> apply(const MetadataRecord& record);
 
   [[nodiscard]] const MetadataChanges& changes() const { return changes_; }
+  [[nodiscard]] MetadataChanges take_changes() { return std::move(changes_); }
   // Returns the image with all records applied. The parameters describe the last record.
   [[nodiscard]] MetadataImagePtr finish(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms);
 

@@ -55,6 +55,7 @@ Topic* MetadataDelta::mutable_topic(const Uuid& id) {
 
 void MetadataDelta::flush_mutable_topics() {
   for (auto& [id, topic] : mutable_topics_) {
+    if (image_.find_topic(id) == topic.get()) continue;  // it is new
     image_.topics_by_name.insert_or_assign(topic->name, topic);
     image_.topics_by_id.insert_or_assign(id, topic);
   }

@@ -39,7 +39,7 @@ MetadataLoader::MetadataLoader(MetadataImagePtr initial_image)
 void MetadataLoader::flush_delta(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms) {
   if (!delta_) delta_.emplace(stable_image_);
   stable_image_ = delta_->finish(last_offset, epoch, timestamp_ms);
-  changes_ = merge_changes(std::move(changes_), delta_->changes());
+  changes_ = changes_.empty() ? delta_->take_changes() : merge_changes(std::move(changes_), delta_->changes());
   delta_.reset();
 }
 

@@ -56,15 +56,19 @@ MetadataRecord controller_record(const RegisteredController& controller) {
 }
 
 MetadataRecords snapshot_records(const MetadataImage& image) {
-  const MetadataVersion& version = image.metadata_version();
   MetadataRecords records;
-  records.reserve(image.features.size() + image.topics_by_id.size() + image.partition_count + image.acls.size() + 16);
+  for_each_snapshot_record(image, [&records](MetadataRecord record) { records.push_back(std::move(record)); });
+  return records;
+}
+
+void for_each_snapshot_record(const MetadataImage& image, const std::function<void(MetadataRecord)>& add) {
+  const MetadataVersion& version = image.metadata_version();
 
   const auto feature = [&](const std::string& name, int16_t level) {
     protocol::FeatureLevelRecord record;
     record.name = name;
     record.feature_level = level;
-    records.push_back({std::move(record), 0});
+    add({std::move(record), 0});
   };
   // metadata.version must come first, because it determines how to read the other records.
   for (const auto& [name, level] : image.features)
@@ -74,19 +78,19 @@ MetadataRecords snapshot_records(const MetadataImage& image) {
   if (image.zk_migration_state) {
     protocol::ZkMigrationStateRecord record;
     record.zk_migration_state = *image.zk_migration_state;
-    records.push_back({std::move(record), 0});
+    add({std::move(record), 0});
   }
 
-  for (const auto& [id, broker] : image.brokers) records.push_back(broker_record(*broker, version));
+  for (const auto& [id, broker] : image.brokers) add(broker_record(*broker, version));
   if (version.has_controller_registration())
-    for (const auto& [id, controller] : image.controllers) records.push_back(controller_record(*controller));
+    for (const auto& [id, controller] : image.controllers) add(controller_record(*controller));
 
   for (const auto& [id, topic] : image.topics_by_id) {
     protocol::TopicRecord record;
     record.name = topic->name;
     record.topic_id = id;
-    records.push_back({std::move(record), 0});
-    for (const Partition& partition : topic->partitions) records.push_back(partition_record(id, partition, version));
+    add({std::move(record), 0});
+    for (const Partition& partition : topic->partitions) add(partition_record(id, partition, version));
   }
 
   for (const auto& [resource, configs] : image.configs) {
@@ -96,7 +100,7 @@ MetadataRecords snapshot_records(const MetadataImage& image) {
       record.resource_name = resource.name;
       record.name = name;
       record.value = value;
-      records.push_back({std::move(record), 0});
+      add({std::move(record), 0});
     }
   }
 
@@ -107,7 +111,7 @@ MetadataRecords snapshot_records(const MetadataImage& image) {
       record.key = key;
       record.value = value;
       record.remove = false;
-      records.push_back({std::move(record), 0});
+      add({std::move(record), 0});
     }
   }
 
@@ -116,7 +120,7 @@ MetadataRecords snapshot_records(const MetadataImage& image) {
     record.broker_id = -1;
     record.broker_epoch = -1;
     record.next_producer_id = image.next_producer_id;
-    records.push_back({std::move(record), 0});
+    add({std::move(record), 0});
   }
 
   for (const auto& [id, acl] : image.acls) {
@@ -129,7 +133,7 @@ MetadataRecords snapshot_records(const MetadataImage& image) {
     record.host = acl.host;
     record.operation = acl.operation;
     record.permission_type = acl.permission_type;
-    records.push_back({std::move(record), 0});
+    add({std::move(record), 0});
   }
 
   for (const auto& [key, credential] : image.scram_credentials) {
@@ -140,7 +144,7 @@ MetadataRecords snapshot_records(const MetadataImage& image) {
     record.stored_key = credential.stored_key;
     record.server_key = credential.server_key;
     record.iterations = credential.iterations;
-    records.push_back({std::move(record), 0});
+    add({std::move(record), 0});
   }
 
   for (const auto& [id, token] : image.delegation_tokens) {
@@ -152,9 +156,8 @@ MetadataRecords snapshot_records(const MetadataImage& image) {
     record.max_timestamp = token.max_timestamp_ms;
     record.expiration_timestamp = token.expiration_timestamp_ms;
     record.token_id = token.token_id;
-    records.push_back({std::move(record), 0});
+    add({std::move(record), 0});
   }
-  return records;
 }
 
 }  // namespace moldau::metadata

@@ -3,12 +3,15 @@
 // Replaying them on an empty image restores the image.
 #pragma once
 
+#include <functional>
+
 #include "metadata/image.h"
 #include "metadata/metadata_record.h"
 
 namespace moldau::metadata {
 
 [[nodiscard]] MetadataRecords snapshot_records(const MetadataImage& image);
+void for_each_snapshot_record(const MetadataImage& image, const std::function<void(MetadataRecord)>& add);
 
 // Builders for individual records. The controller also uses them when it writes to the metadata log.
 [[nodiscard]] MetadataRecord partition_record(const Uuid& topic_id, const Partition& partition,

@@ -7,6 +7,10 @@
 
 #include "base/log.h"
 #include "controller/delegation_tokens.h"
+#include "metadata/config/broker_layers.h"
+#include "metadata/config/config.h"
+#include "metadata/config/topic_config.h"
+#include "metadata/config/topic_defaults.h"
 #include "metadata/metadata_record.h"
 #include "quorum/metadata_limits.h"
 
@@ -174,7 +178,13 @@ task<ErrorCode> ActiveController::upgrade_kraft_version(metadata::MetadataRecord
 }
 
 std::optional<std::string> ActiveController::exceeded_limit(const metadata::MetadataRecords& records) const {
-  return quorum::exceeded_limit(records, *state_.image(), options_.node_id, environment_.memory_plan());
+  runtime::MemoryPlan plan = environment_.memory_plan();
+  const metadata::EffectiveConfig config(
+      metadata::broker_layers(*options_.config.static_config, *state_.image(), options_.node_id).effective);
+  // Tiered and backed-up partitions never sleep.
+  if (config.get<"moldau.partition.sleep.ms">() < 0 || options_.config.static_config->contains("moldau.remote.store"))
+    plan.max_replicas = plan.max_open_logs;
+  return quorum::exceeded_limit(records, *state_.image(), options_.node_id, plan);
 }
 
 task<ErrorCode> ActiveController::change(int16_t version, WaitUntil until, const WriteOperation& operation) {

@@ -328,7 +328,8 @@ task<void> MetadataState::run_maintenance() {
   // A snapshot cannot contain a partial metadata transaction (KIP-868).
   const bool is_in_transaction = !pending_.empty() && pending_.front().batch.base_offset < committed_end_;
   if (!is_open_ || stopping_ || is_in_transaction) co_return;
-  co_await maintain_snapshots(*log_, history_, image(), committed_end_, options_.retention, wall_clock_ms());
+  co_await maintain_snapshots(*options_.log.environment, *log_, history_, image(), committed_end_, options_.retention,
+                              wall_clock_ms());
 }
 
 task<void> MetadataState::stop() {

@@ -1,6 +1,7 @@
 #include "quorum/snapshots.h"
 
 #include "base/log.h"
+#include "metadata/delta.h"
 #include "metadata/loader.h"
 #include "metadata/snapshot_records.h"
 
@@ -21,19 +22,30 @@ result<metadata::MetadataRecords, std::string> decode_records(const std::vector<
 
 result<metadata::MetadataImagePtr, std::string> image_of_snapshot(const LoadedSnapshot& loaded) {
   if (!loaded.snapshot || loaded.id.end_offset == Offset(0)) return std::make_shared<const metadata::MetadataImage>();
-  MOLDAU_TRY(const metadata::MetadataRecords records, decode_records(loaded.snapshot->records));
-  return metadata::image_of(records, loaded.id.end_offset - 1, loaded.id.epoch,
-                            loaded.snapshot->last_contained_log_timestamp_ms);
+  metadata::MetadataDelta delta(std::make_shared<const metadata::MetadataImage>());
+  for (const Bytes& value : loaded.snapshot->records) {
+    MOLDAU_TRY(const metadata::MetadataRecord record, metadata::decode_record(value));
+    if (const auto applied = delta.apply(record); !applied)
+      return fail(fmt::format("the {} at position {} cannot be replayed: {}", metadata::record_name(record),
+                              &value - loaded.snapshot->records.data(), applied.error()));
+  }
+  return delta.finish(loaded.id.end_offset - 1, loaded.id.epoch, loaded.snapshot->last_contained_log_timestamp_ms);
 }
 
-static task<Status> write_snapshot(MetadataLog& log, raft::LogHistory& history, const metadata::MetadataImage& image,
-                                   Offset end, int64_t now_ms) {
+static task<Status> write_snapshot(runtime::Environment& environment, MetadataLog& log, raft::LogHistory& history,
+                                   const metadata::MetadataImage& image, Offset end, int64_t now_ms) {
   const raft::SnapshotId id = history.snapshot_id(end);
-  std::vector<Bytes> values;
-  for (const metadata::MetadataRecord& record : metadata::snapshot_records(image))
-    values.push_back(metadata::encode_record(record));
-  MOLDAU_ASSERT_MSG(!values.back().empty(), "an image holds only decoded records, which must be encodable");
-  Bytes bytes = history.encode_snapshot(id, std::move(values), image.timestamp_ms, now_ms);
+  Bytes bytes;
+  const raft::LogHistory unchanging = history;
+  // A large cluster takes seconds, during which this shard must go on with its elections.
+  co_await environment.run_off_shard([&] {
+    std::vector<Bytes> values;
+    metadata::for_each_snapshot_record(image, [&values](const metadata::MetadataRecord& record) {
+      values.push_back(metadata::encode_record(record));
+    });
+    MOLDAU_ASSERT_MSG(!values.back().empty(), "an image holds only decoded records, which must be encodable");
+    bytes = unchanging.encode_snapshot(id, std::move(values), image.timestamp_ms, now_ms);
+  });
   const size_t size_bytes = bytes.size();
   MOLDAU_CO_CHECK(co_await log.write_snapshot(id, std::move(bytes)));
   history.on_snapshot_written(id, now_ms);
@@ -41,10 +53,11 @@ static task<Status> write_snapshot(MetadataLog& log, raft::LogHistory& history, 
   co_return Status{};
 }
 
-task<void> maintain_snapshots(MetadataLog& log, raft::LogHistory& history, metadata::MetadataImagePtr image, Offset end,
-                              MetadataRetention retention, int64_t now_ms) {
+task<void> maintain_snapshots(runtime::Environment& environment, MetadataLog& log, raft::LogHistory& history,
+                              metadata::MetadataImagePtr image, Offset end, MetadataRetention retention,
+                              int64_t now_ms) {
   if (history.is_snapshot_due(end, now_ms)) {
-    if (const Status written = co_await write_snapshot(log, history, *image, end, now_ms); !written)
+    if (const Status written = co_await write_snapshot(environment, log, history, *image, end, now_ms); !written)
       log_warning("cannot write a metadata snapshot; retaining the log: {}", written.error());
   }
   if (const Status cleaned = co_await log.apply_retention(retention, now_ms); !cleaned)

@@ -16,8 +16,8 @@ namespace moldau::quorum {
 
 // Writes a snapshot if one is due, and deletes old snapshots and log segments (KIP-630). `image` contains all records
 // below `end`, which must be a committed batch boundary. On failure, logs a warning and retains the log.
-[[nodiscard]] runtime::task<void> maintain_snapshots(MetadataLog& log, raft::LogHistory& history,
-                                                     metadata::MetadataImagePtr image, Offset end,
-                                                     MetadataRetention retention, int64_t now_ms);
+[[nodiscard]] runtime::task<void> maintain_snapshots(runtime::Environment& environment, MetadataLog& log,
+                                                     raft::LogHistory& history, metadata::MetadataImagePtr image,
+                                                     Offset end, MetadataRetention retention, int64_t now_ms);
 
 }  // namespace moldau::quorum
