@@ -95,7 +95,9 @@ struct FileStatus {
 // Capacity and free space of a file system.
 struct DiskSpace {
   uint64_t total_bytes = 0;
-  uint64_t free_bytes = 0;  // available to this user
+  uint64_t free_bytes = 0;    // available to this user
+  uint64_t total_inodes = 0;  // 0 if the file system has no such limit
+  uint64_t free_inodes = 0;
 };
 
 // How long the operations in a directory have been waiting for its disk; 0 if none is.

@@ -66,47 +66,68 @@ std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file
   return segments;
 }
 
-static void write_seal_entry(fmt::memory_buffer& text, const SealEntry& entry) {
-  const auto& [topic, partition, topic_id, cleaner_offset, log, is_tiered] = entry;
+void append_seal_entry(std::string& payload, const SealEntry& entry) {
+  const auto& [topic, partition, topic_id, cleaner_offset, log, is_tiered, summary] = entry;
+  fmt::memory_buffer text;
   fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {} {} {} {} {} {} {} {} "), topic, partition,
                  topic_id.to_string(), cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
                  log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.last_caught_up.at_ms,
                  log.last_caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
                  log.corruption.truncation_offset.value(), int{log.corruption.is_incomplete});
   write_segment_summary(text, log.active_segment);
-  fmt::format_to(fmt::appender(text), FMT_COMPILE(" {} {}\n"), int{log.corruption.is_suspected},
-                 log.corruption.lost_tail_end.value());
+  fmt::format_to(fmt::appender(text), FMT_COMPILE(" {} {} {}"), int{log.corruption.is_suspected},
+                 log.corruption.lost_tail_end.value(), int{summary != nullptr});
+  if (summary != nullptr)
+    fmt::format_to(fmt::appender(text), FMT_COMPILE(" {} {} {} {} {} {} {} {} {} {} {} {}"), summary->start.value(),
+                   summary->end.value(), summary->last_epoch.epoch.value(), summary->last_epoch.start_offset.value(),
+                   summary->size_bytes, summary->written_ms, summary->oldest_timestamp_ms,
+                   summary->oldest_segment_bytes, summary->segment_count, summary->first_epoch.value(),
+                   summary->dirty_permille, int{summary->is_plain});
+  payload.append(text.data(), text.size()) += '\n';
+}
+
+static LogSummary read_log_summary(TokenReader& tokens) {
+  return {.start = Offset(tokens.number()),
+          .end = Offset(tokens.number()),
+          .last_epoch = {LeaderEpoch(tokens.number<int32_t>()), Offset(tokens.number())},
+          .size_bytes = tokens.number<uint64_t>(),
+          .written_ms = tokens.number(),
+          .oldest_timestamp_ms = tokens.number(),
+          .oldest_segment_bytes = tokens.number<uint32_t>(),
+          .segment_count = tokens.number<uint32_t>(),
+          .first_epoch = LeaderEpoch(tokens.number<int32_t>()),
+          .dirty_permille = tokens.number<uint16_t>(),
+          .is_plain = tokens.number() != 0};
+}
+
+std::string encode_seal_header(int64_t broker_epoch, bool is_final) {
+  return fmt::format("broker.epoch {}\nfinal {:d}\n", broker_epoch, is_final);
 }
 
 std::string encode_seal(const DirectorySeal& seal) {
-  fmt::memory_buffer text;
-  fmt::format_to(fmt::appender(text), "broker.epoch {}\nfinal {:d}\n", seal.broker_epoch, seal.is_final);
-  for (const SealEntry& entry : seal.entries) write_seal_entry(text, entry);
-  return encode_sidecar("seal", {text.data(), text.size()});
+  std::string payload = encode_seal_header(seal.broker_epoch, seal.is_final);
+  for (const SealEntry& entry : seal.entries) append_seal_entry(payload, entry);
+  return encode_sidecar("seal", payload);
 }
 
-// A damaged last addition looks like a torn one, which leaves the previous entries in force. So an addition holds only
-// progress, which makes those entries old but not wrong.
-static bool is_progress(const SealEntry& from, const SealEntry& to) {
-  return key_of_entry(from) == key_of_entry(to) && from.topic_id == to.topic_id &&
-         from.log.corruption == to.log.corruption && from.log.log_start == to.log.log_start &&
-         from.cleaner_offset <= to.cleaner_offset && from.log.recovery_point <= to.log.recovery_point &&
-         from.log.high_watermark <= to.log.high_watermark;
-}
-
-std::optional<std::string> encode_seal_addition(uint32_t file_crc, const DirectorySeal& from, const DirectorySeal& to) {
-  if (from.broker_epoch != to.broker_epoch || from.is_final || to.is_final ||
-      !std::ranges::equal(from.entries, to.entries, is_progress))
-    return std::nullopt;
-  fmt::memory_buffer text;
-  for (size_t i = 0; i < to.entries.size(); ++i)
-    if (from.entries[i] != to.entries[i]) write_seal_entry(text, to.entries[i]);
-  return encode_sidecar_addition(file_crc, {text.data(), text.size()});
+// Sorts the entries, and keeps only the last one of each partition.
+static void apply_additions(std::vector<SealEntry>& entries) {
+  const auto is_unordered = [](const SealEntry& a, const SealEntry& b) { return key_of_entry(a) >= key_of_entry(b); };
+  if (std::ranges::adjacent_find(entries, is_unordered) == entries.end()) return;
+  std::vector<SealEntry*> order;
+  for (SealEntry& entry : entries) order.push_back(&entry);
+  std::ranges::sort(order, {}, [](SealEntry* entry) { return std::pair(key_of_entry(*entry), entry); });
+  std::vector<SealEntry> latest;
+  for (size_t i = 0; i < order.size(); ++i)
+    if (i + 1 == order.size() || key_of_entry(*order[i]) != key_of_entry(*order[i + 1]))
+      latest.push_back(std::move(*order[i]));
+  entries = std::move(latest);
 }
 
 std::optional<DirectorySeal> decode_seal(std::string_view file) {
   TokenReader tokens(decode_sidecar("seal", without_torn_addition(file)).value_or(""));
   DirectorySeal seal;
+  seal.entries.reserve(static_cast<size_t>(std::ranges::count(file, '\n')));
   tokens.expect("broker.epoch");
   seal.broker_epoch = tokens.number();
   tokens.expect("final");
@@ -130,12 +151,11 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
     LogCorruption& corruption = entry.log.corruption;
     corruption.is_suspected = tokens.number_or(0) != 0;
     corruption.lost_tail_end = Offset(tokens.number_or(no_offset.value()));
-    if (const SealEntry* earlier = seal.find(entry.topic, entry.partition))  // this line is from an addition
-      seal.entries[static_cast<size_t>(earlier - seal.entries.data())] = std::move(entry);
-    else
-      seal.entries.push_back(std::move(entry));
+    if (tokens.number_or(0) != 0) entry.summary = std::make_shared<const LogSummary>(read_log_summary(tokens));
+    seal.entries.push_back(std::move(entry));
   }
   if (tokens.failed()) return std::nullopt;
+  apply_additions(seal.entries);
   return seal;
 }
 

@@ -10,12 +10,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/leader_epochs.h"
 #include "base/uuid.h"
 #include "protocol/record_batch.h"
 
@@ -105,6 +107,25 @@ struct LogSeal {
   friend bool operator==(const LogSeal&, const LogSeal&) = default;
 };
 
+// What is known of a log that sleeps: all of its records are committed, stable and flushed, and its files are closed. A
+// default-constructed value describes a log that has never had a record.
+struct LogSummary {
+  Offset start{0};
+  Offset end{0};
+  EpochEntry last_epoch{no_leader_epoch, Offset(0)};  // of the last record
+  uint64_t size_bytes = 0;
+  int64_t written_ms = -1;           // when the last record was written
+  int64_t oldest_timestamp_ms = -1;  // the timestamp by which retention judges the oldest segment
+  uint32_t oldest_segment_bytes = 0;
+  uint32_t segment_count = 0;
+  LeaderEpoch first_epoch = no_leader_epoch;  // of the first record
+  uint16_t dirty_permille = 0;  // the share of the closed segments' bytes that has not been compacted, rounded up
+  bool is_plain = true;         // every offset is a record: there are no transactions and no gaps
+
+  friend bool operator==(const LogSummary&, const LogSummary&) = default;
+};
+using LogSummaryPtr = std::shared_ptr<const LogSummary>;
+
 struct SealEntry {
   std::string topic;
   int32_t partition = 0;
@@ -112,6 +133,7 @@ struct SealEntry {
   Offset cleaner_offset{0};
   LogSeal log;
   bool is_tiered = false;  // not stored; as in Kafka, such a log's start offset is checkpointed even if it is 0
+  LogSummaryPtr summary;   // set while the log sleeps; its files do not change until the seal has lost this
   friend bool operator==(const SealEntry&, const SealEntry&) = default;
 };
 
@@ -129,10 +151,10 @@ struct DirectorySeal {
 [[nodiscard]] std::string encode_manifest(const std::vector<SegmentSummary>& segments);
 [[nodiscard]] std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file);
 [[nodiscard]] std::string encode_seal(const DirectorySeal& seal);
-// What to append to the file of `from`, which has the CRC-32C `file_crc`, so that it decodes to `to`: the entries that
-// differ. Null if the file must be replaced instead.
-[[nodiscard]] std::optional<std::string> encode_seal_addition(uint32_t file_crc, const DirectorySeal& from,
-                                                              const DirectorySeal& to);
+// The two kinds of lines that make up the payload of a seal. An addition (base/sidecar.h) has only entries, which
+// replace earlier ones for the same partition.
+[[nodiscard]] std::string encode_seal_header(int64_t broker_epoch, bool is_final);
+void append_seal_entry(std::string& payload, const SealEntry& entry);
 [[nodiscard]] std::optional<DirectorySeal> decode_seal(std::string_view file);
 struct RecordedOffsets {
   Offset end{0};

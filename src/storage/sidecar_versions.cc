@@ -23,9 +23,11 @@ static task<log_result<>> check_version(runtime::FileSystem& files, std::string 
                                    path)));
 }
 
-task<log_result<>> check_sidecar_versions(runtime::FileSystem& files, std::string log_dir) {
-  MOLDAU_CO_TRY(const std::vector<runtime::DirectoryEntry> entries, co_await files.list(log_dir));
+task<log_result<>> check_sidecar_versions(runtime::FileSystem& files, std::string log_dir,
+                                          std::span<const runtime::DirectoryEntry> entries,
+                                          std::function<bool(const runtime::DirectoryEntry&)> filter) {
   for (const runtime::DirectoryEntry& entry : entries) {
+    if (!filter(entry)) continue;
     const std::string path = fmt::format("{}/{}", log_dir, entry.name);
     if (entry.name.starts_with(".moldau_") && !entry.name.ends_with(".tmp")) {
       MOLDAU_CO_CHECK(co_await check_version(files, path));

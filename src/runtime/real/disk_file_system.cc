@@ -297,7 +297,9 @@ task<io_result<DiskSpace>> DiskFileSystem::space(std::string path) {
     return failed<DiskSpace>(errno, "stat the file system of", std::move(path));
   return ready(
       io_result<DiskSpace>(DiskSpace{.total_bytes = static_cast<uint64_t>(fs_stats.f_blocks) * fs_stats.f_frsize,
-                                     .free_bytes = static_cast<uint64_t>(fs_stats.f_bavail) * fs_stats.f_frsize}));
+                                     .free_bytes = static_cast<uint64_t>(fs_stats.f_bavail) * fs_stats.f_frsize,
+                                     .total_inodes = fs_stats.f_files,
+                                     .free_inodes = fs_stats.f_favail}));
 }
 
 // Returns the device and inode of the longest existing prefix, followed by the missing path components.

@@ -1,18 +1,23 @@
 // LogDirectory: one entry of log.dirs, with its lock, its partition directories and its checkpoints.
 //
 // Opened once at startup and used on a single shard. The directory's logs may live on other shards and share only its
-// DirectoryHealth. LogDirectory does not own the logs: their owner collects their offsets and writes the checkpoints
-// periodically and at shutdown. The checkpoints use Kafka's formats. meta.properties is not read here.
+// DirectoryHealth. LogDirectory does not own the logs: their owner puts their offsets into the ledger, and has the
+// files updated periodically and at shutdown. The checkpoints use Kafka's formats. meta.properties is not read here.
 #pragma once
 
-#include <map>
+#include <array>
+#include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "runtime/environment.h"
+#include "runtime/signal.h"
 #include "storage/checkpoints.h"
+#include "storage/directory/ledger.h"
 #include "storage/log/log_types.h"
 #include "storage/partition_directory.h"
 #include "storage/run_file.h"
@@ -68,43 +73,42 @@ class LogDirectory {
   // run ended.
   runtime::task<log_result<>> mark_running();
 
-  // The partition directories found at startup, except __cluster_metadata, sorted by name.
+  // The partition directories found at startup, except __cluster_metadata, sorted by name. Empty after end_loading().
   [[nodiscard]] const std::vector<DiscoveredPartition>& discovered_partitions() const { return discovered_partitions_; }
   [[nodiscard]] bool is_empty() const { return was_empty_; }
 
   // Sets the options that depend on this log directory: the partition's path, the directory health, how the last run
-  // ended, and the partition's checkpointed offsets. `options` must already identify the partition.
+  // ended, and the partition's checkpointed offsets. `options` must already identify the partition. Thread-safe.
   void fill_log_options(LogOptions& options) const;
-  // The partition's cleaner checkpoint, where compaction resumes; null if there is no entry.
-  [[nodiscard]] std::optional<Offset> cleaner_offset(const std::string& topic, int32_t partition) const;
+  // The seal as read at startup, until end_loading(). After begin_run(), a stale seal retains only the entries with
+  // unrepaired corruption.
+  [[nodiscard]] const DirectorySeal& seal() const { return startup_.load()->seal; }
+  // A copy of its entry for a partition. Thread-safe, and valid later too if the log was not opened.
+  [[nodiscard]] std::optional<SealEntry> startup_entry(const std::string& topic, int32_t partition) const;
+  // Whether the seal is certain to list every log that the last run created, and to tell which of them slept. See
+  // begin_run() for `previous_epoch`, which is not needed after that call.
+  [[nodiscard]] bool is_seal_complete(std::optional<int64_t> previous_epoch = {}) const;
+  // Frees what was read at startup about the logs, except for those that `may_still_open`.
+  void end_loading(const std::function<bool(Ledger::Name)>& may_still_open);
 
-  // A partition's checkpointed offsets at startup; null where there is no entry.
-  struct CheckpointedOffsets {
-    std::optional<Offset> recovery_point;
-    std::optional<Offset> log_start;
-    std::optional<Offset> high_watermark;
-  };
-  [[nodiscard]] CheckpointedOffsets checkpointed_offsets(const std::string& topic, int32_t partition) const;
+  // Filled by begin_run(). Thread-safe.
+  [[nodiscard]] Ledger& ledger() { return ledger_; }
 
-  // The checkpoints as read at startup, sorted by topic and partition.
-  [[nodiscard]] std::vector<PartitionOffset> recovery_points() const { return to_entries(recovery_points_); }
-  [[nodiscard]] std::vector<PartitionOffset> log_starts() const { return to_entries(log_starts_); }
-  [[nodiscard]] std::vector<PartitionOffset> high_watermarks() const { return to_entries(high_watermarks_); }
-  [[nodiscard]] std::vector<PartitionOffset> cleaner_offsets() const { return to_entries(cleaner_offsets_); }
+  // A file with many entries is replaced at most once in a millisecond per entry, unless it is needed `now`.
+  enum class Pace : uint8_t { periodic, now };
+  // Writes the ledger's changes to the seal. Appends them, and replaces the file once it has doubled, so the bytes
+  // written follow the number of busy logs. `is_final` means that the logs will no longer change.
+  runtime::task<log_result<>> update_seal(int64_t broker_epoch, bool is_final = false);
+  // Like update_seal(), but safe while other logs are still being loaded. Call it before a log's files are created or
+  // opened again.
+  runtime::task<log_result<>> announce_logs();
+  // Replaces those of the checkpoint files whose offsets have changed in the ledger.
+  runtime::task<log_result<>> update_checkpoints(std::span<const Checkpoint> checkpoints, Pace pace);
 
-  // The seal as read at startup. After begin_run(), a stale seal retains only the entries with unrepaired corruption.
-  [[nodiscard]] const DirectorySeal& seal() const { return seal_; }
+  // These replace a file atomically, without regard to the ledger.
   runtime::task<log_result<>> write_seal(const DirectorySeal& seal);
-  // Like write_seal(to), where `from` was written last. Appends the entries that differ, and replaces the file once it
-  // has doubled, so the bytes written follow the number of busy logs.
-  runtime::task<log_result<>> update_seal(const DirectorySeal& from, const DirectorySeal& to);
+  runtime::task<log_result<>> write_checkpoint(Checkpoint checkpoint, std::vector<PartitionOffset> offsets);
 
-  // Each of these functions atomically replaces a checkpoint file. `offsets` covers all partitions in this directory;
-  // log start offsets are listed only if above the first segment's base offset.
-  runtime::task<log_result<>> write_recovery_points(std::vector<PartitionOffset> offsets);
-  runtime::task<log_result<>> write_log_starts(std::vector<PartitionOffset> offsets);
-  runtime::task<log_result<>> write_high_watermarks(std::vector<PartitionOffset> offsets);
-  runtime::task<log_result<>> write_cleaner_offsets(std::vector<PartitionOffset> offsets);
   // The final step of a clean shutdown, after all logs are flushed and closed and the checkpoints are written.
   runtime::task<log_result<>> mark_clean_shutdown(int64_t broker_epoch);
 
@@ -120,27 +124,41 @@ class LogDirectory {
   // partition.
   [[nodiscard]] std::string deletion_name(const std::string& topic, int32_t partition,
                                           PartitionDirectoryKind kind) const;
+  // Renames a subdirectory that no log has open. sync() makes that durable.
+  runtime::task<log_result<>> rename(std::string from, std::string to);
+  runtime::task<void> sync();
   // Recursively removes a subdirectory.
   runtime::task<log_result<>> remove(std::string name);
 
   // Measures the space available for client records: the free space minus a reserve of 1% of the disk, capped at 64
   // MiB. Also sets aside a ballast while there is room, and releases it when even the reserve is gone.
   runtime::task<void> update_free_space();
+  // New logs leave 1% of the inodes, at most 10,000, to the logs that exist. Thread-safe.
+  [[nodiscard]] bool has_inodes_for_new_log() const { return new_logs_left_ > 0; }
+  [[nodiscard]] log_result<> reserve_inodes_for_new_log();
 
  private:
-  using Offsets = std::map<std::pair<std::string, int32_t>, Offset>;
+  using Offsets = std::vector<PartitionOffset>;  // sorted by topic and partition
+  struct StartupFiles {
+    DirectorySeal seal;
+    std::array<Offsets, 4> checkpoints;
+
+    [[nodiscard]] std::optional<Offset> find(Checkpoint checkpoint, Ledger::Name name) const;
+  };
 
   LogDirectory(runtime::Environment& environment, DirectoryHealthPtr health);
   runtime::task<log_result<>> load();
   runtime::task<log_result<>> read_clean_shutdown_marker();
   runtime::task<log_result<>> read_seal();
   runtime::task<log_result<>> renew_seal(int64_t previous_epoch);
-  runtime::task<log_result<bool>> append_to_seal(ByteView addition);
+  void load_ledger();
+  [[nodiscard]] bool is_due(size_t file) const;
+  runtime::task<log_result<>> write_seal_changes(bool is_final, bool may_prune);
+  runtime::task<log_result<>> replace_seal(std::string file);
+  runtime::task<log_result<bool>> append_to_seal(std::string_view payload);
   runtime::task<void> adjust_ballast(runtime::DiskSpace space);
   runtime::task<log_result<Offsets>> read_checkpoint(std::string_view file);
   runtime::task<log_result<>> replace_file(std::string_view file, Bytes contents);
-  [[nodiscard]] static std::vector<PartitionOffset> to_entries(const Offsets& offsets);
-  [[nodiscard]] static Offset offset_or_zero(const Offsets& offsets, const std::string& topic, int32_t partition);
 
   runtime::Environment& environment_;
   DirectoryHealthPtr health_;
@@ -156,18 +174,22 @@ class LogDirectory {
   std::optional<int64_t> previous_broker_epoch_;
   enum class SealState : uint8_t { none, corrupt, current };
   SealState seal_state_ = SealState::none;
-  DirectorySeal seal_;
+  bool has_torn_seal_ = false;
+  std::atomic<std::shared_ptr<StartupFiles>> startup_{std::make_shared<StartupFiles>()};
   struct SealOnDisk {
     uint64_t size_bytes = 0;
     uint64_t max_size_bytes = 0;
     uint32_t crc = 0;
+    int64_t broker_epoch = -1;
   };
   std::optional<SealOnDisk> seal_on_disk_;  // null unless this run's last write of it succeeded
   bool has_clean_shutdown_marker_ = false;
-  Offsets recovery_points_;
-  Offsets log_starts_;
-  Offsets high_watermarks_;
-  Offsets cleaner_offsets_;
+  std::atomic<int64_t> new_logs_left_{INT64_MAX};
+  Ledger ledger_;
+  bool are_logs_loaded_ = false;          // update_seal() has been called
+  std::array<int64_t, 5> replaced_ms_{};  // when each checkpoint, and then the seal, was last replaced
+  runtime::Mutex seal_mutex_;
+  runtime::Mutex checkpoint_mutex_;
 };
 
 }  // namespace moldau::storage

@@ -41,7 +41,7 @@ TEST(LogDirectoryCrash, new_directory_and_checkpoints_survive_a_power_loss) {
     SimulatedLogWorld world(seed);
     world.run_until_idle([](Environment& environment) -> task<void> {
       auto directory = std::move(*co_await LogDirectory::open(environment, "/srv/moldau/data"));
-      EXPECT_TRUE(co_await directory->write_recovery_points({{"t", 0, Offset(7)}}));
+      EXPECT_TRUE(co_await directory->write_checkpoint(Checkpoint::recovery_points, {{"t", 0, Offset(7)}}));
     });
     world.simulate_power_loss();
     runtime::FileStatus status;

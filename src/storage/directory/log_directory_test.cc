@@ -34,8 +34,8 @@ TEST(LogDirectory, persists_checkpoints_and_the_clean_shutdown_marker) {
     environment.disk.directories.insert("/data/t-1");
     environment.disk.directories.insert("/data/__cluster_metadata-0");
     environment.disk.directories.insert("/data/lost+found");
-    ASSERT_TRUE(now((*directory)->write_recovery_points({{"t", 1, Offset(5)}})));
-    ASSERT_TRUE(now((*directory)->write_high_watermarks({{"t", 1, Offset(7)}})));
+    ASSERT_TRUE(now((*directory)->write_checkpoint(Checkpoint::recovery_points, {{"t", 1, Offset(5)}})));
+    ASSERT_TRUE(now((*directory)->write_checkpoint(Checkpoint::high_watermarks, {{"t", 1, Offset(7)}})));
     ASSERT_TRUE(now((*directory)->mark_clean_shutdown(19)));
     EXPECT_EQ(as_text(environment.disk.bytes_of("/data/.kafka_cleanshutdown")), "{\"version\":0,\"brokerEpoch\":19}");
   }
@@ -92,7 +92,7 @@ TEST(LogDirectory, failed_write_prevents_the_clean_shutdown_marker) {
   const auto directory = now(LogDirectory::open(environment, "/data"));
   ASSERT_TRUE(directory);
   environment.disk.free_space_bytes = 0;
-  EXPECT_FALSE(now((*directory)->write_recovery_points({{"t", 1, Offset(5)}})));
+  EXPECT_FALSE(now((*directory)->write_checkpoint(Checkpoint::recovery_points, {{"t", 1, Offset(5)}})));
   EXPECT_FALSE((*directory)->health()->is_offline());
   environment.disk.free_space_bytes = INT64_MAX;
   EXPECT_FALSE(now((*directory)->mark_clean_shutdown(19)));

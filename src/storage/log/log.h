@@ -220,6 +220,7 @@ class Log {
   // The operations that only some components need are in headers of their own.
   friend class LogIntegrity;
   friend class LogMove;
+  friend class LogSleep;
   friend class LogSwap;
   friend class LogTiering;
 

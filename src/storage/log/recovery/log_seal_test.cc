@@ -736,7 +736,7 @@ TEST(LogSeal, seal_overrides_checkpoints_unless_broker_epoch_changed) {
     auto directory = now(LogDirectory::open(world.environment, "/data")).value();
     ASSERT_TRUE(now(
         directory->write_seal({7, false, {{.topic = "t", .topic_id = Uuid{1, 2}, .log = {.log_start = Offset(10)}}}})));
-    ASSERT_TRUE(now(directory->write_log_starts({{"t", 0, Offset(90)}})));
+    ASSERT_TRUE(now(directory->write_checkpoint(Checkpoint::log_starts, {{"t", 0, Offset(90)}})));
     directory.reset();
 
     directory = now(LogDirectory::open(world.environment, "/data")).value();
