@@ -12,7 +12,7 @@ using runtime::task;
 static task<void> flush_all(ReplicaShard& shard) {
   co_await shard.held_up_work.join();
   for (auto& [directory, commits] : shard.group_commits) co_await commits.stop();
-  for (const auto& [key, partition] : shard.partitions) {
+  for (const auto& [key, partition] : shard.awake_partitions) {
     MOLDAU_ASSERT_MSG(!shard.open_mutex.is_locked(), "metadata must not change while logs are being closed");
     storage::Log& log = partition->log();
     if (log.is_offline()) {
@@ -35,7 +35,7 @@ static task<void> close_log(storage::Log& log) {
 }
 
 static task<void> close_all(ReplicaShard& shard) {
-  for (const auto& [key, partition] : shard.partitions)
+  for (const auto& [key, partition] : shard.awake_partitions)
     if (!partition->log().is_offline()) co_await close_log(partition->log());
   for (const auto& [key, future] : std::exchange(shard.future_logs, {})) {
     if (future->is_offline())
@@ -43,14 +43,15 @@ static task<void> close_all(ReplicaShard& shard) {
     else
       co_await close_log(*future);
   }
+  shard.due_partitions.clear();
+  shard.awake_partitions.clear();
   shard.partitions.clear();
 }
 
 task<void> close_logs(Replicas& replicas, bool is_clean) {
   co_await replicas.shards.on_all(flush_all);
   co_await replicas.directories->stop();
-  co_await replicas.directories->checkpoint_recovery_points(replicas);
-  co_await replicas.directories->checkpoint_high_watermarks(replicas);
+  co_await replicas.directories->checkpoint_all(replicas);
   if (is_clean) co_await replicas.directories->seal(replicas, true);
   co_await replicas.shards.on_all(close_all);
 }

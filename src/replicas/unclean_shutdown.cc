@@ -12,6 +12,7 @@
 #include "replicas/directories/unless_hung.h"
 #include "replicas/peer_replica.h"
 #include "replicas/replication/follower_replica.h"
+#include "replicas/sleep.h"
 #include "runtime/periodic_work.h"
 #include "storage/log/log_integrity.h"
 #include "storage/segment/segment_verification.h"
@@ -32,10 +33,14 @@ constexpr int64_t any_replica_timeout_us = 30'000'000;
 constexpr int64_t retry_interval_ms = 200;
 constexpr int64_t background_interval_ms = 1000;
 
-bool has_log_directory(const Replicas& replicas, const metadata::Topic& topic, int32_t partition) {
+// A partition that has never had a record needs no directory.
+bool has_its_log(const DirectorySet& directories, const metadata::Topic& topic, int32_t partition,
+                 int64_t previous_epoch) {
   const std::string name = storage::partition_directory_name(topic.name, partition);
-  return std::ranges::any_of(replicas.directories->directories(),
-                             [&](const auto& directory) { return directory->load_states.contains(name); });
+  return std::ranges::any_of(directories.directories(),
+                             [&](const auto& directory) { return directory->is_unopened(name); }) ||
+         (!directories.any_offline() && directories.are_seals_complete(previous_epoch) &&
+          !directories.has_seal_entry(topic.name, partition, topic.id));
 }
 
 // Whether every partition that this broker is eligible to lead has moldau.durable.acks and a local log.
@@ -47,7 +52,9 @@ bool are_logs_durable_and_present(const Replicas& replicas, const metadata::Meta
         metadata::topic_config(defaults, image.config_of(metadata::ResourceType::topic, topic->name));
     for (const metadata::Partition& partition : topic->partitions) {
       if (!partition.is_eligible(id)) continue;
-      if (config.durable_acks && has_log_directory(replicas, *topic, partition.index)) continue;
+      if (config.durable_acks &&
+          has_its_log(*replicas.directories, *topic, partition.index, image.find_broker(id)->epoch))
+        continue;
       log_warning("this broker may have lost records in a power loss: {}-{} {}", topic->name, partition.index,
                   config.durable_acks ? "has no local log" : "does not have moldau.durable.acks=true");
       return false;
@@ -270,11 +277,23 @@ struct UncleanShutdown::ShardState {
   std::vector<ComparisonPtr> with_lost_tail;  // compared afterwards
   runtime::PeriodicWork work;
 
+  // Without complete seals, a replica may have no directory because it has lost it.
+  task<void> wake_candidates() {
+    std::vector<std::shared_ptr<Partition>> candidates;
+    co_await shard.visit_partitions(shard.image,
+                                    [&](const auto&, const metadata::Partition& state, Partition& partition) {
+                                      if (partition.is_asleep() && state.replicas.size() > 1 &&
+                                          state.may_be_elected(shard.replicas.config.node_id.value()))
+                                        candidates.push_back(partition.shared_from_this());
+                                    });
+    for (std::shared_ptr<Partition>& partition : candidates) (void)co_await wake(shard, std::move(partition));
+  }
+
   // Returns whether a log was newly marked as having a lost tail.
   bool collect(bool are_unverified, bool may_have_lost_records) {
     start_us = shard.shard.now_us();
     bool has_marked = false;
-    for (const auto& [key, partition] : shard.partitions) {
+    for (const auto& [key, partition] : shard.awake_partitions) {
       const auto comparison = std::make_shared<LogComparison>(shard, partition);
       if (may_have_lost_records && comparison->is_candidate() && comparison->is_leaderless()) {
         comparison->expect_lost_tail();
@@ -333,6 +352,8 @@ task<bool> UncleanShutdown::has_all_acknowledged_records(const metadata::Metadat
 task<void> UncleanShutdown::compare_logs(bool are_unverified) {
   const bool may_have_lost_records =
       are_unverified && !has_all_records_ && replicas_.directories->previous_broker_epoch() < 0;
+  if (are_unverified && !replicas_.directories->are_seals_complete())
+    co_await shards_.on_all([](ShardState& state) { return state.wake_candidates(); });
   const auto has_marked = co_await shards_.on_all(
       [&](ShardState& state) { return int{state.collect(are_unverified, may_have_lost_records)}; });
   // After a crash during the wait, only the seal would tell that there was a power loss before.

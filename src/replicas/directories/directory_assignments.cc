@@ -14,7 +14,7 @@ static constexpr size_t max_assignments = 2250;  // per request, as in Kafka
 static constexpr int64_t retry_ms = 1000;
 
 task<void> DirectoryAssignments::opened(ReplicaShard&, Partition& partition, const metadata::Partition& registration) {
-  const Uuid directory = replicas_.directories->find(partition.log().log_dir())->id;
+  const Uuid directory = replicas_.directories->find(partition.health()->path())->id;
   const int32_t self = replicas_.config.node_id.value();
   if (registration.directory_of(self) == directory || registration.is_lost(self))
     return runtime::ready();  // Withdrawals reassigns replicas marked as lost

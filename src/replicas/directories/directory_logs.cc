@@ -4,6 +4,7 @@
 #include "metadata/image.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/directories/unless_hung.h"
+#include "replicas/partition.h"
 #include "storage/directory/future_log.h"
 #include "storage/log/log_move.h"
 
@@ -24,8 +25,7 @@ task<std::vector<LogDir*>> DirectorySet::directories_containing(ReplicaShard& sh
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
     // Where the disk cannot be asked, a log with records that is not open was already there at startup.
-    const auto found = directory->load_states.find(name);
-    bool contains = found != directory->load_states.end() && (loading || found->second != LogDir::LoadState::opened);
+    bool contains = directory->is_unopened(name);
     if (!loading && !directory->is_busy(name)) {
       const auto status = co_await unless_hung(shard.held_up_work, directory->files->health(),
                                                environment_.files().status(directory->path() + "/" + name));
@@ -37,18 +37,29 @@ task<std::vector<LogDir*>> DirectorySet::directories_containing(ReplicaShard& sh
 }
 
 storage::LogOptions DirectorySet::log_options_for(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
-                                                  const std::string& name) const {
+                                                  const std::string& name, Opening opening) const {
   storage::LogOptions options;
   options.topic = spec.topic;
   options.partition = spec.partition;
   options.topic_id = spec.topic_id;
   options.leader_epoch = spec.leader_epoch;
   options.keeps_manifest = true;
-  const auto found = directory.load_states.find(name);
-  if (found != directory.load_states.end() && found->second.load() != LogDir::LoadState::opened)
+  std::optional<storage::SealEntry> entry = directory.files->ledger().find({spec.topic, spec.partition});
+  if (entry && (entry->topic_id != spec.topic_id || opening == Opening::create)) entry.reset();
+  if (directory.is_unopened(name) && !(entry && entry->summary)) {
     directory.files->fill_log_options(options);
-  else
+  } else if (entry) {
+    // The log slept. Without a summary it was not closed properly, but the page cache has all that was written.
+    options.had_clean_shutdown = entry->summary != nullptr;
+    options.crashed_without_reboot = entry->summary == nullptr;
+    options.seal = entry->log;
+    options.recovery_point = entry->log.recovery_point;
+    options.log_start_offset = entry->log.log_start;
+    options.high_watermark = entry->log.high_watermark;
+    options.cleaner_offset = entry->cleaner_offset;
+  } else {
     options.had_clean_shutdown = true;  // there is nothing to recover
+  }
   options.environment = &environment_;
   options.open_files = &shard.open_files;
   options.health = directory.files->health();
@@ -70,15 +81,17 @@ struct DirectorySet::OpenAttempt {
 
 task<void> DirectorySet::run_attempt(ReplicaShard& shard, std::shared_ptr<OpenAttempt> attempt) {
   auto& [spec, directory, name, opening, log, given_up] = *attempt;
+  storage::LogOptions options = log_options_for(shard, spec, directory, name, opening);
   std::optional<storage::DirectoryHealth::FlushWaiter> waiter;
-  if (opening == Opening::create) {
+  const auto entry = directory.files->ledger().find({spec.topic, spec.partition});
+  if (opening == Opening::create || (entry && entry->summary)) {
     waiter.emplace(*directory.files->health());
-    const auto removed = co_await runtime::call_on(shard.replicas.first_shard().shard, [&] {
-      return remove_checkpoint_entries(shard.replicas, attempt->directory, attempt->spec);
+    const auto announced = co_await runtime::call_on(shard.replicas.first_shard().shard, [&] {
+      return announce_log(attempt->directory, attempt->spec, attempt->opening);
     });
-    if (!removed) log = fail(removed.error());
+    if (!announced) log = fail(announced.error());
   }
-  if (log && !given_up) log = co_await load_log(shard, spec, directory, name);
+  if (log && !given_up) log = co_await load_log(spec, directory, name, std::move(options));
   if (!given_up || !log || *log == nullptr) co_return;
   if (opening == Opening::existing || (*log)->size_bytes() > 0) co_return co_await (*log)->abandon();
   ++directory.partition_count;  // the caller has stopped counting it
@@ -95,19 +108,15 @@ task<log_result<LogPtr>> DirectorySet::open_log_in(ReplicaShard& shard, const Lo
     if (opening == Opening::existing) health->require_recovery();
     co_return fail(health->hung_error());
   }
-  if (const auto found = directory.load_states.find(name); attempt->log && found != directory.load_states.end())
-    found->second = LogDir::LoadState::opened;
+  if (attempt->log) directory.mark_opened(name);
   co_return std::move(attempt->log);
 }
 
-task<log_result<LogPtr>> DirectorySet::load_log(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
-                                                std::string name) {
-  const auto found = directory.load_states.find(name);
-  const auto set_load_state = [&](LogDir::LoadState state) {
-    if (found != directory.load_states.end()) found->second.store(state);
-  };
-  storage::LogOptions options = log_options_for(shard, spec, directory, name);
-  if (loading_) set_load_state(LogDir::LoadState::claimed);
+task<log_result<LogPtr>> DirectorySet::load_log(const LogSpec& spec, LogDir& directory, std::string name,
+                                                storage::LogOptions options) {
+  directory.unopened.with([&name](auto& names) {
+    if (const auto found = names.find(name); found != names.end()) found->second = true;
+  });
   storage::LoadReport report;
   auto log = co_await Log::open(std::move(options), &report);
   if (!log && log.error().code != ErrorCode::inconsistent_topic_id && log.error().io_error_number == 0 &&
@@ -119,7 +128,7 @@ task<log_result<LogPtr>> DirectorySet::load_log(ReplicaShard& shard, const LogSp
   if (!log && log.error().code == ErrorCode::inconsistent_topic_id) {
     // The log is unreadable (see above), or belongs to an earlier topic with this name that was deleted while the
     // directory was offline.
-    set_load_state(LogDir::LoadState::opened);
+    directory.mark_opened(name);
     --directory.partition_count;
     co_await rename_to_stray(directory, name, spec.topic, spec.partition);
     co_return log;
@@ -159,6 +168,7 @@ task<LogPtr> DirectorySet::resolve_duplicate(ReplicaShard& shard, const LogSpec&
   co_await discarded->abandon();
   --directory->partition_count;
   co_await rename_to_stray(*directory, name, spec.topic, spec.partition);
+  directory->files->ledger().erase({spec.topic, spec.partition});
   co_return log;
 }
 
@@ -206,28 +216,33 @@ task<LogPtr> DirectorySet::open_future_log(ReplicaShard& shard, const LogSpec& s
   co_return selected;
 }
 
-task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const LogSpec& spec, const std::string& name) {
-  const auto storage_error = [&](std::string reason) {
-    return fail(storage::Error(ErrorCode::kafka_storage_error, std::move(reason)));
-  };
+static std::unexpected<storage::Error> storage_error(std::string reason) {
+  return fail(storage::Error(ErrorCode::kafka_storage_error, std::move(reason)));
+}
+
+log_result<> DirectorySet::check_may_create(const LogSpec& spec) const {
   if (!spec.is_new && (!spec.has_leader || any_offline())) {
     // The log may be in a directory that is missing or offline. Creating an empty log elsewhere would hide the existing
     // records.
     if (!spec.directory.is_reserved_directory() && find(spec.directory) == nullptr)
-      co_return storage_error(
+      return storage_error(
           fmt::format("it is in the log directory with id {}, which is offline or missing from log.dirs. Restore that "
                       "directory and restart the node. If it is lost, start the brokers that host the other replicas; "
                       "if none of them becomes the leader, accept the data loss with moldau cluster elect --unclean",
                       spec.directory));
     const LogDir* assigned_directory = find(spec.directory);
     if (assigned_directory != nullptr ? assigned_directory->is_offline() : any_offline())
-      co_return storage_error(
+      return storage_error(
           "it may be in a log directory that is offline. Repair that directory and restart the node, or delete the "
           "topic");
   }
+  return {};
+}
+
+task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const LogSpec& spec, const std::string& name) {
+  MOLDAU_CO_CHECK(check_may_create(spec));
   while (true) {
-    LogDir* const target = co_await runtime::call_on(shard.replicas.first_shard().shard,
-                                                     [&] { return runtime::ready(choose_directory(spec)); });
+    LogDir* const target = choose_directory(spec);
     if (target == nullptr) co_return storage_error("all log directories are offline");
     const bool was_usable = target->state() < DirectoryState::hung;
     auto log = co_await open_log_in(shard, spec, *target, name, Opening::create);
@@ -240,8 +255,8 @@ task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const Log
 
 void DirectorySet::mark_incomplete_if_lost(Log& created) const {
   for (const auto& directory : directories_) {
-    const storage::SealEntry* seal_entry = directory->files->seal().find(created.topic(), created.partition());
-    if (seal_entry == nullptr || seal_entry->topic_id != created.topic_id()) continue;
+    const auto seal_entry = directory->files->startup_entry(created.topic(), created.partition());
+    if (!seal_entry || seal_entry->topic_id != created.topic_id()) continue;
     if (seal_entry->log.high_watermark > Offset(0) || seal_entry->log.corruption.needs_repair())
       created.record_corruption({.is_incomplete = true}, fmt::format("the log is missing; its high watermark was {}",
                                                                      seal_entry->log.high_watermark));
@@ -279,6 +294,41 @@ task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, LogSpec spe
   }
   if (future) shard.future_logs[{spec.topic_id, spec.partition}] = std::move(future);
   co_return log;
+}
+
+std::optional<SleepingLog> DirectorySet::claim_sleeping_log(const LogSpec& spec) {
+  const std::string name = storage::partition_directory_name(spec.topic, spec.partition);
+  LogDir* holder = nullptr;
+  for (const auto& directory : directories_) {
+    if (directory->is_offline()) continue;
+    if (directory->future_log_names.contains(name) || directory->is_busy(name)) return std::nullopt;
+    if (directory->is_unopened(name) && std::exchange(holder, directory.get()) != nullptr) return std::nullopt;
+  }
+  if (holder != nullptr) {
+    const auto entry = holder->files->ledger().find({spec.topic, spec.partition});
+    if (!entry || !entry->summary || entry->topic_id != spec.topic_id ||
+        entry->summary->last_epoch.epoch > spec.leader_epoch || (entry->summary->end == Offset(0) && any_offline()))
+      return std::nullopt;
+    holder->mark_opened(name);
+    return SleepingLog{holder->files->health(), entry->summary};
+  }
+  if (!spec.is_new &&
+      (!loading_ || !check_may_create(spec) || has_seal_entry(spec.topic, spec.partition, spec.topic_id)))
+    return std::nullopt;
+  const LogDir* target = choose_directory(spec);
+  return target == nullptr ? std::nullopt : std::optional(SleepingLog{.directory = target->files->health()});
+}
+
+task<log_result<LogPtr>> DirectorySet::wake_log(ReplicaShard& shard, LogSpec spec, LogDir& directory) {
+  const std::string name = storage::partition_directory_name(spec.topic, spec.partition);
+  const auto entry = directory.files->ledger().find({spec.topic, spec.partition});
+  const bool exists = entry && entry->topic_id == spec.topic_id;
+  if (!exists) MOLDAU_CO_CHECK(directory.files->reserve_inodes_for_new_log());
+  const Opening opening = exists ? Opening::existing : Opening::create;
+  auto log = co_await open_log_in(shard, spec, directory, name, opening);
+  if (log || log.error().code != ErrorCode::inconsistent_topic_id) co_return log;
+  ++directory.partition_count;  // what was there has become a stray
+  co_return co_await open_log_in(shard, spec, directory, name, Opening::create);
 }
 
 task<log_result<LogPtr>> DirectorySet::create_future_log(ReplicaShard& shard, const Log& current, LogDir& target) {

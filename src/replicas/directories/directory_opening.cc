@@ -27,12 +27,8 @@ task<storage::log_result<std::unique_ptr<LogDir>>> DirectorySet::open_directory(
     co_return fail(std::move(opened.error()));
   directory->files =
       opened ? std::move(*opened) : storage::LogDirectory::offline(environment_, health, opened.error().message);
-  directory->written_recovery_points = directory->files->recovery_points();
-  directory->written_log_start_offsets = directory->files->log_starts();
-  directory->written_high_watermarks = directory->files->high_watermarks();
-  directory->written_cleaner_offsets = directory->files->cleaner_offsets();
   for (const storage::DiscoveredPartition& found : directory->files->discovered_partitions()) {
-    directory->load_states[found.name] = LogDir::LoadState::unclaimed;
+    directory->unopened.with([&found](auto& names) { names.emplace(found.name, false); });
     const auto& [topic, partition, kind] = found.partition;
     if (kind == storage::PartitionDirectoryKind::future)
       directory->future_log_names[storage::partition_directory_name(topic, partition)] = found.name;

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "metadata/image.h"
 #include "replicas/directories/unless_hung.h"
+#include "runtime/slices.h"
 #include "storage/log/log_move.h"
 
 namespace moldau::replicas {
@@ -87,6 +88,18 @@ bool DirectorySet::was_sealed() const {
                              [](const auto& dir) { return dir->is_offline() || dir->files->was_sealed(); });
 }
 
+bool DirectorySet::are_seals_complete(std::optional<int64_t> previous_epoch) const {
+  return std::ranges::all_of(
+      directories_, [&](const auto& dir) { return dir->is_offline() || dir->files->is_seal_complete(previous_epoch); });
+}
+
+bool DirectorySet::has_seal_entry(const std::string& topic, int32_t partition, Uuid topic_id) const {
+  return std::ranges::any_of(directories_, [&](const auto& directory) {
+    const auto entry = directory->files->startup_entry(topic, partition);
+    return entry && (entry->topic_id == topic_id || entry->topic_id.is_zero());
+  });
+}
+
 task<void> DirectorySet::run_unless_hung(LogDir& directory, task<void> work) {
   co_await wait_unless_hung(held_up_work_, directory.files->health(), std::move(work));
 }
@@ -94,16 +107,20 @@ task<void> DirectorySet::run_unless_hung(LogDir& directory, task<void> work) {
 // --- placement ---
 
 void DirectorySet::set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory) {
-  if (preferred_directories_.size() < max_preferred_directories)
-    preferred_directories_[{topic, partition}] = &directory;
+  preferred_directories_.with([&](auto& preferred) {
+    if (preferred.size() < max_preferred_directories) preferred[{topic, partition}] = &directory;
+  });
 }
 
 LogDir* DirectorySet::choose_directory(const LogSpec& spec) {
-  const auto preferred = preferred_directories_.extract({spec.topic, spec.partition});
+  const auto preferred =
+      preferred_directories_.with([&spec](auto& all) { return all.extract({spec.topic, spec.partition}); });
   LogDir* best = preferred.empty() ? find(spec.directory) : find(preferred.mapped()->path());
-  if (best == nullptr || best->state() >= DirectoryState::full) {
+  if (best == nullptr || best->state() >= DirectoryState::full || !best->files->has_inodes_for_new_log()) {
     const auto rank = [](const auto& directory) {
-      return std::pair(directory->state(), directory->partition_count.load());
+      const DirectoryState least =
+          directory->files->has_inodes_for_new_log() ? DirectoryState::fresh : DirectoryState::full;
+      return std::pair(std::max(directory->state(), least), directory->partition_count.load());
     };
     best = std::ranges::min_element(directories_, {}, rank)->get();
     if (best->is_offline()) best = nullptr;
@@ -114,36 +131,42 @@ LogDir* DirectorySet::choose_directory(const LogSpec& spec) {
 
 // --- deletion ---
 
-task<std::optional<DirectorySet::PendingDeletion>> DirectorySet::rename_for_deletion(storage::Log& log) {
-  LogDir* directory = find(log.log_dir());
-  MOLDAU_ASSERT(directory != nullptr);
-  PendingDeletion deletion{
-      .due_ms = environment_.wall_clock_ms() + log.config().file_delete_delay_ms,
-      .directory = directory,
-      .name = directory->files->deletion_name(log.topic(), log.partition(), PartitionDirectoryKind::deleted)};
+task<std::optional<DirectorySet::PendingDeletion>> DirectorySet::rename_for_deletion(RemovedLog removed,
+                                                                                     int64_t delay_ms) {
+  const auto& [directory, topic, partition, log] = removed;
   --directory->partition_count;
-  bool is_renamed = false;
-  if (!directory->is_offline()) {  // otherwise leave the files; the next startup treats them as strays
-    const auto renamed = co_await storage::LogMove::rename_directory(log, deletion.name);
-    if (!renamed)
-      log_error("cannot rename {}-{} for deletion: {}", log.topic(), log.partition(), renamed.error().message);
-    is_renamed = renamed.has_value();
-  }
-  co_await log.abandon();
-  co_return is_renamed ? std::optional(std::move(deletion)) : std::nullopt;
+  if (log == nullptr && !directory->files->ledger().find({topic, partition})) co_return std::nullopt;
+  PendingDeletion deletion{
+      .due_ms = environment_.wall_clock_ms() + (log ? log->config().file_delete_delay_ms : delay_ms),
+      .directory = directory,
+      .name = directory->files->deletion_name(topic, partition, PartitionDirectoryKind::deleted)};
+  storage::log_result<> renamed;
+  if (directory->is_offline())  // leave the files; the next startup treats them as strays
+    renamed = fail(directory->files->health()->offline_error());
+  else if (log != nullptr)
+    renamed = co_await storage::LogMove::rename_directory(*log, deletion.name);
+  else
+    renamed = co_await directory->files->rename(storage::partition_directory_name(topic, partition), deletion.name);
+  if (!renamed && renamed.error().io_error_number != 0 && renamed.error().io_error_number != ENOENT)
+    log_error("cannot rename {}-{} for deletion: {}", topic, partition, renamed.error().message);
+  directory->files->ledger().erase({topic, partition});
+  if (log != nullptr) co_await log->abandon();
+  co_return renamed ? std::optional(std::move(deletion)) : std::nullopt;
 }
 
 // Syncs each log directory once rather than once per partition, because a topic may have thousands of partitions.
-task<void> DirectorySet::delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs) {
+task<void> DirectorySet::delete_logs(ReplicaShard& shard, std::vector<RemovedLog> logs) {
   std::vector<PendingDeletion> deletions;
-  std::map<LogDir*, std::shared_ptr<storage::Log>> directories_to_sync;
-  for (std::shared_ptr<storage::Log>& log : logs) {
-    std::optional<PendingDeletion> deletion = co_await rename_for_deletion(*log);
-    if (!deletion) continue;
-    directories_to_sync[deletion->directory] = std::move(log);
-    deletions.push_back(std::move(*deletion));
+  runtime::Slices slices(256);
+  for (RemovedLog& log : logs) {
+    co_await slices.next();
+    auto deletion = co_await rename_for_deletion(std::move(log), shard.topic_defaults.file_delete_delay_ms);
+    if (deletion) deletions.push_back(std::move(*deletion));
   }
-  for (const auto& [directory, log] : directories_to_sync) (void)co_await storage::LogMove::sync_parent_directory(*log);
+  if (deletions.empty()) co_return;
+  for (const auto& directory : directories_)
+    if (std::ranges::count(deletions, directory.get(), &PendingDeletion::directory) > 0)
+      co_await directory->files->sync();
   co_await runtime::call_on(shard.replicas.first_shard().shard, [this, &deletions] {
     std::ranges::move(deletions, std::back_inserter(pending_deletions_));
     return runtime::ready();
@@ -157,8 +180,10 @@ task<void> DirectorySet::delete_log(ReplicaShard& shard, std::shared_ptr<storage
   };
   LogDir& directory = *find(log->log_dir());
   const std::string name = log->directory().substr(directory.path().size() + 1);
-  co_await wait_unless_hung(shard.held_up_work, directory.files->health(),
-                            remove(directory, name, delete_logs(shard, std::vector(1, log))));
+  co_await wait_unless_hung(
+      shard.held_up_work, directory.files->health(),
+      remove(directory, name,
+             delete_logs(shard, std::vector(1, RemovedLog{&directory, log->topic(), log->partition(), log}))));
 }
 
 static task<void> remove_partition(LogDir& directory, std::string name) {
@@ -196,6 +221,27 @@ task<std::string> DirectorySet::rename_to_stray(LogDir& directory, std::string n
   co_return stray;
 }
 
+// The seal's entry of a log whose directory is missing is kept in memory, as evidence for a later attempt to create it.
+void DirectorySet::forget_startup(LogDir& directory) {
+  storage::LogDirectory& files = *directory.files;
+  std::set<std::string> kept;
+  directory.unopened.with([&kept](auto& names) {
+    names.rehash(0);
+    for (const auto& [name, is_claimed] : names) kept.insert(name);
+  });
+  for (const storage::SealEntry& entry : files.seal().entries) {
+    const std::string name = storage::partition_directory_name(entry.topic, entry.partition);
+    if (std::ranges::binary_search(files.discovered_partitions(), name, {}, &storage::DiscoveredPartition::name))
+      continue;
+    kept.insert(name);
+    if (const auto now = files.ledger().find({entry.topic, entry.partition}); now && now->log == entry.log)
+      files.ledger().erase({entry.topic, entry.partition});
+  }
+  files.end_loading([&kept](storage::Ledger::Name name) {
+    return !kept.empty() && kept.contains(storage::partition_directory_name(std::string(name.first), name.second));
+  });
+}
+
 // As in Kafka, logs unknown to the metadata are renamed to NAME.ID-stray. Pending deletions are completed.
 task<void> DirectorySet::finish_loading() {
   loading_.store(false, std::memory_order_release);
@@ -207,13 +253,19 @@ task<void> DirectorySet::finish_loading() {
             {.due_ms = environment_.wall_clock_ms(), .directory = directory, .name = found.name});
       if (kind == PartitionDirectoryKind::deleted || kind == PartitionDirectoryKind::stray) continue;
       if (directory == dedicated_metadata_dir_.get()) continue;  // it may have been in log.dirs, and may return there
-      if (directory->load_states.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
+      const bool is_unclaimed = directory->unopened.with([&found](const auto& names) {
+        const auto entry = names.find(found.name);
+        return entry != names.end() && !entry->second;
+      });
+      if (!is_unclaimed) continue;
       --directory->partition_count;
       const auto stray =
           co_await startup_step(directory->path(), rename_to_stray(*directory, found.name, topic, partition));
       if (stray) directory->pending_strays.push_back({*stray, found.partition});
-      directory->load_states.at(found.name).store(LogDir::LoadState::opened);  // lets its checkpoint entries be dropped
+      directory->mark_opened(found.name);
+      directory->files->ledger().erase({topic, partition});
     }
+    if (directory != dedicated_metadata_dir_.get()) forget_startup(*directory);
   }
   for (LogDir* directory : online_directories()) {
     const auto recorded = co_await startup_step(directory->path(), directory->files->mark_running());
@@ -238,7 +290,6 @@ task<storage::log_result<>> DirectorySet::begin_run(int64_t previous_epoch, int6
     const auto begun = (co_await startup_step(directory->path(), directory->files->begin_run(
                                                                      previous_epoch, current_epoch, trust_manifests)))
                            .value_or(fail(directory->files->health()->offline_error()));
-    directory->written_seal = directory->files->seal();
     if (begun) continue;
     directory->files->health()->set_offline(begun.error().message);
     if (directory.get() == metadata_directory_ || all_offline()) co_return begun;
@@ -276,7 +327,13 @@ std::vector<std::string> DirectorySet::problems() const {
               ? "was hung at startup: check its disk, and restart the node"
               : "has failed: fix the cause that the server log names or replace its disk, and restart the node"));
   };
-  for (const auto& directory : directories_) check(*directory);
+  for (const auto& directory : directories_) {
+    check(*directory);
+    if (!directory->files->has_inodes_for_new_log())
+      all.push_back(
+          fmt::format("log directory {} has no free inodes for new logs: delete topics, or add a log directory",
+                      directory->path()));
+  }
   if (dedicated_metadata_dir_) check(*dedicated_metadata_dir_);
   return all;
 }

@@ -27,6 +27,8 @@
 
 namespace moldau::replicas {
 
+struct SleepingLog;
+
 // In order of preference for a new log. A directory is `fresh` if this startup has formatted it and it holds no log.
 enum class DirectoryState : uint8_t { fresh, healthy, cordoned, full, hung, failed };
 // The name in metrics, in which `fresh` is "new".
@@ -40,20 +42,12 @@ struct LogDir {
   std::atomic<bool> is_cordoned{
       false};  // gets no new partitions if another directory is available (cordoned_directories.h)
   bool is_newly_formatted = false;
-  // The load state of each partition directory found at startup, keyed by directory name. A directory is claimed once a
-  // partition in the metadata refers to it, and opened once its log has loaded.
-  enum class LoadState : uint8_t { unclaimed, claimed, opened };
-  std::unordered_map<std::string, std::atomic<LoadState>> load_states;
+  // The partition directories that were found at startup and have not been opened, by name. True if a partition in the
+  // metadata refers to the directory.
+  mutable runtime::Guarded<std::unordered_map<std::string, bool>> unopened;
   std::unordered_map<std::string, std::string> future_log_names;  // partition directory name -> future log's name
   std::vector<storage::DiscoveredPartition> pending_strays;  // renamed at this startup (stray_logs.h); shard 0 only
 
-  // The current on-disk contents of the checkpoint files and the seal (integrity checkpoint).
-  std::vector<storage::PartitionOffset> written_recovery_points;
-  std::vector<storage::PartitionOffset> written_log_start_offsets;
-  std::vector<storage::PartitionOffset> written_high_watermarks;
-  std::vector<storage::PartitionOffset> written_cleaner_offsets;
-  storage::DirectorySeal written_seal;
-  runtime::Mutex checkpoint_mutex;  // held while offsets are collected for these files and written; shard 0 only
   // Partition directories that are being deleted, or whose creation was given up. Such work can outlast the metadata
   // change that began it if a disk hangs, and no log of that name may be opened here until it has ended.
   runtime::Guarded<std::multiset<std::string>> busy_names;
@@ -61,6 +55,12 @@ struct LogDir {
   [[nodiscard]] const std::string& path() const { return files->path(); }
   [[nodiscard]] bool is_offline() const { return files->is_offline(); }
   [[nodiscard]] DirectoryState state() const;  // thread-safe
+  [[nodiscard]] bool is_unopened(const std::string& name) const {
+    return unopened.with([&](const auto& names) { return names.contains(name); });
+  }
+  void mark_opened(const std::string& name) {
+    unopened.with([&](auto& names) { names.erase(name); });
+  }
   [[nodiscard]] bool is_busy(const std::string& name) {
     return busy_names.with([&](const auto& names) { return names.contains(name); });
   }
@@ -92,6 +92,16 @@ struct LogSpec {
   LeaderEpoch leader_epoch{INT32_MAX};
   storage::LogConfig config;
 };
+
+// A log that no partition uses any more.
+struct RemovedLog {
+  LogDir* directory = nullptr;
+  std::string topic;
+  int32_t partition = 0;
+  std::shared_ptr<storage::Log> log;  // null if it sleeps
+};
+
+[[nodiscard]] storage::SealEntry seal_entry_of(const storage::Log& log, Offset cleaner_offset);
 
 // How new directories are formatted. By default, the node forms a single-node cluster.
 struct StorageFormat {
@@ -154,15 +164,25 @@ class DirectorySet {
   // missing directory.
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log(ReplicaShard& shard,
                                                                                            LogSpec spec);
+  // Instead of open_log(), for a log that slept when the last run ended, or that need not exist yet. Does no I/O.
+  // Returns null if only open_log() can tell what became of the log.
+  [[nodiscard]] std::optional<SleepingLog> claim_sleeping_log(const LogSpec& spec);
+  // Opens or creates such a log.
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> wake_log(ReplicaShard& shard,
+                                                                                           LogSpec spec,
+                                                                                           LogDir& directory);
+  // Whether a partition that has neither a directory nor an entry in a seal is known to have had no records here.
+  [[nodiscard]] bool are_seals_complete(std::optional<int64_t> previous_epoch = {}) const;
+  // Whether a seal of the last run lists the partition.
+  [[nodiscard]] bool has_seal_entry(const std::string& topic, int32_t partition, Uuid topic_id) const;
   // Creates an empty future log for the partition in `target`.
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> create_future_log(
       ReplicaShard& shard, const storage::Log& current, LogDir& target);
   // Renames the partition directories now, and deletes them after file.delete.delay.ms.
-  [[nodiscard]] runtime::task<void> delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs);
+  [[nodiscard]] runtime::task<void> delete_logs(ReplicaShard& shard, std::vector<RemovedLog> logs);
   // Likewise for one log. Returns early if its disk hangs.
   [[nodiscard]] runtime::task<void> delete_log(ReplicaShard& shard, std::shared_ptr<storage::Log> log);
-  // Sets the preferred directory for a partition that does not exist yet (AlterReplicaLogDirs). Must be called on shard
-  // 0.
+  // Sets the preferred directory for a partition that does not exist yet (AlterReplicaLogDirs). Thread-safe.
   void set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory);
 
   // Runs a step of the startup, which may flush only little. Returns null if the watchdog gives up on the directory;
@@ -192,15 +212,15 @@ class DirectorySet {
   [[nodiscard]] runtime::task<void> update_free_space();
   // One actionable message for each directory that is full, hung or failed. Thread-safe.
   [[nodiscard]] std::vector<std::string> problems() const;
-  // Runs `update` for each directory that is neither offline nor hung, under its checkpoint_mutex. Does not wait for a
-  // directory that hangs meanwhile, so `update` must own what it captures.
-  [[nodiscard]] runtime::task<void> update_checkpoints(std::function<runtime::task<void>(LogDir&)> update);
   // Waits for the work that hung directories have held up. From then on, no directory is skipped as hung.
   [[nodiscard]] runtime::task<void> stop();
-  // Write the checkpoint files whose contents have changed (directory_checkpoints.cc).
+  // Write the checkpoint files whose contents have changed (directory_checkpoints.cc). The second one includes the log
+  // start offsets and the cleaner's offsets.
   [[nodiscard]] runtime::task<void> checkpoint_high_watermarks(Replicas& replicas);
   [[nodiscard]] runtime::task<void> checkpoint_recovery_points(Replicas& replicas);
-  // Writes each directory's seal; the two checkpoint methods above also do this. `is_final` means that the logs will no
+  [[nodiscard]] runtime::task<void> checkpoint_all(Replicas& replicas,
+                                                   storage::LogDirectory::Pace pace = storage::LogDirectory::Pace::now);
+  // Writes each directory's seal; the checkpoint methods above also do this. `is_final` means that the logs will no
   // longer change.
   [[nodiscard]] runtime::task<void> seal(Replicas& replicas, bool is_final = false);
   [[nodiscard]] runtime::task<void> remove_deleted_partitions();
@@ -225,20 +245,21 @@ class DirectorySet {
   [[nodiscard]] runtime::task<void> track_created_path(std::string directory, std::string path);
 
   // Defined in directory_logs.cc.
+  enum class Opening : uint8_t { existing, create };
   [[nodiscard]] runtime::task<std::vector<LogDir*>> directories_containing(ReplicaShard& shard,
                                                                            const std::string& name);
   [[nodiscard]] storage::LogOptions log_options_for(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
-                                                    const std::string& name) const;
-  enum class Opening : uint8_t { existing, create };
+                                                    const std::string& name, Opening opening) const;
+  [[nodiscard]] storage::log_result<> check_may_create(const LogSpec& spec) const;
   // Fails if the directory hangs. A log that is then still being created is deleted afterward.
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log_in(
       ReplicaShard& shard, const LogSpec& spec, LogDir& directory, std::string name, Opening opening);
   struct OpenAttempt;
   [[nodiscard]] runtime::task<void> run_attempt(ReplicaShard& shard, std::shared_ptr<OpenAttempt> attempt);
-  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> load_log(ReplicaShard& shard,
-                                                                                           const LogSpec& spec,
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> load_log(const LogSpec& spec,
                                                                                            LogDir& directory,
-                                                                                           std::string name);
+                                                                                           std::string name,
+                                                                                           storage::LogOptions options);
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_existing_log(
       ReplicaShard& shard, const LogSpec& spec, const std::string& name);
   [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> resolve_duplicate(ReplicaShard& shard, const LogSpec& spec,
@@ -255,13 +276,14 @@ class DirectorySet {
   runtime::task<std::string> rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
                                              int32_t partition);
 
-  // Removes the checkpoint entries of partitions that this node no longer hosts.
-  [[nodiscard]] runtime::task<void> prune_checkpoints(Replicas& replicas);
-  // Removes those of an earlier log with the same name; otherwise a new log would inherit its log start offset after a
-  // crash.
-  [[nodiscard]] runtime::task<storage::log_result<>> remove_checkpoint_entries(Replicas& replicas, LogDir& directory,
-                                                                               const LogSpec& spec);
-  // Returns null if every directory is offline.
+  // Makes the directory's files say that the log exists and is awake.
+  [[nodiscard]] runtime::task<storage::log_result<>> announce_log(LogDir& directory, const LogSpec& spec,
+                                                                  Opening opening);
+  // Skips the directories that are offline or hung, and does not wait for one that hangs meanwhile.
+  [[nodiscard]] runtime::task<void> update_files(Replicas& replicas, std::span<const storage::Checkpoint> checkpoints,
+                                                 storage::LogDirectory::Pace pace, bool is_final);
+  void forget_startup(LogDir& directory);
+  // Returns null if every directory is offline. Thread-safe.
   [[nodiscard]] LogDir* choose_directory(const LogSpec& spec);
 
   [[nodiscard]] runtime::task<void> run_unless_hung(LogDir& directory, runtime::task<void> work);
@@ -272,7 +294,7 @@ class DirectorySet {
     std::string name;
   };
   // Returns null if the log's directory could not be renamed.
-  [[nodiscard]] runtime::task<std::optional<PendingDeletion>> rename_for_deletion(storage::Log& log);
+  [[nodiscard]] runtime::task<std::optional<PendingDeletion>> rename_for_deletion(RemovedLog removed, int64_t delay_ms);
 
   runtime::Environment& environment_;
   const metadata::NodeConfig& config_;
@@ -287,9 +309,9 @@ class DirectorySet {
   std::vector<raft::FileToWrite> pending_format_files_;  // written by format()
   std::vector<std::string> created_paths_;               // files and directories created by this startup, parents first
   std::atomic<bool> loading_{true};
+  runtime::Guarded<std::map<std::pair<std::string, int32_t>, const LogDir*>> preferred_directories_;
   // The remaining members are accessed only on shard 0.
   std::vector<PendingDeletion> pending_deletions_;
-  std::map<std::pair<std::string, int32_t>, const LogDir*> preferred_directories_;
   runtime::Scope held_up_work_;  // see wait_unless_hung()
 };
 

@@ -30,6 +30,9 @@ using protocol::ErrorCode;
 using runtime::task;
 
 inline const std::vector<std::string> two_directories = {"log.dirs=/a,/b", "metadata.log.dir=/m"};
+// Every partition has a directory and an open log from its creation.
+inline const std::vector<std::string> two_directories_without_sleep = {"log.dirs=/a,/b", "metadata.log.dir=/m",
+                                                                       "moldau.partition.sleep.ms=-1"};
 
 // A simulated machine on which the node can be run repeatedly.
 struct Machine {
@@ -83,7 +86,7 @@ inline Partition* find(TestBroker& broker, const std::string& topic, int32_t par
 
 inline std::string directory_of(TestBroker& broker, const std::string& topic, int32_t partition) {
   Partition* found = find(broker, topic, partition);
-  return found == nullptr ? "" : found->log().log_dir();
+  return found == nullptr ? "" : found->health()->path();
 }
 
 // The directory assigned in the metadata.

@@ -98,20 +98,22 @@ TEST(LogDirectories, log_creation_is_retried_after_disk_full_and_shutdown_is_not
     for (int32_t i = 0; i < partitions; ++i) count += find(broker, "t", i) == nullptr ? 1 : 0;
     return count;
   };
-  machine.run([&](TestBroker& broker) -> task<void> {
-    machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + 6000;
-    co_await create(broker, "t", partitions);
-    EXPECT_GT(count_unopened(broker), 0);
-    for (int32_t i = 0; i < partitions; ++i) {
-      if (find(broker, "t", i) != nullptr) continue;
-      EXPECT_EQ(co_await produce(broker, "t", i, "x"), ErrorCode::kafka_storage_error);
-      break;
-    }
-    machine.node.disk.capacity_bytes = UINT64_MAX;
-    co_await runtime::sleep_ms(6000);
-    EXPECT_EQ(count_unopened(broker), 0);
-    for (int32_t i = 0; i < partitions; ++i) EXPECT_EQ(co_await produce(broker, "t", i, "x"), ErrorCode::none) << i;
-  });
+  machine.run(
+      [&](TestBroker& broker) -> task<void> {
+        machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + 6000;
+        co_await create(broker, "t", partitions);
+        EXPECT_GT(count_unopened(broker), 0);
+        for (int32_t i = 0; i < partitions; ++i) {
+          if (find(broker, "t", i) != nullptr) continue;
+          EXPECT_EQ(co_await produce(broker, "t", i, "x"), ErrorCode::kafka_storage_error);
+          break;
+        }
+        machine.node.disk.capacity_bytes = UINT64_MAX;
+        co_await runtime::sleep_ms(6000);
+        EXPECT_EQ(count_unopened(broker), 0);
+        for (int32_t i = 0; i < partitions; ++i) EXPECT_EQ(co_await produce(broker, "t", i, "x"), ErrorCode::none) << i;
+      },
+      two_directories_without_sleep);
   runtime::FileStatus status;
   const bool a_is_clean = machine.node.disk.status("/a/.kafka_cleanshutdown", status) == 0;
   const bool b_is_clean = machine.node.disk.status("/b/.kafka_cleanshutdown", status) == 0;

@@ -74,9 +74,11 @@ task<log_result<>> NodeDirectories::claim() {
 
 task<log_result<>> NodeDirectories::finish(NewMetadata metadata) {
   for (Directory& directory : std::span(directories_).first(config_.is_broker ? config_.logs.log_dirs.size() : 0)) {
-    MOLDAU_CO_CHECK(co_await directory.files->write_log_starts(directory.log_starts));
-    MOLDAU_CO_CHECK(co_await directory.files->write_recovery_points(directory.log_ends));
-    MOLDAU_CO_CHECK(co_await directory.files->write_high_watermarks(directory.log_ends));
+    MOLDAU_CO_CHECK(co_await directory.files->write_checkpoint(storage::Checkpoint::log_starts, directory.log_starts));
+    MOLDAU_CO_CHECK(
+        co_await directory.files->write_checkpoint(storage::Checkpoint::recovery_points, directory.log_ends));
+    MOLDAU_CO_CHECK(
+        co_await directory.files->write_checkpoint(storage::Checkpoint::high_watermarks, directory.log_ends));
     MOLDAU_CO_CHECK(co_await directory.files->mark_clean_shutdown(metadata.broker_epoch));
   }
   MOLDAU_CO_CHECK(co_await format(metadata));
