@@ -8,7 +8,9 @@
 #include "replicas/directories/directory_set.h"
 #include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
+#include "replicas/sleep.h"
 #include "replicas/topic_settings.h"
+#include "runtime/slices.h"
 
 namespace moldau::replicas {
 
@@ -36,10 +38,10 @@ void apply_replication_config(ReplicaShard& shard, Partition& partition, const m
 
 // Returns whether moldau.durable.acks has changed.
 bool apply_durability_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
-  if (config.durable_acks || config.flush_messages != INT64_MAX) partition.log().health()->expect_awaited_flushes();
+  if (config.durable_acks || config.flush_messages != INT64_MAX) partition.health()->expect_awaited_flushes();
   if (config.flush_ms != INT64_MAX) shard.uses_flush_ms = true;
   if (partition.has_group_commit() == config.durable_acks) return false;
-  partition.set_group_commit(config.durable_acks ? &shard.group_commit_for(partition.log()) : nullptr);
+  partition.set_group_commit(config.durable_acks ? &shard.group_commit_for(partition.health()) : nullptr);
   return true;
 }
 
@@ -60,9 +62,9 @@ task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, meta
   const bool was_leader = partition.is_leader();
   const Partition::RoleChange change = partition.apply_state(registration);
   if (change != Partition::RoleChange::none) shard.fetch_stalls.erase(partition.key());
-  if (was_leader && (change != Partition::RoleChange::none || partition.log().is_offline()))
+  if (was_leader && (change != Partition::RoleChange::none || partition.is_offline()))
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, partition);
-  if (partition.log().is_offline()) co_return;
+  if (partition.is_offline()) co_return;
   if (change == Partition::RoleChange::became_leader && partition.awaits_remote_history())
     for (Subscriber* subscriber : subscribers_of(shard)) subscriber->awaits_remote_history(shard, partition);
   else if (change == Partition::RoleChange::became_leader)
@@ -82,6 +84,23 @@ task<void> flush_opened_log(std::shared_ptr<storage::Log> log) {
   if (const auto flushed = co_await log->flush(); !flushed) log_error("{}", flushed.error().message);
 }
 
+task<void> add_partition(ReplicaShard& shard, std::shared_ptr<Partition> partition,
+                         const metadata::Partition& registration, const metadata::TopicConfig& config) {
+  apply_replication_config(shard, *partition, config);
+  apply_durability_config(shard, *partition, config);
+  if (partition->has_files()) {
+    storage::Ledger& ledger = shard.replicas.directories->find(partition->health()->path())->files->ledger();
+    if (const auto entry = ledger.find({partition->topic(), partition->index()}))
+      partition->set_cleaner_offset(entry->cleaner_offset);
+  }
+  shard.unopened_logs.erase(partition->key());
+  shard.partitions.emplace(partition->key(), partition);
+  if (!partition->is_asleep()) shard.awake_partitions.emplace(partition->key(), partition);
+  for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->opened(shard, *partition, registration);
+  co_await wait_unless_hung(shard.held_up_work, partition->health(),
+                            change_partition_state(shard, partition, registration));
+}
+
 task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, const metadata::Partition& registration,
                           const metadata::TopicConfig& config, bool is_new) {
   const PartitionKey key{topic.id, registration.index};
@@ -91,17 +110,23 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
                 key.partition);
     co_return;
   }
-  const bool has_other_leader =
-      registration.leader != metadata::no_leader && registration.leader != shard.replicas.config.node_id.value();
-  auto opened_log = co_await shard.replicas.directories->open_log(
-      shard, {.topic = topic.name,
-              .topic_id = topic.id,
-              .partition = registration.index,
-              .directory = registration.directory_of(shard.replicas.config.node_id.value()),
-              .is_new = is_new,
-              .has_leader = has_other_leader,
-              .leader_epoch = LeaderEpoch(registration.leader_epoch),
-              .config = log_config(config)});
+  const int32_t self = shard.replicas.config.node_id.value();
+  const LogSpec spec{.topic = topic.name,
+                     .topic_id = topic.id,
+                     .partition = registration.index,
+                     .directory = registration.directory_of(self),
+                     .is_new = is_new,
+                     .has_leader = registration.leader != metadata::no_leader && registration.leader != self,
+                     .leader_epoch = LeaderEpoch(registration.leader_epoch),
+                     .config = log_config(config)};
+  Partition::Identity identity{.topic = topic.name, .topic_id = topic.id, .index = registration.index};
+  DirectorySet& directories = *shard.replicas.directories;
+  if (auto sleeping = may_sleep(shard, topic.name, config) ? directories.claim_sleeping_log(spec) : std::nullopt) {
+    const auto partition = std::make_shared<Partition>(std::move(identity), std::move(*sleeping), shard.leadership);
+    schedule_work(shard, *partition, &spec.config);
+    co_return co_await add_partition(shard, partition, registration, config);
+  }
+  auto opened_log = co_await directories.open_log(shard, spec);
   if (!opened_log) {
     const storage::Error& error = opened_log.error();
     const bool is_retriable = error.is_transient();
@@ -110,7 +135,6 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
     shard.unopened_logs[key] = is_retriable;
     co_return;  // clients get KAFKA_STORAGE_ERROR for this partition
   }
-  shard.unopened_logs.erase(key);
   std::shared_ptr<storage::Log> shared_log = std::move(*opened_log);
   // With flush.messages or moldau.durable.acks, the high watermark covers flushed records only. After a crash we cannot
   // tell which records were flushed. Flush the whole log before the partition opens, or the high watermark would
@@ -119,52 +143,60 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
   if (unflushed >= shared_log->config().flush_messages || (config.durable_acks && unflushed > 0)) {
     co_await wait_unless_hung(shard.held_up_work, shared_log->health(), flush_opened_log(shared_log));
   }
-  auto partition = std::make_shared<Partition>(
-      Partition::Identity{.topic = topic.name, .topic_id = topic.id, .index = registration.index},
-      std::move(shared_log), shard.partition_metrics(topic.name, registration.index), shard.leadership);
-  Partition& opened = *partition;
-  apply_replication_config(shard, opened, config);
-  apply_durability_config(shard, opened, config);
-  shard.partitions.emplace(key, std::move(partition));
-  for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->opened(shard, opened, registration);
-  co_await wait_unless_hung(shard.held_up_work, opened.log().health(),
-                            change_partition_state(shard, opened.shared_from_this(), registration));
+  co_await add_partition(shard,
+                         std::make_shared<Partition>(std::move(identity), std::move(shared_log), shard.leadership),
+                         registration, config);
 }
 
 // Removes the partition from the shard and returns its log, without deleting any files.
-task<std::shared_ptr<storage::Log>> drop_partition(ReplicaShard& shard, PartitionKey key) {
+task<RemovedLog> drop_partition(ReplicaShard& shard, PartitionKey key) {
   const std::shared_ptr<Partition> partition = shard.partitions.at(key);
   const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
   for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, *partition);
-  shard.partitions.erase(key);
-  partition->retire();
+  {
+    const runtime::Mutex::Guard sleep_lock = co_await partition->lock_sleep();
+    shard.partitions.erase(key);
+    shard.awake_partitions.erase(key);
+    schedule_work(shard, *partition, nullptr);
+    partition->retire();
+  }
   shard.leadership.throttled_replicas.set(key, false);
   shard.throttled_followers.set(key, false);
   shard.fetch_stalls.erase(key);
   for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->removed(shard, key);
-  co_return partition->shared_log();
+  co_return RemovedLog{.directory = shard.replicas.directories->find(partition->health()->path()),
+                       .topic = partition->topic(),
+                       .partition = key.partition,
+                       .log = partition->is_asleep() ? nullptr : partition->shared_log()};
 }
 
 task<void> drop_from_disks(ReplicaShard& shard, Disks disks, std::vector<PartitionKey> keys) {
   const storage::DirectoryHealth::FlushWaiter waiter(*disks.front());
+  runtime::Slices slices;
   std::list<BusyName> names;
   for (const storage::DirectoryHealthPtr& disk : disks)
-    for (const PartitionKey& key : keys)
+    for (const PartitionKey& key : keys) {
       names.emplace_back(*shard.replicas.directories->find(disk->path()),
                          storage::partition_directory_name(shard.partitions.at(key)->topic(), key.partition));
-  std::vector<std::shared_ptr<storage::Log>> logs;
+      co_await slices.next();
+    }
+  std::vector<RemovedLog> logs;
+  logs.reserve(keys.size());
   for (const PartitionKey& key : keys) {
     logs.push_back(co_await drop_partition(shard, key));
     shard.dropping.erase(key);
-    co_await runtime::yield();  // do not block clients while dropping thousands of partitions
+    co_await slices.next();
   }
   co_await shard.replicas.directories->delete_logs(shard, std::move(logs));
+  for (; !names.empty(); co_await slices.next()) names.pop_front();
 }
 
 // Ignores the keys of partitions that this shard does not have.
 task<void> drop_partitions(ReplicaShard& shard, const std::vector<PartitionKey>& keys) {
   std::vector<std::pair<Disks, std::vector<PartitionKey>>> groups;
+  runtime::Slices slices(256);
   for (const PartitionKey& key : keys) {
+    co_await slices.next();
     shard.unopened_logs.erase(key);
     if (!shard.partitions.contains(key) || !shard.dropping.insert(key).second) continue;
     const Disks disks = shard.disks_of(key);
@@ -178,26 +210,27 @@ task<void> drop_partitions(ReplicaShard& shard, const std::vector<PartitionKey>&
 struct PendingOpen {
   const metadata::Topic* topic;
   const metadata::Partition* registration;
-  std::shared_ptr<const metadata::TopicConfig> config;
   bool is_new;
 };
 
-task<void> open_pending_partitions(ReplicaShard& shard, const std::vector<PendingOpen>& pending, size_t& next) {
-  while (next < pending.size()) {
+task<void> open_pending_partitions(ReplicaShard& shard, const MetadataImage& image,
+                                   const std::vector<PendingOpen>& pending, size_t& next) {
+  for (runtime::Slices slices(32); next < pending.size(); co_await slices.next()) {
     const PendingOpen& entry = pending[next++];
-    co_await open_partition(shard, *entry.topic, *entry.registration, *entry.config, entry.is_new);
+    co_await open_partition(shard, *entry.topic, *entry.registration, topic_config(shard, image, entry.topic->name),
+                            entry.is_new);
   }
 }
 
 // Creates new logs one at a time, because each goes to the directory with the fewest partitions. Opens existing logs in
 // parallel, because a disk serves several reads nearly as fast as one.
-task<void> open_partitions(ReplicaShard& shard, const std::vector<PendingOpen>& pending) {
+task<void> open_partitions(ReplicaShard& shard, const MetadataImage& image, const std::vector<PendingOpen>& pending) {
   constexpr int max_concurrent_opens = 8;
   const bool has_new_logs = std::ranges::any_of(pending, &PendingOpen::is_new);
   size_t next = 0;
   runtime::Scope openers;
   for (int i = 0; i < (has_new_logs ? 1 : max_concurrent_opens); ++i)
-    openers.spawn(open_pending_partitions(shard, pending, next));
+    openers.spawn(open_pending_partitions(shard, image, pending, next));
   co_await openers.join();
 }
 
@@ -210,15 +243,39 @@ std::vector<std::reference_wrapper<const metadata::Partition>> changed_partition
   return changed;
 }
 
+task<void> change_role(ReplicaShard& shard, Partition& partition, const metadata::Partition& registration) {
+  co_await wait_unless_hung(shard.held_up_work, shard.disks_of(partition.key()),
+                            change_partition_state(shard, partition.shared_from_this(), registration));
+}
+
+// Clients are likely to be waiting for the partitions that are awake, so these do not queue behind those that sleep.
+task<void> change_awake_roles(ReplicaShard& shard, const MetadataImage& image, const MetadataChanges& changes) {
+  std::vector<PartitionKey> keys;
+  for (const auto& [key, partition] : shard.awake_partitions)
+    if (changes.topics.contains(key.topic_id)) keys.push_back(key);
+  runtime::Slices slices;
+  for (const PartitionKey& key : keys) {
+    co_await slices.next();
+    const metadata::Topic* topic = image.find_topic(key.topic_id);
+    const metadata::Partition* registration = topic == nullptr ? nullptr : topic->find(key.partition);
+    Partition* partition = shard.find(key.topic_id, key.partition);
+    if (partition != nullptr && registration != nullptr && registration->leader_epoch > partition->leader_epoch() &&
+        registration->has_replica(shard.replicas.config.node_id.value()) && !shard.dropping.contains(key))
+      co_await change_role(shard, *partition, *registration);
+  }
+}
+
 task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const MetadataChanges& changes,
                         bool at_startup) {
+  if (changes.topics.size() > shard.awake_partitions.size()) co_await change_awake_roles(shard, image, changes);
   std::vector<PartitionKey> removed;
   std::vector<PendingOpen> pending;
+  runtime::Slices slices;
   for (const auto& [id, change] : changes.topics) {
     const metadata::Topic* topic = image.find_topic(id);
     if (topic == nullptr) continue;
-    std::shared_ptr<const metadata::TopicConfig> config;
     for (const metadata::Partition& registration : changed_partitions(*topic, change)) {
+      co_await slices.next();
       if (&shard.replicas.shard_of(id, registration.index) != &shard) continue;
       if (!registration.has_replica(shard.replicas.config.node_id.value())) {
         removed.push_back({id, registration.index});
@@ -226,72 +283,68 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
       }
       if (Partition* partition = shard.find(id, registration.index);
           partition != nullptr && !shard.dropping.contains(partition->key())) {
-        co_await wait_unless_hung(shard.held_up_work, shard.disks_of(partition->key()),
-                                  change_partition_state(shard, partition->shared_from_this(), registration));
+        co_await change_role(shard, *partition, registration);
         continue;
       }
-      if (!config) config = std::make_shared<metadata::TopicConfig>(topic_config(shard, image, topic->name));
       // An existing partition may have its log in a directory that is now offline, so do not create a second log.
-      const bool is_new = !at_startup && !shard.unopened_logs.contains({id, registration.index});
-      pending.push_back({topic, &registration, config, is_new});
+      pending.push_back({topic, &registration, !at_startup && !shard.unopened_logs.contains({id, registration.index})});
     }
   }
   // The loop above applied the role changes first, because clients and other brokers are waiting for them. The
   // potentially slow disk I/O comes last.
   co_await drop_partitions(shard, removed);
-  if (!pending.empty()) co_await open_partitions(shard, pending);
+  if (!pending.empty()) co_await open_partitions(shard, image, pending);
 }
 
-task<void> notify_reconfigured(ReplicaShard& shard, std::shared_ptr<Partition> partition) {
-  const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
-  if (partition->is_leader() && partition->awaits_remote_history()) co_return;
-  for (Subscriber* subscriber : subscribers_of(shard)) {
-    if (partition->is_leader())
-      co_await subscriber->reconfigured(shard, *partition);
-    else
-      co_await subscriber->became_follower(shard, *partition);
+task<void> apply_config(ReplicaShard& shard, std::shared_ptr<Partition> partition,
+                        const metadata::TopicConfig& config) {
+  if (partition->is_asleep() && !may_sleep(shard, partition->topic(), config))
+    (void)co_await wake(shard, partition, WakeReason::maintenance);
+  if (shard.dropping.contains(partition->key()) || partition->is_retired()) co_return;
+  const storage::LogConfig for_log = log_config(config);
+  if (partition->is_asleep())
+    schedule_work(shard, *partition, &for_log);
+  else
+    partition->log().update_config(for_log);
+  apply_replication_config(shard, *partition, config);
+  const bool has_durability_changed = apply_durability_config(shard, *partition, config);
+  partition->check_isr();
+  if (partition->is_leader() || has_durability_changed)
+    co_await wait_unless_hung(shard.held_up_work, shard.disks_of(partition->key()),
+                              notify_reconfigured(shard, partition));
+}
+
+task<void> apply_topic_config(ReplicaShard& shard, const MetadataImage& image, const metadata::Topic& topic,
+                              runtime::Slices& slices) {
+  std::optional<metadata::TopicConfig> config;
+  for (const metadata::Partition& registration : topic.partitions) {
+    co_await slices.next();
+    Partition* partition = shard.find(topic.id, registration.index);
+    if (partition == nullptr) continue;
+    if (!config) config = topic_config(shard, image, topic.name);
+    co_await apply_config(shard, partition->shared_from_this(), *config);
   }
-}
-
-task<void> apply_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
-  if (shard.dropping.contains(partition.key()) || shard.find(partition.topic_id(), partition.index()) != &partition)
-    co_return;
-  partition.log().update_config(log_config(config));
-  apply_replication_config(shard, partition, config);
-  const bool has_durability_changed = apply_durability_config(shard, partition, config);
-  partition.check_isr();
-  if (partition.is_leader() || has_durability_changed)
-    co_await wait_unless_hung(shard.held_up_work, shard.disks_of(partition.key()),
-                              notify_reconfigured(shard, partition.shared_from_this()));
 }
 
 // Called after a broker config change, which may affect the defaults of every topic.
 task<void> apply_all_configs(ReplicaShard& shard, const MetadataImage& image) {
-  std::vector<std::shared_ptr<Partition>> partitions;  // copied, because partitions may be opened concurrently
-  for (const auto& [key, partition] : shard.partitions) partitions.push_back(partition);
-  for (const std::shared_ptr<Partition>& partition : partitions)
-    co_await apply_config(shard, *partition, topic_config(shard, image, partition->topic()));
+  runtime::Slices slices;
+  for (const auto& [id, topic] : image.topics_by_id) co_await apply_topic_config(shard, image, *topic, slices);
 }
 
 task<void> apply_changed_configs(ReplicaShard& shard, const MetadataImage& image, const MetadataChanges& changes) {
+  runtime::Slices slices;
   for (const metadata::ConfigResource& resource : changes.configs) {
     if (resource.type != metadata::ResourceType::topic) continue;
-    const metadata::Topic* topic = image.find_topic(resource.name);
-    if (topic == nullptr) continue;
-    const metadata::TopicConfig config = topic_config(shard, image, topic->name);
-    for (const metadata::Partition& registration : topic->partitions)
-      if (Partition* partition = shard.find(topic->id, registration.index))
-        co_await apply_config(shard, *partition, config);
+    if (const metadata::Topic* topic = image.find_topic(resource.name))
+      co_await apply_topic_config(shard, image, *topic, slices);
   }
 }
 
 task<void> drop_topics(ReplicaShard& shard, const std::vector<metadata::TopicPtr>& topics) {
   std::vector<PartitionKey> keys;
   for (const metadata::TopicPtr& topic : topics)
-    for (const metadata::Partition& partition : topic->partitions) {
-      shard.retire_metrics(topic->name, partition.index);
-      keys.push_back({topic->id, partition.index});
-    }
+    for (const metadata::Partition& partition : topic->partitions) keys.push_back({topic->id, partition.index});
   co_await drop_partitions(shard, keys);
 }
 
@@ -302,20 +355,19 @@ task<void> drop_deleted_topics(ReplicaShard& shard, const MetadataChanges& chang
 
 // A broker may now be eligible for the ISR, or no longer hold back the high watermark. A failed directory comes back
 // with its broker's next registration, which changes no partition.
-void apply_broker_changes(ReplicaShard& shard, const MetadataImage& image) {
-  for (const auto& [key, partition] : shard.partitions) {
-    const replication::LeaderReplica* leader = partition->leader_state();
-    const bool has_lost_follower =
-        leader != nullptr && std::ranges::any_of(leader->followers(), &replication::Follower::is_lost);
-    const metadata::Topic* topic = has_lost_follower ? image.find_topic(key.topic_id) : nullptr;
-    const metadata::Partition* found = topic == nullptr ? nullptr : topic->find(key.partition);
-    if (found != nullptr && found->leader_epoch == partition->leader_epoch()) {
-      metadata::Partition registration = *found;
+task<void> apply_broker_changes(ReplicaShard& shard, metadata::MetadataImagePtr image) {
+  const auto apply = [&shard](const metadata::Topic&, const metadata::Partition& state, Partition& partition) {
+    const replication::LeaderReplica* leader = partition.leader_state();
+    if (leader != nullptr && std::ranges::any_of(leader->followers(), &replication::Follower::is_lost) &&
+        state.leader_epoch == partition.leader_epoch()) {
+      metadata::Partition registration = state;
       mark_failed_followers(shard, registration);
-      (void)partition->apply_state(registration);
+      (void)partition.apply_state(registration);
     }
-    partition->check_isr();
-  }
+    partition.check_isr();
+  };
+  for (const auto& [key, partition] : shard.awake_partitions) partition->check_isr();
+  return shard.visit_partitions(std::move(image), apply);
 }
 
 task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata& published) {
@@ -339,12 +391,23 @@ task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata
     co_await apply_all_configs(shard, image);
   else
     co_await apply_changed_configs(shard, image, changes);
-  if (!changes.brokers.empty()) apply_broker_changes(shard, image);
+  if (!changes.brokers.empty() && !is_first_image) co_await apply_broker_changes(shard, published.image);
   if (changes.deleted_topics.empty()) co_return;
   for (Subscriber* subscriber : shard.replicas.subscribers()) subscriber->topics_deleted(shard, changes.deleted_topics);
 }
 
 }  // namespace
+
+task<void> notify_reconfigured(ReplicaShard& shard, std::shared_ptr<Partition> partition) {
+  const runtime::Mutex::Guard lock = co_await partition->lock_state_changes();
+  if (partition->is_leader() && partition->awaits_remote_history()) co_return;
+  for (Subscriber* subscriber : subscribers_of(shard)) {
+    if (partition->is_leader())
+      co_await subscriber->reconfigured(shard, *partition);
+    else
+      co_await subscriber->became_follower(shard, *partition);
+  }
+}
 
 task<void> resume_leader(ReplicaShard& shard, Partition& partition, LeaderEpoch epoch) {
   const runtime::Mutex::Guard lock = co_await partition.lock_state_changes();

@@ -20,6 +20,9 @@ runtime::task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const met
 // Lets a leader that awaits its remote history serve, if it still leads in `epoch`, and tells the subscribers.
 runtime::task<void> resume_leader(ReplicaShard& shard, Partition& partition, LeaderEpoch epoch);
 
+// Tells the subscribers that the partition's settings may have changed.
+runtime::task<void> notify_reconfigured(ReplicaShard& shard, std::shared_ptr<Partition> partition);
+
 // Tries again to open the logs that could not be opened because a disk was full or hung. Called periodically on each
 // shard.
 runtime::task<void> retry_unopened_logs(ReplicaShard& shard);

@@ -41,14 +41,39 @@ static task<int64_t> arrival_age_ms(Partition& partition, storage::Log& log, Off
   co_return std::max(min_age_ms, static_cast<int64_t>(std::clamp(age_ms, 0.0, static_cast<double>(now_ms))));
 }
 
+static std::pair<Offset, Offset> clamp_range(const CountedRange& range, Offset start, Offset end) {
+  const Offset from = std::clamp(Offset(range.from_offset), start, end);
+  return {from, range.to_offset < 0 ? end : std::clamp(Offset(range.to_offset), from, end)};
+}
+
+bool knows_count(const Partition& partition, const CountedRange& range) {
+  if (!partition.is_asleep()) return true;
+  const auto [from, to] = clamp_range(range, partition.summary().start, partition.summary().end);
+  return from == to || partition.summary().is_plain;
+}
+
+static RecordCount count_asleep(const Partition& partition, const CountedRange& range) {
+  const storage::LogSummary& log = partition.summary();
+  const auto [from, to] = clamp_range(range, log.start, log.end);
+  RecordCount count{.start_offset = log.start.value(), .stable_offset = log.end.value(), .end_offset = log.end.value()};
+  count.records = to - from;
+  if (!range.finds_first || from == to) return count;
+  count.first_offset = from.value();
+  const auto earliest = partition.arrival_times().earliest();
+  const int64_t arrived_ms =
+      partition.arrival_times().time_of(from, -1).value_or(earliest ? earliest->second : log.written_ms);
+  count.first_age_ms = std::max<int64_t>(0, partition.wall_clock_ms() - arrived_ms);
+  return count;
+}
+
 task<RecordCount> count_records(Partition& partition, CountedRange range, storage::CountingBudget& budget) {
+  if (partition.is_asleep()) co_return count_asleep(partition, range);
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   const Offset end = log->high_watermark();
   const Offset start = std::min(log->log_start_offset(), end);
   RecordCount count{
       .start_offset = start.value(), .stable_offset = log->last_stable_offset().value(), .end_offset = end.value()};
-  const Offset from = std::clamp(Offset(range.from_offset), start, end);
-  const Offset to = range.to_offset < 0 ? end : std::clamp(Offset(range.to_offset), from, end);
+  const auto [from, to] = clamp_range(range, start, end);
   const Offset local = std::clamp(log->local_start_offset(), from, to);
   const Offset stable = std::clamp(Offset(count.stable_offset), local, to);
 
@@ -85,6 +110,7 @@ task<RecordCount> count_records(Partition& partition, CountedRange range, storag
 }
 
 task<Offset> offset_at_arrival_time(Partition& partition, int64_t time_ms) {
+  if (partition.is_asleep()) co_return partition.high_watermark();  // it is empty
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   const Offset end = log->high_watermark();
   const Offset start = std::min(log->local_start_offset(), end);

@@ -15,6 +15,10 @@ using RecordCount = protocol::ListOffsetsResponse::RecordCount;
 
 inline constexpr int64_t counting_budget_bytes = 64 << 20;  // for one request, scrape or sample
 
+// Whether count_records() can do without waking the partition. It then gives no first timestamp, and the age of a
+// record from before the start is that of the last write.
+[[nodiscard]] bool knows_count(const Partition& partition, const CountedRange& range);
+
 // The range is clamped to the log. Downloads nothing: remote segments are taken to be as dense as the local ones.
 [[nodiscard]] runtime::task<RecordCount> count_records(Partition& partition, CountedRange range,
                                                        storage::CountingBudget& budget);

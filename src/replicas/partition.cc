@@ -17,19 +17,24 @@ using protocol::ErrorCode;
 using runtime::Shard;
 using runtime::task;
 
-Partition::Partition(Identity identity, std::shared_ptr<storage::Log> log, PartitionMetrics metrics,
-                     const LeadershipContext& context)
+Partition::Partition(Identity identity, std::shared_ptr<storage::Log> log, const LeadershipContext& context)
     : identity_(std::move(identity)),
       log_(std::move(log)),
-      metrics_(std::move(metrics)),
       context_(context),
-      completed_end_offset_(log_->log_end_offset()) {
+      had_power_loss_(storage::LogIntegrity::had_power_loss(*log_)) {
+  open_->completed_end_offset = log_->log_end_offset();
   observe_log();
+  last_used_ms_ = Shard::current().now_ms();
+  events::emit(events::ReplicaOpened{topic(), index()});
+}
+
+Partition::Partition(Identity identity, SleepingLog log, const LeadershipContext& context)
+    : identity_(std::move(identity)), sleeping_(std::move(log)), context_(context) {
   events::emit(events::ReplicaOpened{topic(), index()});
 }
 
 Partition::~Partition() {
-  log_->set_observer(nullptr);
+  if (log_) log_->set_observer(nullptr);
   fire_watches();
 }
 
@@ -49,13 +54,14 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
   has_directory_ = !registration.directory_of(context_.options.broker).is_reserved_directory();
   // With three or more in-sync replicas the log end offset need not be persisted: any two of them that restart after a
   // crash can detect a lost log tail by comparing their logs (unclean_shutdown.h).
-  storage::LogIntegrity::set_persist_end_offset(*log_, registration.replicas.size() > 1 && registration.isr.size() < 3);
+  persists_end_offset_ = registration.replicas.size() > 1 && registration.isr.size() < 3;
+  if (log_) storage::LogIntegrity::set_persist_end_offset(*log_, persists_end_offset_);
   fire_watches();
   if (leader_id_ != context_.options.broker) {
-    if (!is_new_epoch) return RoleChange::none;
-    log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
-    end_leadership();
-    return RoleChange::became_follower;
+    if (is_new_epoch && log_) log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
+    if (is_new_epoch) end_leadership();
+    update_unsettled();
+    return is_new_epoch ? RoleChange::became_follower : RoleChange::none;
   }
   std::vector<int32_t> lost_replicas;
   std::ranges::copy_if(registration.replicas, std::back_inserter(lost_replicas),
@@ -84,7 +90,7 @@ task<void> Partition::fence_earlier_epochs(const metadata::Partition& registrati
   if (!begins_epoch) co_return;
   const auto self = shared_from_this();
   std::shared_ptr<storage::Log> log;
-  while (log != log_) {  // a replica move may swap the log while we wait
+  while (log_ && log != log_) {  // a replica move may swap the log while we wait
     log = log_;
     log->begin_leader_epoch(LeaderEpoch(registration.leader_epoch));
     const runtime::Mutex::Guard write_lock = co_await storage::LogMove::block_writes(*log);
@@ -92,20 +98,22 @@ task<void> Partition::fence_earlier_epochs(const metadata::Partition& registrati
 }
 
 void Partition::become_leader(const replication::PartitionState& state) {
-  log_->begin_leader_epoch(state.leader_epoch);
-  log_->assign_epoch_start_in_memory(state.leader_epoch);
-  awaits_remote_history_ = may_lack_remote_history(state);
-  storage::LogIntegrity::accept_lost_tail(*log_);
-  if (state.is_recovering)
-    storage::LogIntegrity::mark_complete(*log_);  // an unclean leader election has accepted the data loss
-  leader_state_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
+  if (log_) {
+    log_->begin_leader_epoch(state.leader_epoch);
+    log_->assign_epoch_start_in_memory(state.leader_epoch);
+    awaits_remote_history_ = may_lack_remote_history(state);
+    storage::LogIntegrity::accept_lost_tail(*log_);
+    if (state.is_recovering)
+      storage::LogIntegrity::mark_complete(*log_);         // an unclean leader election has accepted the data loss
+    open_->completed_end_offset = log_->recovery_point();  // recently replicated records may not be flushed yet
+  }
+  leader_state_.emplace(context_.options, state, log_end_offset(), Shard::current().now_ms());
   leader_since_ms_ = Shard::current().now_ms();
-  completed_end_offset_ = log_->recovery_point();  // recently replicated records may not be flushed yet
   check_isr();
 }
 
 bool Partition::may_serve_as_leader() const {
-  if (!leader_state_ || awaits_remote_history()) return false;
+  if (!leader_state_ || serves_nobody()) return false;
   const int64_t contact_cutoff_ms = Shard::current().now_ms() - context_.session_timeout_ms;
   if (context_.metadata_caught_up_us == nullptr || *context_.metadata_caught_up_us >= contact_cutoff_ms * 1000 ||
       leader_since_ms_ >= contact_cutoff_ms)
@@ -121,26 +129,27 @@ bool Partition::may_serve_as_leader() const {
 }
 
 bool Partition::is_high_watermark_current() const {
-  return leader_state_ && log_->high_watermark() >= leader_state_->epoch_start();
+  return leader_state_ && high_watermark() >= leader_state_->epoch_start();
 }
 
 ErrorCode Partition::unavailable_error() const {
-  return log_->is_offline() ? ErrorCode::kafka_storage_error : ErrorCode::not_leader_or_follower;
+  return is_offline() ? ErrorCode::kafka_storage_error : ErrorCode::not_leader_or_follower;
 }
 
 void Partition::end_leadership() {
-  if (leader_state_ && may_serve_as_leader()) storage::LogIntegrity::mark_caught_up(*log_);
+  if (log_ && may_serve_as_leader()) storage::LogIntegrity::mark_caught_up(*log_);
   leader_state_.reset();
   ++resignation_count_;
   has_redirected_consumers_ = false;
-  waiters_.fail_all(ErrorCode::not_leader_or_follower);
+  if (open_) open_->waiters.fail_all(ErrorCode::not_leader_or_follower);
 }
 
 void Partition::check_isr() {
   if (!leader_state_) return;
   maybe_advance_high_watermark();
-  auto proposal = leader_state_->propose(log_->high_watermark(), Shard::current().now_ms(), *context_.brokers);
+  auto proposal = leader_state_->propose(high_watermark(), Shard::current().now_ms(), *context_.brokers);
   if (proposal) context_.propose_isr(*this, std::move(*proposal));
+  update_unsettled();
 }
 
 void Partition::on_isr_result(const replication::IsrProposal& proposal, const replication::IsrProposalResult& outcome) {
@@ -151,14 +160,15 @@ void Partition::on_isr_result(const replication::IsrProposal& proposal, const re
 
 void Partition::retire() {
   is_retired_ = true;
-  group_commit_done_.notify_all();
+  if (open_) open_->group_commit_done.notify_all();
   end_leadership();
+  update_unsettled();
   fire_watches();
 }
 
 void Partition::directory_failed() {
-  waiters_.fail_all(ErrorCode::kafka_storage_error);
-  group_commit_done_.notify_all();
+  if (open_) open_->waiters.fail_all(ErrorCode::kafka_storage_error);
+  if (open_) open_->group_commit_done.notify_all();
   fire_watches();
 }
 
@@ -169,7 +179,7 @@ void Partition::on_append_error(const storage::Error& error) {
 // A disk can refuse writes while it reports free space: it may have a quota, or be out of inodes.
 bool Partition::lacks_space() {
   constexpr int64_t quiet_period_ms = 3000;
-  if (space_refused_ms_ && log_->health()->has_free_space() &&
+  if (space_refused_ms_ && health()->has_free_space() &&
       Shard::current().now_ms() - *space_refused_ms_ >= quiet_period_ms)
     space_refused_ms_.reset();
   return space_refused_ms_.has_value();
@@ -183,13 +193,13 @@ ErrorCode Partition::check_leader_epoch(int32_t client_epoch) const {
 // --- the high watermark ---
 
 void Partition::on_append(const storage::AppendInfo& info, size_t size_bytes) {
-  completed_end_offset_ = std::max(completed_end_offset_, info.last_offset + 1);
+  open_->completed_end_offset = std::max(open_->completed_end_offset, info.last_offset + 1);
   if (leader_state_) leader_state_->on_append(log_->log_end_offset(), Shard::current().now_ms());
   maybe_advance_high_watermark();
   if (info.is_duplicate) return;
-  metrics_.bytes_in->add(size_bytes);
+  received_bytes_ += size_bytes;
   if (info.last_offset >= info.first_offset)
-    metrics_.records_in->add(static_cast<uint64_t>(info.last_offset - info.first_offset) + 1);
+    received_records_ += static_cast<uint64_t>(info.last_offset - info.first_offset) + 1;
 }
 
 // The offset up to which the local log counts toward the high watermark.
@@ -201,13 +211,13 @@ Offset Partition::local_end_offset() {
   }
   // With flush.messages, later appends may not be flushed yet. Do not expose records that could vanish in a power loss.
   const bool has_unflushed = end - log_->recovery_point() >= log_->config().flush_messages;
-  return has_unflushed ? std::min(completed_end_offset_, end) : end;
+  return has_unflushed ? std::min(open_->completed_end_offset, end) : end;
 }
 
 void Partition::maybe_advance_high_watermark() {
   // A removed replica must not expose or acknowledge more records. Group commits also skip the log of a deleted topic,
   // so requesting a group commit here would loop forever.
-  if (is_retired_ || !leader_state_ || awaits_remote_history_) return;
+  if (is_retired_ || is_asleep() || !leader_state_ || serves_nobody()) return;
   const auto to = leader_state_->high_watermark(local_end_offset(), min_insync_replicas_, Shard::current().now_ms(),
                                                 *context_.brokers);
   if (to) set_high_watermark(*to);
@@ -225,7 +235,7 @@ void Partition::set_high_watermark(Offset to) {
                     "only a leader may commit, and only up to its log end offset");
   record_arrival(to);
   const Offset high_watermark = log_->update_high_watermark(to);
-  waiters_.complete_up_to(high_watermark);
+  open_->waiters.complete_up_to(high_watermark);
   publish_changes();
 }
 
@@ -246,8 +256,8 @@ void Partition::set_group_commit(storage::GroupCommit* group_commit) {
 }
 
 task<runtime::Mutex::Guard> Partition::begin_truncation() {
-  runtime::Mutex::Guard lock = co_await truncation_mutex_.lock();
-  ++truncation_count_;
+  runtime::Mutex::Guard lock = co_await open_->truncation_mutex.lock();
+  ++open_->truncation_count;
   co_return lock;
 }
 
@@ -259,24 +269,24 @@ void Partition::replace_log(std::shared_ptr<storage::Log> log, storage::GroupCom
   // The copy has its epochs from the batches, so it lacks the current one if that has no records yet.
   if (leader_state_) log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
   group_commit_ = group_commit;
-  completed_end_offset_ = log_->log_end_offset();
+  open_->completed_end_offset = log_->log_end_offset();
   maybe_advance_high_watermark();
 }
 
 void Partition::on_commit(const storage::log_result<>& outcome) {
-  group_commit_done_.notify_all();
+  open_->group_commit_done.notify_all();
   if (outcome) return maybe_advance_high_watermark();
-  waiters_.fail_all(ErrorCode::kafka_storage_error);
+  open_->waiters.fail_all(ErrorCode::kafka_storage_error);
   fire_watches();
 }
 
 task<void> Partition::make_durable() {
   const auto self = shared_from_this();
-  const Offset end = log_->log_end_offset();
-  while (group_commit_ != nullptr && !is_retired_ && !log_->is_offline() && log_->durable_end_offset() < end &&
+  const Offset end = log_end_offset();
+  while (group_commit_ != nullptr && log_ && !is_retired_ && !log_->is_offline() && log_->durable_end_offset() < end &&
          log_->log_end_offset() >= end) {
     group_commit_->request(self);
-    co_await group_commit_done_.wait();
+    co_await open_->group_commit_done.wait();
   }
 }
 
@@ -315,7 +325,7 @@ task<ErrorCode> Partition::wait_for_low_watermark(Offset offset, int64_t deadlin
 task<AppendResult> Partition::append(MutableByteView records, AppendOptions options) {
   const auto self = shared_from_this();
   AppendResult outcome;
-  if (!leader_state_ || awaits_remote_history_) {
+  if (!leader_state_ || serves_nobody()) {
     outcome.error = unavailable_error();
     co_return outcome;
   }
@@ -331,14 +341,14 @@ task<AppendResult> Partition::append(MutableByteView records, AppendOptions opti
                     leader_state_->followers().size() + 1, min_insync_replicas_);
     co_return outcome;
   }
-  const int64_t resignations_before = resignation_count_;
+  const uint32_t resignations_before = resignation_count_;
   auto batch = protocol::extract_single_batch(records, options.produce_version);
   if (!batch) {
     outcome.error = batch.error().code;
     outcome.message = std::move(batch.error().message);
     co_return outcome;
   }
-  const protocol::RecordsCheck check = make_records_check_ ? make_records_check_() : nullptr;
+  const protocol::RecordsCheck check = open_->make_records_check ? open_->make_records_check() : nullptr;
   const protocol::RecordsCheck* const records_check = check ? &check : nullptr;
   auto appended_info = co_await append_to_log({.records = records.first(batch->size()),
                                                .leader_epoch = LeaderEpoch(leader_epoch_),
@@ -380,7 +390,7 @@ task<AppendResult> Partition::complete_append(const storage::AppendInfo& info, A
     while (log_->high_watermark() < end) {
       const int64_t next_check_us =
           Shard::current().now_us() + context_.session_timeout_ms * 250;  // 1/4 of the timeout
-      outcome.error = co_await waiters_.wait(end, std::min(options.deadline_us, next_check_us));
+      outcome.error = co_await open_->waiters.wait(end, std::min(options.deadline_us, next_check_us));
       if (outcome.error != ErrorCode::request_timed_out || next_check_us >= options.deadline_us) break;
       // If this leader has lost contact with both the controllers and its followers, return NOT_LEADER_OR_FOLLOWER so
       // that the producer looks up the new leader.
@@ -402,7 +412,7 @@ task<AppendResult> Partition::complete_append(const storage::AppendInfo& info, A
 task<result<Offset, ErrorCode>> Partition::append_internal(MutableByteView batch, LeaderEpoch epoch,
                                                            InternalAppendOptions options) {
   const auto self = shared_from_this();
-  if (!is_leader_in(epoch) || awaits_remote_history_) co_return fail(unavailable_error());
+  if (!is_leader_in(epoch) || serves_nobody()) co_return fail(unavailable_error());
   const auto info = co_await append_to_log({.records = batch,
                                             .leader_epoch = epoch,
                                             .origin = storage::AppendOrigin::coordinator,
@@ -417,7 +427,7 @@ task<ErrorCode> Partition::wait_committed(Offset end, LeaderEpoch epoch, int64_t
   const auto self = shared_from_this();
   if (!is_leader_in(epoch) || log_->is_offline()) co_return unavailable_error();
   if (log_->high_watermark() >= end) co_return ErrorCode::none;
-  co_return co_await waiters_.wait(end, deadline_us);
+  co_return co_await open_->waiters.wait(end, deadline_us);
 }
 
 // --- reading ---
@@ -468,24 +478,24 @@ task<bool> Partition::confirm_leadership(Proof proof) {
 
 task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   const auto self = shared_from_this();
-  if (leader_state_ && awaits_remote_history()) co_return ReadResult{.error = unavailable_error()};
+  if (leader_state_ && serves_nobody()) co_return ReadResult{.error = unavailable_error()};
   // A read that waits for a hung disk would hold up the client's other partitions. Followers may still copy what they
   // can.
-  if (!options.follower && log_->health()->is_hung()) co_return ReadResult{.error = ErrorCode::kafka_storage_error};
+  if (!options.follower && health()->is_hung()) co_return ReadResult{.error = ErrorCode::kafka_storage_error};
   // A consumer that is ahead of this log may have read from a new leader that this broker does not know about yet.
   // OFFSET_OUT_OF_RANGE would make the consumer reset its position, so confirm leadership first.
-  if (!options.follower && leader_state_ && offset > log_->log_end_offset() && !co_await confirm_leadership())
+  if (!options.follower && leader_state_ && offset > log_end_offset() && !co_await confirm_leadership())
     co_return ReadResult{.error = unavailable_error()};
   const std::shared_ptr<storage::Log> log = log_;
   // During log comparison after an unclean shutdown (unclean_shutdown.h), a corrupt replica may supply records that the
   // other broker lacks, but must never cause that broker to truncate.
-  const bool is_corrupt = !leader_state_ && log->corruption().needs_truncation();
+  const bool is_corrupt = log && !leader_state_ && log->corruption().needs_truncation();
   if (is_corrupt && !options.follower) co_return ReadResult{.error = unavailable_error()};
-  ReadResult outcome{.high_watermark = log->high_watermark().value(),
-                     .last_stable_offset = log->last_stable_offset().value(),
-                     .log_start_offset = log->log_start_offset().value()};
+  ReadResult outcome{.high_watermark = high_watermark().value(),
+                     .last_stable_offset = last_stable_offset().value(),
+                     .log_start_offset = log_start_offset().value()};
   if (options.last_fetched_epoch >= 0) {
-    const auto end = log->end_offset_for_epoch(LeaderEpoch(options.last_fetched_epoch));
+    const auto end = end_offset_for_epoch(LeaderEpoch(options.last_fetched_epoch));
     // The fetcher's epoch is newer than any epoch in this log. OFFSET_OUT_OF_RANGE makes the fetcher look up this
     // replica's log end offset.
     if (!end) co_return ReadResult{.error = ErrorCode::offset_out_of_range};
@@ -509,8 +519,12 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   // A replica fetches from a leaderless partition to recover records after an unclean shutdown. Serve it from the log
   // start offset at the earliest; the fetching replica truncates fully if its own log ends before that offset.
   const bool is_leaderless = options.follower && leader_id_ == metadata::no_leader;
-  if (is_leaderless) offset = std::max(offset, log->log_start_offset());
-  if (auto tail = log->read_tail(offset, std::min(options.max_bytes, options.max_copied_bytes), isolation)) {
+  if (is_leaderless) offset = std::max(offset, log_start_offset());
+  if (log == nullptr) {
+    if (is_offline()) co_return ReadResult{.error = ErrorCode::kafka_storage_error};
+    if (offset < log_start_offset() || offset > log_end_offset())
+      co_return ReadResult{.error = ErrorCode::offset_out_of_range};
+  } else if (auto tail = log->read_tail(offset, std::min(options.max_bytes, options.max_copied_bytes), isolation)) {
     outcome.size_bytes = tail->size();
     outcome.bytes = std::move(*tail);
   } else {
@@ -538,10 +552,11 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
       co_return ReadResult{.error = error};
     outcome.completes_fetch = awaits_confirmation_from(options.follower->broker);
   }
+  if (outcome.size_bytes > 0) last_used_ms_ = Shard::current().now_ms();
   outcome.is_idle = outcome.size_bytes == 0 && !outcome.completes_fetch && is_idle_at(offset, options);
-  outcome.high_watermark = log->high_watermark().value();
-  outcome.last_stable_offset = log->last_stable_offset().value();
-  outcome.log_start_offset = log->log_start_offset().value();
+  outcome.high_watermark = high_watermark().value();
+  outcome.last_stable_offset = last_stable_offset().value();
+  outcome.log_start_offset = log_start_offset().value();
   if (options.follower && is_throttled_as_leader() && outcome.size_bytes > 0)
     context_.throttle->record(outcome.size_bytes, Shard::current().now_us());
   co_return outcome;
@@ -562,12 +577,11 @@ ErrorCode Partition::update_follower_fetch_state(const FollowerIdentity& followe
 }
 
 bool Partition::is_idle_at(Offset offset, const ReadOptions& options) const {
-  if (!options.follower)
-    return offset >= (options.read_committed ? log_->last_stable_offset() : log_->high_watermark());
-  const Offset end = log_->log_end_offset();
+  if (!options.follower) return offset >= (options.read_committed ? last_stable_offset() : high_watermark());
+  const Offset end = log_end_offset();
   // Until all records are committed, the follower still needs a high watermark update, and its fetches trigger ISR
   // checks.
-  return leader_state_ && offset >= end && log_->high_watermark() >= end && leader_state_->is_isr_at_log_end();
+  return leader_state_ && offset >= end && high_watermark() >= end && leader_state_->is_isr_at_log_end();
 }
 
 ErrorCode Partition::error_for_consumer(ErrorCode read_error) const {
@@ -592,7 +606,8 @@ void Partition::publish_changes() {
                        .high_watermark = log_->high_watermark(),
                        .end = log_->log_end_offset(),
                        .needs_truncation = log_->corruption().needs_truncation()};
-  const VisibleLog before = std::exchange(published_, now);
+  const VisibleLog before = std::exchange(open_->published, now);
+  if (now.end != before.end) last_used_ms_ = Shard::current().now_ms();
   const bool has_log_start_changed = now.start != before.start;
   if (has_log_start_changed || now.end < before.end || now.needs_truncation != before.needs_truncation)
     return fire_watches();

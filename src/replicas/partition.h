@@ -5,6 +5,8 @@
 // moldau.durable.acks, the local log counts only up to its flushed offset, so that records are neither visible nor
 // acknowledged before they can survive a power loss. As follower, it receives records from a ReplicaFetcher.
 //
+// An idle partition sleeps (sleep.h): it keeps its role and its watches, and a summary stands in for its log.
+//
 // Owned by its ReplicaShard, and used on that shard only. A waiting request shares ownership, because the partition may
 // be deleted while it waits.
 #pragma once
@@ -98,7 +100,15 @@ struct ReadResult {
   bool completes_fetch = false;  // respond at once, because confirm_leadership() waits for this follower's next fetch
 };
 
-class Partition final : public storage::CommitMember, public std::enable_shared_from_this<Partition> {
+// Where the log of a sleeping partition is, or will be.
+struct SleepingLog {
+  storage::DirectoryHealthPtr directory;
+  storage::LogSummaryPtr summary;  // null if the log has not been created
+};
+
+class Partition final : public storage::CommitMember,
+                        public UnsettledHook,
+                        public std::enable_shared_from_this<Partition> {
  public:
   struct Identity {
     std::string topic;
@@ -106,8 +116,8 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
     int32_t index = 0;
   };
   // The partition starts as neither leader nor follower. `context` must outlive it.
-  Partition(Identity identity, std::shared_ptr<storage::Log> log, PartitionMetrics metrics,
-            const LeadershipContext& context);
+  Partition(Identity identity, std::shared_ptr<storage::Log> log, const LeadershipContext& context);
+  Partition(Identity identity, SleepingLog log, const LeadershipContext& context);
   ~Partition() override;
 
   [[nodiscard]] const std::string& topic() const { return identity_.topic; }
@@ -115,9 +125,69 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] int32_t index() const { return identity_.index; }
   [[nodiscard]] PartitionKey key() const { return {identity_.topic_id, identity_.index}; }
   // Moving the replica to another log directory replaces the Log object. A task that uses the log across a suspension
-  // point must therefore hold shared_log().
-  [[nodiscard]] storage::Log& log() { return *log_; }
-  [[nodiscard]] const std::shared_ptr<storage::Log>& shared_log() const { return log_; }
+  // point must therefore hold shared_log(). The partition must be awake, and stays so while either is shared.
+  [[nodiscard]] storage::Log& log() { return *shared_log(); }
+  [[nodiscard]] const std::shared_ptr<storage::Log>& shared_log() const {
+    MOLDAU_ASSERT_MSG(!is_asleep(), "a partition must be woken before its log is used");
+    return log_;
+  }
+
+  // --- the log, awake or asleep ---
+
+  [[nodiscard]] const storage::DirectoryHealthPtr& health() const {
+    return log_ ? log_->health() : sleeping_.directory;
+  }
+  [[nodiscard]] bool is_offline() const { return health()->is_offline(); }
+  [[nodiscard]] Offset log_start_offset() const { return log_ ? log_->log_start_offset() : summary().start; }
+  [[nodiscard]] Offset log_end_offset() const { return log_ ? log_->log_end_offset() : summary().end; }
+  [[nodiscard]] Offset high_watermark() const { return log_ ? log_->high_watermark() : summary().end; }
+  [[nodiscard]] Offset last_stable_offset() const { return log_ ? log_->last_stable_offset() : summary().end; }
+  [[nodiscard]] uint64_t size_bytes() const { return log_ ? log_->size_bytes() : summary().size_bytes; }
+  [[nodiscard]] size_t segment_count() const { return log_ ? log_->segment_count() : summary().segment_count; }
+  // Needs knows_epoch().
+  [[nodiscard]] std::optional<EpochEnd> end_offset_for_epoch(LeaderEpoch epoch) const;
+  // Whether a power loss before this run may have taken records from the log.
+  [[nodiscard]] bool had_power_loss() const { return had_power_loss_; }
+  [[nodiscard]] Offset opened_end_offset() const { return opened_end_offset_; }  // when the log was last opened
+  // Where compaction resumes; 0 if it has not begun.
+  [[nodiscard]] Offset cleaner_offset() const { return cleaner_offset_; }
+  void set_cleaner_offset(Offset offset) { cleaner_offset_ = offset; }
+  [[nodiscard]] int64_t wall_clock_ms() const { return context_.environment->wall_clock_ms(); }
+  // What clients have appended in this run.
+  [[nodiscard]] uint64_t received_bytes() const { return received_bytes_; }
+  [[nodiscard]] uint64_t received_records() const { return received_records_; }
+
+  // --- sleep (partition_sleep.cc); sleep.h has the functions that use these ---
+
+  [[nodiscard]] bool is_asleep() const { return log_ == nullptr; }
+  // Whether a user of the log must call wake() first. Users that are queued there keep their order.
+  [[nodiscard]] bool needs_waking() const { return is_asleep() || is_changing_sleep(); }
+  [[nodiscard]] bool is_changing_sleep() const { return sleep_mutex_.is_locked(); }
+  [[nodiscard]] bool has_files() const { return log_ || sleeping_.summary; }
+  [[nodiscard]] const storage::LogSummary& summary() const;  // while asleep
+  // The last epoch with records and, on a leader, the current one. While asleep.
+  [[nodiscard]] LeaderEpochs last_epochs() const;
+  // What needs no waking.
+  [[nodiscard]] bool knows_epoch(LeaderEpoch epoch) const;
+  [[nodiscard]] bool knows_offset_for(int64_t timestamp_ms) const;
+  [[nodiscard]] bool knows_read(Offset offset, int32_t last_fetched_epoch, bool may_return_records) const;
+
+  // Hold this lock while the log is opened or closed.
+  [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_sleep() { return sleep_mutex_.lock(); }
+  void fall_asleep(storage::LogSummaryPtr summary);
+  void on_woken(std::shared_ptr<storage::Log> log);
+  enum class WakeFailure : uint8_t { none, transient, lasting };
+  void on_wake_failed(const storage::Error& error);
+  [[nodiscard]] WakeFailure wake_failure() const { return wake_failure_; }
+  [[nodiscard]] bool is_retired() const { return is_retired_; }
+  // A leader whose log was found corrupt on waking serves nobody, until it is known that no other replica takes over.
+  void stop_withholding();
+
+  // Puts off sleep. A partition that is woken soon after it fell asleep waits longer the next time.
+  void record_use(int64_t sleep_ms);
+  [[nodiscard]] bool is_idle_for(int64_t sleep_ms) const;
+  // When retention or compaction needs the log; see ReplicaShard::due_partitions.
+  int64_t due_ms = INT64_MAX;
 
   // --- role ---
   enum class RoleChange : uint8_t {
@@ -192,7 +262,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
 
   // Whether this replica is a leader with quarantined (corrupt) records that a follower may still be able to supply.
   [[nodiscard]] bool awaits_repair() const {
-    return log_->has_corruption() && leader_state_ && !leader_state_->followers().empty() && !is_beyond_repair_;
+    return log_ && log_->has_corruption() && leader_state_ && !leader_state_->followers().empty() && !is_beyond_repair_;
   }
 
   // --- durability ---
@@ -210,12 +280,12 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // not be reordered during the switch to the new log. A follower holds the lock for every change to its log.
   [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_appends() { return append_mutex_.lock(); }
   // Blocks log truncation until the returned lock is released.
-  [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_truncations() { return truncation_mutex_.lock(); }
+  [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_truncations() { return open_->truncation_mutex.lock(); }
   // A follower holds the returned lock while it truncates the log.
   [[nodiscard]] runtime::task<runtime::Mutex::Guard> begin_truncation();
   // The number of truncations started so far. A replica move watches this count, because after a truncation the future
   // log may have records that this log no longer has.
-  [[nodiscard]] uint64_t truncation_count() const { return truncation_count_; }
+  [[nodiscard]] uint64_t truncation_count() const { return open_->truncation_count; }
   // Replaces the log with its future log. Called by storage::promote_future.
   void replace_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* group_commit);
 
@@ -229,11 +299,11 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // Hold this lock while verifying the first batch of a transaction with the coordinator (KIP-890). Otherwise the
   // producer's later batches, which need no verification, could be appended ahead of the first batch.
   [[nodiscard]] runtime::task<runtime::KeyedMutex<ProducerId>::Guard> lock_producer(ProducerId id) {
-    return verification_mutex_.lock(id);
+    return open_->verification_mutex.lock(id);
   }
   // Makes each append() call `make_check` and apply the result to its batch. Null removes it.
   void set_records_check(std::function<protocol::RecordsCheck()> make_check) {
-    make_records_check_ = std::move(make_check);
+    open_->make_records_check = std::move(make_check);
   }
   // Appends a client's records. Returns once they are in the log, or with acks = -1 once they are below the high
   // watermark. Modifies `records` in place (offset, leader epoch, timestamp); the buffer must stay valid until the call
@@ -260,7 +330,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   void set_backed_up(bool is_backed_up) { is_backed_up_ = is_backed_up; }
   [[nodiscard]] bool is_backed_up() const { return is_backed_up_; }
   // Call at startup with the partition's end offset in the newest restore point.
-  void expect_records_below(Offset end) { expected_end_ = end; }
+  void expect_records_below(Offset end) { open_->expected_end = end; }
   // Whether this leader may have lost records that the store has, and serves nobody until resume() is called. It would
   // otherwise reuse their offsets.
   [[nodiscard]] bool awaits_remote_history() const { return awaits_remote_history_; }
@@ -326,6 +396,19 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
     bool needs_truncation = false;
   };
 
+  // What only a partition that is awake needs.
+  struct Open {
+    Offset completed_end_offset{0};  // end offset of completed appends, including any flush.messages flush
+    VisibleLog published;            // the log state when the watches were last notified
+    CommitWaiters waiters;
+    std::function<protocol::RecordsCheck()> make_records_check;
+    Offset expected_end{0};
+    uint64_t truncation_count = 0;
+    runtime::Mutex truncation_mutex;
+    runtime::Signal group_commit_done;  // signaled when a group commit completes
+    runtime::KeyedMutex<ProducerId> verification_mutex;
+  };
+
   void become_leader(const replication::PartitionState& state);
   [[nodiscard]] bool may_lack_remote_history(const replication::PartitionState& state) const;
   void restart_epoch();
@@ -346,48 +429,53 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   template <class Value, class Attempt>
   runtime::task<storage::log_result<Value>> await_downloads(int64_t timeout_ms, Attempt attempt);
   [[nodiscard]] bool is_idle_at(Offset offset, const ReadOptions& options) const;
+  [[nodiscard]] bool serves_nobody() const { return awaits_remote_history_ || is_withheld_; }
+  void update_unsettled();
   void observe_log();
   void publish_changes();
   void fire_watches();
 
+  // A node may have a million of these, so the members are ordered by size.
   Identity identity_;
-  std::shared_ptr<storage::Log> log_;
-  PartitionMetrics metrics_;
+  std::shared_ptr<storage::Log> log_;                                       // null while asleep
+  std::unique_ptr<Open> open_ = log_ ? std::make_unique<Open>() : nullptr;  // likewise
+  SleepingLog sleeping_;                                                    // empty while awake
   const LeadershipContext& context_;
-  int32_t leader_id_ = metadata::no_leader;
-  int32_t leader_epoch_ = -1;
-  int32_t partition_epoch_ = -1;
   std::optional<replication::LeaderReplica> leader_state_;
   int64_t leader_since_ms_ = 0;
   int64_t confirmation_since_ms_ = replication::Follower::never;  // followers must confirm the leadership as of then
   runtime::Signal follower_confirmed_;
-  int64_t resignation_count_ = 0;  // number of times this broker has lost leadership
-  int32_t min_insync_replicas_ = 1;
-  Offset completed_end_offset_{0};                // end offset of completed appends, including any flush.messages flush
   storage::GroupCommit* group_commit_ = nullptr;  // the log directory's group commit
   WatchList consumer_watches_;
   WatchList follower_watches_;
-  VisibleLog published_;  // the log state when the watches were last notified
-  bool has_redirected_consumers_ = false;
-  CommitWaiters waiters_;
-  std::function<protocol::RecordsCheck()> make_records_check_;
   ArrivalTimes arrival_times_;
-  Offset opened_end_offset_ = log_->log_end_offset();
+  Offset opened_end_offset_ = log_end_offset();
+  Offset cleaner_offset_{0};
+  uint64_t received_bytes_ = 0;
+  uint64_t received_records_ = 0;
+  int64_t last_used_ms_ = replication::Follower::never;
+  std::optional<int64_t> space_refused_ms_;  // when an append was last refused for lack of space
+  runtime::Mutex state_mutex_;
+  runtime::Mutex sleep_mutex_;
+  runtime::Mutex append_mutex_;  // leader appends take this mutex only if it is already held
+  int32_t leader_id_ = metadata::no_leader;
+  int32_t leader_epoch_ = -1;
+  int32_t partition_epoch_ = -1;
+  int32_t min_insync_replicas_ = 1;
+  uint32_t resignation_count_ = 0;  // number of times this broker has lost leadership
+  uint8_t patience_ = 0;            // the time until sleep is doubled this often
+  WakeFailure wake_failure_ = WakeFailure::none;
+  bool has_redirected_consumers_ = false;
   bool is_in_isr_ = false;
+  bool persists_end_offset_ = false;
   bool has_directory_ = true;
+  bool had_power_loss_ = false;
   bool is_beyond_repair_ = false;
   bool is_backed_up_ = false;
   bool is_restoring_ = false;
   bool awaits_remote_history_ = false;
-  Offset expected_end_{0};
+  bool is_withheld_ = false;
   bool is_retired_ = false;
-  uint64_t truncation_count_ = 0;
-  std::optional<int64_t> space_refused_ms_;  // when an append was last refused for lack of space
-  runtime::Mutex state_mutex_;
-  runtime::Mutex truncation_mutex_;
-  runtime::Mutex append_mutex_;        // leader appends take this mutex only if it is already held
-  runtime::Signal group_commit_done_;  // signaled when a group commit completes
-  runtime::KeyedMutex<ProducerId> verification_mutex_;
 };
 
 }  // namespace moldau::replicas

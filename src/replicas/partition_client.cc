@@ -12,6 +12,7 @@
 #include "protocol/messages/produce_request.h"
 #include "protocol/messages/produce_response.h"
 #include "replicas/partition.h"
+#include "replicas/sleep.h"
 
 namespace moldau::replicas {
 
@@ -50,11 +51,14 @@ int32_t PartitionClient::leader() const {
 template <class Value, class Work>
 LeaderResult<Value> PartitionClient::on_local_leader(int32_t index, Work work) const {
   ReplicaShard& owner = replicas_->shard_of(topic_id_, index);
+  // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   co_return co_await runtime::call_on(owner.shard, [&]() -> LeaderResult<Value> {
-    Partition* const partition = owner.find(topic_id_, index);
-    if (partition != nullptr && partition->may_serve_as_leader() && !partition->log().is_offline())
-      return work(*partition);
-    return runtime::ready(result<Value, LeaderError>(fail(LeaderError{name() + " is not online on this broker"})));
+    Partition* const found = owner.find(topic_id_, index);
+    const std::shared_ptr<Partition> partition = found == nullptr ? nullptr : found->shared_from_this();
+    if (partition != nullptr && partition->may_serve_as_leader()) (void)co_await wake(owner, partition);
+    if (partition == nullptr || partition->is_asleep() || !partition->may_serve_as_leader() || partition->is_offline())
+      co_return fail(LeaderError{name() + " is not online on this broker"});
+    co_return co_await work(*partition);
   });
 }
 

@@ -54,6 +54,13 @@ task<log_result<std::vector<storage::AbortedTransaction>>> Partition::aborted_tr
 
 task<log_result<std::optional<storage::OffsetLookupResult>>> Partition::offset_for_timestamp(int64_t timestamp_ms,
                                                                                              int64_t timeout_ms) {
+  if (is_asleep()) {
+    if (is_offline()) co_return fail(health()->offline_error());
+    if (timestamp_ms != storage::earliest_timestamp) co_return std::nullopt;
+    const bool is_empty = summary().start == summary().end;
+    const LeaderEpoch epoch = is_empty && is_leader() ? LeaderEpoch(leader_epoch_) : summary().first_epoch;
+    co_return storage::OffsetLookupResult{.offset = summary().start, .leader_epoch = epoch};
+  }
   const std::shared_ptr<storage::Log> log = log_;
   const bool is_known_locally = timestamp_ms == storage::earliest_timestamp ||
                                 timestamp_ms == storage::latest_timestamp ||

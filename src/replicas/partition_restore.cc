@@ -17,7 +17,8 @@ static std::unexpected<storage::Error> restore_fenced_error() {
 
 bool Partition::may_lack_remote_history(const replication::PartitionState& state) const {
   const bool is_suspect = awaits_remote_history_ || state.is_recovering;
-  if (is_backed_up_ && (is_suspect || log_->log_end_offset() < expected_end_) && context_.remote_tier->has_backup())
+  if (is_backed_up_ && (is_suspect || log_->log_end_offset() < open_->expected_end) &&
+      context_.remote_tier->has_backup())
     return true;
   return (is_suspect || !log_->corruption_reason().empty()) && log_->config().is_tiered &&
          context_.remote_tier->has_store() && log_->log_start_offset() == log_->log_end_offset();
@@ -27,7 +28,7 @@ void Partition::restart_epoch() {
   log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
   leader_state_->restart_epoch_at(log_->leader_epochs().latest()->start_offset);
   leader_state_->on_append(log_->log_end_offset(), runtime::Shard::current().now_ms());
-  completed_end_offset_ = log_->recovery_point();
+  open_->completed_end_offset = log_->recovery_point();
   maybe_advance_high_watermark();
   fire_watches();
 }
@@ -35,7 +36,7 @@ void Partition::restart_epoch() {
 bool Partition::resume(LeaderEpoch epoch) {
   if (!is_leader_in(epoch) || !awaits_remote_history_) return false;
   awaits_remote_history_ = false;
-  expected_end_ = Offset(0);
+  open_->expected_end = Offset(0);
   restart_epoch();
   return true;
 }

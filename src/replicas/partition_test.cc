@@ -96,10 +96,7 @@ task<void> run_partition_scenario(Environment& environment, PartitionScenario sc
                                 .logs = &world.metrics.counter("logs", ""),
                                 .flush_latency = &world.metrics.histogram("flush", "")});
   world.partition =
-      std::make_shared<Partition>(Partition::Identity{.topic = "t", .topic_id = Uuid{1, 2}}, log,
-                                  PartitionMetrics{.bytes_in = world.metrics.shared_counter("bytes", "", {}),
-                                                   .records_in = world.metrics.shared_counter("records", "", {})},
-                                  world.context);
+      std::make_shared<Partition>(Partition::Identity{.topic = "t", .topic_id = Uuid{1, 2}}, log, world.context);
   world.become_leader(0, 0);
   world.partition->set_group_commit(&commits);
   co_await scenario(world);

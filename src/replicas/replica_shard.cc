@@ -4,6 +4,7 @@
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
 #include "runtime/descriptor_budget.h"
+#include "runtime/slices.h"
 
 namespace moldau::replicas {
 
@@ -22,7 +23,7 @@ std::optional<replication::BrokerRegistration> KnownBrokers::find(int32_t broker
 
 std::vector<storage::DirectoryHealthPtr> ReplicaShard::disks_of(const PartitionKey& key) const {
   std::vector<storage::DirectoryHealthPtr> disks;
-  if (Partition* partition = find(key.topic_id, key.partition)) disks.push_back(partition->log().health());
+  if (Partition* partition = find(key.topic_id, key.partition)) disks.push_back(partition->health());
   if (const auto future = future_logs.find(key); future != future_logs.end()) disks.push_back(future->second->health());
   return disks;
 }
@@ -32,7 +33,8 @@ void ReplicaShard::set_config(metadata::EffectiveConfig effective) {
   topic_defaults = metadata::topic_defaults(config);
   producer_state_config = {.producer_id_expiration_ms = config.get<"producer.id.expiration.ms">(),
                            .verify_transactions = config.get<"transaction.partition.verification.enable">()};
-  for (const auto& [key, partition] : partitions) partition->log().update_config(producer_state_config);
+  sleep_ms = config.get<"moldau.partition.sleep.ms">();
+  for (const auto& [key, partition] : awake_partitions) partition->log().update_config(producer_state_config);
   for (const auto& [key, future] : future_logs) future->update_config(producer_state_config);
 }
 
@@ -44,7 +46,9 @@ ReplicaShard::ReplicaShard(Replicas& owner, runtime::Shard& runtime_shard)
   leadership.options = {.broker = owner.config.node_id.value(), .max_lag_ms = owner.config.replication.lag_time_max_ms};
   leadership.tail_cache = &tail_cache;
   leadership.held_up_work = &held_up_work;
+  leadership.environment = &owner.environment;
   leadership.brokers = &brokers;
+  leadership.unsettled = &unsettled_partitions;
   leadership.throttle = &owner.leader_throttle;
   leadership.metadata_caught_up_us = &owner.metadata_caught_up_us;
   leadership.session_timeout_ms = owner.config.quorum.broker_session_timeout_ms;
@@ -57,34 +61,39 @@ Partition* ReplicaShard::find(const Uuid& topic_id, int32_t partition) const {
   return found == partitions.end() ? nullptr : found->second.get();
 }
 
-static constexpr const char* received_bytes_name = "moldau_partition_received_bytes_total";
-static constexpr const char* records_name = "moldau_partition_records_total";
+Partition* ReplicaShard::find_awake(const Uuid& topic_id, int32_t partition) const {
+  const auto found = awake_partitions.find(PartitionKey{topic_id, partition});
+  return found == awake_partitions.end() ? nullptr : found->second.get();
+}
+
+runtime::task<void> ReplicaShard::visit_partitions(metadata::MetadataImagePtr in, Visit visit) const {
+  runtime::Slices slices(256);
+  for (const auto& [id, topic] : in->topics_by_id)
+    for (const metadata::Partition& registration : topic->partitions) {
+      co_await slices.next();
+      if (&replicas.shard_of(id, registration.index) != this) continue;
+      if (Partition* partition = find(id, registration.index)) visit(*topic, registration, *partition);
+    }
+}
+
+bool ByDueTime::operator()(const Partition* a, const Partition* b) const {
+  return std::pair(a->due_ms, a->key()) < std::pair(b->due_ms, b->key());
+}
 
 MetricLabels partition_labels(const std::string& topic, int32_t partition) {
   return {{"topic", topic}, {"partition", std::to_string(partition)}};
 }
 
-PartitionMetrics ReplicaShard::partition_metrics(const std::string& topic, int32_t partition) {
-  const MetricLabels labels = partition_labels(topic, partition);
-  return {.bytes_in = metrics.shared_counter(received_bytes_name, "Bytes appended by clients.", labels),
-          .records_in = metrics.shared_counter(records_name, "Records appended.", labels)};
-}
-
-void ReplicaShard::retire_metrics(const std::string& topic, int32_t partition) {
-  const MetricLabels labels = partition_labels(topic, partition);
-  for (const char* name : {received_bytes_name, records_name}) metrics.retire(name, labels);
-}
-
-storage::GroupCommit& ReplicaShard::group_commit_for(const storage::Log& log) {
-  const auto found = group_commits.find(log.log_dir());
+storage::GroupCommit& ReplicaShard::group_commit_for(const storage::DirectoryHealthPtr& directory) {
+  const auto found = group_commits.find(directory->path());
   if (found != group_commits.end()) return found->second;
-  const MetricLabels labels{{"directory", log.log_dir()}};
+  const MetricLabels labels{{"directory", directory->path()}};
   const storage::GroupCommitMetrics commit_metrics{
       .rounds = &metrics.counter("moldau_group_commits_total", "Group commits (flush rounds) for moldau.durable.acks.",
                                  labels),
       .logs = &metrics.counter("moldau_group_commit_logs_total", "Logs flushed by group commits.", labels),
       .flush_latency = &metrics.histogram("moldau_group_commit_seconds", "Duration of a group commit.", labels)};
-  return group_commits.try_emplace(log.log_dir(), replicas.environment.files(), log.health(), commit_metrics)
+  return group_commits.try_emplace(directory->path(), replicas.environment.files(), directory, commit_metrics)
       .first->second;
 }
 

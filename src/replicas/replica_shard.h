@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -20,6 +22,7 @@
 #include "replicas/partition_key.h"
 #include "runtime/environment.h"
 #include "runtime/scope.h"
+#include "runtime/semaphore.h"
 #include "runtime/signal.h"
 #include "storage/directory/group_commit.h"
 #include "storage/log_config.h"
@@ -46,6 +49,10 @@ struct FetchStall {
   int64_t since_ms = 0;
 };
 
+struct ByDueTime {
+  bool operator()(const Partition* a, const Partition* b) const;
+};
+
 struct ReplicaShard {
   ReplicaShard(Replicas& owner, runtime::Shard& runtime_shard);
   ~ReplicaShard();
@@ -61,11 +68,18 @@ struct ReplicaShard {
   metadata::EffectiveConfig config{metadata::ConfigMap{}};
   metadata::TopicConfig topic_defaults;  // for settings that a topic does not override
   storage::ProducerStateConfig producer_state_config;
+  int64_t sleep_ms = -1;  // moldau.partition.sleep.ms
   storage::TailCache tail_cache;
   storage::OpenFiles open_files;
   // Declared after `open_files`, because a log's destructor closes its files through that cache.
   std::map<std::string, storage::GroupCommit> group_commits;  // by log directory
-  std::unordered_map<PartitionKey, std::shared_ptr<Partition>, PartitionKeyHash> partitions;
+  using Partitions = std::unordered_map<PartitionKey, std::shared_ptr<Partition>, PartitionKeyHash>;
+  UnsettledPartitions unsettled_partitions;
+  Partitions partitions;                           // may be a million: never visit them periodically, nor in one turn
+  Partitions awake_partitions;                     // those of them whose logs are open
+  std::set<Partition*, ByDueTime> due_partitions;  // the sleeping ones, by Partition::due_ms
+  std::optional<int64_t> refused_wake_ms;          // when too many logs were last open to wake another
+  runtime::Semaphore wake_slots{8};  // bounds the logs that are opened at once, and so the I/O threads that they take
   // Future logs of partitions that are being moved to another log directory (AlterReplicaLogDirs).
   std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> future_logs;
   // Partitions whose log could not be opened. The value is true if the error is retriable, such as a full disk.
@@ -85,6 +99,11 @@ struct ReplicaShard {
 
   // Null if the partition is not open on this shard.
   [[nodiscard]] Partition* find(const Uuid& topic_id, int32_t partition) const;
+  // Null also if it sleeps.
+  [[nodiscard]] Partition* find_awake(const Uuid& topic_id, int32_t partition) const;
+  // Calls `visit(topic, registration, partition)` for each partition of this shard that the image has, in slices.
+  using Visit = std::function<void(const metadata::Topic&, const metadata::Partition&, Partition&)>;
+  [[nodiscard]] runtime::task<void> visit_partitions(metadata::MetadataImagePtr in, Visit visit) const;
   // The directories of the partition's log and of its future log, if any.
   [[nodiscard]] std::vector<storage::DirectoryHealthPtr> disks_of(const PartitionKey& key) const;
   // The error to return to a client when find() returns null.
@@ -92,11 +111,8 @@ struct ReplicaShard {
     return unopened_logs.contains(key) ? protocol::ErrorCode::kafka_storage_error
                                        : protocol::ErrorCode::not_leader_or_follower;
   }
-  [[nodiscard]] PartitionMetrics partition_metrics(const std::string& topic, int32_t partition);
-  // Removes the counters of a deleted partition from the registry.
-  void retire_metrics(const std::string& topic, int32_t partition);
-  // The group commit for this shard's logs in the same directory as `log`.
-  [[nodiscard]] storage::GroupCommit& group_commit_for(const storage::Log& log);
+  // The group commit for this shard's logs in a directory.
+  [[nodiscard]] storage::GroupCommit& group_commit_for(const storage::DirectoryHealthPtr& directory);
 };
 
 // The labels of a partition's metrics.

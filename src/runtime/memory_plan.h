@@ -21,6 +21,7 @@ struct MemoryPlan {
   // Per node:
   size_t max_connections = 0;           // max connection count; each has buffers for small requests
   size_t max_replicas = 0;              // max number of partition replicas
+  size_t max_open_logs = 0;             // max number of replicas that are awake
   size_t frames_bytes = 0;              // incoming request frames
   size_t offset_map_bytes = 0;          // the offset map for log compaction
   size_t metadata_section_bytes = 0;    // ACLs and topic configs; see quorum/metadata_limits.h
@@ -30,6 +31,7 @@ struct MemoryPlan {
   size_t requests_bytes = 0;            // decoded requests, their working memory, and unsent responses
   size_t describe_responses_bytes = 0;  // describe and list responses, until they are encoded
   size_t sessions_bytes = 0;            // fetch sessions; share sessions get the same amount
+  size_t follower_sessions_bytes = 0;   // fetch sessions of followers, which list every replica
   // Per frame, request or batch:
   size_t max_frame_bytes = 0;
   size_t max_request_weight_bytes = 0;  // estimated memory of a decoded request; see protocol::Reader
@@ -38,10 +40,12 @@ struct MemoryPlan {
   [[nodiscard]] static constexpr MemoryPlan of(size_t limit_bytes, size_t shards) {
     constexpr size_t mib = 1 << 20;
     constexpr size_t connection_bytes = 32 << 10;
-    constexpr size_t replica_bytes = 8 << 10;
+    constexpr size_t replica_bytes = 2 << 10;
+    constexpr size_t open_log_bytes = 8 << 10;
     const size_t shard_bytes = limit_bytes / shards;
     return {.max_connections = limit_bytes / 8 / connection_bytes,
             .max_replicas = limit_bytes / 6 / replica_bytes,
+            .max_open_logs = limit_bytes / 6 / open_log_bytes,
             .frames_bytes = std::min(limit_bytes / 16, 512 * mib),
             .offset_map_bytes = limit_bytes / 16,
             .metadata_section_bytes = limit_bytes / 32,
@@ -50,6 +54,7 @@ struct MemoryPlan {
             .requests_bytes = shard_bytes / 8,
             .describe_responses_bytes = std::clamp(shard_bytes / 16, 8 * mib, 128 * mib),
             .sessions_bytes = shard_bytes / 64,
+            .follower_sessions_bytes = shard_bytes / 8,
             .max_frame_bytes = std::max(shard_bytes / 5, 16 * mib),
             .max_request_weight_bytes = std::clamp(shard_bytes / 64, 2 * mib, 16 * mib),
             .max_batch_bytes = std::clamp(shard_bytes / 16, min_batch_bytes, 256 * mib)};

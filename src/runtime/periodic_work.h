@@ -16,6 +16,8 @@ class PeriodicWork {
     loops_.spawn(repeat(interval_ms, std::move(work)));
   }
 
+  // For a job that can take long.
+  [[nodiscard]] const StopToken& stop_token() const { return loops_; }
   // Stops all jobs; returns when none is running.
   [[nodiscard]] task<void> stop() { return loops_.stop(); }
 
