@@ -15,6 +15,7 @@ using protocol::ErrorCode;
 using runtime::task;
 
 static constexpr int64_t isr_update_retry_ms = 50;
+static constexpr size_t max_sleeping_proposals = 500;  // in one request
 
 AlterPartitionManager::AlterPartitionManager(Replicas& replicas, quorum::ControllerChannel& controller)
     : replicas_(replicas),
@@ -24,8 +25,9 @@ AlterPartitionManager::AlterPartitionManager(Replicas& replicas, quorum::Control
   for (const auto& shard : replicas.shards)
     shard->leadership.propose_isr = [this, owner = shard.get()](const Partition& partition,
                                                                 replication::IsrProposal proposal) {
-      replicas_.first_shard().shard.post([this, owner, key = PartitionKey{partition.topic_id(), partition.index()},
-                                          sent = std::move(proposal)] { propose(*owner, key, sent); });
+      replicas_.first_shard().shard.post(
+          [this, owner, key = PartitionKey{partition.topic_id(), partition.index()}, sent = std::move(proposal),
+           is_asleep = partition.is_asleep()] { propose(*owner, key, sent, is_asleep); });
     };
 }
 AlterPartitionManager::~AlterPartitionManager() = default;
@@ -34,7 +36,9 @@ task<void> AlterPartitionManager::start() {
   const int64_t interval_ms = std::max<int64_t>(replicas_.config.replication.lag_time_max_ms / 2, 1);
   co_await replicas_.shards.on_all([this, interval_ms](ReplicaShard& shard) {
     isr_checks_.of(shard.shard).every(interval_ms, [&shard] {
-      for (const auto& [key, partition] : shard.partitions) partition->check_isr();
+      for (const auto& [key, partition] : shard.awake_partitions) partition->check_isr();
+      for (auto next = shard.unsettled_partitions.begin(); next != shard.unsettled_partitions.end();)
+        (next++)->check_isr();  // may leave the list
       return runtime::ready();
     });
   });
@@ -45,15 +49,19 @@ task<void> AlterPartitionManager::stop() {
   co_await background_.stop();
 }
 
-void AlterPartitionManager::propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal) {
+void AlterPartitionManager::propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal,
+                                    bool is_asleep) {
   if (background_.is_stopping()) return;
-  unsent_.insert_or_assign(key, PendingProposal{&owner, std::move(proposal)});
+  (is_asleep ? unsent_ : unsent_asleep_).erase(key);
+  (is_asleep ? unsent_asleep_ : unsent_).insert_or_assign(key, PendingProposal{&owner, std::move(proposal)});
   if (!std::exchange(is_sending_, true)) background_.spawn(send_all());
 }
 
 task<void> AlterPartitionManager::send_all() {
-  while (!background_.is_stopping() && !unsent_.empty()) {
-    const Proposals proposals = std::exchange(unsent_, {});
+  while (!background_.is_stopping() && unsent_.size() + unsent_asleep_.size() > 0) {
+    Proposals proposals = std::exchange(unsent_, {});
+    while (!unsent_asleep_.empty() && proposals.size() < max_sleeping_proposals)
+      proposals.insert(unsent_asleep_.extract(unsent_asleep_.begin()));
     const bool was_sent = co_await send(proposals);
     if (was_sent || background_.is_stopping()) continue;
     co_await background_.sleep_ms(isr_update_retry_ms);

@@ -31,7 +31,7 @@ class AlterPartitionManager {
   };
   using Proposals = std::unordered_map<PartitionKey, PendingProposal, PartitionKeyHash>;
 
-  void propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal);
+  void propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal, bool is_asleep);
   runtime::task<void> send_all();
   [[nodiscard]] runtime::task<bool> send(const Proposals& proposals);
   static void deliver_result(const PartitionKey& key, const PendingProposal& pending,
@@ -40,6 +40,7 @@ class AlterPartitionManager {
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;
   Proposals unsent_;
+  Proposals unsent_asleep_;  // these fill up the requests, a few hundred at a time
   bool is_sending_ = false;
   runtime::Scope background_;
   runtime::PerShard<runtime::PeriodicWork> isr_checks_;

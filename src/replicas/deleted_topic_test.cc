@@ -23,16 +23,18 @@ TEST(DeletedTopic, disappears_before_its_directories_are_renamed) {
   Machine machine;
   OperationCounts counts;
   count_operations(machine, counts);
-  machine.run([&counts](TestBroker& broker) -> task<void> {
-    co_await create(broker, "t", partitions);
-    co_await delete_topic(broker, "t");
-    EXPECT_LT(counts.renames, partitions);
-    EXPECT_EQ(co_await produce(broker, "t", 0, "value"), ErrorCode::unknown_topic_or_partition);
-    // A new topic with the same name must wait for the renames.
-    co_await create(broker, "t", partitions);
-    EXPECT_EQ(counts.renames, partitions);
-    for (int32_t i = 0; i < partitions; ++i) EXPECT_NE(find(broker, "t", i), nullptr);
-  });
+  machine.run(
+      [&counts](TestBroker& broker) -> task<void> {
+        co_await create(broker, "t", partitions);
+        co_await delete_topic(broker, "t");
+        EXPECT_LT(counts.renames, partitions);
+        EXPECT_EQ(co_await produce(broker, "t", 0, "value"), ErrorCode::unknown_topic_or_partition);
+        // A new topic with the same name must wait for the renames.
+        co_await create(broker, "t", partitions);
+        EXPECT_EQ(counts.renames, partitions);
+        for (int32_t i = 0; i < partitions; ++i) EXPECT_NE(find(broker, "t", i), nullptr);
+      },
+      two_directories_without_sleep);
   machine.world.set_trace_sink(nullptr);
 }
 
@@ -40,15 +42,17 @@ TEST(DeletedTopic, batches_directory_syncs) {
   Machine machine;
   OperationCounts counts;
   count_operations(machine, counts);
-  machine.run([&counts](TestBroker& broker) -> task<void> {
-    co_await create(broker, "t", partitions);
-    counts = {};
-    co_await delete_topic(broker, "t");
-    co_await runtime::sleep_ms(3000);
-    EXPECT_EQ(counts.renames, partitions);
-    EXPECT_GT(counts.syncs, 0);
-    EXPECT_LT(counts.syncs, 20);
-  });
+  machine.run(
+      [&counts](TestBroker& broker) -> task<void> {
+        co_await create(broker, "t", partitions);
+        counts = {};
+        co_await delete_topic(broker, "t");
+        co_await runtime::sleep_ms(3000);
+        EXPECT_EQ(counts.renames, partitions);
+        EXPECT_GT(counts.syncs, 0);
+        EXPECT_LT(counts.syncs, 20);
+      },
+      two_directories_without_sleep);
   machine.world.set_trace_sink(nullptr);
 }
 

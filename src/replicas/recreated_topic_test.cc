@@ -72,15 +72,17 @@ TEST(RecreatedTopic, rewrites_the_checkpoints_once_for_all_its_partitions) {
   machine.world.set_trace_sink([&checkpoint_writes](const std::string& line) {
     if (line.contains(" rename ") && line.contains("-checkpoint")) ++checkpoint_writes;
   });
-  machine.run([&checkpoint_writes](TestBroker& broker) -> task<void> {
-    co_await create(broker, "t", 100);
-    co_await runtime::sleep_ms(61'000);  // until every checkpoint lists the partitions
-    co_await delete_topic(broker, "t");
-    checkpoint_writes = 0;
-    co_await create(broker, "t", 100);
-    EXPECT_GT(checkpoint_writes, 0);
-    EXPECT_LT(checkpoint_writes, 20);
-  });
+  machine.run(
+      [&checkpoint_writes](TestBroker& broker) -> task<void> {
+        co_await create(broker, "t", 100);
+        co_await runtime::sleep_ms(61'000);  // until every checkpoint lists the partitions
+        co_await delete_topic(broker, "t");
+        checkpoint_writes = 0;
+        co_await create(broker, "t", 100);
+        EXPECT_GT(checkpoint_writes, 0);
+        EXPECT_LT(checkpoint_writes, 20);
+      },
+      two_directories_without_sleep);
   machine.world.set_trace_sink(nullptr);
 }
 

@@ -78,8 +78,10 @@ TEST(UnopenedPartition, a_topic_with_the_name_of_a_stray_log_starts_at_offset_ze
         EXPECT_EQ(co_await move_replica(broker, "t", 0, log_dir), ErrorCode::unknown_topic_or_partition);
         co_await create(broker, "t", 1);
         EXPECT_EQ(directory_of(broker, "t", 0), log_dir);
+        EXPECT_EQ(find(broker, "t", 0)->log_end_offset(), Offset(0));
+        EXPECT_EQ(co_await produce(broker, "t", 0, "x"), ErrorCode::none);
         EXPECT_EQ(find(broker, "t", 0)->log().log_start_offset(), Offset(0));
-        EXPECT_EQ(find(broker, "t", 0)->log().log_end_offset(), Offset(0));
+        EXPECT_EQ(find(broker, "t", 0)->log().log_end_offset(), Offset(1));
       },
       both_directories);
 }

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "protocol/topic_name.h"
 #include "replicas/peer_replica.h"
+#include "replicas/sleep.h"
 #include "storage/log/log_integrity.h"
 #include "storage/log/log_move.h"
 #include "storage/log/log_tiering.h"
@@ -24,6 +25,7 @@ namespace {
 constexpr int64_t throttle_backoff_ms = 100;
 constexpr int64_t remote_prefix_poll_ms = 50;
 constexpr int64_t session_poll_ms = 10;
+constexpr size_t max_joining_sleepers = 128;  // in one exchange
 
 replication::LogView view_of(const storage::Log& log) {
   return {.start = log.log_start_offset(),
@@ -33,6 +35,27 @@ replication::LogView view_of(const storage::Log& log) {
 }
 
 }  // namespace
+
+template <class Use>
+auto with_view_of(Partition& partition, Use use) {
+  if (!partition.is_asleep()) return use(view_of(partition.log()));
+  const storage::LogSummary& log = partition.summary();
+  return use({.start = log.start, .end = log.end, .high_watermark = log.end, .epochs = partition.last_epochs()});
+}
+
+// Whether the step changes or reads the log.
+static bool needs_log(const Step& step, const Partition& partition, ByteView records) {
+  if (const auto* append = std::get_if<replication::Append>(&step))
+    return !records.empty() ||
+           std::min(append->leader_log_start, partition.high_watermark()) > partition.log_start_offset();
+  return !std::holds_alternative<replication::Ignore>(step) && !std::holds_alternative<replication::BackOff>(step) &&
+         !std::holds_alternative<replication::AwaitMetadata>(step);
+}
+
+static task<void> wake_follower(ReplicaShard& shard, std::shared_ptr<Partition> partition) {
+  (void)co_await wake(shard, partition);
+  partition->wake_fetcher();
+}
 
 static void record_stall(ReplicaShard& shard, const Partition& partition, std::string reason) {
   if (shard.find(partition.topic_id(), partition.index()) != &partition) return;  // removed during the fetch
@@ -56,10 +79,11 @@ void FollowedPartitions::add(Partition& partition) {
   const PartitionKey key{partition.topic_id(), partition.index()};
   const LeaderEpoch epoch(partition.leader_epoch());
   remove(key);
-  followers_.emplace(key, Follower{.partition = partition.shared_from_this(),
-                                   .replica = replication::FollowerReplica(
-                                       {.max_backoff_ms = shard_.replicas.config.replication.fetch_backoff_ms}, epoch),
-                                   .watch = std::make_shared<Watch>(*this, key)});
+  const replication::FollowerReplica replica({.max_backoff_ms = shard_.replicas.config.replication.fetch_backoff_ms},
+                                             epoch);
+  Follower& follower =
+      followers_.try_emplace(key, partition, replica, std::make_shared<Watch>(*this, key)).first->second;
+  if (partition.is_asleep()) return mark_changed(follower);
   added_.emplace_back(key, epoch);
   request_exchange();
 }
@@ -96,7 +120,9 @@ void FollowedPartitions::Watch::fire() {
 }
 
 void FollowedPartitions::mark_changed(Follower& follower) {
-  if (!std::exchange(follower.is_changed, true)) changed_.push_back(follower.watch->key);
+  follower.unlink();
+  const bool can_wait = follower.partition->is_asleep() && !position_of(follower);
+  (can_wait ? backlog_ : changed_).push_back(follower);
   request_exchange();
 }
 
@@ -109,7 +135,7 @@ void FollowedPartitions::back_off_until(Follower& follower, int64_t until_ms) {
   follower.backoff_timer = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
     follower.backoff_timer = runtime::no_timer;
     // If the partition has not left the session yet, an idle leader would send no response to try again with.
-    if (follower.session_position) back_off_until(follower, shard_.shard.now_ms() + session_poll_ms);
+    if (position_of(follower)) back_off_until(follower, shard_.shard.now_ms() + session_poll_ms);
     mark_changed(follower);
   });
 }
@@ -153,55 +179,75 @@ task<void> FollowedPartitions::activate_added_partitions() {
     const runtime::Mutex::Guard lock = co_await log_mutex_.lock();
     const Follower* follower = find(key, epoch);
     if (follower == nullptr) continue;
-    const std::shared_ptr<storage::Log> log = follower->partition->shared_log();
-    const runtime::Mutex::Guard write_lock = co_await storage::LogMove::block_writes(*log);
+    if (!follower->partition->is_asleep()) {
+      const std::shared_ptr<storage::Log> log = follower->partition->shared_log();
+      const runtime::Mutex::Guard write_lock = co_await storage::LogMove::block_writes(*log);
+    }
     if (Follower* current = find(key, epoch)) mark_changed(*current);
   }
 }
 
 void FollowedPartitions::leave_session(Follower& follower) {
-  if (!std::exchange(follower.session_position, std::nullopt)) return;
+  if (!position_of(follower)) return;
+  follower.session_position.reset();
   --in_session_count_;
   forgotten_.push_back(follower.watch->key);
 }
 
 void FollowedPartitions::collect_changes(FetchExchange& exchange) {
   if (exchange.is_full_fetch) {
-    for (auto& [key, follower] : followers_) {
-      leave_session(follower);
-      mark_changed(follower);
-      if (!exchange.connection_error.empty()) record_stall(shard_, *follower.partition, exchange.connection_error);
-    }
+    ++session_;
+    in_session_count_ = 0;
     forgotten_.clear();
+    backlog_.splice(backlog_.end(), settled_);
+    for (const auto& [key, partition] : shard_.awake_partitions)
+      if (const auto found = followers_.find(key); found != followers_.end()) mark_changed(found->second);
   }
-  const size_t count = changed_.size();  // collect_change() may append entries for the next exchange
-  for (size_t i = 0; i < count; ++i)
-    if (const auto found = followers_.find(changed_[i]); found != followers_.end())
-      collect_change(found->second, exchange);
-  changed_.erase(changed_.begin(), changed_.begin() + static_cast<ptrdiff_t>(count));
+  Followers due;  // collect_change() may mark a follower for the next exchange
+  due.swap(changed_);
+  for (size_t joining = 0; !backlog_.empty() && (joining < max_joining_sleepers || !exchange.has_session); ++joining)
+    due.splice(due.end(), backlog_, backlog_.begin());
+  while (!due.empty()) {
+    Follower& follower = due.front();
+    settled_.splice(settled_.end(), due, due.begin());
+    if (!exchange.connection_error.empty()) record_stall(shard_, *follower.partition, exchange.connection_error);
+    collect_change(follower, exchange);
+  }
   for (const PartitionKey& key : std::exchange(forgotten_, {}))
-    if (const auto found = followers_.find(key); found == followers_.end() || !found->second.session_position)
+    if (const auto found = followers_.find(key); found == followers_.end() || !position_of(found->second))
       exchange.forgotten.push_back(key);
   exchange.followed_count = followers_.size();
   exchange.in_session_count = in_session_count_;
   exchange.has_removed_partitions = std::exchange(has_removed_partitions_, false);
-  exchange.has_pending_changes = !changed_.empty();
+  exchange.has_backlog = !backlog_.empty();
+  exchange.has_pending_changes = !changed_.empty() || exchange.has_backlog;
 }
 
 // A partition that is backing off leaves the fetch session; otherwise the leader would keep resending the same records.
 void FollowedPartitions::collect_change(Follower& follower, FetchExchange& exchange) {
-  follower.is_changed = false;
+  Partition& partition = *follower.partition;
   if (!std::exchange(follower.watch->is_armed, true)) follower.partition->add_watch(follower.watch, true);
   const bool is_throttled = shard_.throttled_followers.contains(follower.partition->key()) && !follower.is_caught_up;
-  const bool must_wait = (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
-                         follower.partition->log().corruption().needs_truncation();  // ShardRepairer will truncate
+  const bool must_wait =
+      (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
+      (!partition.is_asleep() && partition.log().corruption().needs_truncation());  // ShardRepairer will truncate
   if (must_wait && follower.backoff_timer == runtime::no_timer)
     back_off_until(follower, Shard::current().now_ms() + throttle_backoff_ms);
-  if (follower.awaits_metadata || follower.backoff_timer != runtime::no_timer) return leave_session(follower);
+  if (follower.awaits_log && !partition.is_changing_sleep()) {
+    follower.awaits_log = false;
+    if (partition.is_asleep())
+      back_off(partition.key(), follower.replica.leader_epoch(), ErrorCode::kafka_storage_error);
+  }
+  if (follower.awaits_metadata || follower.awaits_log || follower.backoff_timer != runtime::no_timer)
+    return leave_session(follower);
   if (is_throttled) mark_changed(follower);  // recheck in the next exchange: the quota may be exceeded by then
-  const replication::FetchPosition position = follower.replica.next_fetch(view_of(follower.partition->log()));
-  if (follower.session_position == position) return;
-  if (!std::exchange(follower.session_position, position)) ++in_session_count_;
+  const replication::FetchPosition position =
+      with_view_of(partition, [&](const replication::LogView& log) { return follower.replica.next_fetch(log); });
+  const replication::FetchPosition* before = position_of(follower);
+  if (before != nullptr && *before == position) return;
+  if (before == nullptr) ++in_session_count_;
+  follower.session_position = position;
+  follower.session = session_;
   exchange.positions.emplace_back(follower.watch->key, position);
 }
 
@@ -211,14 +257,14 @@ task<void> FollowedPartitions::process_partition_data(PartitionKey key, const Fe
   const runtime::Mutex::Guard lock = co_await log_mutex_.lock();
   auto found = followers_.find(key);
   if (found == followers_.end()) co_return;
-  const std::shared_ptr<Partition> partition = found->second.partition;
+  const std::shared_ptr<Partition> partition = found->second.partition->shared_from_this();
   const runtime::Mutex::Guard append_lock = co_await partition->lock_appends();  // keeps a move from swapping the log
   found = followers_.find(key);
-  if (found == followers_.end() || found->second.partition != partition || !found->second.session_position) co_return;
+  if (found == followers_.end() || found->second.partition != partition.get() || !position_of(found->second)) co_return;
   Follower& follower = found->second;
   mark_changed(follower);
   const ByteView records = response.records.bytes;
-  if (follower.partition->log().corruption().needs_truncation()) co_return;
+  if (!partition->is_asleep() && partition->log().corruption().needs_truncation()) co_return;
   replication::FetchResult fetched{.position = *follower.session_position,
                                    .error = response.error_code,
                                    .high_watermark = Offset(response.high_watermark),
@@ -228,7 +274,10 @@ task<void> FollowedPartitions::process_partition_data(PartitionKey key, const Fe
         EpochEnd{LeaderEpoch(response.diverging_epoch.epoch), Offset(response.diverging_epoch.end_offset)};
   if (records.size() >= sizeof(int64_t)) fetched.first_batch_offset = Offset(load_be<int64_t>(records.data()));
   const LeaderEpoch epoch = follower.replica.leader_epoch();
-  const Step step = follower.replica.on_response(fetched, view_of(partition->log()), Shard::current().now_ms());
+  const Step step = with_view_of(*partition, [&](const replication::LogView& log) {
+    return follower.replica.on_response(fetched, log, Shard::current().now_ms());
+  });
+  if (partition->is_asleep()) co_return co_await process_asleep(follower, step, fetched.high_watermark, records);
   if (shard_.throttled_followers.contains(partition->key()))
     shard_.replicas.follower_throttle.record(records.size(), Shard::current().now_us());
   if (std::holds_alternative<replication::Append>(step) && has_missed_compaction(follower, records)) {
@@ -238,10 +287,31 @@ task<void> FollowedPartitions::process_partition_data(PartitionKey key, const Fe
         "markers among them (delete.retention.ms)");
   }
   co_await execute_step(key, partition, epoch, step, records);
-  if (Follower* current = find(key, epoch))
+  if (Follower* current = find(key, epoch)) {
     current->is_caught_up =
         response.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;
+    if (current->is_caught_up) current->kept_awake = nullptr;
+  }
   if (std::holds_alternative<replication::Append>(step)) co_await on_caught_up(key, partition, epoch);
+}
+
+// Opening a log takes milliseconds, which the other partitions of this fetch must not wait for. So the response is
+// dropped, and the partition fetches again once it is awake.
+task<void> FollowedPartitions::process_asleep(Follower& follower, Step step, Offset leader_high_watermark,
+                                              ByteView records) {
+  const std::shared_ptr<Partition> partition = follower.partition->shared_from_this();
+  if (needs_log(step, *partition, records)) {
+    follower.is_caught_up = false;
+    follower.kept_awake = partition;
+    if (partition->wake_failure() != Partition::WakeFailure::none)
+      record_stall(shard_, *partition, "its log cannot be opened");
+    if (!std::exchange(follower.awaits_log, true)) shard_.held_up_work.spawn(wake_follower(shard_, partition));
+  } else if (std::holds_alternative<replication::Append>(step)) {
+    follower.is_caught_up = partition->log_end_offset() >= leader_high_watermark;
+    shard_.fetch_stalls.erase(partition->key());
+  } else {
+    co_await execute_step(partition->key(), partition, follower.replica.leader_epoch(), step, {});
+  }
 }
 
 // Whether the leader may have compacted away a tombstone or transaction marker that this replica never received. Such a
@@ -300,7 +370,7 @@ task<void> FollowedPartitions::execute_step(PartitionKey key, std::shared_ptr<Pa
     if (Follower* follower = find(key, epoch)) back_off_until(*follower, backoff_step->until_ms);
     record_stall(shard_, *partition,
                  fmt::format("the leader returned \"{}\" for offset {}", protocol::error_message(backoff_step->reason),
-                             partition->log().log_end_offset()));
+                             partition->log_end_offset()));
   } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
     if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }
@@ -311,7 +381,7 @@ task<void> FollowedPartitions::execute_step(PartitionKey key, std::shared_ptr<Pa
   record_stall(shard_, *partition, outcome.error().message);
   Follower* follower = find(key, epoch);
   const bool is_disk_full =
-      !partition->log().health()->has_free_space();  // a full directory is reported once, not per partition
+      !partition->health()->has_free_space();  // a full directory is reported once, not per partition
   if (follower != nullptr && !is_disk_full &&
       std::exchange(follower->last_error, outcome.error().message) != outcome.error().message)
     log_error("cannot replicate {}-{} from broker {}; retrying: {}", partition->topic(), partition->index(), leader_,

@@ -7,6 +7,7 @@
 // Owned by ReplicaFetchers, and used on the partitions' shard.
 #pragma once
 
+#include <boost/intrusive/list.hpp>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -27,7 +28,8 @@ namespace moldau::replicas {
 struct FetchExchange {
   // Input, set by the fetcher:
   std::vector<std::pair<PartitionKey, const protocol::FetchResponse::PartitionData*>> responses;
-  bool is_full_fetch = false;    // the next request is a full fetch, which must list every partition
+  bool is_full_fetch = false;    // the next request is a full fetch, which starts a new session
+  bool has_session = true;       // the leader keeps a session, so sleeping partitions may join it a few at a time
   std::string connection_error;  // the connection error; empty while connected
   // Sends a single-partition ListOffsets request to the leader, and returns null on failure. Only valid while
   // `responses` is non-empty.
@@ -40,6 +42,7 @@ struct FetchExchange {
   size_t followed_count = 0;
   size_t in_session_count = 0;
   bool has_removed_partitions = false;  // a partition was removed since the last exchange
+  bool has_backlog = false;             // more partitions wait to join the session, so the next fetch must not wait
   bool has_pending_changes = false;     // changes are pending, so exchange again even after an empty response
 };
 
@@ -69,20 +72,33 @@ class FollowedPartitions {
     PartitionKey key;
     bool is_armed = false;
   };
-  struct Follower {
-    std::shared_ptr<Partition> partition;
+  // Each active follower is in one of the three lists below.
+  using Hook = boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>>;
+  struct Follower : Hook {
+    Follower(Partition& followed, replication::FollowerReplica rules, std::shared_ptr<Watch> own_watch)
+        : partition(&followed), replica(rules), watch(std::move(own_watch)) {}
+
+    Partition* partition;  // not shared, which would keep it awake; removed here before it is destroyed
+    std::shared_ptr<Partition> kept_awake;  // from a response that it slept through until it has caught up
     replication::FollowerReplica replica;
     std::shared_ptr<Watch> watch;
     runtime::TimerId backoff_timer = runtime::no_timer;  // set while backing off
-    bool is_changed = false;                             // listed in `changed_`
     bool awaits_metadata = false;
+    bool awaits_log = false;                  // the partition is being woken
     bool is_caught_up = false;                // had reached the leader's high watermark at the last response
     std::optional<Offset> catch_up_target;    // leader's log end offset, up to which lost records must be refetched
     bool started_empty = false;               // the log was empty, and has not caught up since
     RemoteTier::PendingPrefix remote_prefix;  // being loaded for StartAfterRemote
     std::string last_error;                   // last local log error; logged only once
-    std::optional<replication::FetchPosition> session_position;  // null if the partition is not in the fetch session
+    std::optional<replication::FetchPosition> session_position;  // use position_of()
+    uint64_t session = 0;  // the value of `session_` to which that position belongs
   };
+  using Followers = boost::intrusive::list<Follower, boost::intrusive::constant_time_size<false>>;
+
+  // Null if the partition is not in the fetch session.
+  [[nodiscard]] const replication::FetchPosition* position_of(const Follower& follower) const {
+    return follower.session == session_ && follower.session_position ? &*follower.session_position : nullptr;
+  }
 
   [[nodiscard]] Follower* find(const PartitionKey& key, LeaderEpoch epoch);
   void mark_changed(Follower& follower);
@@ -95,6 +111,8 @@ class FollowedPartitions {
   void collect_change(Follower& follower, FetchExchange& exchange);
   runtime::task<void> make_durable(const FetchExchange& exchange);
   runtime::task<void> process_partition_data(PartitionKey key, const protocol::FetchResponse::PartitionData& response);
+  runtime::task<void> process_asleep(Follower& follower, replication::Step step, Offset leader_high_watermark,
+                                     ByteView records);
   runtime::task<void> execute_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
                                    replication::Step step, ByteView records);
   [[nodiscard]] runtime::task<storage::log_result<>> append(Partition& partition, LeaderEpoch epoch,
@@ -114,8 +132,11 @@ class FollowedPartitions {
   std::function<void(FollowedPartitions&)> request_exchange_;  // null once stopped
   std::unordered_map<PartitionKey, Follower, PartitionKeyHash> followers_;
   std::vector<std::pair<PartitionKey, LeaderEpoch>> added_;  // added but not yet activated
-  std::vector<PartitionKey> changed_;                        // partitions changed since the last exchange
-  std::vector<PartitionKey> forgotten_;                      // removed from the session since the last exchange
+  Followers changed_;                                        // since the last exchange
+  Followers backlog_;                                        // changed too, but asleep and not in the session
+  Followers settled_;
+  uint64_t session_ = 0;                 // counts the full fetches
+  std::vector<PartitionKey> forgotten_;  // removed from the session since the last exchange
   size_t in_session_count_ = 0;
   bool has_removed_partitions_ = false;
   bool is_exchange_pending_ = false;         // an exchange is requested or in progress

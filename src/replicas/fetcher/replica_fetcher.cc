@@ -78,6 +78,8 @@ task<void> ReplicaFetcher::run() {
     } else if (FetchRequest request = next_request();
                sum_over_shards(&FetchExchange::in_session_count) > 0 || !request.forgotten_topics_data.empty()) {
       co_await fetch(std::move(request));
+    } else if (has_backlog()) {
+      co_await runtime::yield();
     } else {
       pending_response_.reset();
       co_await wait_for_work(INT32_MAX);
@@ -96,6 +98,7 @@ task<void> ReplicaFetcher::exchange() {
     if (!needs_exchange && !exchange.is_full_fetch && !exchange.has_pending_changes && exchange.responses.empty())
       continue;
     exchange.connection_error = last_error_;
+    exchange.has_session = has_session_;
     exchanges.spawn(runtime::call_on(
         *shard_entry.owner, [&shard_entry] { return shard_entry.partitions->exchange(shard_entry.exchange); }));
   }
@@ -112,7 +115,7 @@ task<void> ReplicaFetcher::exchange() {
 task<void> ReplicaFetcher::fetch(FetchRequest request) {
   const metadata::ReplicationConfig& config = shard_.replicas.config.replication;
   expect_response();
-  may_interrupt_ = !is_exchange_requested();
+  may_interrupt_ = !is_exchange_requested() && !has_backlog();
   if (may_interrupt_) request.max_wait_ms = config.fetch_wait_max_ms;
   auto response = co_await connection_->call<FetchResponse>(std::move(request), config.fetch_wait_max_ms);
   may_interrupt_ = false;
@@ -123,6 +126,7 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
   }
   pending_response_.reset();
   if (const ErrorCode error = response->message.error_code; error != ErrorCode::none) {
+    if (is_session_error(error) && has_backlog()) has_session_ = false;  // it may be too large for the leader
     disconnect({.message = std::string(protocol::error_message(error))});
     if (!is_session_error(error)) co_await wait_for_work(config.fetch_backoff_ms);
     co_return;
@@ -146,6 +150,11 @@ task<void> ReplicaFetcher::wait_for_work(int64_t timeout_ms) {
 
 bool ReplicaFetcher::is_exchange_requested() const {
   return std::ranges::any_of(shard_entries_, [](const auto& shard_entry) { return shard_entry.second.needs_exchange; });
+}
+
+bool ReplicaFetcher::has_backlog() const {
+  return std::ranges::any_of(shard_entries_,
+                             [](const auto& shard_entry) { return shard_entry.second.exchange.has_backlog; });
 }
 
 size_t ReplicaFetcher::sum_over_shards(size_t FetchExchange::* count) const {
@@ -247,6 +256,7 @@ FetchRequest ReplicaFetcher::next_request() const {
 
 void ReplicaFetcher::dispatch_response(const FetchResponse& response) {
   session_id_ = response.session_id;
+  if (sum_over_shards(&FetchExchange::in_session_count) > 0) has_session_ = session_id_ != 0;
   session_epoch_ = session_id_ == 0 ? 0 : session_epoch_ % INT32_MAX + 1;
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {

@@ -49,6 +49,7 @@ class ReplicaFetcher {
   runtime::task<void> wait_for_work(int64_t timeout_ms);
   [[nodiscard]] size_t sum_over_shards(size_t FetchExchange::* count) const;
   [[nodiscard]] bool is_exchange_requested() const;
+  [[nodiscard]] bool has_backlog() const;
   runtime::task<void> connect();
   [[nodiscard]] bool awaits_response() const;
   void expect_response();
@@ -67,6 +68,7 @@ class ReplicaFetcher {
   client::WrongPeerDetector wrong_peer_detector_;
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;  // for the next request; 0 means a full fetch, which starts a new session
+  bool has_session_ = true;    // see FetchExchange
   std::string last_error_;     // empty while connected
   runtime::Signal changed_;
   bool may_interrupt_ = false;  // a fetch is in flight, and may be waiting at the leader

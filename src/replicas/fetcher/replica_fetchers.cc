@@ -56,7 +56,7 @@ task<void> ReplicaFetchers::became_follower(ReplicaShard& shard, Partition& part
   const PartitionKey key{partition.topic_id(), partition.index()};
   remove_follower(state, key);
   if (state.is_stopped || partition.leader_id() == metadata::no_leader) return runtime::ready();
-  const FetcherKey fetcher_key{partition.leader_id(), partition.has_group_commit(), partition.log().log_dir()};
+  const FetcherKey fetcher_key{partition.leader_id(), partition.has_group_commit(), partition.health()->path()};
   auto& followed = state.followed[fetcher_key];
   if (!followed)
     followed = std::make_unique<FollowedPartitions>(shard, fetcher_key.leader, fetcher_key.is_durable,

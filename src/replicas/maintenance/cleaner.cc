@@ -21,7 +21,6 @@ Cleaner::~Cleaner() = default;
 
 task<void> Cleaner::start() {
   if (!replicas_.config.logs.log_cleaner_enable) co_return;
-  co_await per_shard_.on_all([](ShardCleaner& cleaner) { cleaner.load_checkpoints(); });
   started_ = true;
   last_scan_ms_ = replicas_.wall_clock_ms();
   apply_settings(*replicas_.first_shard().image);
@@ -102,32 +101,8 @@ task<bool> Cleaner::clean_dirtiest() {
   ReplicaShard& owner = replicas_.shard_of(dirtiest->key.topic_id, dirtiest->key.partition);
   const bool is_cleaned = co_await runtime::call_on(
       owner.shard, [&] { return clean_unless_hung(owner, dirtiest->key, for_shard(owner).clean(*dirtiest, options)); });
-  if (is_cleaned) co_await write_checkpoints();
+  if (is_cleaned) co_await replicas_.directories->checkpoint_recovery_points(replicas_);
   co_return is_cleaned;
-}
-
-task<void> Cleaner::write_checkpoints() {
-  // Checkpoint the log start offsets first. The cleaner ignores records below the log start offset. If a crash rolled
-  // the log start offset back but kept the cleaner checkpoint, those records would become visible again, count as
-  // already compacted, and outlive their tombstones.
-  co_await replicas_.directories->checkpoint_recovery_points(replicas_);
-  co_await replicas_.directories->update_checkpoints([this](LogDir& directory) { return write_checkpoint(directory); });
-}
-
-task<void> Cleaner::write_checkpoint(LogDir& directory) {
-  std::vector<std::vector<ShardCleaner::Checkpoint>> per_shard =
-      co_await per_shard_.on_all([](const ShardCleaner& cleaner) { return cleaner.checkpoints(); });
-  std::vector<storage::PartitionOffset> offsets;
-  for (auto& checkpoints : per_shard)
-    for (ShardCleaner::Checkpoint& checkpoint : checkpoints)
-      if (checkpoint.log_dir == directory.path()) offsets.push_back(std::move(checkpoint.offset));
-  std::ranges::sort(offsets, {},
-                    [](const storage::PartitionOffset& entry) { return std::tie(entry.topic, entry.partition); });
-  if (directory.is_offline() || offsets == directory.written_cleaner_offsets) co_return;
-  if (const auto written = co_await directory.files->write_cleaner_offsets(offsets))
-    directory.written_cleaner_offsets = std::move(offsets);
-  else
-    log_error("{}", written.error().message);
 }
 
 // --- metrics ---

@@ -19,8 +19,6 @@
 
 namespace moldau::replicas {
 
-struct LogDir;
-
 class Cleaner final : public Component {
  public:
   explicit Cleaner(Replicas& replicas);
@@ -34,11 +32,8 @@ class Cleaner final : public Component {
   runtime::task<std::vector<MetricFamily>> collect_metrics() override;
 
   [[nodiscard]] ShardCleaner& for_shard(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
-  // Writes the cleaner offset checkpoint of every log directory. Must be called on shard 0.
-  [[nodiscard]] runtime::task<void> write_checkpoints();
 
  private:
-  [[nodiscard]] runtime::task<void> write_checkpoint(LogDir& directory);
   runtime::task<void> run_worker(int64_t index);
   runtime::task<bool> clean_dirtiest();
   void apply_settings(const metadata::MetadataImage& image);

@@ -35,15 +35,19 @@ void DirectoryFailures::on_failure(LogDir& directory) {
 
 task<void> DirectoryFailures::notify_partitions(ReplicaShard& shard, const LogDir& directory) {
   co_await mover_.for_shard(shard).directory_failed(directory);
-  std::vector<std::shared_ptr<Partition>> affected;
-  for (const auto& [key, partition] : shard.partitions)
-    if (partition->log().log_dir() == directory.path()) affected.push_back(partition);
-  for (const auto& partition : affected) partition->directory_failed();
-  if (!affected.empty())
+  size_t affected = 0;
+  for (const auto& [key, partition] : shard.awake_partitions)
+    if (partition->health()->path() == directory.path()) partition->directory_failed();
+  co_await shard.visit_partitions(shard.image, [&](const auto&, const auto&, Partition& partition) {
+    if (partition.health()->path() != directory.path()) return;
+    ++affected;
+    if (partition.is_asleep()) partition.directory_failed();
+  });
+  if (affected > 0)
     log_warning(
         "log directory {} has failed: {} partitions of shard {} are offline until it is repaired and the node is "
         "restarted",
-        directory.path(), affected.size(), shard.shard.index());
+        directory.path(), affected, shard.shard.index());
 }
 
 task<void> DirectoryFailures::handle_failure(LogDir& directory) {

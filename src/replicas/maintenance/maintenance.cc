@@ -8,6 +8,7 @@
 #include "replicas/directories/unless_hung.h"
 #include "replicas/maintenance/stray_logs.h"
 #include "replicas/partition.h"
+#include "replicas/sleep.h"
 
 namespace moldau::replicas {
 
@@ -19,6 +20,7 @@ constexpr int64_t deleted_files_interval_ms = 5'000;
 constexpr int64_t flush_interval_ms = 1'000;
 constexpr int64_t maintenance_retry_interval_ms = 5'000;
 constexpr int64_t free_space_interval_ms = 1'000;
+constexpr int64_t sleep_interval_ms = 1'000;
 constexpr int64_t clock_interval_ms = 5'000;
 
 bool any_log(const storage::Log&) { return true; }
@@ -32,10 +34,10 @@ task<void> work_on(std::shared_ptr<storage::Log> log, Work work) {
 template <class Filter, class Work>
 task<void> for_each_log(ReplicaShard& shard, Filter needs_work, Work work) {
   std::vector<PartitionKey> keys;
-  for (const auto& [key, partition] : shard.partitions)
+  for (const auto& [key, partition] : shard.awake_partitions)
     if (std::invoke(needs_work, partition->log())) keys.push_back(key);
   for (const PartitionKey& key : keys) {
-    const Partition* partition = shard.find(key.topic_id, key.partition);
+    const Partition* partition = shard.find_awake(key.topic_id, key.partition);
     if (partition == nullptr) continue;
     const std::shared_ptr<storage::Log> log = partition->shared_log();
     if (!log->is_offline() && !log->health()->is_hung())
@@ -83,6 +85,11 @@ void Maintenance::start_partition_jobs(ReplicaShard& shard) {
                         [now_ms = now_ms()](storage::Log& log) { return remove_deleted_segment_files(log, now_ms); });
   });
   work.every(maintenance_retry_interval_ms, [&shard] { return retry_unopened_logs(shard); });
+  work.every(maintenance_retry_interval_ms, [&shard] { return retry_failed_wakes(shard); });
+  const int64_t idle_check_ms =
+      shard.sleep_ms < 0 ? sleep_interval_ms : std::clamp<int64_t>(shard.sleep_ms, 50, sleep_interval_ms);
+  work.every(idle_check_ms, [&shard, &work] { return put_idle_partitions_to_sleep(shard, work.stop_token()); });
+  work.every(sleep_interval_ms, [&shard, &work] { return wake_due_partitions(shard, work.stop_token()); });
   work.every(logs.producer_id_expiration_check_interval_ms, [&shard] {
     return for_each_log(shard, any_log, [](storage::Log& log) {
       log.expire_producers();

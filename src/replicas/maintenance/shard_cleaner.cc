@@ -22,28 +22,6 @@ ShardCleaner::ShardCleaner(ReplicaShard& shard, IoThrottle& throttle) : shard_(s
                counter("moldau_cleaner_dropped_records_total", "Records removed by compaction.")};
 }
 
-// --- checkpoints ---
-
-void ShardCleaner::load_checkpoints() {
-  for (const auto& [key, partition] : shard_.partitions) {
-    const storage::Log& log = partition->log();
-    for (const auto& directory : shard_.replicas.directories->directories())
-      if (directory->path() == log.log_dir())
-        states_[key].checkpoint = directory->files->cleaner_offset(log.topic(), log.partition());
-  }
-}
-
-std::vector<ShardCleaner::Checkpoint> ShardCleaner::checkpoints() const {
-  std::vector<Checkpoint> all;
-  for (const auto& [key, partition] : shard_.partitions) {
-    const auto state = states_.find(key);
-    if (state == states_.end() || !state->second.checkpoint) continue;
-    const storage::Log& log = partition->log();
-    all.push_back({log.log_dir(), {log.topic(), log.partition(), *state->second.checkpoint}});
-  }
-  return all;
-}
-
 // --- scanning ---
 
 static task<storage::log_result<storage::CleanableLog>> measure(std::shared_ptr<storage::Log> log,
@@ -54,24 +32,25 @@ static task<storage::log_result<storage::CleanableLog>> measure(std::shared_ptr<
 task<ShardCleaner::ScanResult> ShardCleaner::scan(int64_t now_ms) {
   ScanResult scan;
   std::erase_if(states_, [this](const auto& state) {
-    return !state.second.is_running && !shard_.partitions.contains(state.first);
+    return !state.second.is_running && !shard_.awake_partitions.contains(state.first);
   });
   std::vector<PartitionKey> keys;
-  for (const auto& [key, partition] : shard_.partitions)
+  for (const auto& [key, partition] : shard_.awake_partitions)
     if (partition->log().config().is_compacted) keys.push_back(key);
   for (const PartitionKey& key : keys) {
-    const Partition* partition = shard_.find(key.topic_id, key.partition);
+    Partition* partition = shard_.find_awake(key.topic_id, key.partition);
     if (partition == nullptr) continue;
     const std::shared_ptr<storage::Log> log = partition->shared_log();
     if (const State& state = states_[key]; stopping_ || log->is_offline() || state.is_running || state.is_paused ||
                                            now_ms < state.not_before_ms || !state.stats.uncleanable_reason.empty())
       continue;
-    const auto measured =
-        co_await unless_hung(shard_.held_up_work, log->health(), measure(log, states_[key].checkpoint, now_ms));
+    const auto checkpoint =
+        partition->cleaner_offset() > Offset(0) ? std::optional(partition->cleaner_offset()) : std::nullopt;
+    const auto measured = co_await unless_hung(shard_.held_up_work, log->health(), measure(log, checkpoint, now_ms));
     if (!measured) continue;
     const auto& cleanable = *measured;
     co_await runtime::yield();
-    if (shard_.find(key.topic_id, key.partition) != partition) continue;
+    if (shard_.find_awake(key.topic_id, key.partition) != partition) continue;
     State& state = states_[key];
     if (!cleanable) {
       on_round_failed(state, *log, cleanable.error());
@@ -81,8 +60,8 @@ task<ShardCleaner::ScanResult> ShardCleaner::scan(int64_t now_ms) {
       if (!log->config().has_delete_policy)
         log_warning(
             "{}-{}: cleaner checkpoint {} is outside the log: resetting the first dirty offset to log start offset {}",
-            log->topic(), log->partition(), state.checkpoint.value_or(no_offset), cleanable->range.first_dirty_offset);
-      state.checkpoint = cleanable->range.first_dirty_offset;
+            log->topic(), log->partition(), *checkpoint, cleanable->range.first_dirty_offset);
+      partition->set_cleaner_offset(cleanable->range.first_dirty_offset);
     }
     state.stats = {log->topic(),
                    log->partition(),
@@ -102,7 +81,7 @@ task<ShardCleaner::ScanResult> ShardCleaner::scan(int64_t now_ms) {
 std::vector<ShardCleaner::LogStats> ShardCleaner::stats() const {
   std::vector<LogStats> all;
   for (const auto& [key, state] : states_)
-    if (!state.stats.topic.empty() && shard_.partitions.contains(key)) all.push_back(state.stats);
+    if (!state.stats.topic.empty() && shard_.awake_partitions.contains(key)) all.push_back(state.stats);
   return all;
 }
 
@@ -120,7 +99,7 @@ task<void> ShardCleaner::wait_for_throttle(PartitionKey key, uint64_t bytes) {
 }
 
 bool ShardCleaner::reserve(PartitionKey key) {
-  if (stopping_ || shard_.find(key.topic_id, key.partition) == nullptr || states_[key].is_running ||
+  if (stopping_ || shard_.find_awake(key.topic_id, key.partition) == nullptr || states_[key].is_running ||
       states_[key].is_paused)
     return false;
   states_[key].is_running = true;
@@ -131,7 +110,7 @@ bool ShardCleaner::reserve(PartitionKey key) {
 task<bool> ShardCleaner::clean(Candidate candidate, storage::CleaningOptions options) {
   const PartitionKey key = candidate.key;
   std::shared_ptr<storage::Log> log;
-  if (const Partition* partition = shard_.find(key.topic_id, key.partition)) log = partition->shared_log();
+  if (const Partition* partition = shard_.find_awake(key.topic_id, key.partition)) log = partition->shared_log();
   options.should_stop = [this, key] { return should_abort(key); };
   options.throttle = [this, key](uint64_t bytes) { return wait_for_throttle(key, bytes); };
   const int64_t start_us = shard_.shard.now_us();
@@ -145,7 +124,8 @@ task<bool> ShardCleaner::clean(Candidate candidate, storage::CleaningOptions opt
     co_return false;
   }
   if (!outcome->is_finished) co_return true;
-  state.checkpoint = outcome->next_dirty_offset;
+  if (Partition* partition = shard_.find(key.topic_id, key.partition))
+    partition->set_cleaner_offset(outcome->next_dirty_offset);
   record_stats(*log, candidate.range, *outcome, start_us);
   co_return true;
 }

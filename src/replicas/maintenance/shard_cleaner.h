@@ -1,4 +1,4 @@
-// ShardCleaner: the per-shard part of the log cleaner. It keeps the cleaner checkpoints, finds the dirtiest log, and
+// ShardCleaner: the per-shard part of the log cleaner. It finds the dirtiest log among those that are awake, and
 // runs a compaction round (one pass over one log) when the Cleaner (replicas/maintenance/cleaner.h) requests it.
 //
 // Owned by the Cleaner and used only on the shard that it serves. An uncleanable log is skipped until the node
@@ -24,16 +24,6 @@ class ShardCleaner {
   // Cancels throttle delays imposed by the previous rate.
   void throttle_changed() { changed_.notify_all(); }
 
-  // Loads the cleaner checkpoints of the partitions that are open now. Partitions that open later start without a
-  // checkpoint.
-  void load_checkpoints();
-  struct Checkpoint {
-    std::string log_dir;
-    storage::PartitionOffset offset;
-  };
-  // The checkpoints of all open partitions.
-  [[nodiscard]] std::vector<Checkpoint> checkpoints() const;
-
   struct Candidate {
     PartitionKey key;
     storage::CleaningRange range;
@@ -54,8 +44,6 @@ class ShardCleaner {
   void end_repair(PartitionKey key, bool is_intact);
   // Whether the task that reserved the log must abort.
   [[nodiscard]] bool should_abort(PartitionKey key) const;
-  // Marks the entire log as dirty again.
-  void reset_checkpoint(PartitionKey key) { states_[key].checkpoint.reset(); }
   // Compacts a log that was reserved with reserve(), and releases the reservation. Returns false on failure.
   runtime::task<bool> clean(Candidate candidate, storage::CleaningOptions options);
   // Aborts the log's running compaction round and prevents new rounds until resume(). Used during a move to another
@@ -82,7 +70,6 @@ class ShardCleaner {
 
  private:
   struct State {
-    std::optional<Offset> checkpoint;
     bool is_running = false;
     bool abort_requested = false;
     bool is_paused = false;

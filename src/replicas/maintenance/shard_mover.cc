@@ -37,7 +37,7 @@ ShardMover::~ShardMover() = default;
 std::vector<ShardMover::MoveStatus> ShardMover::moves() const {
   std::vector<MoveStatus> all;
   for (const auto& [key, future] : shard_.future_logs)
-    if (const Partition* partition = shard_.find(key.topic_id, key.partition))
+    if (const Partition* partition = shard_.find_awake(key.topic_id, key.partition))
       all.push_back({key, future, partition->shared_log()->log_end_offset() - future->log_end_offset()});
   return all;
 }
@@ -50,7 +50,7 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
   if (std::ranges::any_of(shard_.disks_of(key), &storage::DirectoryHealth::is_hung))
     co_return ErrorCode::kafka_storage_error;
   const auto lock = co_await request_mutex_.lock(key);
-  if (loop_.is_stopping() || shard_.find(key.topic_id, key.partition) != partition.get())
+  if (loop_.is_stopping() || shard_.find_awake(key.topic_id, key.partition) != partition.get())
     co_return ErrorCode::replica_not_available;
   if (target.is_offline() || partition->log().is_offline()) co_return ErrorCode::kafka_storage_error;
   if (const auto found = moves_.find(key); found != moves_.end()) {
@@ -128,8 +128,8 @@ task<void> ShardMover::release(PartitionKey key) {
 
 task<void> ShardMover::directory_failed(const LogDir& directory) {
   for (const MoveStatus& move : moves()) {
-    const auto found = shard_.partitions.find(move.key);
-    if (found == shard_.partitions.end()) continue;  // deleted concurrently
+    const auto found = shard_.awake_partitions.find(move.key);
+    if (found == shard_.awake_partitions.end()) continue;  // deleted concurrently
     const std::shared_ptr<Partition> partition = found->second;
     if (move.future->log_dir() != directory.path() && partition->log().log_dir() != directory.path()) continue;
     const auto lock = co_await request_mutex_.lock(move.key);
@@ -199,9 +199,9 @@ void ShardMover::fail_move(Move& move, const Log& future, const storage::Error& 
 }
 
 task<void> ShardMover::step(PartitionKey key, Move& move) {
-  const Partition* found = shard_.find(key.topic_id, key.partition);
+  const Partition* found = shard_.find_awake(key.topic_id, key.partition);
   if (found == nullptr) co_return;  // the partition is being deleted
-  const std::shared_ptr<Partition> partition = shard_.partitions.at(key);
+  const std::shared_ptr<Partition> partition = shard_.awake_partitions.at(key);
   const std::shared_ptr<Log> current = partition->shared_log();
   const std::shared_ptr<Log> future = shard_.future_logs.at(key);
   // Take no lock of the healthy log, and no buffer, only to wait for the other disk.
@@ -270,7 +270,8 @@ task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared
   std::optional write_lock(co_await storage::LogMove::block_writes(*current));
   std::optional<storage::DirectoryHealth::FlushWaiter> waiter(*future->health());
   const std::function<void()> swap = [&] {
-    partition->replace_log(future, partition->has_group_commit() ? &shard_.group_commit_for(*future) : nullptr);
+    partition->replace_log(future,
+                           partition->has_group_commit() ? &shard_.group_commit_for(future->health()) : nullptr);
   };
   const auto promoted =
       co_await unlock_if_hung(*future, storage::promote_future(*current, *future, write_lock, swap), [&] {
@@ -285,7 +286,7 @@ task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared
   if (!*promoted) co_return;
   const PartitionKey key{partition->topic_id(), partition->index()};
   if (partition->has_group_commit()) future->health()->expect_awaited_flushes();
-  if (!partition->is_leader() && shard_.partitions.contains(key))
+  if (!partition->is_leader() && shard_.awake_partitions.contains(key))
     for (Subscriber* subscriber : shard_.replicas.subscribers())
       co_await subscriber->became_follower(shard_, *partition);
   append_lock.reset();  // the rest may wait for the old disk
@@ -307,8 +308,7 @@ task<void> ShardMover::finish(PartitionKey key, std::shared_ptr<Log> replaced, s
 
 task<void> ShardMover::report_move(PartitionKey key, Uuid directory) {
   dependencies_.assignments.enqueue(key, directory);
-  co_await shard_.replicas.directories->checkpoint_recovery_points(shard_.replicas);
-  co_await shard_.replicas.directories->checkpoint_high_watermarks(shard_.replicas);
+  co_await shard_.replicas.directories->checkpoint_all(shard_.replicas, storage::LogDirectory::Pace::periodic);
 }
 
 }  // namespace moldau::replicas

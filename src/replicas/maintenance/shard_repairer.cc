@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "protocol/legacy_batch.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/directories/unless_hung.h"
 #include "replicas/maintenance/cleaner.h"
 #include "replicas/maintenance/shard_cleaner.h"
@@ -47,7 +48,7 @@ task<void> ShardRepairer::run() {
     const int64_t deadline_us = retry_states_.empty() ? INT64_MAX : shard_.shard.now_us() + repair_check_interval_us;
     (void)co_await shard_.corruption_found.wait_until(deadline_us);
     std::vector<PartitionKey> corrupt_partitions;
-    for (const auto& [key, partition] : shard_.partitions)
+    for (const auto& [key, partition] : shard_.awake_partitions)
       if (partition->log().has_corruption() || partition->log().corruption().needs_truncation())
         corrupt_partitions.push_back(key);
     std::erase_if(retry_states_, [&](const auto& retry_state) {
@@ -62,8 +63,8 @@ task<void> ShardRepairer::run() {
 // --- one partition ---
 
 task<void> ShardRepairer::repair(PartitionKey key) {
-  const auto found = shard_.partitions.find(key);
-  if (found == shard_.partitions.end()) co_return;
+  const auto found = shard_.awake_partitions.find(key);
+  if (found == shard_.awake_partitions.end()) co_return;
   const std::shared_ptr<Partition> partition = found->second;
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   const bool should_truncate = log->corruption().needs_truncation() && may_truncate(key);
@@ -77,9 +78,10 @@ task<void> ShardRepairer::repair(PartitionKey key) {
   if (!log->is_offline()) {
     // The other replica's records may be less compacted than the local ones, so reset the cleaner checkpoint. Writing
     // the checkpoints also persists the corruption state in the seal, before the log is modified.
-    cleaner.reset_checkpoint(key);
+    partition->set_cleaner_offset(Offset(0));
     if (log->config().is_compacted || should_truncate)
-      co_await runtime::call_on(shard_.replicas.first_shard().shard, [this] { return cleaner_.write_checkpoints(); });
+      co_await runtime::call_on(shard_.replicas.first_shard().shard,
+                                [this] { return shard_.replicas.directories->checkpoint_all(shard_.replicas); });
     if (should_truncate)
       problem = co_await truncate_corruption(key, partition);
     else
@@ -281,8 +283,8 @@ void ShardRepairer::report_repair(const storage::Log& log, int32_t source, const
 }
 
 task<log_result<ReplicaRecords>> ShardRepairer::fetch(PartitionKey key, PeerReplica source, Offset from) {
-  const auto found = shard_.partitions.find(key);
-  if (found == shard_.partitions.end())
+  const auto found = shard_.awake_partitions.find(key);
+  if (found == shard_.awake_partitions.end())
     co_return fail(storage::Error(ErrorCode::unknown_topic_or_partition, "the partition was deleted"));
   const std::shared_ptr<Partition> partition = found->second;
   MOLDAU_CO_TRY(const PeerReplica::FetchResult response, co_await source.fetch(*partition, {.from = from}));

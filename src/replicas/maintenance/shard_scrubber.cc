@@ -3,9 +3,12 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
+#include "replicas/sleep.h"
+#include "runtime/slices.h"
 #include "storage/log/log_integrity.h"
 #include "storage/segment/segment_verification.h"
 
@@ -24,7 +27,10 @@ ShardScrubber::ShardScrubber(ReplicaShard& shard, IoThrottle& throttle)
       verified_segments_(
           &shard.metrics.counter("moldau_scrub_verified_segments_total", "Segments that the scrubber has verified.")) {}
 
-void ShardScrubber::start() { work_.spawn(run()); }
+void ShardScrubber::start() {
+  work_.spawn(run());
+  work_.spawn(run_for_sleeping_logs());
+}
 
 task<void> ShardScrubber::stop() {
   work_.request_stop();
@@ -55,13 +61,58 @@ task<void> ShardScrubber::run() {
   }
 }
 
+task<std::shared_ptr<Partition>> ShardScrubber::next_sleeping_log(PartitionKey& cursor) {
+  constexpr size_t max_visits = 2000;
+  const metadata::MetadataImagePtr image = shard_.image;
+  runtime::Slices slices(256);
+  size_t visits = 0;
+  for (auto next = image->topics_by_id.lower_bound(cursor.topic_id); next != image->topics_by_id.end(); ++next) {
+    const metadata::Topic& topic = *next->second;
+    if (topic.id != cursor.topic_id) cursor = {topic.id, 0};
+    while (std::cmp_less(cursor.partition, topic.partitions.size())) {
+      if (++visits > max_visits) co_return nullptr;
+      co_await slices.next();
+      Partition* partition = shard_.find(topic.id, cursor.partition++);
+      if (partition != nullptr && partition->is_asleep() && partition->size_bytes() > 0)
+        co_return partition->shared_from_this();
+    }
+  }
+  cursor = {{INT64_MIN, INT64_MIN}, 0};
+  co_return nullptr;
+}
+
+// Opening and closing a log costs several flushes, so with very many logs a round takes longer than the interval.
+task<void> ShardScrubber::run_for_sleeping_logs() {
+  constexpr int64_t min_gap_ms = 4000;
+  PartitionKey cursor{{static_cast<int64_t>(shard_.replicas.environment.random()), 0}, 0};
+  for (int64_t since_ms = shard_.shard.now_ms(); !work_.is_stopping();) {
+    const int64_t interval_ms = std::min<int64_t>(settings_.interval_ms, INT32_MAX);
+    int64_t logs = 1;
+    for (const auto& directory : shard_.replicas.directories->directories())
+      logs += static_cast<int64_t>(directory->files->ledger().size() / shard_.replicas.shards.size());
+    const int64_t due_ms = since_ms + std::max(interval_ms / logs, std::min(min_gap_ms, interval_ms / 10));
+    if (settings_.bytes_per_second <= 0 || shard_.shard.now_ms() < due_ms) {
+      const int64_t recheck_ms = shard_.shard.now_ms() + 60'000;  // the number of logs changes
+      const int64_t until_ms = settings_.bytes_per_second <= 0 ? recheck_ms : std::min(due_ms, recheck_ms);
+      (void)co_await changed_.wait_until(1000 * until_ms);
+      continue;
+    }
+    since_ms = shard_.shard.now_ms();
+    const std::shared_ptr<Partition> partition = co_await next_sleeping_log(cursor);
+    if (partition == nullptr) continue;
+    (void)co_await wake(shard_, partition, WakeReason::maintenance);
+    for (std::optional<Offset> after = no_offset; after && !work_.is_stopping();)
+      after = co_await scrub_next_segment(partition->key(), *after);
+  }
+}
+
 task<bool> ShardScrubber::run_pass() {
   struct Cursor {
     PartitionKey key;
     Offset after = no_offset;
   };
   std::vector<Cursor> cursors;
-  for (const auto& [key, partition] : shard_.partitions) cursors.push_back({key});
+  for (const auto& [key, partition] : shard_.awake_partitions) cursors.push_back({key});
   if (cursors.empty()) co_return true;
   const auto first = static_cast<uint64_t>(shard_.replicas.wall_clock_ms()) % cursors.size();
   std::ranges::rotate(cursors, cursors.begin() + static_cast<ptrdiff_t>(first));
@@ -79,7 +130,7 @@ task<bool> ShardScrubber::run_pass() {
 }
 
 task<std::optional<Offset>> ShardScrubber::scrub_next_segment(PartitionKey key, Offset after) {
-  const Partition* partition = shard_.find(key.topic_id, key.partition);
+  const Partition* partition = shard_.find_awake(key.topic_id, key.partition);
   if (partition == nullptr || verifications_.contains(key)) co_return std::nullopt;
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   if (log->is_offline() || log->health()->is_hung()) co_return std::nullopt;

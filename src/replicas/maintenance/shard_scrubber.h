@@ -1,6 +1,7 @@
 // ShardScrubber: the per-shard part of the scrubber. A pass visits the logs round-robin, one segment at a time, until
 // every segment is verified. Each pass starts with a pseudorandom log, so that a node that restarts often does not
-// always verify the same logs.
+// always verify the same logs. Sleeping logs are woken in a loop of their own, one at a time and
+// spread over the interval.
 //
 // Owned by the Scrubber and used only on the shard that it serves.
 #pragma once
@@ -33,10 +34,13 @@ class ShardScrubber {
   // The wall clock time at which the last pass finished. Before the first pass finishes, the time at which this
   // scrubber was created.
   [[nodiscard]] int64_t last_pass_ms() const { return last_pass_ms_; }
-  [[nodiscard]] const auto& partitions() const { return shard_.partitions; }
+  [[nodiscard]] const auto& partitions() const { return shard_.awake_partitions; }
 
  private:
   runtime::task<void> run();
+  runtime::task<void> run_for_sleeping_logs();
+  // The next partition after `cursor` that sleeps and has records, in the order of the topic ids.
+  runtime::task<std::shared_ptr<Partition>> next_sleeping_log(PartitionKey& cursor);
   // Returns false if the pass was aborted.
   runtime::task<bool> run_pass();
   // Verifies the first segment with a base offset above `after`. Returns that base offset, or null if there is none.

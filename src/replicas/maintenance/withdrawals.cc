@@ -75,21 +75,38 @@ std::string describe_corruption(const Partition& partition, const storage::Log& 
 
 using Assignments = std::unordered_map<PartitionKey, Uuid, PartitionKeyHash>;  // to directories
 
+// Counts all problems of a kind, and describes the first few.
+struct Problems {
+  size_t count = 0;
+  std::vector<std::string> listed;
+
+  void add(auto describe) {
+    if (++count <= max_listed_problems) listed.push_back(describe());
+  }
+  void add_all(const Problems& other) {
+    count += other.count;
+    listed.insert(listed.end(), other.listed.begin(), other.listed.end());
+  }
+};
+
 // One health check of a shard's replicas.
 class HealthCheck {
  public:
   // `logged` has the assignments of the previous check, which the metadata may not show yet.
   HealthCheck(ReplicaShard& shard, const Assignments& logged)
       : shard_(shard), logged_(logged), self_(shard.replicas.config.node_id.value()) {
-    for (const auto& [key, partition] : shard.partitions)
+    for (const auto& [key, partition] : shard.awake_partitions)
       if (shard.dropping.empty() || !shard.dropping.contains(key)) check(key, *partition);
+    for (Partition& partition : shard.unsettled_partitions)
+      if (!shard.dropping.contains(partition.key())) check_sleeping(partition);
+    for (const auto& [key, stall] : shard.fetch_stalls) check_stall(key, stall);
     for (const auto& [key, is_disk_full] : shard.unopened_logs) check_unopened(key);
   }
 
   Assignments assignments;
-  std::vector<std::string> corruption_messages;
-  std::vector<std::string> stall_messages;
-  std::vector<std::string> leaderless_messages;  // unless another message gives the reason
+  Problems corruption_messages;
+  Problems stall_messages;
+  Problems leaderless_messages;  // unless another message gives the reason
   bool has_corruption = false;
   bool has_reinstated_replica = false;  // `assignments` brings a withdrawn replica back online
 
@@ -100,37 +117,75 @@ class HealthCheck {
     return registration != nullptr && registration->has_replica(self_) ? registration : nullptr;
   }
 
+  void check_stall(PartitionKey key, const FetchStall& stall) {
+    if (shard_.shard.now_ms() - stall.since_ms < stall_threshold_ms) return;
+    const Partition* partition = shard_.find(key.topic_id, key.partition);
+    if (partition == nullptr || partition->is_offline() || partition->health()->is_hung() ||
+        shard_.dropping.contains(key))
+      return;
+    stall_messages.add([&] {
+      return fmt::format("replica {}-{} cannot catch up with node {}: {}", partition->topic(), partition->index(),
+                         partition->leader_id(), stall.reason);
+    });
+  }
+
+  void check_leader(const Partition& partition) {
+    if (partition.is_offline() || partition.leader_id() != metadata::no_leader) return;
+    leaderless_messages.add([&] {
+      return fmt::format(
+          "partition {}-{} has no leader, and this replica may lack records: start the brokers that host the others, "
+          "repair their disks, or accept the data loss with moldau cluster elect --unclean",
+          partition.topic(), partition.index());
+    });
+  }
+
+  // A sleeping replica leaves a hung or full disk only once somebody has needed it.
+  void check_sleeping(Partition& partition) {
+    if (partition.is_offline()) return;
+    if (partition.wake_failure() == Partition::WakeFailure::lasting) return check_unopened(partition.key());
+    const ReplicaCondition condition{.is_hung = partition.health()->is_hung(), .lacks_space = partition.lacks_space()};
+    const bool is_intact = !condition.is_hung && !condition.lacks_space;
+    if (is_intact) check_leader(partition);
+    if (is_intact && partition.has_directory()) return;
+    const metadata::Partition* registration = find(partition.key());
+    if (registration == nullptr || (registration->leader_epoch != partition.leader_epoch() && !condition.is_hung))
+      return;
+    reassign(partition, *registration, must_withdraw(*registration, self_, condition, partition.min_insync_replicas()));
+  }
+
+  void reassign(const Partition& partition, const metadata::Partition& registration, bool should_withdraw) {
+    if (should_withdraw || !partition.has_directory() || registration.is_lost(self_))
+      assign(partition.key(), registration,
+             should_withdraw ? metadata::lost_directory
+                             : shard_.replicas.directories->find(partition.health()->path())->id);
+  }
+
   void check(PartitionKey key, Partition& partition) {
     storage::Log& log = partition.log();
-    if (const auto stall = shard_.fetch_stalls.find(key);
-        stall != shard_.fetch_stalls.end() && !log.is_offline() && !log.health()->is_hung() &&
-        shard_.shard.now_ms() - stall->second.since_ms >= stall_threshold_ms)
-      stall_messages.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
-                                           partition.index(), partition.leader_id(), stall->second.reason));
     const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();
     const bool is_hung = log.health()->is_hung();
     const bool lacks_space = partition.lacks_space();
     const bool is_intact = !is_corrupt && !is_hung && !lacks_space && !log.corruption().has_lost_tail();
     has_corruption = has_corruption || is_corrupt;
-    if (is_intact && !log.is_offline() && partition.leader_id() == metadata::no_leader)
-      leaderless_messages.push_back(fmt::format(
-          "partition {}-{} has no leader, and this replica may lack records: start the brokers that host the others, "
-          "repair their disks, or accept the data loss with moldau cluster elect --unclean",
-          partition.topic(), partition.index()));
+    if (is_intact) check_leader(partition);
+    if (!log.corruption().needs_repair()) partition.stop_withholding();
     if ((partition.has_directory() && is_intact) || log.is_offline()) return;
     const metadata::Partition* registration = find(key);
     if (registration == nullptr || (registration->leader_epoch != partition.leader_epoch() && !is_hung))
       return;  // a metadata update is still being applied
     if (registration->replicas.size() == 1) storage::LogIntegrity::accept_data_loss(log);
     if (log.corruption().is_corrupt() || log.has_corruption())
-      corruption_messages.push_back(describe_corruption(partition, log, *registration));
+      corruption_messages.add([&] { return describe_corruption(partition, log, *registration); });
     else if (log.corruption().has_lost_tail() && registration->leader == metadata::no_leader)
-      stall_messages.push_back(fmt::format(
-          "replica {}-{} may have lost records in a power loss, and has no leader until it has been compared with the "
-          "other replicas: {}, or accept the data loss with moldau cluster elect --unclean",
-          partition.topic(), partition.index(),
-          lacks_space ? "free up space on this disk for their records"
-                      : "start the brokers that host them, repair their disks"));
+      stall_messages.add([&] {
+        return fmt::format(
+            "replica {}-{} may have lost records in a power loss, and has no leader until it has been compared with "
+            "the "
+            "other replicas: {}, or accept the data loss with moldau cluster elect --unclean",
+            partition.topic(), partition.index(),
+            lacks_space ? "free up space on this disk for their records"
+                        : "start the brokers that host them, repair their disks");
+      });
     const bool should_withdraw =
         must_withdraw(*registration, self_,
                       {.is_incomplete = log.corruption().is_incomplete,
@@ -142,17 +197,18 @@ class HealthCheck {
                       partition.min_insync_replicas());
     MOLDAU_ASSERT_MSG(should_withdraw || !registration->is_lost(self_) || !log.corruption().is_incomplete,
                       "only a complete replica may be reinstated");
-    if (should_withdraw || !partition.has_directory() || registration->is_lost(self_))
-      assign(key, *registration,
-             should_withdraw ? metadata::lost_directory : shard_.replicas.directories->find(log.log_dir())->id);
+    if (!should_withdraw) partition.stop_withholding();
+    reassign(partition, *registration, should_withdraw);
   }
 
   void check_unopened(PartitionKey key) {
     const metadata::Partition* registration = find(key);
     if (registration == nullptr) return;
-    corruption_messages.push_back(
-        fmt::format("replica {}-{} is offline, because its log cannot be opened: see the server log for how to fix it",
-                    shard_.image->find_topic(key.topic_id)->name, key.partition));
+    corruption_messages.add([&] {
+      return fmt::format(
+          "replica {}-{} is offline, because its log cannot be opened: see the server log for how to fix it",
+          shard_.image->find_topic(key.topic_id)->name, key.partition);
+    });
     // If the replica is assigned to an offline directory, keep that assignment: it already prevents election, and it
     // records where the log is stored.
     const Uuid assigned = registration->directory_of(self_);
@@ -214,24 +270,28 @@ task<void> Withdrawals::check_replicas(ShardState& state) {
   HealthCheck health_check(state.shard, state.logged_assignments);
   state.logged_assignments = health_check.assignments;
   if (health_check.has_corruption) state.shard.corruption_found.notify_all();
-  state.corrupt_replicas.set(static_cast<int64_t>(health_check.corruption_messages.size()));
-  state.stalled_replicas.set(static_cast<int64_t>(health_check.stall_messages.size()));
-  const std::string stall = health_check.stall_messages.empty() ? "" : health_check.stall_messages.front();
+  state.corrupt_replicas.set(static_cast<int64_t>(health_check.corruption_messages.count));
+  state.stalled_replicas.set(static_cast<int64_t>(health_check.stall_messages.count));
+  const std::string stall = health_check.stall_messages.count == 0 ? "" : health_check.stall_messages.listed.front();
   if (std::exchange(state.logged_stall, stall) != stall && !stall.empty()) log_error("{}", stall);
 
-  std::vector<std::string> problems = std::move(health_check.corruption_messages);
-  problems.insert(problems.end(), health_check.stall_messages.begin(), health_check.stall_messages.end());
-  const std::vector<std::string>& leaderless = health_check.leaderless_messages;
+  Problems found = std::move(health_check.corruption_messages);
+  found.add_all(health_check.stall_messages);
+  const Problems& leaderless = health_check.leaderless_messages;
   const int64_t now_ms = state.shard.shard.now_ms();
   state.leaderless_since_ms =
-      leaderless.empty() ? std::nullopt : std::optional(state.leaderless_since_ms.value_or(now_ms));
-  if (now_ms - state.leaderless_since_ms.value_or(now_ms) >= stall_threshold_ms)
-    problems.insert(problems.end(), leaderless.begin(), leaderless.end());
-  if (const size_t count = problems.size(); count > max_listed_problems) {
+      leaderless.count == 0 ? std::nullopt : std::optional(state.leaderless_since_ms.value_or(now_ms));
+  if (now_ms - state.leaderless_since_ms.value_or(now_ms) >= stall_threshold_ms) found.add_all(leaderless);
+  std::vector<std::string> problems = std::move(found.listed);
+  if (const size_t count = found.count; count > max_listed_problems) {
     problems.resize(max_listed_problems);
     problems.push_back(
         fmt::format("{} more replicas are corrupt, cannot catch up or have no leader", count - max_listed_problems));
   }
+  if (state.shard.refused_wake_ms && now_ms - *state.shard.refused_wake_ms < stall_threshold_ms)
+    problems.emplace_back(
+        "more partitions are in use at once than the memory limit allows, and the others must wait: give the node more "
+        "memory (moldau.memory.limit.bytes), or add brokers");
   state.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
 
   if (health_check.assignments.empty()) co_return;
