@@ -5,8 +5,6 @@
 
 namespace moldau::broker {
 
-static constexpr const char* fetched_bytes_name = "moldau_partition_sent_bytes_total";
-
 static size_t fetch_session_slots(const replicas::Replicas& replicas) {
   const int32_t node_slots = replicas.config.fetch.max_incremental_fetch_session_cache_slots;
   return static_cast<size_t>(std::max(node_slots, 0)) / replicas.environment.shards().size();
@@ -42,7 +40,7 @@ ApiShard::ApiShard(replicas::ReplicaShard& replica_shard, SharedQuotaBuckets& bu
           [&replica_shard] { return replica_shard.replicas.environment.memory_alarm() >= AlarmLevel::no_new_members; }),
       describe_pool{memory_plan.describe_responses_bytes},
       fetch_sessions(fetch_session_slots(replica_shard.replicas), replica_shard.replicas.environment.random(),
-                     SessionMemory::of(memory_plan)),
+                     SessionMemory::of(memory_plan), {.limit_bytes = memory_plan.follower_sessions_bytes}),
       partition_reads(replica_shard.metrics.counter(
           "moldau_fetch_partition_reads_total",
           "Partition reads for Fetch requests, including those that returned no records.")),
@@ -60,34 +58,20 @@ const metadata::MetadataImagePtr& ApiShard::image() const {
   return replicas.image == nullptr ? empty_image : replicas.image;
 }
 
-static std::shared_ptr<Counter> fetched_bytes_counter(MetricRegistry& metrics, const std::string& topic,
-                                                      int32_t partition) {
-  return metrics.shared_counter(fetched_bytes_name, "Bytes fetched by clients.",
-                                replicas::partition_labels(topic, partition));
-}
-
-void ApiShard::register_fetch_metrics(const std::string& topic, int32_t partition) {
-  (void)fetched_bytes_counter(replicas.metrics, topic, partition);
-}
-
 void ApiShard::record_fetched_bytes(const replicas::PartitionKey& key, uint64_t bytes) {
-  std::shared_ptr<Counter>& counter = fetched_bytes_[key];
-  if (counter == nullptr) {
-    const metadata::Topic* topic = image()->find_topic(key.topic_id);
-    if (topic == nullptr) {
-      fetched_bytes_.erase(key);
-      return;
-    }
-    counter = fetched_bytes_counter(replicas.metrics, topic->name, key.partition);
-  }
-  counter->add(bytes);
+  if (const auto found = fetched_bytes_.find(key); found != fetched_bytes_.end())
+    found->second += bytes;
+  else if (image()->find_topic(key.topic_id) != nullptr)
+    fetched_bytes_.emplace(key, bytes);
+}
+
+uint64_t ApiShard::fetched_bytes(const replicas::PartitionKey& key) const {
+  const auto found = fetched_bytes_.find(key);
+  return found == fetched_bytes_.end() ? 0 : found->second;
 }
 
 void ApiShard::remove_fetch_metrics(const metadata::Topic& topic) {
-  for (const metadata::Partition& partition : topic.partitions) {
-    fetched_bytes_.erase({topic.id, partition.index});
-    replicas.metrics.retire(fetched_bytes_name, replicas::partition_labels(topic.name, partition.index));
-  }
+  for (const metadata::Partition& partition : topic.partitions) fetched_bytes_.erase({topic.id, partition.index});
 }
 
 bool ApiShard::should_log_auto_create_failure() {

@@ -58,11 +58,10 @@ class ApiShard {
   // same image until it returns.
   [[nodiscard]] const metadata::MetadataImagePtr& image() const;
   [[nodiscard]] ApiMetrics& api_metrics(int16_t api_key);
-  // Registers the fetched-bytes counter, so that a new partition is reported as 0.
-  void register_fetch_metrics(const std::string& topic, int32_t partition);
   // Adds to a partition's fetched-bytes metric for records sent to a connection on this shard. Any shard may own the
   // partition.
   void record_fetched_bytes(const replicas::PartitionKey& key, uint64_t bytes);
+  [[nodiscard]] uint64_t fetched_bytes(const replicas::PartitionKey& key) const;
   void remove_fetch_metrics(const metadata::Topic& topic);
   // Whether a topic auto-creation failure may be logged now. Returns true at most once per minute, because clients
   // retry several times per second.
@@ -71,7 +70,7 @@ class ApiShard {
  private:
   int64_t next_auto_create_log_us_ = 0;
   std::array<ApiMetrics, protocol::api_index_count> api_metrics_{};
-  std::unordered_map<replicas::PartitionKey, std::shared_ptr<Counter>, replicas::PartitionKeyHash> fetched_bytes_;
+  std::unordered_map<replicas::PartitionKey, uint64_t, replicas::PartitionKeyHash> fetched_bytes_;
 };
 
 }  // namespace moldau::broker

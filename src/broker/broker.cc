@@ -38,11 +38,6 @@ ListenerRole Broker::role_of(std::string_view listener_name) const {
   return found == controller_listeners.end() ? ListenerRole::broker : ListenerRole::controller;
 }
 
-task<void> Broker::opened(replicas::ReplicaShard& shard, replicas::Partition& partition, const metadata::Partition&) {
-  shards.of(shard.shard).register_fetch_metrics(partition.topic(), partition.index());
-  return runtime::ready();
-}
-
 void Broker::topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) {
   for (const metadata::TopicPtr& topic : topics) shards.of(shard.shard).remove_fetch_metrics(*topic);
 }

@@ -65,8 +65,6 @@ class Broker final : public replicas::Component {
 
   [[nodiscard]] ListenerRole role_of(std::string_view listener_name) const;
 
-  runtime::task<void> opened(replicas::ReplicaShard& shard, replicas::Partition& partition,
-                             const metadata::Partition& state) override;
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
   runtime::task<void> acls_changed(const metadata::MetadataImage& image) override;
 };

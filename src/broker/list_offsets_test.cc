@@ -81,7 +81,7 @@ task<void> new_leader_scenario(TestBroker& broker) {
 }
 
 TEST(ListOffsets, new_leader_returns_offset_not_available_for_possibly_committed_records) {
-  with_broker(new_leader_scenario, 1);
+  with_broker(new_leader_scenario, 1, {"moldau.partition.sleep.ms=-1"});
 }
 
 }  // namespace

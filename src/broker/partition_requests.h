@@ -14,6 +14,7 @@
 #include "metadata/image.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
+#include "replicas/sleep.h"
 #include "security/gate.h"
 
 namespace moldau::broker {
@@ -63,6 +64,15 @@ template <PartitionOperation Call>
     return partition.may_serve_as_leader();
 }
 
+// Whether the call needs the partition awake. It does, unless it defines needs_log().
+template <PartitionOperation Call>
+[[nodiscard]] bool needs_log(const Call& call, const replicas::Partition& partition) {
+  if constexpr (requires { call.needs_log(partition); })
+    return call.needs_log(partition);
+  else
+    return true;
+}
+
 // The error for a replica that cannot serve the call. As in Kafka, a leader epoch mismatch takes precedence over
 // NOT_LEADER_OR_FOLLOWER, because the epoch error shows whether the client or this node has the stale metadata
 // (KIP-320).
@@ -86,9 +96,13 @@ struct PartitionCall {
   std::function<runtime::task<void>(replicas::Partition&)> run;
   std::function<void(protocol::ErrorCode)> reject;
   bool accepts_any_replica = false;
+  std::function<bool(const replicas::Partition&)> can_run_asleep = nullptr;  // null means never
 
   [[nodiscard]] bool accepts(const replicas::Partition& partition) const {
     return accepts_any_replica || partition.may_serve_as_leader();
+  }
+  [[nodiscard]] bool needs_log(const replicas::Partition& partition) const {
+    return !can_run_asleep || !can_run_asleep(partition);
   }
 };
 
@@ -99,6 +113,15 @@ inline constexpr bool is_concurrent = requires { requires Call::is_concurrent; }
 
 template <PartitionOperation Call>
 runtime::task<void> run_call(const Call& call, std::shared_ptr<replicas::Partition> partition) {
+  co_await call.run(*partition);
+}
+
+template <PartitionOperation Call>
+runtime::task<void> wake_and_run_call(replicas::ReplicaShard& shard, const Call& call,
+                                      std::shared_ptr<replicas::Partition> partition) {
+  if (const protocol::ErrorCode error = co_await replicas::wake(shard, partition); error != protocol::ErrorCode::none)
+    co_return call.reject(error);
+  if (!can_serve(call, *partition)) co_return call.reject(replica_error(call, *partition));
   co_await call.run(*partition);
 }
 
@@ -126,8 +149,12 @@ runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const s
       call.reject(replica_error(call, *partition));
     else if (is_concurrent<Call> && is_excess(partition.get()))
       call.reject(protocol::ErrorCode::invalid_request);
-    else if (is_concurrent<Call> && calls.size() > 1)
-      work.spawn(run_call(call, std::move(partition)));
+    else if (const bool must_wake = partition->needs_waking() && needs_log(call, *partition);
+             is_concurrent<Call> && calls.size() > 1)
+      work.spawn(must_wake ? wake_and_run_call(shard, call, std::move(partition))
+                           : run_call(call, std::move(partition)));
+    else if (must_wake)
+      co_await wake_and_run_call(shard, call, std::move(partition));
     else
       co_await call.run(*partition);
   }

@@ -172,7 +172,8 @@ task<void> run_host_scenario(TestBroker& broker, HostScenario scenario) {
 }
 
 void with_partition(HostScenario scenario) {
-  server::with_broker([scenario](TestBroker& broker) { return run_host_scenario(broker, scenario); }, 1);
+  server::with_broker([scenario](TestBroker& broker) { return run_host_scenario(broker, scenario); }, 1,
+                      {"moldau.partition.sleep.ms=-1"});  // like the internal topics
 }
 
 TEST(CoordinatorHost, pipelines_uncommitted_appends) {

@@ -74,9 +74,8 @@ GroupCoordinators::Hosts::Host* GroupCoordinators::find_host(int32_t partition, 
 
 task<void> GroupCoordinators::opened(ReplicaShard& shard, Partition& partition,
                                      const metadata::Partition& registration) {
-  const storage::Log& log = partition.log();
   if (partition.topic() != protocol::offsets_topic ||
-      !(storage::LogIntegrity::had_power_loss(log) || log.corruption().has_lost_tail()))
+      !(partition.had_power_loss() || partition.log().corruption().has_lost_tail()))
     return runtime::ready();
   // Brokers that were back sooner may have begun new epochs. No commit is newer than the fencing of a replica that is
   // still eligible.

@@ -2,6 +2,7 @@
 
 #include "replicas/peer_replica.h"
 #include "replicas/replicas.h"
+#include "replicas/sleep.h"
 #include "replicas/topic_settings.h"
 
 namespace moldau::coordinators {
@@ -16,12 +17,16 @@ struct EpochQuery {
   LeaderEpoch epoch;
 };
 
-std::optional<EpochEnd> local_epoch_end(const replicas::ReplicaShard& owner, const EpochQuery& query) {
-  replicas::Partition* partition = owner.find(query.topic->id, query.partition->index);
-  if (partition == nullptr || partition->leader_epoch() != query.partition->leader_epoch ||
+task<std::optional<EpochEnd>> local_epoch_end(replicas::ReplicaShard& owner, const EpochQuery& query) {
+  replicas::Partition* found = owner.find(query.topic->id, query.partition->index);
+  if (found == nullptr) co_return std::nullopt;
+  const std::shared_ptr<replicas::Partition> partition = found->shared_from_this();
+  if (!partition->knows_epoch(query.epoch))
+    (void)co_await replicas::wake(owner, partition, replicas::WakeReason::maintenance);
+  if (!partition->knows_epoch(query.epoch) || partition->leader_epoch() != query.partition->leader_epoch ||
       !partition->may_serve_as_leader())
-    return std::nullopt;
-  return partition->log().end_offset_for_epoch(query.epoch).value_or(EpochEnd{no_leader_epoch, no_offset});
+    co_return std::nullopt;
+  co_return partition->end_offset_for_epoch(query.epoch).value_or(EpochEnd{no_leader_epoch, no_offset});
 }
 
 task<void> query_leader(replicas::ReplicaShard& shard, int32_t leader, const std::vector<EpochQuery>& queries,
@@ -33,9 +38,8 @@ task<void> query_leader(replicas::ReplicaShard& shard, int32_t leader, const std
   };
   if (leader == shard.replicas.config.node_id.value()) {
     for (const EpochQuery& query : queries) {
-      const replicas::ReplicaShard& owner = shard.replicas.shard_of(query.topic->id, query.partition->index);
-      record(query,
-             co_await runtime::call_on(owner.shard, [&] { return runtime::ready(local_epoch_end(owner, query)); }));
+      replicas::ReplicaShard& owner = shard.replicas.shard_of(query.topic->id, query.partition->index);
+      record(query, co_await runtime::call_on(owner.shard, [&] { return local_epoch_end(owner, query); }));
     }
     co_return;
   }

@@ -44,7 +44,7 @@ task<void> Schedules::became_leader(ReplicaShard& shard, Partition& partition) {
 
 task<void> Schedules::reconfigured(ReplicaShard& shard, Partition& partition) {
   ShardState& state = shards_.of(shard.shard);
-  if (state.is_stopped || !is_schedule_topic(partition) || partition.log().is_offline())
+  if (state.is_stopped || partition.is_asleep() || !is_schedule_topic(partition) || partition.is_offline())
     return resigned(shard, partition);
   std::shared_ptr<Schedule>& schedule = state.schedules[{partition.topic_id(), partition.index()}];
   if (!schedule) {

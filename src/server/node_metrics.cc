@@ -42,7 +42,7 @@ class NodeMetrics final : public http::MetricsSource {
                    MetricKind::gauge,
                    {MetricSample{.value = static_cast<double>(hung)}}});
     std::optional<Node::Measurements> measurements = hung == 0 ? collect_from_shards() : std::nullopt;
-    const auto partitions = measurements ? std::ranges::distance(broker::all_logs(measurements->broker)) : 0;
+    const auto partitions = measurements ? measurements->broker.replicas.all : 0;
     if (detail == http::MetricsGranularity::automatic)
       detail = partitions > max_partitions_in_detail ? http::MetricsGranularity::topics
                                                      : http::MetricsGranularity::partitions;

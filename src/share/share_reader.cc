@@ -92,7 +92,7 @@ task<StateResult> ShareReader::check_earlier_state() {
     co_return summary;
   // Apache Kafka's coordinator instead sets both to 0.
   const bool may_be_reset = state.leader_epoch == 0 && state.delivery_complete_count == 0 && state.state_epoch > 0;
-  if (may_be_reset && !storage::LogIntegrity::had_power_loss(partition_->log())) co_return summary;
+  if (may_be_reset && !partition_->had_power_loss()) co_return summary;
   StateResult stored = co_await coordinators_.send(ReadState{key(), state.leader_epoch});
   if (stored.error != ErrorCode::none || stored.state.state_epoch != state.state_epoch) co_return stored;
   co_return co_await forget_lost_records(std::move(stored), end->end_offset.value());

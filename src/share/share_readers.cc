@@ -5,6 +5,7 @@
 
 #include "metadata/group_settings.h"
 #include "replicas/count_records.h"
+#include "replicas/sleep.h"
 #include "share/share_reader.h"
 
 namespace moldau::share {
@@ -117,8 +118,11 @@ task<void> ShareReaders::wake_reader(SharePartitionKey key) {
   replicas::ReplicaShard& owner = replicas_.shard_of(key.topic_id, key.partition);
   // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   co_await runtime::call_on(owner.shard, [&]() -> task<void> {
-    replicas::Partition* const partition = owner.find(key.topic_id, key.partition);
-    if (is_stopped_ || partition == nullptr || !partition->is_leader()) co_return;
+    replicas::Partition* const found = owner.find(key.topic_id, key.partition);
+    if (is_stopped_ || found == nullptr || !found->is_leader()) co_return;
+    const std::shared_ptr<replicas::Partition> partition = found->shared_from_this();
+    if (co_await replicas::wake(owner, partition) != protocol::ErrorCode::none) co_return;
+    if (is_stopped_ || !partition->is_leader()) co_return;
     const std::shared_ptr<ShareReader> reader = open(key.group, *partition);
     co_await reader->wake();
   });

@@ -80,7 +80,7 @@ struct Context {
   template <class Work>
   static auto run_on(replicas::ReplicaShard& shard, PartitionId id, const Work& work)
       -> std::invoke_result_t<const Work&, replicas::ReplicaShard&, replicas::Partition&> {
-    replicas::Partition* const partition = shard.find(id.topic_id, id.index);
+    replicas::Partition* const partition = shard.find_awake(id.topic_id, id.index);
     if (partition == nullptr || partition->log().is_offline())
       co_return fail(storage::Error(protocol::ErrorCode::not_leader_or_follower, "the replica is not online"));
     const auto keep_alive = std::pair(partition->shared_from_this(), partition->shared_log());

@@ -9,7 +9,7 @@ using runtime::task;
 std::map<PartitionId, RoundScheduler::Fingerprint> RoundScheduler::tiered_partitions(
     const replicas::ReplicaShard& shard) {
   std::map<PartitionId, Fingerprint> tiered;
-  for (const auto& [key, partition] : shard.partitions) {
+  for (const auto& [key, partition] : shard.awake_partitions) {
     const storage::Log& log = partition->log();
     const storage::LogConfig& config = log.config();
     if (!config.is_tiered) continue;

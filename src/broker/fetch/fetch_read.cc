@@ -42,6 +42,11 @@ struct FetchCall {
                                  : options->version >= first_version_with_follower_fetching;
   }
 
+  [[nodiscard]] bool needs_log(const Partition& partition) const {
+    const bool has_room = !budget->has_data || (budget->bytes > 0 && item->max_bytes > 0);
+    return !partition.knows_read(Offset(item->fetch_offset), item->last_fetched_epoch, has_room) &&
+           partition.check_leader_epoch(item->current_leader_epoch) == ErrorCode::none;
+  }
   [[nodiscard]] task<void> run(Partition& partition) const { return read_one(*this, partition); }
   void reject(ErrorCode error) const { broker::reject(*result, error); }
 

@@ -136,7 +136,7 @@ FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t v
   }
   if (request.session_epoch != initial_epoch || count == 0 || !make_room(privileged, count, bytes, now_us))
     return open_sessionless(request, count);
-  const auto session = std::make_shared<FetchSession>(memory_);
+  const auto session = std::make_shared<FetchSession>(privileged ? follower_memory_ : memory_);
   session->id = new_id();
   session->owner = caller;
   session->uses_topic_ids = version >= first_session_version_with_topic_ids;
@@ -187,8 +187,9 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
 // minutes, or be at least two minutes old and have lower priority than the new session. Follower sessions outrank
 // consumer sessions, and then larger sessions outrank smaller sessions. Returns whether the new session fits.
 bool FetchSessionCache::make_room(bool privileged, size_t item_count, size_t bytes, int64_t now_us) {
-  const auto has_room = [&] { return sessions_.size() < slots_ && memory_->bytes.has_room(bytes); };
-  if (bytes > memory_->max_session_bytes) return false;
+  const SessionBudget& memory = privileged ? *follower_memory_ : *memory_;
+  const auto has_room = [&] { return sessions_.size() < slots_ && memory.bytes.has_room(bytes); };
+  if (bytes > memory.max_session_bytes) return false;
   if (has_room()) return true;
   if (sessions_.empty()) return false;
   auto oldest = sessions_.begin();

@@ -85,8 +85,11 @@ class FetchSessionCache {
  public:
   // Keeps at most `slots` sessions within `memory`; further clients fetch without a session. Give each shard a
   // different `seed`, so that their session ids differ.
-  FetchSessionCache(size_t slots, uint64_t seed, SessionMemory memory = {})
-      : slots_(slots), memory_(std::make_shared<SessionBudget>(memory)), next_random_(seed) {}
+  FetchSessionCache(size_t slots, uint64_t seed, SessionMemory memory = {}, SessionMemory follower_memory = {})
+      : slots_(slots),
+        memory_(std::make_shared<SessionBudget>(memory)),
+        follower_memory_(std::make_shared<SessionBudget>(follower_memory)),
+        next_random_(seed) {}
 
   // Creates, continues or closes a session, depending on the request's session epoch. `caller` is the client's
   // principal. The result's `error` may be FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH or
@@ -107,6 +110,7 @@ class FetchSessionCache {
 
   size_t slots_;
   std::shared_ptr<SessionBudget> memory_;
+  std::shared_ptr<SessionBudget> follower_memory_;
   uint64_t next_random_;
   std::unordered_map<int32_t, std::shared_ptr<FetchSession>> sessions_;
 };

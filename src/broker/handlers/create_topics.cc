@@ -5,6 +5,7 @@
 #include "broker/duplicate_keys.h"
 #include "broker/reply.h"
 #include "broker/schedule_access.h"
+#include "replicas/directories/directory_set.h"
 
 namespace moldau::broker {
 
@@ -32,6 +33,17 @@ static void hide_colliding_topic(protocol::CreateTopicsResponse::CreatableTopicR
     topic.error_message = topic.error_message->substr(0, found) + " collides with another topic";
 }
 
+// A topic needs inodes only for its first record, but should not be promised by a broker that has none.
+static std::optional<metadata::ApiError> inodes_error(const Broker& broker) {
+  const auto has_inodes = [](const auto& directory) { return directory->files->has_inodes_for_new_log(); };
+  if (!broker.config.is_broker || std::ranges::any_of(broker.replicas.directories->directories(), has_inodes))
+    return std::nullopt;
+  return metadata::ApiError{
+      ErrorCode::policy_violation,
+      fmt::format("The log directories of broker {} have no free inodes. Delete topics, or add a log directory.",
+                  broker.config.node_id)};
+}
+
 runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::create_topics> gate) {
   MOLDAU_DECODE(CreateTopicsRequest, request, context);
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
@@ -51,7 +63,8 @@ runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::
   }
   std::erase_if(request.topics, [&](const CreatableTopic& topic) {
     if (duplicates.contains(topic.name)) return false;
-    const auto denial = schedule_authorization_error(gate, topic.configs);
+    auto denial = schedule_authorization_error(gate, topic.configs);
+    if (!denial && context.image()->find_topic(topic.name) == nullptr) denial = inodes_error(context.broker);
     if (denial) denied.emplace_back(topic.name, *denial);
     return denial.has_value();
   });

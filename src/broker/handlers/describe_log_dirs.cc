@@ -9,6 +9,7 @@
 #include "protocol/messages/describe_log_dirs_response.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
+#include "runtime/slices.h"
 
 namespace moldau::broker {
 
@@ -30,30 +31,33 @@ struct ReplicaSize {
   bool is_future = false;
 };
 
-ReplicaSize size_of(const storage::Log& log) {
-  return {.directory = log.log_dir(),
-          .topic = log.topic(),
-          .partition = log.partition(),
-          .bytes = static_cast<int64_t>(log.size_bytes())};
-}
-
-std::vector<ReplicaSize> collect_replica_sizes(const ReplicaShard& shard, const DescribeLogDirsRequest& request) {
+task<std::vector<ReplicaSize>> collect_replica_sizes(const ReplicaShard& shard, const DescribeLogDirsRequest& request) {
   std::vector<ReplicaSize> sizes;
-  std::set<std::pair<std::string_view, int32_t>> requested;
-  if (request.topics)
-    for (const auto& topic : *request.topics)
-      for (const int32_t index : topic.partitions) requested.emplace(topic.topic, index);
-  for (const auto& [key, partition] : shard.partitions) {
-    if (request.topics && !requested.contains({partition->topic(), partition->index()})) continue;
-    sizes.push_back(size_of(partition->log()));
-    const auto future = shard.future_logs.find(key);
-    if (future == shard.future_logs.end()) continue;
-    ReplicaSize size = size_of(*future->second);
-    size.lag = partition->log().log_end_offset() - future->second->log_end_offset();
-    size.is_future = true;
-    sizes.push_back(std::move(size));
+  const auto add = [&](const metadata::Topic& topic, const metadata::Partition& state, const Partition& partition) {
+    sizes.push_back(
+        {partition.health()->path(), topic.name, state.index, static_cast<int64_t>(partition.size_bytes())});
+    if (const auto found = shard.future_logs.find(partition.key()); found != shard.future_logs.end()) {
+      const storage::Log& future = *found->second;
+      sizes.push_back({future.log_dir(), topic.name, state.index, static_cast<int64_t>(future.size_bytes()),
+                       partition.log_end_offset() - future.log_end_offset(), true});
+    }
+  };
+  const metadata::MetadataImagePtr image = shard.image;
+  if (image == nullptr) co_return sizes;
+  if (!request.topics) {
+    co_await shard.visit_partitions(image, add);
+    co_return sizes;
   }
-  return sizes;
+  runtime::Slices slices(256);
+  for (const auto& requested : *request.topics)
+    for (const int32_t index : requested.partitions) {
+      co_await slices.next();
+      const metadata::Topic* topic = image->find_topic(requested.topic);
+      const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(index);
+      if (const Partition* partition = state == nullptr ? nullptr : shard.find(topic->id, index))
+        add(*topic, *state, *partition);
+    }
+  co_return sizes;
 }
 
 }  // namespace
@@ -69,8 +73,12 @@ task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::descr
   const std::vector<std::vector<ReplicaSize>> per_shard = co_await replicas.shards.on_all(
       [&request](const ReplicaShard& shard) { return collect_replica_sizes(shard, request); });
   std::map<std::string, std::map<std::string, std::map<int32_t, ReplicaSize>>> sizes;
+  runtime::Slices slices(256);
   for (const auto& part : per_shard)
-    for (const ReplicaSize& size : part) sizes[size.directory][size.topic][size.partition] = size;
+    for (const ReplicaSize& size : part) {
+      sizes[size.directory][size.topic][size.partition] = size;
+      co_await slices.next();
+    }
 
   DescribeLogDirsResponse response;
   for (const auto& directory : replicas.directories->directories()) {

@@ -87,6 +87,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
         partition_result.schedule = schedule->status();
       return runtime::ready();
     }
+    if (partition.is_asleep()) return runtime::ready();
     if (describes_group)
       if (const auto* share_partition = context.broker.share_readers.find_share_partition(group, partition))
         describe_in_flight(*share_partition, partition_result);
@@ -129,7 +130,11 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
                                   Partition& partition) { return describe_partition(partition, partition_result); },
                        .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
                        // Only the leader has share group and schedule state.
-                       .accepts_any_replica = group.empty() && !request.describes_schedules});
+                       .accepts_any_replica = group.empty() && !request.describes_schedules,
+                       .can_run_asleep =
+                           [&request](const Partition& partition) {
+                             return !partition.has_files() || request.describes_schedules;
+                           }});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -55,22 +55,26 @@ int64_t lookup_timeout_ms(const ListOffsetsRequest& request, const metadata::Eff
 
 enum class OffsetRequester : uint8_t { consumer, read_committed_consumer, follower };
 
+bool is_known_asleep(const Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested) {
+  return partition.knows_offset_for(requested.timestamp) &&
+         std::ranges::all_of(requested.counted_ranges,
+                             [&](const auto& range) { return knows_count(partition, range); });
+}
+
 task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested,
                        OffsetRequester requester, ErrorCode not_available_error, int64_t timeout_ms,
                        storage::CountingBudget& budget, ListOffsetsResult& partition_result) {
   if (const ErrorCode epoch_error = partition.check_leader_epoch(requested.current_leader_epoch);
       epoch_error != ErrorCode::none)
     co_return reject(partition_result, epoch_error);
-  const std::shared_ptr<storage::Log> keep_alive = partition.shared_log();
-  storage::Log& log = *keep_alive;
   // KIP-207: a new leader's high watermark may be lower than the previous leader's, which clients have already seen.
   // Until the high watermark catches up, the leader must not return the latest offset, which could go backward, or
   // report that no record matches a timestamp.
   const bool is_end_offset_known = requester == OffsetRequester::follower || partition.is_high_watermark_current();
   // A read_committed consumer sees the log only up to the last stable offset.
-  const Offset end = requester == OffsetRequester::follower                  ? log.log_end_offset()
-                     : requester == OffsetRequester::read_committed_consumer ? log.last_stable_offset()
-                                                                             : log.high_watermark();
+  const Offset end = requester == OffsetRequester::follower                  ? partition.log_end_offset()
+                     : requester == OffsetRequester::read_committed_consumer ? partition.last_stable_offset()
+                                                                             : partition.high_watermark();
   partition_result.timestamp = -1;
   partition_result.offset = -1;
   if (requested.timestamp == storage::latest_timestamp) {
@@ -107,6 +111,18 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
 }
 
 }  // namespace
+
+task<void> add_awake_partitions(RequestContext& context, Gate<ApiKey::list_offsets> gate,
+                                ListOffsetsResponse& response) {
+  const auto by_shard = co_await context.broker.replicas.shards.on_all(&replicas::awake_leaders);
+  const metadata::MetadataImagePtr image = context.image();
+  for (const auto& [key, woken_end] : by_shard | std::views::join) {
+    const metadata::Topic* topic = image->find_topic(key.topic_id);
+    if (topic != nullptr && gate.may<Operation::describe, security::ResourceType::topic>(topic->name, false))
+      response.topics.push_back(
+          {.name = topic->name, .partitions = {{.partition_index = key.partition, .offset = woken_end.value()}}});
+  }
+}
 
 task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offsets> gate) {
   MOLDAU_DECODE(ListOffsetsRequest, request, context);
@@ -160,10 +176,13 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
                                                 budget, partition_result);
                            },
                        .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
-                       .accepts_any_replica = is_debugging_consumer});
+                       .accepts_any_replica = is_debugging_consumer,
+                       .can_run_asleep =
+                           [&requested](const Partition& partition) { return is_known_asleep(partition, requested); }});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));
+  if (request.lists_awake_partitions) co_await add_awake_partitions(context, gate, response);
   co_return make_reply(context, response);
 }
 

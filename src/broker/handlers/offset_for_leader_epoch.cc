@@ -24,7 +24,7 @@ static task<void> find_epoch_end_offset(Partition& partition,
     partition_result.error_code = epoch_error;
     co_return;
   }
-  const auto end = partition.log().end_offset_for_epoch(LeaderEpoch(requested.leader_epoch));
+  const auto end = partition.end_offset_for_epoch(LeaderEpoch(requested.leader_epoch));
   if (!end) co_return;  // unknown epoch: return -1
   partition_result.leader_epoch = end->epoch.value();
   partition_result.end_offset = end->end_offset.value();
@@ -62,7 +62,11 @@ task<Reply> handle_offset_for_leader_epoch(RequestContext& context, Gate<ApiKey:
            .current_leader_epoch = requested.current_leader_epoch,
            .run = [&requested, &partition_result](
                       Partition& partition) { return find_epoch_end_offset(partition, requested, partition_result); },
-           .reject = [&partition_result](ErrorCode error) { partition_result.error_code = error; }});
+           .reject = [&partition_result](ErrorCode error) { partition_result.error_code = error; },
+           .can_run_asleep =
+               [&requested](const Partition& partition) {
+                 return partition.knows_epoch(LeaderEpoch(requested.leader_epoch));
+               }});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -21,6 +21,15 @@ void add_log_metrics(MetricFamilies& families, const BrokerStats& stats, SeriesG
   logs.add("moldau_log_segments", "Number of log segments in a partition.",
            [](const LogStats& log) { return log.segments; });
 
+  logs.add(
+      "moldau_partition_received_bytes_total", "Bytes appended by clients.",
+      [](const LogStats& log) { return log.received_bytes; }, MetricKind::counter);
+  logs.add(
+      "moldau_partition_records_total", "Records appended.", [](const LogStats& log) { return log.received_records; },
+      MetricKind::counter);
+  logs.add(
+      "moldau_partition_sent_bytes_total", "Bytes fetched by clients.",
+      [](const LogStats& log) { return log.sent_bytes; }, MetricKind::counter);
   // Apache Kafka's per-partition metrics, under their JMX exporter names.
   LogMetricsBuilder leader_logs(families, stats, granularity, [](const LogStats& log) { return log.is_leader; });
   leader_logs.add("kafka_cluster_partition_replicascount", "Number of replicas of a partition.",
@@ -34,18 +43,20 @@ void add_log_metrics(MetricFamilies& families, const BrokerStats& stats, SeriesG
 }
 
 void add_partition_counts(MetricFamilies& families, const BrokerStats& stats) {
-  const auto count = [&](bool LogStats::* flag) { return std::ranges::count(all_logs(stats), true, flag); };
-  families.gauge("moldau_partitions", "Partition replicas hosted by this broker.")
-      .add(std::ranges::distance(all_logs(stats)));
-  families.gauge("moldau_leader_partitions", "Partitions that this broker leads.").add(count(&LogStats::is_leader));
+  families.gauge("moldau_partitions", "Partition replicas hosted by this broker.").add(stats.replicas.all);
+  families.gauge("moldau_sleeping_partitions", "Replicas on this broker whose logs are closed or not created yet.")
+      .add(stats.replicas.sleeping);
+  families.gauge("moldau_sleeping_log_size_bytes", "Total size of the logs of those replicas.")
+      .add(stats.replicas.sleeping_bytes);
+  families.gauge("moldau_leader_partitions", "Partitions that this broker leads.").add(stats.replicas.leaders);
   families
       .gauge("moldau_under_replicated_partitions", "Partitions led by this broker that have a replica outside the ISR.")
-      .add(count(&LogStats::is_under_replicated));
+      .add(stats.replicas.under_replicated);
   families
       .gauge("moldau_under_min_isr_partitions",
              "Partitions led by this broker that reject acks=all writes because the ISR is smaller than "
              "min.insync.replicas.")
-      .add(count(&LogStats::is_under_min_isr));
+      .add(stats.replicas.under_min_isr);
 }
 
 // Cluster-wide metrics, reported by controllers.

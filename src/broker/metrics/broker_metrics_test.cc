@@ -8,7 +8,7 @@ namespace {
 // A two-broker cluster with the topic `orders`. The local broker, 1, leads partition 0, which is under-replicated, and
 // follows partition 1.
 struct MetricsFixture {
-  BrokerStats stats{.broker_id = 1};
+  BrokerStats stats{.broker_id = 1, .replicas = {.all = 2, .leaders = 1, .under_replicated = 1}};
 
   MetricsFixture() {
     auto topic = std::make_shared<metadata::Topic>();

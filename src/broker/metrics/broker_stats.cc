@@ -9,6 +9,7 @@
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
 #include "replicas/remote_tier.h"
+#include "runtime/slices.h"
 
 namespace moldau::broker {
 
@@ -20,6 +21,7 @@ namespace {
 constexpr size_t items_per_yield = 500;
 
 struct ShardStats {
+  ReplicaCounts replicas;
   std::vector<LogStats> logs;
   std::vector<GroupOffset> offsets;
   std::vector<std::pair<std::string, uint64_t>> members;
@@ -40,15 +42,16 @@ void accumulate_group_stats(groups::GroupStats& total, const groups::GroupStats&
 
 LogStats collect_log_stats(const metadata::Topic& topic, const metadata::Partition& state,
                            replicas::Partition& partition) {
-  const storage::Log& log = partition.log();
   LogStats stats{.topic = &topic,
                  .state = &state,
-                 .size_bytes = log.size_bytes(),
-                 .segments = log.segment_count(),
-                 .start_offset = log.log_start_offset().value(),
-                 .end_offset = log.log_end_offset().value(),
-                 .high_watermark = log.high_watermark().value(),
-                 .unstable_records = log.high_watermark() - log.last_stable_offset()};
+                 .size_bytes = partition.size_bytes(),
+                 .segments = partition.segment_count(),
+                 .start_offset = partition.log_start_offset().value(),
+                 .end_offset = partition.log_end_offset().value(),
+                 .high_watermark = partition.high_watermark().value(),
+                 .unstable_records = partition.high_watermark() - partition.last_stable_offset(),
+                 .received_bytes = partition.received_bytes(),
+                 .received_records = partition.received_records()};
   if (const replication::LeaderReplica* leader = partition.leader_state()) {
     stats.is_leader = true;
     stats.is_under_replicated = leader->is_under_replicated();
@@ -58,20 +61,30 @@ LogStats collect_log_stats(const metadata::Topic& topic, const metadata::Partiti
   return stats;
 }
 
-// Iterates over the image, because the shard's partition map may change across yields.
-task<void> collect_logs(const metadata::MetadataImage& image, const replicas::ReplicaShard& shard,
-                        std::vector<LogStats>& logs) {
-  const int32_t broker = shard.replicas.config.node_id.value();
-  logs.reserve(shard.partitions.size());
-  size_t visited = 0;
-  for (const auto& [id, topic] : image.topics_by_id) {
-    for (const metadata::Partition& state : topic->partitions) {
-      if (++visited % items_per_yield == 0) co_await runtime::yield();
-      if (!state.has_replica(broker) || &shard.replicas.shard_of(id, state.index) != &shard) continue;
-      if (replicas::Partition* partition = shard.find(id, state.index))
-        logs.push_back(collect_log_stats(*topic, state, *partition));
+task<void> collect_logs(const metadata::MetadataImagePtr& image, const replicas::ReplicaShard& shard,
+                        ShardStats& stats) {
+  const bool lists_sleeping = image->partition_count <= max_listed_partitions;
+  return shard.visit_partitions(
+      image, [&stats, lists_sleeping](const auto& topic, const auto& state, replicas::Partition& partition) {
+        const LogStats log = collect_log_stats(topic, state, partition);
+        ++stats.replicas.all;
+        stats.replicas.leaders += log.is_leader;
+        stats.replicas.under_replicated += log.is_under_replicated;
+        stats.replicas.under_min_isr += log.is_under_min_isr;
+        stats.replicas.sleeping += partition.is_asleep();
+        if (partition.is_asleep()) stats.replicas.sleeping_bytes += log.size_bytes;
+        if (lists_sleeping || !partition.is_asleep()) stats.logs.push_back(log);
+      });
+}
+
+// Any shard may have sent a partition's records.
+task<void> add_sent_bytes(const ApiShard& shard, BrokerStats& stats) {
+  runtime::Slices slices(items_per_yield);
+  for (std::vector<LogStats>& logs : stats.logs)
+    for (LogStats& log : logs) {
+      log.sent_bytes += shard.fetched_bytes({log.topic->id, log.state->index});
+      co_await slices.next();
     }
-  }
 }
 
 template <class Hosts>
@@ -117,10 +130,10 @@ void collect_transactions(const Broker& broker, const runtime::Shard& shard, Tra
     });
 }
 
-task<ShardStats> collect_shard_stats(const Broker& broker, const metadata::MetadataImage& image,
+task<ShardStats> collect_shard_stats(const Broker& broker, const metadata::MetadataImagePtr& image,
                                      const replicas::ReplicaShard& shard) {
   ShardStats stats;
-  co_await collect_logs(image, shard, stats.logs);
+  co_await collect_logs(image, shard, stats);
   co_await collect_groups(broker, shard.shard, stats);
   collect_transactions(broker, shard.shard, stats.transactions);
   co_return stats;
@@ -142,6 +155,9 @@ struct LagCall {
   storage::CountingBudget* budget = nullptr;
 
   [[nodiscard]] bool accepts(const replicas::Partition&) const { return true; }
+  [[nodiscard]] bool needs_log(const replicas::Partition& partition) const {
+    return !replicas::knows_count(partition, {.from_offset = offset->offset});
+  }
   [[nodiscard]] task<void> run(replicas::Partition& partition) const {
     return measure_partition_lag(partition, *offset, *budget);
   }
@@ -185,11 +201,15 @@ task<BrokerStats> collect_broker_stats(Broker& broker) {
                     .clock_ahead_ms = broker.replicas.clock.ahead_ms(),
                     .wall_clock_ms = broker.replicas.wall_clock_ms()};
   std::vector<ShardStats> per_shard =
-      co_await broker.replicas.shards.on_all([&broker, &image = *stats.image](const replicas::ReplicaShard& shard) {
+      co_await broker.replicas.shards.on_all([&broker, &image = stats.image](const replicas::ReplicaShard& shard) {
         return collect_shard_stats(broker, image, shard);
       });
   for (ShardStats& part : per_shard) {
     stats.logs.push_back(std::move(part.logs));
+    for (const auto count : {&ReplicaCounts::all, &ReplicaCounts::leaders, &ReplicaCounts::under_replicated,
+                             &ReplicaCounts::under_min_isr, &ReplicaCounts::sleeping})
+      stats.replicas.*count += part.replicas.*count;
+    stats.replicas.sleeping_bytes += part.replicas.sleeping_bytes;
     append(stats.offsets, std::move(part.offsets));
     append(stats.members, std::move(part.members));
     stats.omitted_group_series += part.omitted_group_series;
@@ -198,6 +218,8 @@ task<BrokerStats> collect_broker_stats(Broker& broker) {
     stats.transactions.oldest_start_ms =
         std::min(stats.transactions.oldest_start_ms, part.transactions.oldest_start_ms);
   }
+  for (const auto& shard : broker.shards)
+    co_await runtime::call_on(shard->shard, [&] { return add_sent_bytes(*shard, stats); });
   storage::CountingBudget budget{replicas::counting_budget_bytes};
   for (size_t from = 0; from < stats.offsets.size(); from += items_per_yield) {
     const size_t count = std::min(items_per_yield, stats.offsets.size() - from);

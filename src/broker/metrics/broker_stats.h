@@ -26,11 +26,24 @@ struct LogStats {
   int64_t end_offset = 0;
   int64_t high_watermark = 0;
   int64_t unstable_records = 0;
+  uint64_t received_bytes = 0;
+  uint64_t received_records = 0;
+  uint64_t sent_bytes = 0;
   // Set only if this broker leads the partition.
   bool is_leader = false;
   bool is_under_replicated = false;
   bool is_under_min_isr = false;
   bool is_at_min_isr = false;
+};
+
+// Totals over all replicas of this broker, including those that BrokerStats::logs omits.
+struct ReplicaCounts {
+  int64_t all = 0;
+  int64_t leaders = 0;
+  int64_t under_replicated = 0;
+  int64_t under_min_isr = 0;
+  int64_t sleeping = 0;
+  uint64_t sleeping_bytes = 0;
 };
 
 struct GroupOffset {
@@ -56,6 +69,8 @@ struct DirectoryStats {
   std::optional<runtime::DiskSpace> space;
 };
 
+inline constexpr size_t max_listed_partitions = 10'000;
+
 struct BrokerStats {
   int32_t broker_id = -1;  // broker id
   metadata::MetadataImagePtr image;
@@ -65,6 +80,8 @@ struct BrokerStats {
   size_t missing_voters = 0;
   int64_t clock_ahead_ms = 0;
   int64_t wall_clock_ms = 0;
+  ReplicaCounts replicas;
+  // Without the sleeping ones, if the cluster has more than `max_listed_partitions`.
   std::vector<std::vector<LogStats>> logs;  // per shard; merging the lists would block shard 0 too long
   std::vector<GroupOffset> offsets;
   std::vector<std::pair<std::string, uint64_t>> members;  // member count by group

@@ -23,8 +23,9 @@ class LogMetricsBuilder {
   }
 
   template <class ValueOf>
-  void add(std::string name, std::string help, ValueOf value_of) {
+  void add(std::string name, std::string help, ValueOf value_of, MetricKind kind = MetricKind::gauge) {
     MetricFamily& metric = families_.gauge(std::move(name), std::move(help));
+    metric.kind = kind;
     const metadata::Topic* last = nullptr;
     for (const LogStats* log : logs_) {
       if (granularity_ == SeriesGranularity::partitions || log->topic != last) {

@@ -90,7 +90,7 @@ task<int64_t> LostLogs::compare_with_backup() {
     co_return 0;
   }
   co_await context_.replicas.shards.on_all([&table = (*newest)->table](ReplicaShard& shard) {
-    for (const auto& [key, partition] : shard.partitions)
+    for (const auto& [key, partition] : shard.awake_partitions)
       partition->expect_records_below(table.find({key.topic_id, key.partition}).end);
   });
   co_return (*newest)->point.next_producer_id;

@@ -64,7 +64,7 @@ task<log_result<Participant::Response>> Participant::run_step(BackupRoundRequest
   switch (step) {
     case RoundStep::begin:
       co_await context_.replicas.shards.on_all([this](ReplicaShard& shard) {
-        for (const auto& [key, partition] : shard.partitions)
+        for (const auto& [key, partition] : shard.awake_partitions)
           if (partition->is_leader() && partition->is_backed_up())
             snapshots_.of(shard.shard)[{key.topic_id, key.partition}] = std::make_shared<LogSnapshot>(*partition);
       });
@@ -107,7 +107,7 @@ task<Participant::Response> Participant::hold(int64_t duration_ms) {
 
 task<void> Participant::cut(bool is_for_positions, std::span<const int64_t> committing) {
   co_await context_.replicas.shards.on_all([&](ReplicaShard& shard) {
-    for (const auto& [key, partition] : shard.partitions) {
+    for (const auto& [key, partition] : shard.awake_partitions) {
       if (!partition->is_leader() || !partition->is_backed_up() ||
           is_position_topic(partition->topic()) != is_for_positions)
         continue;
