@@ -33,7 +33,10 @@ struct OffsetSample {
   using Latencies = std::array<uint64_t, LatencyHistogram::bucket_count>;  // request counts since the node started
 
   metadata::MetadataImagePtr image;
-  std::vector<Log> logs;  // as reported by the leaders; others are missing
+  // A sparse sample has only the topics that have a reader or a partition that is awake. Nothing happens in the others.
+  bool is_sparse = false;
+  std::vector<const metadata::Topic*> topics;  // only if it is sparse
+  std::vector<Log> logs;                       // as reported by the leaders; others are missing
   std::vector<Reader> readers;
   Latencies produce{};
   Latencies fetch{};

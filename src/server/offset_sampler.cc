@@ -2,13 +2,17 @@
 
 #include <algorithm>
 #include <span>
+#include <unordered_set>
 
 #include "broker/partition_requests.h"
 #include "client/groups/listed_groups.h"
 #include "coordinators/group_coordinators.h"
+#include "metadata/config/schedule_rules.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 #include "replicas/partition.h"
+#include "replicas/sleep.h"
+#include "runtime/slices.h"
 
 namespace moldau::server {
 
@@ -18,6 +22,7 @@ using client::client_result;
 using runtime::task;
 
 constexpr size_t sampled_partitions_per_step = 1000;  // between yields, and in one request
+constexpr size_t max_partitions_of_full_sample = 2000;
 constexpr int64_t peer_timeout_ms = 3000;
 constexpr int64_t denied_backoff_us = 3600'000'000;  // each denial is logged
 
@@ -45,8 +50,35 @@ struct ShardSample {
   bool has_share_groups = false;
 };
 
-task<ShardSample> sample_shard(const broker::Broker& broker, const metadata::MetadataImage& image,
-                               broker::ApiShard& shard, size_t free_bytes) {
+// The partitions of the sample's topics that the broker leads.
+task<std::vector<OffsetSample::Log>> logs_led_by(int32_t broker, const OffsetSample& sample) {
+  std::vector<const metadata::Topic*> all;
+  if (!sample.is_sparse)
+    for (const auto& [id, topic] : sample.image->topics_by_id) all.push_back(topic.get());
+  std::vector<OffsetSample::Log> logs;
+  runtime::Slices slices(sampled_partitions_per_step);
+  for (const metadata::Topic* topic : sample.is_sparse ? sample.topics : all)
+    for (const metadata::Partition& state : topic->partitions) {
+      if (state.leader == broker) logs.push_back({topic, state.index});
+      co_await slices.next();
+    }
+  co_return logs;
+}
+
+task<std::vector<OffsetSample::Log>> sample_shard_logs(const replicas::ReplicaShard& shard,
+                                                       std::span<const OffsetSample::Log> led) {
+  std::vector<OffsetSample::Log> logs;
+  runtime::Slices slices(sampled_partitions_per_step);
+  for (const OffsetSample::Log& log : led) {
+    if (const replicas::Partition* partition = shard.find(log.topic->id, log.partition))
+      logs.push_back(
+          {log.topic, log.partition, partition->log_start_offset().value(), partition->high_watermark().value()});
+    co_await slices.next();
+  }
+  co_return logs;
+}
+
+task<ShardSample> sample_shard(const broker::Broker& broker, broker::ApiShard& shard, size_t free_bytes) {
   ShardSample found;
   const auto& hosts = broker.groups.hosts_of(shard.shard);
   std::vector<int32_t> coordinators;
@@ -64,17 +96,6 @@ task<ShardSample> sample_shard(const broker::Broker& broker, const metadata::Met
       found.has_share_groups |= kind.first == client::share_group_type && count > 0;
     co_await runtime::yield();
   }
-  // Iterates over the image, because the shard's partition map may change across yields.
-  size_t visited = 0;
-  for (const auto& [id, topic] : image.topics_by_id) {
-    for (const metadata::Partition& state : topic->partitions) {
-      if (++visited % sampled_partitions_per_step == 0) co_await runtime::yield();
-      if (state.leader != broker.config.node_id.value()) continue;
-      if (replicas::Partition* partition = shard.replicas.find(id, state.index))
-        found.part.logs.push_back({topic.get(), state.index, partition->log().log_start_offset().value(),
-                                   partition->log().high_watermark().value()});
-    }
-  }
   const auto read_latencies = [](const LatencyHistogram& histogram, OffsetSample::Latencies& counts) {
     for (size_t i = 0; i < counts.size(); ++i) counts[i] = histogram.bucket(static_cast<int>(i));
   };
@@ -84,7 +105,6 @@ task<ShardSample> sample_shard(const broker::Broker& broker, const metadata::Met
 }
 
 void merge_sample(OffsetSample& into, OffsetSample part) {
-  into.logs.insert(into.logs.end(), part.logs.begin(), part.logs.end());
   std::ranges::move(part.readers, std::back_inserter(into.readers));
   for (size_t i = 0; i < into.produce.size(); ++i) {
     into.produce[i] += part.produce[i];
@@ -121,10 +141,7 @@ task<client_result<>> list_peer_offsets(client::BrokerPtr peer, std::span<Offset
 }
 
 task<client_result<>> sample_peer_logs(client::BrokerPtr peer, int32_t id, OffsetSample& sample) {
-  std::vector<OffsetSample::Log> logs;
-  for (const auto& [topic_id, topic] : sample.image->topics_by_id)
-    for (const metadata::Partition& state : topic->partitions)
-      if (state.leader == id) logs.push_back({topic.get(), state.index});
+  std::vector<OffsetSample::Log> logs = co_await logs_led_by(id, sample);
   for (std::span rest(logs); !rest.empty();) {
     const std::span batch = rest.first(std::min(rest.size(), sampled_partitions_per_step));
     rest = rest.subspan(batch.size());
@@ -133,6 +150,18 @@ task<client_result<>> sample_peer_logs(client::BrokerPtr peer, int32_t id, Offse
     for (const OffsetSample::Log& log : batch)
       if (log.start_offset >= 0 && log.high_watermark >= 0) sample.logs.push_back(log);
   }
+  co_return client_result<>{};
+}
+
+template <class Offsets>
+task<client_result<>> list_awake_partitions(client::BrokerPtr peer, const metadata::MetadataImage& image,
+                                            Offsets& woken_ends) {
+  protocol::ListOffsetsRequest request{.replica_id = -1, .timeout_ms = peer_timeout_ms, .lists_awake_partitions = true};
+  MOLDAU_CO_TRY(const auto response, co_await peer->call<protocol::ListOffsetsResponse>(std::move(request)));
+  for (const auto& listed : response.message.topics)
+    if (const metadata::Topic* topic = image.find_topic(listed.name))
+      for (const auto& partition : listed.partitions)
+        woken_ends[{topic->id, partition.partition_index}] = partition.offset;
   co_return client_result<>{};
 }
 
@@ -172,15 +201,48 @@ replicas::Peers sampled_peers(const replicas::Replicas& replicas) {
 
 OffsetSampler::OffsetSampler(broker::Broker& broker) : broker_(broker), peers_(sampled_peers(broker.replicas)) {}
 
+template <class Work>
+task<void> OffsetSampler::ask_peer(int32_t id, OffsetSample& sample, Work work) {
+  const int64_t now_us = runtime::Shard::current().now_us();
+  result<client::BrokerPtr, std::string> connection = fail(std::string());
+  if (now_us >= denied_until_us_[id]) connection = co_await peers_.connect(id);
+  client_result<> outcome = fail(client::Error{});
+  if (connection) outcome = co_await work(*connection);
+  if (outcome) co_return;
+  sample.is_complete = false;
+  if (outcome.error().code == protocol::ErrorCode::topic_authorization_failed)
+    denied_until_us_[id] = now_us + denied_backoff_us;
+}
+
+task<void> OffsetSampler::choose_topics(OffsetSample& sample) {
+  const metadata::MetadataImage& image = *sample.image;
+  const auto by_shard = co_await broker_.replicas.shards.on_all(&replicas::awake_leaders);
+  for (const auto& [key, end] : by_shard | std::views::join) woken_ends_[key] = end.value();
+  runtime::Scope requests;
+  for (const auto& [id, peer] : image.brokers)
+    if (!peer->fenced && id != broker_.config.node_id.value())
+      requests.spawn(ask_peer(id, sample, [&](client::BrokerPtr connection) {
+        return list_awake_partitions(std::move(connection), image, woken_ends_);
+      }));
+  co_await requests.join();
+  std::unordered_set<const metadata::Topic*> topics{nullptr};
+  runtime::Slices slices(sampled_partitions_per_step);
+  const auto add = [&](const metadata::Topic* topic) {
+    if (topics.insert(topic).second) sample.topics.push_back(topic);
+    return slices.next();
+  };
+  for (const auto& [key, end] : woken_ends_) co_await add(image.find_topic(key.topic_id));
+  for (const OffsetSample::Reader& reader : sample.readers) co_await add(image.find_topic(reader.topic));
+}
+
 task<OffsetSample> OffsetSampler::sample() {
   OffsetSample sample{.image = broker_.replicas.first_shard().image};
   const metadata::MetadataImage& image = *sample.image;
-  const size_t shard_bytes =
-      sample_max_bytes(broker_) / std::max<size_t>(image.brokers.size(), 1) / broker_.shards.size();
-  std::vector<ShardSample> per_shard =
-      co_await broker_.shards.on_all([this, &image, shard_bytes](broker::ApiShard& shard) {
-        return sample_shard(broker_, image, shard, shard_bytes);
-      });
+  const int32_t self = broker_.config.node_id.value();
+  const size_t broker_bytes = sample_max_bytes(broker_) / std::max<size_t>(image.brokers.size(), 1);
+  std::vector<ShardSample> per_shard = co_await broker_.shards.on_all([this, broker_bytes](broker::ApiShard& shard) {
+    return sample_shard(broker_, shard, broker_bytes / broker_.shards.size());
+  });
   bool has_share_groups = false;
   for (ShardSample& found : per_shard) {
     has_share_groups |= found.has_share_groups;
@@ -189,10 +251,31 @@ task<OffsetSample> OffsetSampler::sample() {
   // Only a request combines the state of a share group, so a broker that coordinates one asks itself too.
   runtime::Scope requests;
   for (const auto& [id, peer] : image.brokers)
-    if (!peer->fenced && (id != broker_.config.node_id.value() || has_share_groups))
-      requests.spawn(sample_peer(id, sample));
+    if (!peer->fenced && (id != self || has_share_groups))
+      requests.spawn(ask_peer(id, sample, [&, is_self = id == self](client::BrokerPtr connection) {
+        return sample_peer_groups(std::move(connection), is_self, broker_bytes, sample);
+      }));
+  co_await requests.join();
+
+  // Apache Kafka cannot say which partitions are in use.
+  sample.is_sparse = image.partition_count > max_partitions_of_full_sample &&
+                     std::ranges::all_of(image.brokers, [](const auto& entry) {
+                       return entry.second->fenced || metadata::supports_schedules(*entry.second);
+                     });
+  if (sample.is_sparse) co_await choose_topics(sample);
+  const std::vector<OffsetSample::Log> led = co_await logs_led_by(self, sample);
+  for (const auto& logs : co_await broker_.replicas.shards.on_all(
+           [&led](const replicas::ReplicaShard& shard) { return sample_shard_logs(shard, led); }))
+    sample.logs.insert(sample.logs.end(), logs.begin(), logs.end());
+  for (const auto& [id, peer] : image.brokers)
+    if (!peer->fenced && id != self)
+      requests.spawn(ask_peer(id, sample, [&sample, id](client::BrokerPtr connection) {
+        return sample_peer_logs(std::move(connection), id, sample);
+      }));
   co_await requests.join();
   co_await count_records(sample);
+  woken_ends_ = {};
+  was_complete_ = sample.is_complete;
   co_return sample;
 }
 
@@ -213,7 +296,10 @@ task<void> OffsetSampler::count_records(OffsetSample& sample) {
     const replicas::PartitionKey key{log.topic->id, log.partition};
     logs[key] = &log;
     counted_until_[key] = log.high_watermark;
-    if (const auto from = previous.find(key); from != previous.end()) add({&log, from->second, &log.new_records, true});
+    if (const auto from = previous.find(key); from != previous.end())
+      add({&log, from->second, &log.new_records, true});
+    else if (const auto woken = woken_ends_.find(key); woken != woken_ends_.end() && was_complete_)
+      add({&log, woken->second, &log.new_records, true});
   }
   for (OffsetSample::Reader& reader : sample.readers) {
     if (++visited % sampled_partitions_per_step == 0) co_await runtime::yield();
@@ -254,7 +340,11 @@ task<void> OffsetSampler::count_at(int32_t leader, std::vector<Count> counts) {
                              [&, i](replicas::Partition& partition) {
                                return count_into(partition, range_of(batch[i]), budget, results[i]);
                              },
-                         .reject = [](protocol::ErrorCode) {}});
+                         .reject = [](protocol::ErrorCode) {},
+                         .can_run_asleep =
+                             [&, i](const replicas::Partition& partition) {
+                               return replicas::knows_count(partition, range_of(batch[i]));
+                             }});
       co_await broker::call_partitions(broker_.replicas, std::move(calls));
     } else {
       // Moldau responds in request order, even to a partition that appears twice. Apache Kafka returns no counts.
@@ -275,22 +365,6 @@ task<void> OffsetSampler::count_at(int32_t leader, std::vector<Count> counts) {
     for (size_t i = 0; i < batch.size(); ++i)
       if (results[i].records >= 0) store(batch[i], results[i]);
   }
-}
-
-task<void> OffsetSampler::sample_peer(int32_t id, OffsetSample& sample) {
-  const bool is_self = id == broker_.config.node_id.value();
-  const size_t max_bytes = sample_max_bytes(broker_) / sample.image->brokers.size();
-  const int64_t now_us = runtime::Shard::current().now_us();
-  result<client::BrokerPtr, std::string> connection = fail(std::string());
-  if (now_us >= denied_until_us_[id]) connection = co_await peers_.connect(id);
-  client_result<> outcome;
-  if (!connection) outcome = fail(client::Error{});
-  if (outcome && !is_self) outcome = co_await sample_peer_logs(*connection, id, sample);
-  if (outcome) outcome = co_await sample_peer_groups(*connection, is_self, max_bytes, sample);
-  if (outcome) co_return;
-  sample.is_complete = false;
-  if (outcome.error().code == protocol::ErrorCode::topic_authorization_failed)
-    denied_until_us_[id] = now_us + denied_backoff_us;
 }
 
 }  // namespace moldau::server

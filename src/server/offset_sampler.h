@@ -35,7 +35,10 @@ class OffsetSampler {
     bool is_production = false;
   };
 
-  runtime::task<void> sample_peer(int32_t id, OffsetSample& sample);
+  // Runs `work(connection)` unless the broker cannot be asked; a failure makes the sample incomplete.
+  template <class Work>
+  runtime::task<void> ask_peer(int32_t id, OffsetSample& sample, Work work);
+  runtime::task<void> choose_topics(OffsetSample& sample);
   runtime::task<void> count_records(OffsetSample& sample);
   runtime::task<void> count_at(int32_t leader, std::vector<Count> counts);
   void store(const Count& count, const replicas::RecordCount& result);
@@ -43,7 +46,9 @@ class OffsetSampler {
   broker::Broker& broker_;
   replicas::PeerConnections peers_;
   using StableOffsets = std::unordered_map<replicas::PartitionKey, int64_t, replicas::PartitionKeyHash>;
-  StableOffsets counted_until_;                 // where the next count of new records starts
+  StableOffsets counted_until_;  // where the next count of new records starts
+  StableOffsets woken_ends_;     // for a sparse sample: the same, for partitions that the previous one lacks
+  bool was_complete_ = false;    // the previous sample
   std::map<int32_t, int64_t> denied_until_us_;  // by broker; Apache Kafka's may need more than ClusterAction
 };
 

@@ -75,9 +75,10 @@ void History::record(OffsetSample sample, int64_t time_ms) {
                 .is_complete = sample.is_complete};
   produce_ = sample.produce;
   fetch_ = sample.fetch;
-  auto offsets = static_cast<int64_t>(sample.image->partition_count);
+  auto offsets = static_cast<int64_t>(sample.is_sparse ? sample.logs.size() : sample.image->partition_count);
   for (const OffsetSample::Reader& reader : sample.readers) offsets += std::ssize(reader.commits);
   interval_ms_ = std::min(max_interval_ms, min_interval_ms * (1 + (offsets - 1) / offsets_per_interval));
+  is_sparse_ = sample.is_sparse;
   record_topics(sample, seconds, totals);
   record_readers(sample, seconds, totals);
   if (!std::exchange(sampled_ms_, time_ms)) return;
@@ -96,10 +97,16 @@ void History::record_topics(const OffsetSample& sample, float seconds, Totals& t
     if (const auto index = static_cast<size_t>(log.partition); index < partitions.size())
       partitions[index] = {log.start_offset, log.high_watermark, log.new_records};
   }
-  for (const auto& [name, described] : sample.image->topics_by_name) {
+  std::vector<const metadata::Topic*> sampled = sample.topics;
+  if (!sample.is_sparse)
+    for (const auto& [name, topic] : sample.image->topics_by_name) sampled.push_back(topic.get());
+  for (auto& [name, topic] : topics_) topic.is_present = false;
+  for (const metadata::Topic* described : sampled) {
+    const std::string& name = described->name;
     Topic& topic = topics_[name];
     if (topic.id != described->id) topic = {.id = described->id};
-    std::vector<Topic::Range>& partitions = ranges[described.get()];
+    topic.is_present = true;
+    std::vector<Topic::Range>& partitions = ranges[described];
     partitions.resize(described->partitions.size());
     int64_t records = 0;
     bool is_known = true;
@@ -108,7 +115,7 @@ void History::record_topics(const OffsetSample& sample, float seconds, Totals& t
       const bool is_new = i >= topic.partitions.size();
       if (is_new && partitions[i].end < 0 && sample.is_complete && described->partitions[i].leader_epoch == 0)
         partitions[i] = {0, 0};
-      const int64_t before = is_new ? 0 : topic.partitions[i].end;
+      const int64_t before = is_new ? (sample.is_sparse ? partitions[i].end : 0) : topic.partitions[i].end;
       if (before >= 0 && partitions[i].end >= 0)
         records += partitions[i].new_records >= 0 ? partitions[i].new_records
                                                   : std::max<int64_t>(0, partitions[i].end - before);
@@ -121,8 +128,13 @@ void History::record_topics(const OffsetSample& sample, float seconds, Totals& t
     totals.is_complete &= is_known;
     if (!protocol::is_internal_topic(name)) totals.produced += rate;
   }
-  if (topics_.size() > sample.image->topics_by_name.size())
-    std::erase_if(topics_, [&sample](const auto& entry) { return sample.image->find_topic(entry.first) == nullptr; });
+  if (topics_.size() == sampled.size()) return;
+  for (auto& [name, topic] : topics_)
+    if (!topic.is_present) topic.produced.set(sample.is_complete ? 0 : unknown_value);
+  std::erase_if(topics_, [&sample](const auto& entry) {
+    const Topic& topic = entry.second;
+    return !topic.is_present && (!topic.produced.has_ring() || sample.image->find_topic(topic.id) == nullptr);
+  });
 }
 
 void History::record_readers(OffsetSample& sample, float seconds, Totals& totals) {

@@ -46,6 +46,7 @@ class History {
     Uuid id;
     std::vector<Range> partitions;
     Series produced;
+    bool is_present = false;  // in the latest sample
   };
   // One group in one topic.
   struct Reader {
@@ -66,6 +67,8 @@ class History {
   [[nodiscard]] int64_t first_point() const { return next_point_ - std::ssize(totals_); }
   [[nodiscard]] const std::unordered_map<std::string, Topic>& topics() const { return topics_; }
   [[nodiscard]] const std::unordered_map<std::string, Readers>& groups() const { return groups_; }
+  // Whether the latest sample omits the topics in which nothing happens.
+  [[nodiscard]] bool is_sparse() const { return is_sparse_; }
   // Null if the latest sample does not have it.
   [[nodiscard]] const Topic* find_topic(const std::string& name) const;
   [[nodiscard]] const Readers* find_group(const std::string& id) const;
@@ -82,6 +85,7 @@ class History {
   server::OffsetSample::Latencies fetch_{};
   std::optional<int64_t> sampled_ms_;
   int64_t interval_ms_ = min_interval_ms;
+  bool is_sparse_ = false;
   int64_t next_point_ = 0;
   int64_t incomplete_until_ = -1;  // the last point from which a reader may have been missing
 };

@@ -14,7 +14,9 @@ boost::json::value figure_json(float value) {
 
 float latest_rate(const History& history, const std::string& topic) {
   const History::Topic* found = history.find_topic(topic);
-  return found == nullptr || history.totals().empty() ? unknown_value : found->produced.latest();
+  if (history.totals().empty()) return unknown_value;
+  if (found == nullptr) return history.is_sparse() && history.totals().back().is_complete ? 0 : unknown_value;
+  return found->produced.latest();
 }
 
 void add_rate_json(boost::json::object& json, const History& history, const std::string& topic) {
