@@ -111,6 +111,9 @@ metadata::LoadedConfig config_of(const Plan& plan, int id) {
   metadata::ConfigInput input{.file_name = "server.properties", .file_bytes = properties, .overrides = {}};
   const bool is_broker = id != controller_id;
   if (plan.roll_ms > 0 && is_broker) input.overrides.push_back(fmt::format("log.roll.ms={}", plan.roll_ms));
+  // In half of the seeds, partitions fall asleep between any two uses, or nearly so.
+  if (const uint64_t kind = runtime::simulated::Random::mix(plan.seed) % 4; kind < 2 && is_broker)
+    input.overrides.push_back(fmt::format("moldau.partition.sleep.ms={}", kind * 20));
   if (plan.has_power_loss && !(plan.cluster && plan.cluster->relies_on_replication) && is_broker)
     input.overrides.push_back(plan.durable_acks ? "moldau.durable.acks=true" : "log.flush.interval.messages=1");
   auto loaded = metadata::load_node_config(input);

@@ -85,5 +85,6 @@ moldau_seeds(model 1000..1099 1100..1199 1200..2499 env MOLDAU_LOG_MODEL=SEEDS $
 moldau_test(default simulation.sweep.sample sweep --every 240)
 moldau_test(qualify simulation.sweep.second_sample sweep --every 240 --part 120)
 moldau_test(qualify simulation.sweep.larger_sample sweep --every 25)
+moldau_test(default simulation.sweep.sleeping_sample sweep --asleep --every 240 --part 60)
 moldau_test(default simulation.sweep.tiered_sample sweep --tiered --every 2000)
 moldau_test(qualify simulation.sweep.larger_tiered_sample sweep --tiered --every 250)

@@ -2,7 +2,7 @@
 // time in a fresh copy of the same simulated cluster, and checks that clients and the other nodes are unaffected. See
 // docs/internals/simulation.md.
 //
-//   sweep [--tiered] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]
+//   sweep [--tiered | --asleep] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]
 //
 // A case is one corruption in one of 12 situations, which combine the corrupted node's role with its process state.
 // --every 1 runs all cases, --every 12 runs each file corruption in one situation, and --every 120 runs a tenth of the
@@ -10,7 +10,8 @@
 // name (an extended regular expression); without --every, all matching cases run. --list only lists the cases,
 // --verbose also prints passing cases, and --trace prints each case's events and logs (including the setup phase,
 // unless --only is given). The output ends with a table of outcomes. The exit code is 1 if a case failed. With
-// --tiered, two topics are tiered, and the cases corrupt their files and objects.
+// --tiered, two topics are tiered, and the cases corrupt their files and objects. With --asleep, the partitions fall
+// asleep before the situation begins.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <regex.h>
@@ -47,13 +48,16 @@ struct Settings {
   size_t every = 0;
   size_t part = 0;
   bool is_tiered = false;
+  bool is_asleep = false;
   bool list_only = false;
   bool is_verbose = false;
   bool is_tracing = false;
 };
 
 [[noreturn]] void usage() {
-  std::fputs("usage: sweep [--tiered] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]\n", stderr);
+  std::fputs(
+      "usage: sweep [--tiered | --asleep] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]\n",
+      stderr);
   std::exit(2);
 }
 
@@ -65,6 +69,8 @@ Settings parse(int argc, char** argv) {
       settings.list_only = true;
     else if (argument == "--tiered")
       settings.is_tiered = true;
+    else if (argument == "--asleep")
+      settings.is_asleep = true;
     else if (argument == "--verbose")
       settings.is_verbose = true;
     else if (argument == "--trace")
@@ -248,6 +254,7 @@ int sweep(const Settings& settings) {
   SweepCluster& cluster = *new SweepCluster("own", 1, settings.is_tiered);
   if (settings.is_tracing && settings.only.empty()) trace(cluster.world());
   cluster.prepare(1);
+  if (settings.is_asleep) cluster.let_partitions_sleep();
   const std::map<int, Files> foreign = settings.is_tiered ? std::map<int, Files>() : prepare_foreign_volumes();
   Table table;
   for (size_t situation_index = 0; situation_index < situation_count; ++situation_index) {
@@ -259,8 +266,9 @@ int sweep(const Settings& settings) {
   if (settings.list_only) return 0;
   table.print();
   if (table.total[Table::failed] > 0)
-    fmt::print("reproduce a case with: ./dev sim --sweep {}--only 'NAME$' --trace\n",
-               settings.is_tiered ? "--tiered " : "");
+    fmt::print("reproduce a case with: ./dev sim --sweep {}--only 'NAME$' --trace\n", settings.is_tiered   ? "--tiered "
+                                                                                      : settings.is_asleep ? "--asleep "
+                                                                                                           : "");
   return table.total[Table::failed] == 0 && table.total != Table::Counts{} ? 0 : 1;
 }
 

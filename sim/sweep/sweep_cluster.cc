@@ -9,6 +9,7 @@
 #include "client/admin/nodes.h"
 #include "client/admin/reassignments.h"
 #include "client/admin/topics.h"
+#include "storage/seal.h"
 
 namespace moldau::sim {
 
@@ -54,6 +55,21 @@ void SweepCluster::prepare(int restarts) {
   write_rounds(1);
   ledger_.leave_transaction_open();
   nodes_.run_for(second_us / 10);
+}
+
+void SweepCluster::let_partitions_sleep() {
+  ledger_.abort_open_transaction();
+  for (const int id : {next_node(leader_), leader_}) make_leader(id);  // closes the share group's reader
+  for (int i = 0; i < 150; ++i) nodes_.run_for(second_us);
+  for (const int id : node_ids) {
+    const Files volume = copy_files(nodes_.machine(id).disk, volume_path);
+    const auto file =
+        std::ranges::find_if(volume, [](const auto& entry) { return entry.first.ends_with(storage::seal_file); });
+    const storage::DirectorySeal seal = storage::decode_seal(as_text(file->second)).value();
+    for (const char* topic : {plain_topic, transactional_topic, compacted_topic})
+      if (seal.find(topic, 0)->summary == nullptr)
+        throw InvariantViolation{fmt::format("{} does not sleep on node {}", topic, id)};
+  }
 }
 
 std::map<int, Files> SweepCluster::stop_and_copy_volumes() {

@@ -35,6 +35,7 @@ class SweepCluster {
 
   // Populates the cluster. Restarts each node `restarts` times while doing so, which bumps the epochs.
   void prepare(int restarts);
+  void let_partitions_sleep();
 
   [[nodiscard]] runtime::simulated::World& world() { return nodes_.world; }
   // Stops the cluster, and returns the volume of each node.

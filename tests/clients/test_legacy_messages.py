@@ -16,6 +16,7 @@ from tests.harness.share_groups import start_from_earliest, moldau, worker
 def replace_log(node, partition, content, base_offset=0):
     node.stop()
     directory = node.data / partition
+    directory.mkdir(exist_ok=True)
     for file in directory.iterdir():
         if file.name != "partition.metadata":
             file.unlink()

@@ -4,11 +4,12 @@ import random
 import re
 import subprocess
 
+import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.harness import apache_kafka
 from tests.harness.captures import capture, unexpected
-from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import ALL_CODECS, Librdkafka, Record
 from tests.harness.log_files import dump_log_errors
 from tests.harness.node import Node, moldau_binary
@@ -78,7 +79,7 @@ def format_for(release, node):
                     node.properties_file, "--release-version", release], check=True)
 
 
-def round_trip(world, end, version=None):
+def round_trip(world, end, version=None, asleep=False):
     """Moves a directory to this Apache Kafka version (by default, the latest) and back."""
     directory = world.directory / end
 
@@ -86,12 +87,16 @@ def round_trip(world, end, version=None):
         found = unexpected(before, after)
         check(not found, f"{len(found)} differences {where}:\n" + "\n".join(found[:40]))
 
-    with Node(world.target, directory, world.port, shards=world.shards) as node:
+    properties = {"moldau.partition.sleep.ms": "0"} if asleep else {}
+    with Node(world.target, directory, world.port, properties, shards=world.shards) as node:
         if version:
             format_for(version, node)
         node.start()
         write(world, node, "first")
         original = capture(world, node)
+        if asleep:
+            eventually(lambda: node.metric("moldau_sleeping_partitions") == 6, "the partitions sleep")
+            check(not (node.data / "first-empty-0").exists(), "the empty topic has a directory")
         getattr(node, end)()
         if end == "stop":
             equal(dump_log_errors(world.tools, node.data), [], "errors that kafka-dump-log found in the files")
@@ -102,7 +107,7 @@ def round_trip(world, end, version=None):
         write(world, kafka, "second")
         from_kafka = capture(world, kafka)
         getattr(kafka, end)()
-    with Node(world.target, directory, world.port, shards=world.shards) as node:
+    with Node(world.target, directory, world.port, properties, shards=world.shards) as node:
         node.start()
         check_same(from_kafka, capture(world, node), "between Apache Kafka and the original node after the round trip")
         add(world, node, "second")
@@ -120,6 +125,13 @@ def test_stopped(world):
 def test_killed_between(world):
     """A round trip through Apache Kafka with SIGKILL."""
     round_trip(world, "kill")
+
+
+@pytest.mark.moldau_only("sleeping partitions")
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_asleep(world, end):
+    """Apache Kafka takes over sleeping logs and writes to them. Their summaries must not be believed afterward."""
+    round_trip(world, end, asleep=True)
 
 
 def test_older(world):

@@ -76,6 +76,7 @@ TEST(GroupsInCluster, get_stable_offsets_at_once_and_without_the_controller) {
   cluster.run_client(create_input_topic);
   cluster.run_client([](Cluster& client) { return commit(client, 1); });
   cluster.kill(TestCluster::controller_id);
+  cluster.world.wire().faults.slow = 0;  // a retransmission takes as long as a parked fetch
   cluster.run_client([](Cluster& client) -> task<void> {
     const client::BrokerPtr broker = (co_await client.group_coordinator(group)).value();
     for (int i = 0; i < 20; ++i) {

@@ -16,6 +16,8 @@ namespace {
 struct HungDisk : testing::Test {
   static constexpr int64_t second_us = TestCluster::second_us;
 
+  explicit HungDisk(const std::string& properties = "") : cluster(2, 1, "log.dirs=/a,/b\n" + properties) {}
+
   void SetUp() override {
     ASSERT_TRUE(cluster.run_until_ready());
     cluster.run_client([](Cluster& client) -> task<void> {
@@ -88,10 +90,26 @@ struct HungDisk : testing::Test {
     ASSERT_TRUE(cluster.run_until_ready());
   }
 
-  TestCluster cluster{2, 1, "log.dirs=/a,/b\n"};
+  TestCluster cluster;
 };
 
-TEST_F(HungDisk, new_replicas_go_to_the_other_disk) {
+// Logs are created with their topics.
+struct HungDiskWithoutSleep : HungDisk {
+  HungDiskWithoutSleep() : HungDisk("moldau.partition.sleep.ms=-1\n") {}
+};
+
+TEST_F(HungDisk, new_sleeping_replicas_go_to_the_other_disk) {
+  hang();
+  cluster.world.run_for(70 * second_us);  // until the node has noticed
+  cluster.run_client([](Cluster& client) -> task<void> {
+    EXPECT_TRUE(co_await client::create_topic(client, {"new", 1, 2, {{"min.insync.replicas", "2"}}}));
+  });
+  expect_writable("new");
+  repair();
+  EXPECT_FALSE(has_files("/b/new"));
+}
+
+TEST_F(HungDiskWithoutSleep, new_replicas_go_to_the_other_disk) {
   for (const std::string name : {"before", "during"}) {
     SCOPED_TRACE(name);
     cluster.spawn_client([name](Cluster& client) -> task<void> {

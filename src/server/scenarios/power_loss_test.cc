@@ -104,6 +104,8 @@ TEST_P(PowerLoss, the_most_complete_replica_prevails_if_only_it_was_compacted) {
     world.cut_power(kept);
     for (const int id : {1, 2, 3}) world.cluster.start(id);
     ASSERT_TRUE(world.cluster.run_until_ready());
+    // The replicas were asleep, and notice their loss only when they are read.
+    world.cluster.run_client([](Cluster& client) -> task<void> { (void)co_await read_all(client, 1); });
     world.cluster.world.run_for(20 * world.second_us);
     world.cluster.run_client([](Cluster& client) -> task<void> {
       co_await wait_for_isr(client, 3);

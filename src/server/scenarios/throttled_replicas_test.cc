@@ -90,7 +90,8 @@ TEST(ThrottledReplicas, new_replica_catches_up_at_throttled_rate) {
 }
 
 TEST(ThrottledReplicas, records_omitted_from_a_response_do_not_count_against_the_throttle) {
-  TestCluster world(2, 1, "replica.fetch.response.max.bytes=1\n");
+  // A sleeping follower would fetch its first records twice.
+  TestCluster world(2, 1, "replica.fetch.response.max.bytes=1\nmoldau.partition.sleep.ms=-1\n");
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([&](Cluster& cluster) -> task<void> {
     constexpr int32_t partitions = 4;  // enough to cover both shards

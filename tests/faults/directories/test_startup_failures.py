@@ -173,7 +173,7 @@ def test_port_in_use(world):
 
 def test_inaccessible_log(world):
     """A file that the node may not open takes only its own partition offline."""
-    node = stopped_node(world, "inaccessible")
+    node = stopped_node(world, "inaccessible", **{"moldau.partition.sleep.ms": "-1"})
     segment = next(node.directories[0].glob("t-*/*.log"))
     segment.chmod(0)
     command = node.command()
