@@ -1,4 +1,4 @@
-"""CombinedCluster: three combined broker and controller nodes, all Moldau or all Kafka, with data in memory."""
+"""CombinedCluster: three combined broker and controller nodes, all Moldau or all Kafka, by default with data in memory."""
 import pathlib
 import shutil
 import struct
@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 
 from tests.harness import apache_kafka, requests
-from tests.harness.checks import TIMEOUT, eventually, settle
+from tests.harness.checks import TIMEOUT, settle
 from tests.harness.cluster import Cluster, replicas_on
 from tests.harness.tools import ToolResult
 
@@ -29,13 +29,13 @@ class Tools:
 
 
 class CombinedCluster(Cluster):
-    def __init__(self, kind, port, program=None, shards=None):
+    def __init__(self, kind, port, program=None, shards=None, parent="/dev/shm", properties=PROPERTIES):
         """`kind` is "moldau" or "kafka"; `program` is the path of an alternative Moldau binary."""
-        directory = pathlib.Path(tempfile.mkdtemp(prefix=f"moldau-bench-{kind}-", dir="/dev/shm"))
+        directory = pathlib.Path(tempfile.mkdtemp(prefix=f"moldau-bench-{kind}-", dir=parent))
         super().__init__(directory, port, Tools(), peers=0, brokers_under_test=3, target=kind, controller=None, shards=shards)
         self.kind, self.topics = kind, {}
         for node in self.brokers:
-            node.properties = {key: node.properties[key] for key in RETAINED_PROPERTIES} | PROPERTIES
+            node.properties = {key: node.properties[key] for key in RETAINED_PROPERTIES} | properties
             node.properties["offsets.topic.num.partitions"] = "1"  # librdkafka triggers the creation of __consumer_offsets even without joining a group
             node.jvm, node.program = apache_kafka.SHIPPED_JVM, program or node.program
 
@@ -48,7 +48,7 @@ class CombinedCluster(Cluster):
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def set_topics(self, topics):
-        """Creates and deletes topics to match {name: partitions}, and waits until every node has their logs."""
+        """Creates and deletes topics to match {name: partitions}, and waits until every node knows them."""
         port = self.broker(1).port
         for name in self.topics.keys() - topics.keys():
             requests.send_request(port, DELETE_TOPICS, 1, requests.array([requests.string(name)]) + struct.pack(">i", TIMEOUT * 1000))
@@ -57,7 +57,5 @@ class CombinedCluster(Cluster):
             if error:
                 raise SystemExit(f"{self.kind} cannot create {name}: {reason or error}")
         self.topics = topics
-        for log in (node.data / f"{name}-{p}" for node in self.brokers for name in topics for p in range(topics[name])):
-            eventually(log.exists, f"{log} exists")
         settle(lambda: [node for node in self.brokers if self.metadata(node).topics.keys() - {"__consumer_offsets"} != topics.keys()])
         settle(self.health_problems)

@@ -7,6 +7,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"log"
 	"maps"
 	"math/rand/v2"
@@ -32,6 +33,8 @@ type options struct {
 	Producers   int
 	Consumers   int
 	Seconds     float64
+	// Ends the measurement earlier, when the standard input is closed.
+	UntilEndOfInput bool `json:"until_end_of_input"`
 }
 
 // Offsets by topic and partition.
@@ -98,6 +101,13 @@ func main() {
 	}
 	for _, consumer := range consumers {
 		consumer.waitFor(plan.firstScheduled)
+	}
+	if o.UntilEndOfInput {
+		go func() {
+			_, err := io.Copy(io.Discard, os.Stdin)
+			check(err)
+			plan.isCutShort.Store(true)
+		}()
 	}
 	plan.run(send)
 	ended := now()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -22,6 +23,7 @@ type schedule struct {
 	start          time.Duration
 	interval       time.Duration // between records
 	tick           time.Duration // records in the same tick are sent together
+	isCutShort     atomic.Bool
 }
 
 func newSchedule(o options) *schedule {
@@ -58,6 +60,10 @@ func (s *schedule) run(send func(number int)) {
 		for now() < s.due(number) {
 			_, err := timer.Read(expirations[:])
 			check(err)
+		}
+		if s.isCutShort.Load() {
+			s.records = number
+			return
 		}
 		send(number)
 	}
