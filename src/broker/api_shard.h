@@ -35,6 +35,7 @@ class ApiShard {
   replicas::ReplicaShard& replicas;
   runtime::Shard& shard;
   std::unique_ptr<security::Authorizer> authorizer;  // used for all authorization checks on this shard
+  std::shared_ptr<const security::AclIndex> acls;    // those of `authorizer`
   uint64_t acl_version = 0;                          // incremented on every ACL change
   RejectionLog rejections;
   RejectedRecords rejected_records;

@@ -38,18 +38,23 @@ ListenerRole Broker::role_of(std::string_view listener_name) const {
   return found == controller_listeners.end() ? ListenerRole::broker : ListenerRole::controller;
 }
 
+void Broker::refresh(ApiShard& shard) {
+  shard.replicas.refresh_image();
+  if (!acls.refresh(shard.acls)) return;
+  shard.authorizer->set_acls(shard.acls);
+  ++shard.acl_version;
+}
+
 void Broker::topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) {
   for (const metadata::TopicPtr& topic : topics) shards.of(shard.shard).remove_fetch_metrics(*topic);
 }
 
 task<void> Broker::acls_changed(const metadata::MetadataImage& image) {
   if (!config.authorizer) co_return;
-  std::shared_ptr<const security::AclIndex> acls;
-  co_await replicas.environment.run_off_shard([&] { acls = std::make_shared<const security::AclIndex>(image.acls); });
-  co_await shards.on_all([&acls](ApiShard& shard) {
-    shard.authorizer->set_acls(acls);
-    ++shard.acl_version;
-  });
+  std::shared_ptr<const security::AclIndex> index;
+  co_await replicas.environment.run_off_shard([&] { index = std::make_shared<const security::AclIndex>(image.acls); });
+  acls.set(std::move(index));
+  co_await shards.on_all([this](ApiShard& shard) { refresh(shard); });
 }
 
 }  // namespace moldau::broker

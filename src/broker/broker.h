@@ -47,6 +47,7 @@ class Broker final : public replicas::Component {
   const metadata::NodeConfig& config;
   SharedQuotaBuckets quota_buckets;
   runtime::PerShard<ApiShard> shards;
+  runtime::Latest<security::AclIndex> acls;
   ProducerIds producer_ids;
   LoggerLevel logger_level;
   telemetry::ClientTelemetry telemetry;   // accessed only on shard 0
@@ -64,6 +65,8 @@ class Broker final : public replicas::Component {
   std::atomic<bool> ready{false};                                // the broker has recovered, registered and is serving
 
   [[nodiscard]] ListenerRole role_of(std::string_view listener_name) const;
+  // Gives the shard the metadata and the ACLs that another may already use. Called before each request.
+  void refresh(ApiShard& shard);
 
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
   runtime::task<void> acls_changed(const metadata::MetadataImage& image) override;

@@ -132,6 +132,7 @@ static bool is_from_node(const RequestContext& context) {
 
 task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView frame,
                           std::shared_ptr<void> frame_owner) {
+  broker.refresh(shard);
   RequestContext context{
       .broker = broker, .shard = shard, .connection = connection, .frame_owner = std::move(frame_owner)};
   context.received_us = shard.shard.now_us();

@@ -433,9 +433,8 @@ task<void> retry_unopened_logs(ReplicaShard& shard) {
 }
 
 task<void> expose_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published) {
-  co_await replicas.shards.on_all([&published](ReplicaShard& shard) {
-    if (shard.image != nullptr) shard.image = published->image;
-  });
+  replicas.exposed_image.set(published->image);
+  co_await replicas.shards.on_all([](ReplicaShard& shard) { shard.refresh_image(); });
 }
 
 task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published) {

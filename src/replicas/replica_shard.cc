@@ -38,6 +38,10 @@ void ReplicaShard::set_config(metadata::EffectiveConfig effective) {
   for (const auto& [key, future] : future_logs) future->update_config(producer_state_config);
 }
 
+void ReplicaShard::refresh_image() {
+  if (image != nullptr) replicas.exposed_image.refresh(image);
+}
+
 ReplicaShard::ReplicaShard(Replicas& owner, runtime::Shard& runtime_shard)
     : replicas(owner),
       shard(runtime_shard),

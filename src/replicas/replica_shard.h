@@ -96,6 +96,8 @@ struct ReplicaShard {
   runtime::Signal corruption_found;  // signaled every second while any log is corrupt (withdrawals.h)
 
   void set_config(metadata::EffectiveConfig effective);
+  // Takes the image that other shards may already show to clients, unless it is the first.
+  void refresh_image();
 
   // Null if the partition is not open on this shard.
   [[nodiscard]] Partition* find(const Uuid& topic_id, int32_t partition) const;

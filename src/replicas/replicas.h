@@ -16,6 +16,7 @@
 #include "replicas/replication_throttle.h"
 #include "replicas/subscriber.h"
 #include "runtime/environment.h"
+#include "runtime/latest.h"
 #include "runtime/per_shard.h"
 #include "runtime/trusted_clock.h"
 
@@ -39,6 +40,7 @@ class Replicas {
   ReplicationThrottle leader_throttle;        // leader.replication.throttled.rate
   ReplicationThrottle follower_throttle;      // follower.replication.throttled.rate
   runtime::PerShard<ReplicaShard> shards;
+  runtime::Latest<metadata::MetadataImage> exposed_image;  // see expose_metadata()
   std::shared_ptr<DiskWatchdog> disks;
   std::unique_ptr<DirectorySet> directories;          // log.dirs; set by the node before a log is opened
   std::atomic<int64_t> broker_epoch{-1};              // -1 until the broker has registered

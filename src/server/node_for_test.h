@@ -35,7 +35,9 @@ inline metadata::LoadedConfig test_config(const std::vector<std::string>& overri
 
 class TestBroker {
  public:
-  explicit TestBroker(broker::Broker& broker) : broker_(broker) {
+  // Requests arrive on `shard`, by default the first.
+  explicit TestBroker(broker::Broker& broker, broker::ApiShard* shard = nullptr)
+      : broker_(broker), shard_(shard != nullptr ? *shard : broker.shards.first()) {
     client_.peer = {"10.0.1.1", 50000};
     client_.listener_name = "PLAINTEXT";
     client_.watch = std::make_shared<broker::ConnectionWatch>();
@@ -45,7 +47,7 @@ class TestBroker {
   [[nodiscard]] runtime::task<Bytes> send_frame(Bytes frame) {
     auto owner = std::make_shared<Bytes>(std::move(frame));
     const ByteView bytes = *owner;
-    broker::Reply response = co_await broker::serve_request(broker_, broker_.shards.first(), client_, bytes, owner);
+    broker::Reply response = co_await broker::serve_request(broker_, shard_, client_, bytes, owner);
     EXPECT_FALSE(response.rejection) << response.rejection->detail;
     if (response.frame.empty()) co_return Bytes{};
     Bytes response_bytes;
@@ -91,6 +93,7 @@ class TestBroker {
 
  private:
   broker::Broker& broker_;
+  broker::ApiShard& shard_;
   broker::ClientConnection client_;
   Bytes last_response_;  // the last response frame
 };
