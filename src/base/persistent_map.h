@@ -3,7 +3,7 @@
 //
 // The metadata image consists of such maps, so an image of ten thousand topics costs only a few hundred bytes more than
 // its predecessor. Shared nodes are immutable, so threads may read and change their own copies concurrently.
-// An insertion changes unshared nodes in place, so a series of them copies each node at most once.
+// Unshared nodes are changed in place, so a series of changes copies each node at most once.
 // Implemented as an AVL tree, whose height is below 1.45 log2(size).
 #pragma once
 
@@ -14,6 +14,8 @@
 #include <memory>
 #include <utility>
 #include <vector>
+
+#include "base/work_meter.h"
 
 namespace moldau {
 
@@ -51,6 +53,7 @@ class PersistentMap {
     reference operator*() const { return path_.back()->entry; }
     pointer operator->() const { return &path_.back()->entry; }
     const_iterator& operator++() {
+      ++work_steps;
       const Node* node = path_.back();
       path_.pop_back();
       descend_left(node->right.get());
@@ -84,6 +87,7 @@ class PersistentMap {
   }
   template <class Lookup>
   [[nodiscard]] const value_type* find_entry(const Lookup& key) const {
+    ++work_steps;
     const Node* node = root_.get();
     while (node != nullptr) {
       if (Less{}(key, node->entry.first)) {
@@ -110,7 +114,7 @@ class PersistentMap {
   template <class Lookup>
   bool erase(const Lookup& key) {
     if (!contains(key)) return false;
-    root_ = erase_node(root_, key);
+    erase_node(root_, key);
     --size_;
     return true;
   }
@@ -151,31 +155,9 @@ class PersistentMap {
  private:
   static int height_of(const NodePtr& node) { return node ? node->height : 0; }
 
-  // Not inlined: inlined copies of these two functions accounted for a tenth of this library's code size.
-  [[gnu::noinline]] static NodePtr make_node(const value_type& entry, NodePtr left, NodePtr right) {
-    return std::make_shared<Node>(entry, std::move(left), std::move(right));
-  }
-  [[gnu::noinline]] static NodePtr rebalance(const value_type& entry, NodePtr left, NodePtr right) {
-    const int balance_factor = height_of(left) - height_of(right);
-    if (balance_factor > 1) {
-      if (height_of(left->left) >= height_of(left->right))
-        return make_node(left->entry, left->left, make_node(entry, left->right, std::move(right)));
-      const NodePtr middle = left->right;
-      return make_node(middle->entry, make_node(left->entry, left->left, middle->left),
-                       make_node(entry, middle->right, std::move(right)));
-    }
-    if (balance_factor < -1) {
-      if (height_of(right->right) >= height_of(right->left))
-        return make_node(right->entry, make_node(entry, std::move(left), right->left), right->right);
-      const NodePtr middle = right->left;
-      return make_node(middle->entry, make_node(entry, std::move(left), middle->left),
-                       make_node(right->entry, middle->right, right->right));
-    }
-    return make_node(entry, std::move(left), std::move(right));
-  }
   // Gives the caller a node that nobody else can see. Its parent must be such a node already.
   static Node& unshare(NodePtr& node) {
-    if (node.use_count() > 1) node = make_node(node->entry, node->left, node->right);
+    if (node.use_count() > 1) node = std::make_shared<Node>(*node);
     (void)NodePtr(node);  // unlike use_count(), this synchronizes with a thread that has just released the node
     return *node;
   }
@@ -192,6 +174,18 @@ class PersistentMap {
     node = std::move(child);
   }
 
+  // Call on an unshared node, after the height of one of its children has changed by one at most.
+  static void rebalance(NodePtr& node) {
+    update_height(*node);
+    const int balance_factor = height_of(node->left) - height_of(node->right);
+    if (balance_factor >= -1 && balance_factor <= 1) return;
+    const auto tall = balance_factor > 0 ? &Node::left : &Node::right;
+    const auto other = balance_factor > 0 ? &Node::right : &Node::left;
+    NodePtr& child = (*node).*tall;
+    if (height_of((*child).*tall) < height_of((*child).*other)) rotate(child, other, tall);
+    rotate(node, tall, other);
+  }
+
   static bool insert_node(NodePtr& node, value_type&& entry) {
     const bool is_left = node && Less{}(entry.first, node->entry.first);
     if (!node || (!is_left && !Less{}(node->entry.first, entry.first))) {
@@ -199,30 +193,34 @@ class PersistentMap {
       node = std::make_shared<Node>(std::move(entry), is_new ? nullptr : node->left, is_new ? nullptr : node->right);
       return is_new;
     }
-    const auto grown = is_left ? &Node::left : &Node::right;
-    const auto other = is_left ? &Node::right : &Node::left;
-    NodePtr& child = unshare(node).*grown;
-    const bool is_new = insert_node(child, std::move(entry));
-    update_height(*node);
-    if (child->height - height_of((*node).*other) <= 1) return is_new;
-    if (height_of((*child).*grown) < height_of((*child).*other)) rotate(child, other, grown);
-    rotate(node, grown, other);
+    const bool is_new = insert_node(is_left ? unshare(node).left : unshare(node).right, std::move(entry));
+    if (is_new) rebalance(node);
     return is_new;
   }
 
   template <class Lookup>
-  static NodePtr erase_node(const NodePtr& node, const Lookup& key) {
-    if (Less{}(key, node->entry.first)) return rebalance(node->entry, erase_node(node->left, key), node->right);
-    if (Less{}(node->entry.first, key)) return rebalance(node->entry, node->left, erase_node(node->right, key));
-    if (!node->left) return node->right;
-    if (!node->right) return node->left;
-    const Node* next = node->right.get();
-    while (next->left) next = next->left.get();
-    return rebalance(next->entry, node->left, erase_min(node->right));
+  static void erase_node(NodePtr& node, const Lookup& key) {
+    Node& own = unshare(node);
+    if (Less{}(key, own.entry.first)) {
+      erase_node(own.left, key);
+    } else if (Less{}(own.entry.first, key)) {
+      erase_node(own.right, key);
+    } else if (own.right) {
+      NodePtr next = take_first(own.right);
+      next->left = std::move(own.left);
+      next->right = std::move(own.right);
+      node = std::move(next);
+    } else {
+      node = std::exchange(own.left, nullptr);
+      return;
+    }
+    rebalance(node);
   }
-  static NodePtr erase_min(const NodePtr& node) {
-    if (!node->left) return node->right;
-    return rebalance(node->entry, erase_min(node->left), node->right);
+  static NodePtr take_first(NodePtr& node) {
+    if (!unshare(node).left) return std::exchange(node, std::exchange(node->right, nullptr));
+    NodePtr first = take_first(node->left);
+    rebalance(node);
+    return first;
   }
 
   NodePtr root_;

@@ -15,15 +15,17 @@ class Slices {
   // Choose a number of items that takes about 100 microseconds.
   explicit Slices(size_t items_per_slice = 64) : items_per_slice_(items_per_slice) {}
 
-  // Call after each item. Yields at the end of a slice.
-  [[nodiscard]] auto next() {
+  // Call after each item, or after work that is worth `items` of them. Yields at the end of a slice.
+  [[nodiscard]] auto next(size_t items = 1) {
     struct Awaiter {
       bool goes_on;
       [[nodiscard]] bool await_ready() const { return goes_on; }
       void await_suspend(std::coroutine_handle<> caller) const { Shard::current().resume_soon(caller); }
       void await_resume() const {}
     };
-    return Awaiter{++items_ % items_per_slice_ != 0};
+    items_ += items;
+    if (items_ >= items_per_slice_) items_ = 0;
+    return Awaiter{items_ != 0 || items == 0};
   }
 
  private:

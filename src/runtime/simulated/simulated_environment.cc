@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/work_meter.h"
 #include "runtime/simulated/simulated_files.h"
 #include "runtime/simulated/simulated_network.h"
 
@@ -53,7 +54,9 @@ int64_t SimulatedEnvironment::wall_clock_ms() const {
 }
 
 task<void> SimulatedEnvironment::run_off_shard(Job work) {
+  const uint64_t shard_steps = work_steps;
   world_.off_shard_hook ? world_.off_shard_hook(work) : work();
+  work_steps = shard_steps;
   if (world_.off_shard_ms > 0) co_await sleep_ms(world_.off_shard_ms);
 }
 

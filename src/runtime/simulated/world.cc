@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "base/work_meter.h"
 #include "runtime/simulated/simulated_environment.h"
 
 namespace moldau::runtime::simulated {
@@ -138,7 +139,10 @@ bool World::run_one_shard() {
   const auto [environment, shard] = runnable[random_.below(runnable.size())];
   trace("turn", environment->node().host, static_cast<uint64_t>(shard->index()));
   current_node_ = &environment->node();
+  work_steps = 0;
   shard->run_iteration();
+  uint64_t& longest = environment->node().longest_iterations[shard->index()];
+  longest = std::max(longest, work_steps);
   current_node_ = nullptr;
   // Each iteration takes some simulated time. Otherwise time would never advance while code yields in a loop.
   now_us_ += random_.between(1, 8);

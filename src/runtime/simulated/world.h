@@ -63,6 +63,8 @@ class Node {
   size_t memory_limit_bytes = size_t{16} << 30;  // returned by Environment::memory_limit_bytes()
   // Handles the node's outgoing HTTP requests. Without a handler, all such requests fail.
   std::function<TransferResult(const TransferRequest&)> web_handler;
+  // By shard index: the most work_steps of one event loop iteration (base/work_meter.h). Clear it to start over.
+  std::map<int, uint64_t> longest_iterations;
 
   [[nodiscard]] bool is_running() const { return environment_ != nullptr; }
   // The environment of the node's process, or null if no process is running.
