@@ -8,7 +8,7 @@ namespace moldau::sim {
 static bool is_in_sync(const metadata::MetadataImage& image, int32_t id, int64_t crashed_epoch) {
   const metadata::Broker* broker = image.find_broker(id);
   if (broker == nullptr || broker->fenced || broker->epoch <= crashed_epoch) return false;
-  for (const auto& [name, topic] : image.topics_by_name)
+  for (const auto& [topic_id, topic] : image.topics_by_id)
     for (const metadata::Partition& partition : topic->partitions)
       if (partition.has_replica(id) && std::ranges::find(partition.isr, id) == partition.isr.end()) return false;
   return true;

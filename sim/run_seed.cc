@@ -307,7 +307,7 @@ class Scenario {
     if (!image) return;
     for (const auto& [id, broker] : image->brokers)
       if (broker->fenced) result_.failures.push_back(fmt::format("broker {} is fenced", id));
-    for (const auto& [name, topic] : image->topics_by_name)
+    for (const auto& [topic_id, topic] : image->topics_by_id)
       for (const metadata::Partition& partition : topic->partitions)
         if (partition.leader == metadata::no_leader)
           return result_.failures.push_back(fmt::format("{}-{} has no leader: ISR {}, eligible {}, last known {}",

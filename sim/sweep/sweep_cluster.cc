@@ -123,7 +123,8 @@ void SweepCluster::make_leader(int id) {
     std::vector<client::NewPartitionReassignment> reassignments;
     std::vector<client::TopicPartition> partitions;
     const metadata::MetadataImagePtr image = nodes_.metadata();
-    for (const auto& [name, topic] : image->topics_by_name) {
+    for (const auto& [name, topic_id] : image->topic_ids) {
+      const metadata::Topic* topic = image->find_topic(topic_id);
       if (topic->partitions.front().leader == id) continue;
       partitions.push_back({topic->name, 0});
       reassignments.push_back({partitions.back(), std::vector{id, next_node(id), next_node(next_node(id))}});

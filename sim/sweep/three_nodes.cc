@@ -227,7 +227,7 @@ std::string ThreeNodes::out_of_sync_reason(int id) const {
   const metadata::MetadataImagePtr image = metadata();
   if (!image || !image->is_active(id) || image->find_broker(id)->epoch != node(id)->broker().replicas.broker_epoch)
     return fmt::format("node {} is fenced", id);
-  for (const auto& [name, topic] : image->topics_by_name)
+  for (const auto& [topic_id, topic] : image->topics_by_id)
     if (const metadata::Partition& partition = topic->partitions.front();
         partition.has_replica(id) && std::ranges::find(partition.isr, id) == partition.isr.end())
       return fmt::format("node {} is not in the ISR of {}", id, topic->name);

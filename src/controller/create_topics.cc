@@ -31,6 +31,8 @@ namespace {
 using CreatableTopic = CreateTopicsRequest::CreatableTopic;
 using TopicResult = CreateTopicsResponse::CreatableTopicResult;
 
+constexpr int16_t first_version_with_configs = 5;
+
 TopicResult topic_error(const std::string& name, const ApiError& error) {
   TopicResult result;
   result.name = name;
@@ -40,7 +42,7 @@ TopicResult topic_error(const std::string& name, const ApiError& error) {
 }
 
 std::optional<ApiError> check_name(const MetadataImage& image, const std::string& name) {
-  if (image.topics_by_name.contains(name))
+  if (image.topic_ids.contains(name))
     return ApiError{ErrorCode::topic_already_exists, fmt::format("Topic '{}' already exists.", name)};
   if (auto invalid = protocol::topic_name_error(name))
     return ApiError{ErrorCode::invalid_topic_exception, std::move(*invalid)};
@@ -205,8 +207,9 @@ ControllerResult<CreateTopicsResponse> Controller::handle(const CreateTopicsRequ
     created.error_message = std::nullopt;
     created.num_partitions = static_cast<int32_t>(partitions.size());
     created.replication_factor = static_cast<int16_t>(partitions.front().replicas.size());
-    created.configs =
-        configs.empty() ? default_configs : metadata::describe_new_topic(configs, options_.config, current);
+    if (context.version >= first_version_with_configs)
+      created.configs =
+          configs.empty() ? default_configs : metadata::describe_new_topic(configs, options_.config, current);
     auto records = records_of(current, topic.name, created.topic_id, configs, partitions);
     outcome.records.insert(outcome.records.end(), std::make_move_iterator(records.begin()),
                            std::make_move_iterator(records.end()));

@@ -67,7 +67,8 @@ ControllerResult<ElectLeadersResponse> Controller::handle(const protocol::ElectL
 
   if (!request.topic_partitions) {
     if (!is_known_type) return outcome;
-    for (const auto& [name, topic] : current.topics_by_name) {
+    for (const auto& [name, id] : current.topic_ids) {
+      const metadata::Topic* topic = current.find_topic(id);
       auto& results = outcome.response.replica_election_results.emplace_back();
       results.topic = name;
       for (const metadata::Partition& partition : topic->partitions) {

@@ -69,7 +69,7 @@ class TestWorld {
       return call.token;
     MatchedTopics matched{take_response<UnresolvedRegex>(call.token).regex, {}, image_->offset.value()};
     const re2::RE2 expression(matched.regex, re2::RE2::Quiet);
-    for (const auto& [name, topic] : image_->topics_by_name)
+    for (const auto& [name, id] : image_->topic_ids)
       if (re2::RE2::FullMatch(name, expression)) matched.topics.push_back(name);
     return send(ConsumerHeartbeat{std::get<ConsumerHeartbeat>(request).request, matched}, version, client);
   }
@@ -153,7 +153,7 @@ class TestWorld {
     topic->id = existing == nullptr ? Uuid{1, ++last_topic_} : existing->id;
     for (int32_t i = 0; i < partitions; ++i) topic->partitions.push_back({.index = i});
     image->topics_by_id.insert_or_assign(topic->id, topic);
-    image->topics_by_name.insert_or_assign(name, topic);
+    if (existing == nullptr) image->topic_ids.insert_or_assign(name, topic->id);
     image_ = image;
     return topic->id;
   }
@@ -161,7 +161,7 @@ class TestWorld {
     auto image = std::make_shared<metadata::MetadataImage>(*image_);
     image->offset = Offset(image->offset.value() + 1);
     image->topics_by_id.erase(image_->find_topic(name)->id);
-    image->topics_by_name.erase(name);
+    image->topic_ids.erase(name);
     image_ = image;
   }
 

@@ -7,18 +7,16 @@
 
 namespace moldau::metadata {
 
-MetadataDelta::MetadataDelta(MetadataImagePtr base) {
-  MOLDAU_ASSERT(base != nullptr);
-  image_ = *base;
-}
+MetadataDelta::MetadataDelta(MetadataImagePtr base) : base_(std::move(base)), image_(*base_) {}
 
 result<void, std::string> MetadataDelta::apply(const MetadataRecord& record) {
+  MOLDAU_ASSERT(base_ != nullptr);
   add_size_change(image_, record, image_.section_bytes);
   return std::visit([this](const auto& message) { return replay(message); }, record.message);
 }
 
 MetadataImagePtr MetadataDelta::finish(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms) {
-  flush_mutable_topics();
+  base_ = nullptr;
   image_.offset = last_offset;
   image_.epoch = epoch;
   image_.timestamp_ms = timestamp_ms;

@@ -51,7 +51,7 @@ class MetadataDelta {
 
   [[nodiscard]] const MetadataChanges& changes() const { return changes_; }
   [[nodiscard]] MetadataChanges take_changes() { return std::move(changes_); }
-  // Returns the image with all records applied. The parameters describe the last record.
+  // Returns the image with all records applied. The parameters describe the last record. No record may follow.
   [[nodiscard]] MetadataImagePtr finish(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms);
 
  private:
@@ -84,18 +84,17 @@ class MetadataDelta {
   ReplayResult replay(const protocol::ClearElrRecord&);
   ReplayResult replay(const protocol::UnregisterControllerRecord&);
 
-  Topic* mutable_topic(const Uuid& id);
-  void clear_elr(Topic& topic);
+  // Marks the partition as changed, and returns this delta's own copy of the topic.
+  Topic& mutable_topic(const Topic& topic, int32_t partition);
+  void clear_elr(TopicPtr topic);
   ReplayResult change_broker(int32_t id, int64_t epoch, const std::function<void(Broker&)>& change);
-  void flush_mutable_topics();
 
+  MetadataImagePtr base_;  // null after finish()
   MetadataImage image_;
   MetadataChanges changes_;
-  std::map<Uuid, std::shared_ptr<Topic>> mutable_topics_;  // mutable copies, owned by this delta
-  std::map<Uuid, TopicPtr> original_topics_;               // the modified topics as they were in the base image
 };
 
 // Applies a PartitionChangeRecord to a partition.
-[[nodiscard]] Partition with_change(const Partition& partition, const protocol::PartitionChangeRecord& change);
+[[nodiscard]] Partition with_change(Partition partition, const protocol::PartitionChangeRecord& change);
 
 }  // namespace moldau::metadata

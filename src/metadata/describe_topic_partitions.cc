@@ -111,7 +111,7 @@ DescribeTopicPartitionsResponse make_describe_topic_partitions_response(const De
   PageBuilder page(image, view, static_cast<size_t>(limit));
   std::vector<DescribedTopic> unauthorized;
   if (all_topics) {
-    for (auto it = image.topics_by_name.lower_bound(first_topic); it != image.topics_by_name.end(); ++it) {
+    for (auto it = image.topic_ids.lower_bound(first_topic); it != image.topic_ids.end(); ++it) {
       if (!view.access.may_describe_topic(it->first, false)) continue;
       if (!page.add(it->first, first_partition(it->first), false)) break;
     }

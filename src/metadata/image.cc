@@ -43,6 +43,15 @@ const Partition* Topic::find(int32_t index) const {
   return position < partitions.size() && partitions[position].index == index ? &partitions[position] : nullptr;
 }
 
+void PartitionTotals::add(const Partition& partition, int count) {
+  if (partition.leader == no_leader) offline += count;
+  if (partition.isr.size() < partition.replicas.size()) under_replicated += count;
+  if (!partition.replicas.empty() && partition.leader != partition.replicas.front()) not_preferred += count;
+  if (!partition.adding_replicas.empty() || !partition.removing_replicas.empty()) reassigning += count;
+  for (const int32_t broker : partition.replicas)
+    if ((replicas[broker] += count) == 0) replicas.erase(broker);
+}
+
 const Endpoint* Broker::find_endpoint(std::string_view listener) const {
   const auto found = std::ranges::find(endpoints, listener, &Endpoint::name);
   return found == endpoints.end() ? nullptr : &*found;
@@ -61,8 +70,8 @@ bool Broker::has_online_directory(const Uuid& directory) const {
 }
 
 const Topic* MetadataImage::find_topic(std::string_view name) const {
-  const TopicPtr* found = topics_by_name.find(name);
-  return found == nullptr ? nullptr : found->get();
+  const Uuid* id = topic_ids.find(name);
+  return id == nullptr ? nullptr : find_topic(*id);
 }
 
 const Topic* MetadataImage::find_topic(const Uuid& id) const {
@@ -118,7 +127,7 @@ const MetadataVersion& MetadataImage::metadata_version() const {
 bool same_content(const MetadataImage& a, const MetadataImage& b) {
   return a.features == b.features && a.kraft_version == b.kraft_version &&
          a.zk_migration_state == b.zk_migration_state && same_values(a.brokers, b.brokers) &&
-         same_values(a.controllers, b.controllers) && same_values(a.topics_by_name, b.topics_by_name) &&
+         same_values(a.controllers, b.controllers) && a.topic_ids == b.topic_ids && a.totals == b.totals &&
          same_values(a.topics_by_id, b.topics_by_id) && a.partition_count == b.partition_count &&
          same_values(a.configs, b.configs) && a.client_quotas == b.client_quotas &&
          a.next_producer_id == b.next_producer_id && a.acls == b.acls && a.scram_credentials == b.scram_credentials &&

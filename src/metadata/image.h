@@ -25,6 +25,8 @@
 namespace moldau::metadata {
 
 inline constexpr int32_t no_leader = -1;
+// In a cluster with more topics, the doctor and the console do not ask the brokers about each of them.
+inline constexpr size_t max_examined_topics = 10'000;
 
 // Reserved directory IDs, which denote a replica's state rather than a real log directory (KIP-858).
 inline constexpr Uuid unassigned_directory{0, 0};
@@ -190,6 +192,19 @@ struct SectionBytes {
   int64_t operator[](Section section) const { return values[static_cast<size_t>(section)]; }
 };
 
+// Kept up to date by replay, so that nobody has to visit all partitions for these.
+struct PartitionTotals {
+  int64_t offline = 0;
+  int64_t under_replicated = 0;
+  int64_t not_preferred = 0;  // led by another than the first replica, or offline
+  int64_t reassigning = 0;
+  std::map<int32_t, int64_t> replicas;  // by broker; never 0
+
+  // `count` is 1 or -1.
+  void add(const Partition& partition, int count);
+  friend bool operator==(const PartitionTotals&, const PartitionTotals&) = default;
+};
+
 [[nodiscard]] std::shared_ptr<const Config> make_config(ResourceType type, ConfigMap unparsed);
 
 struct MetadataImage {
@@ -203,9 +218,10 @@ struct MetadataImage {
   std::optional<int8_t> zk_migration_state;
   PersistentMap<int32_t, std::shared_ptr<const Broker>> brokers;
   PersistentMap<int32_t, std::shared_ptr<const RegisteredController>> controllers;
-  PersistentMap<std::string, TopicPtr> topics_by_name;
+  PersistentMap<std::string, Uuid> topic_ids;  // by name; changes only when a topic is created or deleted
   PersistentMap<Uuid, TopicPtr> topics_by_id;
   size_t partition_count = 0;
+  PartitionTotals totals;
   PersistentMap<ConfigResource, std::shared_ptr<const Config>> configs;     // never contains empty maps
   PersistentMap<QuotaEntity, std::map<std::string, double>> client_quotas;  // never contains empty maps
   int64_t next_producer_id = -1;  // the first unallocated producer ID; -1 if none has been allocated

@@ -112,7 +112,7 @@ TEST(Replay, a_topic_created_and_deleted_in_one_batch_causes_no_change) {
                   Offset(0), LeaderEpoch(1), 10);
   EXPECT_TRUE((*published)->changes.topics.empty());
   EXPECT_TRUE((*published)->changes.deleted_topics.empty());
-  EXPECT_TRUE((*published)->image->topics_by_name.empty());
+  EXPECT_TRUE((*published)->image->topic_ids.empty());
 }
 
 TEST(Replay, a_record_that_contradicts_the_image_is_an_error) {
@@ -147,7 +147,7 @@ TEST(Replay, transactions_are_applied_atomically) {
   published = loader.load(MetadataRecords{new_partition_record(id_of(2), 0), end, topic_record("after", id_of(3))},
                           Offset(3), LeaderEpoch(1), 0);
   ASSERT_TRUE(published && *published);
-  EXPECT_EQ((*published)->image->topics_by_name.size(), 3U);
+  EXPECT_EQ((*published)->image->topic_ids.size(), 3U);
   EXPECT_EQ((*published)->changes.topics.size(), 3U);
 
   published = loader.load(MetadataRecords{begin, remove_topic_record(id_of(2)), topic_record("lost", id_of(4))},
@@ -156,7 +156,7 @@ TEST(Replay, transactions_are_applied_atomically) {
   published = loader.load(MetadataRecords{abort}, Offset(9), LeaderEpoch(2), 0);
   ASSERT_TRUE(published && *published);
   EXPECT_TRUE((*published)->changes.empty());
-  EXPECT_EQ((*published)->image->topics_by_name.size(), 3U);
+  EXPECT_EQ((*published)->image->topic_ids.size(), 3U);
   EXPECT_NE((*published)->image->find_topic("in"), nullptr);
   EXPECT_EQ((*published)->image->offset, Offset(9));
 

@@ -81,7 +81,8 @@ std::string dump_image(const MetadataImage& image) {
   std::vector<std::string> lines;
   for (const auto& [name, level] : image.features) lines.push_back(fmt::format("feature {} {}", name, level));
   lines.push_back(fmt::format("feature kraft.version {}", image.feature_level("kraft.version")));
-  for (const auto& [name, topic] : image.topics_by_name) {
+  for (const auto& [name, id] : image.topic_ids) {
+    const Topic* topic = image.find_topic(id);
     lines.push_back(fmt::format("topic {} {} {}", name, topic->id, topic->partitions.size()));
     for (const Partition& entry : topic->partitions)
       lines.push_back(fmt::format("partition {}-{} leader {} replicas {} isr {} elr {}", name, entry.index,

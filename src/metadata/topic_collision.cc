@@ -11,12 +11,12 @@ namespace {
 // share a prefix.
 bool find_collision(const MetadataImage& image, std::string_view name, std::string& candidate, size_t start) {
   const size_t position = candidate.find_first_of("._", start);
-  if (position == std::string::npos) return candidate != name && image.topics_by_name.contains(candidate);
+  if (position == std::string::npos) return candidate != name && image.topic_ids.contains(candidate);
   for (const char separator : {'.', '_'}) {
     candidate[position] = separator;
     const std::string_view prefix = std::string_view(candidate).substr(0, position + 1);
-    const auto first = image.topics_by_name.lower_bound(prefix);
-    if (first == image.topics_by_name.end() || !first->first.starts_with(prefix)) continue;
+    const auto first = image.topic_ids.lower_bound(prefix);
+    if (first == image.topic_ids.end() || !first->first.starts_with(prefix)) continue;
     if (find_collision(image, name, candidate, position + 1)) return true;
   }
   return false;

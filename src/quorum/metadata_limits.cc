@@ -18,15 +18,13 @@ static bool creates_internal_topic(const metadata::MetadataRecord& record) {
 // that: a 40-byte request can create 10,000 partitions.
 static bool exceeds_local_replica_limit(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
                                         int32_t node_id, size_t max_replicas) {
-  if (image.partition_count + records.size() <= max_replicas) return false;
   size_t replicas = 0;
   for (const metadata::MetadataRecord& record : records)
     if (const auto* partition = std::get_if<protocol::PartitionRecord>(&record.message))
       replicas += static_cast<size_t>(std::ranges::count(partition->replicas, node_id));
   if (replicas == 0) return false;
-  for (const auto& [id, topic] : image.topics_by_id)
-    for (const metadata::Partition& partition : topic->partitions)
-      replicas += static_cast<size_t>(std::ranges::count(partition.replicas, node_id));
+  if (const auto existing = image.totals.replicas.find(node_id); existing != image.totals.replicas.end())
+    replicas += static_cast<size_t>(existing->second);
   return replicas > max_replicas;
 }
 

@@ -391,7 +391,8 @@ task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata
     co_await apply_all_configs(shard, image);
   else
     co_await apply_changed_configs(shard, image, changes);
-  if (!changes.brokers.empty() && !is_first_image) co_await apply_broker_changes(shard, published.image);
+  if (!changes.brokers.empty() && !is_first_image && image.brokers.size() > 1)
+    co_await apply_broker_changes(shard, published.image);
   if (changes.deleted_topics.empty()) co_return;
   for (Subscriber* subscriber : shard.replicas.subscribers()) subscriber->topics_deleted(shard, changes.deleted_topics);
 }

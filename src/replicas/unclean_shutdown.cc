@@ -47,7 +47,7 @@ bool has_its_log(const DirectorySet& directories, const metadata::Topic& topic, 
 bool are_logs_durable_and_present(const Replicas& replicas, const metadata::MetadataImage& image) {
   const int32_t id = replicas.config.node_id.value();
   const metadata::TopicConfig defaults = metadata::topic_defaults(replicas.effective_config(image));
-  for (const auto& [name, topic] : image.topics_by_name) {
+  for (const auto& [topic_id, topic] : image.topics_by_id) {
     const metadata::TopicConfig config =
         metadata::topic_config(defaults, image.config_of(metadata::ResourceType::topic, topic->name));
     for (const metadata::Partition& partition : topic->partitions) {

@@ -35,10 +35,10 @@ static task<std::optional<groups::MatchedTopics>> match_topics(const RequestCont
                                                                Gate<ApiKey::consumer_group_heartbeat> gate,
                                                                const std::string& regex) {
   const metadata::MetadataImagePtr image = context.image();
-  auto next = image->topics_by_name.begin();
+  auto next = image->topic_ids.begin();
   auto topics = co_await match_names(context, regex, [&]() -> const std::string* {
-    if (next == image->topics_by_name.end()) return nullptr;
-    const std::string* const name = &next->second->name;
+    if (next == image->topic_ids.end()) return nullptr;
+    const std::string* const name = &next->first;
     ++next;
     return name;
   });

@@ -25,6 +25,7 @@ task<Reply> handle_list_partition_reassignments(RequestContext& context,
     co_return make_reply(context, response);
   }
   const metadata::MetadataImagePtr image = context.image();
+  if (image->totals.reassigning == 0) co_return make_reply(context, response);
   std::set<std::pair<std::string_view, int32_t>> requested;
   if (request.topics)
     for (const auto& topic : *request.topics)

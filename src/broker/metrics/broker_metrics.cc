@@ -62,13 +62,6 @@ void add_partition_counts(MetricFamilies& families, const BrokerStats& stats) {
 // Cluster-wide metrics, reported by controllers.
 void add_cluster_metrics(MetricFamilies& families, const BrokerStats& stats) {
   const metadata::MetadataImage& image = *stats.image;
-  size_t offline = 0;
-  size_t non_preferred = 0;
-  for (const auto& [id, topic] : image.topics_by_id)
-    for (const metadata::Partition& partition : topic->partitions) {
-      if (partition.leader == metadata::no_leader) ++offline;
-      if (!partition.replicas.empty() && partition.leader != partition.replicas.front()) ++non_preferred;
-    }
   const auto fenced = std::ranges::count_if(image.brokers, [](const auto& broker) { return broker.second->fenced; });
   families.gauge("moldau_active_controller", "1 on the active controller.").add(stats.is_active_controller);
   families.gauge("moldau_missing_voters", "Voters that have not fetched from this active controller for 10 s.")
@@ -78,10 +71,11 @@ void add_cluster_metrics(MetricFamilies& families, const BrokerStats& stats) {
   families.gauge("moldau_fenced_brokers", "Fenced brokers in the cluster: down, isolated or full.").add(fenced);
   families.gauge("moldau_cluster_topics", "Topics in the cluster.").add(image.topics_by_id.size());
   families.gauge("moldau_cluster_partitions", "Partitions in the cluster.").add(image.partition_count);
-  families.gauge("moldau_offline_partitions", "Partitions in the cluster that have no leader.").add(offline);
+  families.gauge("moldau_offline_partitions", "Partitions in the cluster that have no leader.")
+      .add(image.totals.offline);
   families
       .gauge("moldau_not_preferred_leaders", "Partitions in the cluster that are not led by their preferred replica.")
-      .add(non_preferred);
+      .add(image.totals.not_preferred);
 }
 
 void add_group_metrics(MetricFamilies& families, const BrokerStats& stats) {

@@ -99,7 +99,7 @@ void History::record_topics(const OffsetSample& sample, float seconds, Totals& t
   }
   std::vector<const metadata::Topic*> sampled = sample.topics;
   if (!sample.is_sparse)
-    for (const auto& [name, topic] : sample.image->topics_by_name) sampled.push_back(topic.get());
+    for (const auto& [id, topic] : sample.image->topics_by_id) sampled.push_back(topic.get());
   for (auto& [name, topic] : topics_) topic.is_present = false;
   for (const metadata::Topic* described : sampled) {
     const std::string& name = described->name;

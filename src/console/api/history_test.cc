@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <cmath>
+#include <set>
 
 namespace moldau::console {
 namespace {
@@ -15,6 +16,8 @@ struct SampledCluster {
   std::map<std::string, int64_t> commits;
   server::OffsetSample::Latencies produce{};
 
+  std::set<std::string> asleep{};
+
   void sample() {
     auto image = std::make_shared<metadata::MetadataImage>();
     server::OffsetSample sample{.produce = produce};
@@ -22,11 +25,16 @@ struct SampledCluster {
       auto topic = std::make_shared<metadata::Topic>();
       topic->name = name;
       topic->partitions = {{.index = 0, .leader_epoch = 0}};
-      image->topics_by_name.insert_or_assign(name, topic);
+      topic->id = {1, static_cast<int64_t>(std::hash<std::string>()(name))};
+      image->topic_ids.insert_or_assign(name, topic->id);
+      image->topics_by_id.insert_or_assign(topic->id, topic);
       ++image->partition_count;
-      if (end >= 0) sample.logs.push_back({.topic = topic.get(), .high_watermark = end});
+      if (end >= 0 && !asleep.contains(name)) sample.logs.push_back({.topic = topic.get(), .high_watermark = end});
     }
     for (const auto& [topic, offset] : commits) sample.readers.push_back({"g", topic, {{.offset = offset}}});
+    sample.is_sparse = !asleep.empty();
+    for (const server::OffsetSample::Log& log : sample.logs)
+      if (sample.is_sparse) sample.topics.push_back(log.topic);
     sample.image = std::move(image);
     history.record(std::move(sample), time_ms += 10'000);
   }
@@ -50,6 +58,18 @@ TEST(History, computes_rates_and_lag_since_the_baseline) {
   EXPECT_EQ(totals.lag, 400);
   EXPECT_EQ(cluster.history.find_topic("orders")->produced.at(0), 50);
   EXPECT_EQ(cluster.history.find_group("g")->at("orders").lag.at(0), 400);
+}
+
+TEST(History, shows_no_gap_while_a_topic_sleeps_and_no_spike_when_it_wakes) {
+  SampledCluster cluster{.ends = {{"orders", 0}, {"quiet", 5000}}, .asleep = {"quiet"}};
+  cluster.sample();
+  cluster.asleep = {"orders"};
+  cluster.sample();
+  EXPECT_EQ(cluster.history.totals().at(0).produced, 0);
+  EXPECT_TRUE(cluster.history.totals().at(0).is_complete);
+  cluster.ends["quiet"] += 100;
+  cluster.sample();
+  EXPECT_EQ(cluster.history.totals().at(1).produced, 10);
 }
 
 TEST(History, shows_a_gap_and_no_spike_when_a_leader_does_not_respond) {

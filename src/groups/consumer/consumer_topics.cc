@@ -11,13 +11,6 @@ using metadata::MetadataImage;
 using metadata::MetadataImagePtr;
 using metadata::Topic;
 
-bool have_same_topics(const MetadataImage& a, const MetadataImage& b) {
-  return a.topics_by_name.size() == b.topics_by_name.size() &&
-         std::ranges::equal(
-             a.topics_by_name, b.topics_by_name, {}, [](const auto& entry) { return entry.second->id; },
-             [](const auto& entry) { return entry.second->id; });
-}
-
 HashedTopic to_hashed_topic(const Topic& topic, const MetadataImage& image) {
   HashedTopic hashed{.id = topic.id, .name = topic.name, .racks = {}};
   for (const metadata::Partition& partition : topic.partitions) {
@@ -36,18 +29,17 @@ void TopicView::update(MetadataImagePtr image) {
   if (image == image_) return;
   const bool brokers_changed = !image->brokers.shares_root_with(image_->brokers);
   if (brokers_changed) hashes_.clear();
-  if (brokers_changed || !image->topics_by_name.shares_root_with(image_->topics_by_name)) {
-    ++version_;
-    if (!have_same_topics(*image, *image_)) last_topic_change_offset_ = image->offset.value();
-  }
+  if (brokers_changed || !image->topics_by_id.shares_root_with(image_->topics_by_id)) ++version_;
+  if (!image->topic_ids.shares_root_with(image_->topic_ids)) last_topic_change_offset_ = image->offset.value();
   image_ = std::move(image);
 }
 
 int64_t TopicView::hash_of(const std::set<std::string>& topics) {
   std::map<std::string, int64_t> hashes;
   for (const std::string& name : topics) {
-    const metadata::TopicPtr* topic = image_->topics_by_name.find(name);
-    if (topic == nullptr) continue;
+    const Uuid* id = image_->topic_ids.find(name);
+    if (id == nullptr) continue;
+    const metadata::TopicPtr* topic = image_->topics_by_id.find(*id);
     CachedHash& cached = hashes_[name];
     if (cached.topic != *topic) cached = {*topic, topic_hash(to_hashed_topic(**topic, *image_))};
     hashes.emplace(name, cached.hash);

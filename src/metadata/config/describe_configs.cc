@@ -303,7 +303,7 @@ protocol::ListConfigResourcesResponse list_config_resources(const protocol::List
     if (is_requested(type))
       for (const auto& [id, broker] : image.brokers) add(type, fmt::format("{}", id));
   if (is_requested(ResourceType::topic))
-    for (const auto& [name, topic] : image.topics_by_name) add(ResourceType::topic, name);
+    for (const auto& [name, id] : image.topic_ids) add(ResourceType::topic, name);
   return response;
 }
 
