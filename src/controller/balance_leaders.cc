@@ -28,7 +28,7 @@ bool can_return_to_preferred(const MetadataImage& image, const Partition& partit
 MetadataRecords Controller::elect_preferred_leaders() const {
   const MetadataImage& current = *image();
   MetadataRecords records;
-  if (current.brokers.size() < 2) return records;
+  if (current.totals.not_preferred == current.totals.offline) return records;
   PartitionUpdater updater(current, options_);
   for (const auto& [id, topic] : current.topics_by_id)
     for (const Partition& partition : topic->partitions) {
@@ -36,6 +36,16 @@ MetadataRecords Controller::elect_preferred_leaders() const {
       if (records.size() == max_elections) return records;
       if (auto record = updater.elect_leader(*topic, partition, true)) records.push_back(std::move(*record));
     }
+  return records;
+}
+
+MetadataRecords Controller::elect_missing_leaders() const {
+  MetadataRecords records;
+  PartitionUpdater(*image(), options_)
+      .add_changes({}, broker_topics_.led_by(metadata::no_leader), is_leaderless, records);
+  std::erase_if(records, [](const metadata::MetadataRecord& record) {
+    return std::get<protocol::PartitionChangeRecord>(record.message).leader < 0;
+  });
   return records;
 }
 

@@ -31,8 +31,15 @@ protocol::BrokerRegistrationChangeRecord change_of(const metadata::Broker& broke
 
 }  // namespace
 
+std::set<Uuid> Controller::topics_in_use() const {
+  const std::vector<Uuid> local = options_.local_topics_in_use();
+  std::set<Uuid> topics(local.begin(), local.end());
+  for (const auto& [broker, reported] : topics_in_use_) topics.insert(reported.begin(), reported.end());
+  return topics;
+}
+
 void Controller::add_fencing_records(const metadata::Broker& broker, MetadataRecords& records) const {
-  PartitionUpdater(*image(), options_)
+  PartitionUpdater(*image(), options_, topics_in_use())
       .add_changes({.broker_to_remove = broker.id}, broker_topics_.with_replicas_on(broker.id), in_isr(broker.id),
                    records);
   auto change = change_of(broker);
@@ -44,17 +51,15 @@ void Controller::add_unfencing_records(const metadata::Broker& broker, MetadataR
   auto change = change_of(broker);
   change.fenced = -1;
   records.push_back({std::move(change), fenced_record_version});
-  PartitionUpdater(*image(), options_)
-      .add_changes(
-          {.broker_to_add = broker.id}, broker_topics_.led_by(metadata::no_leader),
-          [](const metadata::Partition& partition) { return partition.leader == metadata::no_leader; }, records);
+  PartitionUpdater(*image(), options_, topics_in_use())
+      .add_changes({.broker_to_add = broker.id}, broker_topics_.led_by(metadata::no_leader), is_leaderless, records);
 }
 
 void Controller::add_controlled_shutdown_records(const metadata::Broker& broker, MetadataRecords& records) const {
   auto change = change_of(broker);
   change.in_controlled_shutdown = 1;
   records.push_back({std::move(change), shutdown_record_version});
-  PartitionUpdater(*image(), options_)
+  PartitionUpdater(*image(), options_, topics_in_use())
       .add_changes({.broker_to_remove = broker.id}, broker_topics_.with_replicas_on(broker.id), in_isr(broker.id),
                    records);
 }
@@ -71,7 +76,7 @@ void Controller::add_offline_directory_records(const metadata::Broker& broker, c
     }
   }
   if (newly_offline.empty()) return;
-  PartitionUpdater(*image(), options_)
+  PartitionUpdater(*image(), options_, topics_in_use())
       .add_changes(
           {.broker_to_remove = broker.id}, broker_topics_.with_replicas_on(broker.id),
           [&](const metadata::Partition& partition) {
@@ -109,6 +114,8 @@ ControllerResult<protocol::BrokerHeartbeatResponse> Controller::handle(const Bro
     return outcome;
   }
   sessions_.heartbeat(broker->id, context.now_ms, Offset(request.current_metadata_offset));
+  if (const std::vector<Uuid>& in_use = request.topics_in_use; !in_use.empty() && in_use.size() <= max_topics_in_use)
+    topics_in_use_[broker->id] = in_use;
   broken_links_.report(current, broker->id, request.unreachable_brokers, context.now_ms);
   if (broker->fenced) outcome.response.isolated_from = peers_blocking_unfence(*broker, context.now_ms);
   // A broker's epoch is the offset of its registration record.

@@ -100,7 +100,7 @@ ControllerResult<protocol::BrokerRegistrationResponse> Controller::handle(const 
   } else if (existing != nullptr) {
     // A broker that does not report its previous broker epoch was not shut down cleanly and may have lost unflushed
     // records, so it must leave the ELR as well as the ISR (KIP-966).
-    PartitionUpdater updater(current, options_);
+    PartitionUpdater updater(current, options_, topics_in_use());
     const BrokerTopics::Topics& topics = broker_topics_.with_replicas_on(broker.id);
     const bool was_clean = request.previous_broker_epoch == existing->epoch;
     if (!was_clean && updater.has_elr()) {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -113,7 +114,12 @@ struct ControllerOptions {
   metadata::ConfigContext config;                                 // `static_config` must outlive the controller
   std::function<Uuid()> random_uuid;                              // must never return a reserved id
   std::function<uint64_t()> random = [] { return uint64_t{0}; };  // picks the starting points for replica placement
+  // Like topicsInUse of a heartbeat, from this node's broker. A controller that has just taken over has no heartbeats
+  // yet.
+  std::function<std::vector<Uuid>()> local_topics_in_use = [] { return std::vector<Uuid>(); };
 };
+
+inline constexpr size_t max_topics_in_use = 1000;
 
 // The maximum number of records for one request (Kafka's MAX_RECORDS_PER_USER_OP).
 inline constexpr size_t max_records_per_request = 10'000;
@@ -201,8 +207,11 @@ class Controller {
   [[nodiscard]] metadata::MetadataRecords elect_preferred_leaders() const;
   // Elects any live replica of a leaderless partition, if the topic allows unclean leader election.
   [[nodiscard]] metadata::MetadataRecords elect_unclean_leaders() const;
+  // Finishes the elections that follow the unfencing of a broker, if only some of their batches were committed.
+  [[nodiscard]] metadata::MetadataRecords elect_missing_leaders() const;
 
  private:
+  [[nodiscard]] std::set<Uuid> topics_in_use() const;
   void add_fencing_records(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
   void add_unfencing_records(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
   void add_controlled_shutdown_records(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
@@ -224,6 +233,7 @@ class Controller {
   metadata::MetadataLoader loader_;
   BrokerTopics broker_topics_;
   BrokerSessions sessions_;
+  std::map<int32_t, std::vector<Uuid>> topics_in_use_;  // by broker, from its last heartbeat
   BrokenLinks broken_links_{options_.broker_session_timeout_ms / 2};
   std::map<int32_t, int64_t> isolated_epochs_;  // epochs of brokers that stay fenced while they have broken links
   MutationQuotas mutation_quotas_;

@@ -18,10 +18,15 @@ namespace moldau::controller {
   return [broker](const metadata::Partition& partition) { return contains(partition.isr, broker); };
 }
 
+[[nodiscard]] inline bool is_leaderless(const metadata::Partition& partition) {
+  return partition.leader == metadata::no_leader;
+}
+
 class PartitionUpdater {
  public:
-  PartitionUpdater(const metadata::MetadataImage& image, const ControllerOptions& options)
-      : image_(image), options_(options) {
+  // add_changes() begins with the `urgent` topics, for which clients are likely to be waiting.
+  PartitionUpdater(const metadata::MetadataImage& image, const ControllerOptions& options, std::set<Uuid> urgent = {})
+      : image_(image), options_(options), urgent_(std::move(urgent)) {
     rules_.is_active = [&image](int32_t broker) { return image.is_active(broker); };
     rules_.has_online_directory = [&image](int32_t broker, const Uuid& directory) {
       const metadata::Broker* found = image.find_broker(broker);
@@ -34,7 +39,8 @@ class PartitionUpdater {
   // Applies one event to every partition of these topics that matches `filter`.
   void add_changes(const PartitionEvent& event, const BrokerTopics::Topics& topics, const auto& filter,
                    metadata::MetadataRecords& records) {
-    for (const auto& [id, partitions] : topics) {
+    records.reserve(records.size() + topics.size() + 1);  // moving a million records would double their memory
+    const auto add = [&](const Uuid& id) {
       const metadata::Topic* topic = image_.find_topic(id);
       bool has_rules = false;
       for (const metadata::Partition& partition : topic->partitions) {
@@ -42,7 +48,11 @@ class PartitionUpdater {
         if (!std::exchange(has_rules, true)) load_topic_rules(*topic);
         if (auto record = partition_change(id, partition, event, rules_)) records.push_back(std::move(*record));
       }
-    }
+    };
+    for (const Uuid& id : urgent_)
+      if (topics.contains(id)) add(id);
+    for (const auto& [id, partitions] : topics)
+      if (!urgent_.contains(id)) add(id);
   }
   // Applies the event to one partition. Returns null if the event changes nothing.
   [[nodiscard]] std::optional<metadata::MetadataRecord> change(const metadata::Topic& topic,
@@ -75,6 +85,7 @@ class PartitionUpdater {
 
   const metadata::MetadataImage& image_;
   const ControllerOptions& options_;
+  const std::set<Uuid> urgent_;
   PartitionRules rules_;
 };
 

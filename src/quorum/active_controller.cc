@@ -61,6 +61,7 @@ task<Status> ActiveController::lead() {
   }
   if (!is_leader_in(epoch)) co_return Status{};
   is_active_ = true;
+  may_miss_leaders_ = true;
   task<void> fencing = handle_broker_failures();  // a broker often crashes together with the previous active controller
   background_.spawn(std::move(fencing));
   start_periodic_work();
@@ -151,13 +152,34 @@ static void log_elections(const metadata::MetadataRecords& records) {
         unclean);
 }
 
-task<ErrorCode> ActiveController::append(LeaderEpoch epoch, const metadata::MetadataRecords& records) {
+task<ErrorCode> ActiveController::append(LeaderEpoch epoch, std::span<const metadata::MetadataRecord> records) {
   std::vector<Bytes> values;
   values.reserve(records.size());
   for (const metadata::MetadataRecord& record : records) values.push_back(metadata::encode_record(record));
   if (std::ranges::any_of(values, &Bytes::empty)) return runtime::ready(ErrorCode::invalid_request);
   return append(epoch,
                 MakeBatch([this, encoded = std::move(values)] { return quorum_.append(encoded, wall_clock_ms()); }));
+}
+
+// Partition changes do not depend on each other, so a batch may end between two of them. A large failover then reaches
+// the brokers piece by piece, and Raft gets its turn on every node. Does not wait for the last batch to commit.
+task<ErrorCode> ActiveController::append_in_batches(LeaderEpoch epoch,
+                                                    std::span<const metadata::MetadataRecord> records) {
+  constexpr size_t max_batch_records = 1000;
+  const auto is_partition_change = [&records](size_t i) {
+    return std::holds_alternative<protocol::PartitionChangeRecord>(records[i].message);
+  };
+  // The first changes are those of the topics in use, and a short batch gets them to the brokers sooner.
+  for (size_t batch_records = records.size() > max_batch_records ? 100 : max_batch_records;;
+       batch_records = max_batch_records) {
+    size_t end = std::min(batch_records, records.size());
+    while (end < records.size() && !(is_partition_change(end - 1) && is_partition_change(end))) ++end;
+    ErrorCode error = co_await append(epoch, records.first(end));
+    records = records.subspan(end);
+    if (error == ErrorCode::none && !records.empty()) error = co_await await_commit(epoch, quorum_.history().end());
+    if (error != ErrorCode::none) may_miss_leaders_ = true;
+    if (error != ErrorCode::none || records.empty()) co_return error;
+  }
 }
 
 // The controller requests a kraft.version upgrade with a FeatureLevelRecord, but the log stores kraft.version in
@@ -207,7 +229,7 @@ task<ErrorCode> ActiveController::change(int16_t version, WaitUntil until, const
     if (!is_active_) co_return ErrorCode::not_controller;
     epoch = quorum_.epoch();
     error = co_await upgrade_kraft_version(records);
-    if (error == ErrorCode::none && !records.empty()) error = co_await append(epoch, records);
+    if (error == ErrorCode::none && !records.empty()) error = co_await append_in_batches(epoch, records);
     // Another voter takes over, so the sender should repeat its request there.
     if (error != ErrorCode::none && quorum_.voters().size() > 1 && (should_hand_over() || !is_leader_in(epoch)))
       co_return ErrorCode::not_controller;
@@ -292,10 +314,11 @@ void ActiveController::start_periodic_work() {
 
 task<void> ActiveController::fence_expired_brokers() {
   std::optional<int32_t> fenced;
-  const WriteOperation operation = [&fenced](controller::Controller& controller,
-                                             const controller::RequestContext& context) {
+  const WriteOperation operation = [this, &fenced](controller::Controller& controller,
+                                                   const controller::RequestContext& context) {
     auto outcome = controller.fence_one_expired_broker(context.now_ms);
     fenced = outcome.response;
+    if (!fenced && std::exchange(may_miss_leaders_, false)) return controller.elect_missing_leaders();
     return std::move(outcome.records);
   };
   while (co_await change(0, WaitUntil::committed, operation) == ErrorCode::none) {

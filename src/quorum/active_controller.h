@@ -92,7 +92,10 @@ class ActiveController {
   [[nodiscard]] runtime::task<protocol::ErrorCode> write(const MakeBatch& make_batch);
   // The first half of write(): flushes the batch locally and replays it, so that the next operation sees its effect.
   [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, MakeBatch make_batch);
-  [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, const metadata::MetadataRecords& records);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch,
+                                                          std::span<const metadata::MetadataRecord> records);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> append_in_batches(LeaderEpoch epoch,
+                                                                     std::span<const metadata::MetadataRecord> records);
   // The second half of write(): waits until all records below `end` are committed in this epoch.
   [[nodiscard]] runtime::task<protocol::ErrorCode> await_commit(LeaderEpoch epoch, Offset end);
   runtime::task<void> commit_in_background(LeaderEpoch epoch, Offset end);
@@ -121,6 +124,7 @@ class ActiveController {
   std::atomic<std::shared_ptr<const std::vector<int32_t>>> missing_voters_{std::make_shared<std::vector<int32_t>>()};
   std::atomic<bool> is_active_ = false;
   bool has_failed_ = false;
+  bool may_miss_leaders_ = false;  // append_in_batches() may have been cut short, here or on an earlier controller
   std::optional<LeaderEpoch> full_epoch_;
 };
 

@@ -74,9 +74,23 @@ task<BrokerHeartbeatResponse> Lifecycle::send(BrokerHeartbeatRequest request) {
   co_return response;
 }
 
+// A failover of fewer partitions is a single batch of records, in which the order does not matter.
+static std::set<Uuid> topics_in_use(const ReplicaShard& shard) {
+  std::set<Uuid> topics;
+  if (shard.image == nullptr || shard.image->partition_count <= controller::max_topics_in_use) return topics;
+  for (const auto& [key, partition] : shard.awake_partitions) {
+    if (topics.size() == controller::max_topics_in_use / shard.replicas.shards.size()) break;
+    topics.insert(key.topic_id);
+  }
+  return topics;
+}
+
 task<void> Lifecycle::send_periodic_heartbeat() {
-  co_await replicas_.shards.on_all([](const ReplicaShard&) {});  // a broker with a blocked shard is not alive
-  const BrokerHeartbeatResponse response = co_await send(heartbeat());
+  const auto by_shard = co_await replicas_.shards.on_all(&topics_in_use);  // a broker with a blocked shard is not alive
+  BrokerHeartbeatRequest request = heartbeat();
+  for (const std::set<Uuid>& topics : by_shard) std::ranges::copy(topics, std::back_inserter(request.topics_in_use));
+  replicas_.topics_in_use.with([&request](std::vector<Uuid>& topics) { topics = request.topics_in_use; });
+  const BrokerHeartbeatResponse response = co_await send(std::move(request));
   isolated_from_ = response.isolated_from;
   if (std::exchange(last_error_, response.error_code) == response.error_code) co_return;
   if (response.error_code == ErrorCode::stale_broker_epoch)

@@ -16,6 +16,7 @@
 #include "replicas/replication_throttle.h"
 #include "replicas/subscriber.h"
 #include "runtime/environment.h"
+#include "runtime/guarded.h"
 #include "runtime/latest.h"
 #include "runtime/per_shard.h"
 #include "runtime/trusted_clock.h"
@@ -49,7 +50,8 @@ class Replicas {
   // When the node's metadata was last known to be up to date, on the shards' clock. INT64_MAX for a node with its own
   // controller, which is always up to date.
   std::atomic<int64_t> metadata_caught_up_us{INT64_MAX};
-  std::atomic<bool> is_stopping{false};  // shutdown was requested; aborts waits during startup
+  runtime::Guarded<std::vector<Uuid>> topics_in_use;  // as of the last heartbeat
+  std::atomic<bool> is_stopping{false};               // shutdown was requested; aborts waits during startup
 
   // Adds a subscriber, which must outlive the last metadata change. Subscribers are notified in subscription order.
   // Call it before the first image arrives.

@@ -205,7 +205,12 @@ task<Status> NodeQuorum::read_on_shard(std::string cluster_id) {
   options.retention = retention_of(config_.node.quorum);
   options.snapshots = snapshot_policy(config_.node.quorum);
   options.steps = publisher_callbacks();
-  if (config_.node.is_controller) options.controller = controller_options(environment_, config_, cluster_id);
+  if (config_.node.is_controller) {
+    options.controller = controller_options(environment_, config_, cluster_id);
+    options.controller->local_topics_in_use = [this] {
+      return replicas_.topics_in_use.with([](const std::vector<Uuid>& topics) { return topics; });
+    };
+  }
   options.has_peers = !other_controllers(config_.node).empty();
   options.cluster_id = cluster_id;
   options.has_partitions = !replicas_.directories->any_partition_path().empty();
