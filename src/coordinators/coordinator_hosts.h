@@ -65,6 +65,17 @@ class CoordinatorHosts {
     co_return co_await host->submit(std::move(call), std::move(request));
   }
 
+  // Goes through the state of this shard's coordinators in slices. `visit(machine, first)` handles the ids from `first`
+  // on, as far as it likes, and returns the next one if there is any.
+  template <class Visit>
+  [[nodiscard]] runtime::task<void> visit_in_slices(Visit visit) const {
+    std::vector<int32_t> partitions;
+    for (const auto& [partition, host] : local_hosts()) partitions.push_back(partition);
+    for (const int32_t partition : partitions)
+      for (std::optional next = std::string(); next && find(partition) != nullptr; co_await runtime::yield())
+        next = visit(find(partition)->machine(), *std::move(next));
+  }
+
   // --- on any shard ---
   // Calls `work()`, which returns a task<Result>, on the partition's owning shard.
   template <class Work>

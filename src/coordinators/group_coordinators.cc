@@ -350,6 +350,15 @@ task<std::vector<GroupCoordinators::PartialResult>> GroupCoordinators::submit_fo
   co_return completed;
 }
 
+task<void> GroupCoordinators::visit_groups(VisitGroups visit) const {
+  return hosts_.visit_in_slices(
+      [visit = std::move(visit)](const groups::CoordinatorShard& coordinator, std::string first) {
+        const groups::GroupRange range = coordinator.slice_from(std::move(first));
+        visit(coordinator, range);
+        return range.end;
+      });
+}
+
 task<ErrorCode> GroupCoordinators::list(Hosts::PageHandler on_page) {
   return hosts_.list(groups::ListGroupsPageRequest{}, std::move(on_page));
 }

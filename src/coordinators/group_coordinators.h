@@ -68,8 +68,9 @@ class GroupCoordinators final : public replicas::Component {
   // See CoordinatorHosts::list. The caller must filter out unauthorized groups.
   [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::PageHandler on_page);
 
-  // The coordinators on one shard, by partition of __consumer_offsets.
-  [[nodiscard]] const Hosts::HostsByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
+  // Visits all groups of this shard's coordinators, in slices.
+  using VisitGroups = std::function<void(const groups::CoordinatorShard&, const groups::GroupRange&)>;
+  [[nodiscard]] runtime::task<void> visit_groups(VisitGroups visit) const;
 
  private:
   [[nodiscard]] runtime::task<Hosts::Result> verify_and_submit(int32_t partition, groups::Call call,

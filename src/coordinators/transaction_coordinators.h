@@ -52,8 +52,14 @@ class TransactionCoordinators final : public replicas::Component, public Transac
 
   [[nodiscard]] runtime::task<protocol::ErrorCode> verify(TransactionPartition txn_partition) override;
 
-  // The coordinators on one shard, by partition of __transaction_state.
-  [[nodiscard]] const Hosts::HostsByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
+  // Visits the committed state of all transactional ids of this shard's coordinators, in slices.
+  [[nodiscard]] runtime::task<void> visit_transactions(transactions::Coordinator::Visit visit) const {
+    constexpr size_t ids_per_slice = 256;
+    return hosts_.visit_in_slices(
+        [visit = std::move(visit)](const transactions::Coordinator& coordinator, const std::string& first) {
+          return coordinator.for_each(visit, first, ids_per_slice);
+        });
+  }
 
   // What the coordinators of one shard have decided.
   struct Decisions {

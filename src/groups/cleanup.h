@@ -2,7 +2,7 @@
 //
 // An in-flight tombstone uses more memory than the offset it removes, and a single event may remove all of a
 // coordinator's offsets. The work is therefore queued in ShardState::cleanup and resumes whenever an append is
-// committed.
+// committed. A scan that has reached the end of a slice resumes on a timer.
 #pragma once
 
 #include <set>

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 
 #include "base/assert.h"
 #include "base/log.h"
@@ -93,6 +94,8 @@ void on_deadline(EventContext& context, const DeadlineKey& key) {
       return on_sync_timeout(context, key.group);
     case DeadlineKind::expire_offsets:
       return expire_offsets(context);
+    case DeadlineKind::cleanup:
+      return continue_cleanup(context);
   }
 }
 
@@ -255,12 +258,30 @@ static size_t member_count(Group& group) {
   return 0;
 }
 
-GroupStats CoordinatorShard::stats() const {
+static auto within(const auto& by_group, const GroupRange& range) {
+  return std::ranges::subrange(by_group.lower_bound(range.first),
+                               range.end ? by_group.lower_bound(*range.end) : by_group.end());
+}
+
+GroupRange CoordinatorShard::slice_from(std::string first) const {
+  GroupRange range{std::move(first), std::nullopt};
+  const auto shorten = [&range](const auto& by_group) {
+    const auto groups = within(by_group, range);
+    const auto end = std::ranges::next(groups.begin(), groups_per_slice, groups.end());
+    if (end != groups.end()) range.end = end->first;
+  };
+  shorten(state_->groups);
+  shorten(state_->offsets.all());
+  return range;
+}
+
+GroupStats CoordinatorShard::stats(const GroupRange& range) const {
   GroupStats stats;
-  for (const auto& [id, group] : state_->groups) {
+  for (const auto& [id, group] : within(state_->groups, range)) {
     ++stats.groups[{type_name(type_of(*group)), state_name(*group)}];
     stats.members += member_count(*group);
   }
+  if (!range.first.empty()) return stats;
   stats.offsets = state_->offsets.size();
   stats.rebalances = state_->rebalances;
   stats.committed_offsets = state_->committed_offsets;
@@ -269,13 +290,15 @@ GroupStats CoordinatorShard::stats() const {
   return stats;
 }
 
-void CoordinatorShard::for_each_group(const std::function<void(const std::string&, size_t)>& visit) const {
-  for (const auto& [id, group] : state_->groups) visit(id, member_count(*group));
+void CoordinatorShard::for_each_group(const std::function<void(const std::string&, size_t)>& visit,
+                                      const GroupRange& range) const {
+  for (const auto& [id, group] : within(state_->groups, range)) visit(id, member_count(*group));
 }
 
 void CoordinatorShard::for_each_offset(
-    const std::function<void(const std::string&, const std::string&, int32_t, const CommittedOffset&)>& visit) const {
-  for (const auto& [group, topics] : state_->offsets.all()) {
+    const std::function<void(const std::string&, const std::string&, int32_t, const CommittedOffset&)>& visit,
+    const GroupRange& range) const {
+  for (const auto& [group, topics] : within(state_->offsets.all(), range)) {
     for (const auto& [topic, partitions] : topics) {
       const TopicOffsetFilter filter(*state_, topic);
       for (const auto& [partition, entry] : partitions) {

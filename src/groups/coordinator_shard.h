@@ -91,11 +91,16 @@ class CoordinatorShard {
   [[nodiscard]] std::optional<int64_t> next_deadline() const;
   Output tick(int64_t now_ms);
 
-  [[nodiscard]] GroupStats stats() const;
-  void for_each_group(const std::function<void(const std::string& group, size_t members)>& visit) const;
+  // The range from `first` with as many groups as one event loop iteration should visit.
+  [[nodiscard]] GroupRange slice_from(std::string first) const;
+  // Only the first range has the figures that concern all groups.
+  [[nodiscard]] GroupStats stats(const GroupRange& range = {}) const;
+  void for_each_group(const std::function<void(const std::string& group, size_t members)>& visit,
+                      const GroupRange& range = {}) const;
   // Visits every committed offset.
   void for_each_offset(const std::function<void(const std::string& group, const std::string& topic, int32_t partition,
-                                                const CommittedOffset& offset)>& visit) const;
+                                                const CommittedOffset& offset)>& visit,
+                       const GroupRange& range = {}) const;
   // The state that a restart would restore, as text in a fixed order, for comparison in tests and the simulator. Call
   // it only when no append is in flight. A rebalancing group appears without details, because its stored state is no
   // longer in memory.

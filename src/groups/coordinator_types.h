@@ -259,6 +259,12 @@ using SurvivingEnds = std::map<std::pair<std::string, int32_t>, int64_t>;
 enum class GroupType : uint8_t { classic, consumer, share, streams };
 enum class ClassicState : uint8_t { empty, preparing_rebalance, completing_rebalance, stable, dead };
 
+// The groups whose ids are from `first` up to, and without, `end`.
+struct GroupRange {
+  std::string first;
+  std::optional<std::string> end;
+};
+
 struct GroupStats {
   // Number of groups by type and state, using the names that ListGroups reports.
   std::map<std::pair<std::string_view, std::string_view>, uint64_t> groups;

@@ -18,6 +18,7 @@ enum class DeadlineKind : uint8_t {
   rejoin,          // classic protocol member of a consumer group: JoinGroup is due
   resync,          // classic protocol member of a consumer group: SyncGroup is due
   expire_offsets,  // periodic offset expiration for the whole shard
+  cleanup,         // the next slice of a scan; see cleanup.h
 };
 
 struct DeadlineKey {

@@ -67,6 +67,9 @@ struct InFlightAppend {
   bool is_timed_out = false;  // the append was not committed in time
 };
 
+// How many groups a scan of all of them visits in one event loop iteration.
+inline constexpr int groups_per_slice = 64;
+
 // Pending tombstone writes; see cleanup.h.
 struct Cleanup {
   struct Deletion {  // a DeleteGroups request
@@ -77,7 +80,8 @@ struct Cleanup {
   std::deque<Deletion> deletions;
   std::optional<std::string> partially_deleted_group;
   std::multimap<std::string, Uuid> deleted_topics;
-  std::string deleted_topics_cursor;         // next group to scan for offsets of deleted topics
+  std::string deleted_topics_cursor;  // next group to scan for offsets of deleted topics
+  int64_t deleted_topics_slice = groups_per_slice;
   std::optional<std::string> expiry_cursor;  // next group to scan, if an expiration pass is in progress
 };
 

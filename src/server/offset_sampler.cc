@@ -80,22 +80,17 @@ task<std::vector<OffsetSample::Log>> sample_shard_logs(const replicas::ReplicaSh
 
 task<ShardSample> sample_shard(const broker::Broker& broker, broker::ApiShard& shard, size_t free_bytes) {
   ShardSample found;
-  const auto& hosts = broker.groups.hosts_of(shard.shard);
-  std::vector<int32_t> coordinators;
-  for (const auto& [partition, host] : hosts) coordinators.push_back(partition);
-  for (const int32_t partition : coordinators) {
-    const auto host = hosts.find(partition);
-    if (host == hosts.end()) continue;
-    const groups::CoordinatorShard& coordinator = host->second->machine();
-    coordinator.for_each_offset([&](const std::string& group, const std::string& topic, int32_t index,
-                                    const groups::CommittedOffset& committed) {
-      if (committed.offset >= 0) add_commit(found.part, free_bytes, group, topic, {index, committed.offset});
-    });
-    const groups::GroupStats stats = coordinator.stats();
-    for (const auto& [kind, count] : stats.groups)
-      found.has_share_groups |= kind.first == client::share_group_type && count > 0;
-    co_await runtime::yield();
-  }
+  const auto add_offset = [&](const std::string& group, const std::string& topic, int32_t index,
+                              const groups::CommittedOffset& committed) {
+    if (committed.offset >= 0) add_commit(found.part, free_bytes, group, topic, {index, committed.offset});
+  };
+  co_await broker.groups.visit_groups(
+      [&](const groups::CoordinatorShard& coordinator, const groups::GroupRange& range) {
+        coordinator.for_each_offset(add_offset, range);
+        const groups::GroupStats stats = coordinator.stats(range);
+        for (const auto& [kind, count] : stats.groups)
+          found.has_share_groups |= kind.first == client::share_group_type && count > 0;
+      });
   const auto read_latencies = [](const LatencyHistogram& histogram, OffsetSample::Latencies& counts) {
     for (size_t i = 0; i < counts.size(); ++i) counts[i] = histogram.bucket(static_cast<int>(i));
   };

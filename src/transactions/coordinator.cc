@@ -15,6 +15,7 @@ constexpr int64_t retry_interval_ms = 500;  // after a failed append
 // Records and markers use several times as much memory as the transaction state, so expiration and timeout aborts
 // proceed in small batches.
 constexpr size_t tombstone_batch_bytes = 64 << 10;
+constexpr int scanned_ids_per_slice = 1000;
 constexpr size_t max_aborting_partitions = 1000;
 constexpr int64_t abort_backoff_ms = 100;
 
@@ -117,8 +118,9 @@ Output Coordinator::finish_loading(int64_t now_ms) {
 std::optional<std::vector<ProducerId>> Coordinator::committing_producers() const {
   if (status_ != Status::running || uncommitted_load_id_ != 0) return std::nullopt;
   std::vector<ProducerId> producers;
-  for (const auto& [id, entry] : entries_)
-    if (entry.current.state == TransactionState::prepare_commit && !entry.pending_markers.empty())
+  for (const std::string& id : unfinished_)
+    if (const Entry& entry = entries_.at(id);
+        entry.current.state == TransactionState::prepare_commit && !entry.pending_markers.empty())
       producers.push_back(entry.current.producer.id);
   return producers;
 }
@@ -131,6 +133,7 @@ Output Coordinator::unload() {
     reject_deferred(context, entry, ErrorCode::not_coordinator);
   }
   entries_.clear();
+  unfinished_.clear();
   in_flight_.clear();
   completion_retries_.clear();
   deferred_deadlines_.clear();
@@ -292,6 +295,10 @@ void Coordinator::complete_transition(StepContext& context, const std::string& t
 // record is committed, so that a new coordinator cannot reach a different outcome (KIP-98).
 void Coordinator::start_background_work(StepContext& context, const std::string& transactional_id, Entry& entry) {
   const Transaction& current = entry.current;
+  if (current.state == TransactionState::ongoing || current.is_prepared())
+    unfinished_.insert(transactional_id);
+  else
+    unfinished_.erase(transactional_id);
   if (current.state == TransactionState::ongoing && !abort_at_ms_)
     abort_at_ms_ = context.now_ms + config_.abort_interval_ms;
   if (!current.is_prepared()) return;
@@ -313,12 +320,13 @@ Output Coordinator::on_committed(AppendId id, int64_t now_ms) {
   const auto committed = in_flight_.extract(id);
   if (!committed.empty())
     for (const std::string& transactional_id : committed.mapped()) complete_transition(context, transactional_id);
-  if (id == expiration_append_id_ && !committed.empty()) expire_idle(context, committed.mapped().back());
+  if (id == expiration_append_id_ && !committed.empty() && expiry_cursor_) expire_idle(context);
   return std::move(context.output);
 }
 
 Output Coordinator::on_append_failed(AppendId first, ErrorCode error, int64_t now_ms) {
   StepContext context{no_call, now_ms};
+  if (expiration_append_id_ >= first) expiry_cursor_.reset();
   for (auto it = in_flight_.lower_bound(first); it != in_flight_.end(); it = in_flight_.erase(it)) {
     for (const std::string& transactional_id : it->second) {
       Entry& entry = *find(transactional_id);
@@ -377,7 +385,7 @@ Output Coordinator::tick(int64_t now_ms) {
   if (abort_at_ms_ && *abort_at_ms_ <= now_ms) abort_timed_out(context);
   if (expire_at_ms_ && *expire_at_ms_ <= now_ms) {
     expire_at_ms_ = now_ms + config_.expiration_interval_ms;
-    if (!in_flight_.contains(expiration_append_id_)) expire_idle(context, "");
+    if (!in_flight_.contains(expiration_append_id_)) expire_idle(context);
   }
   for (; !deferred_deadlines_.empty() && deferred_deadlines_.front().first <= now_ms; deferred_deadlines_.pop_front())
     if (Entry* entry = find(deferred_deadlines_.front().second))
@@ -396,7 +404,8 @@ Output Coordinator::tick(int64_t now_ms) {
 void Coordinator::abort_timed_out(StepContext& context) {
   abort_at_ms_.reset();
   size_t partitions = 0;
-  for (auto& [id, entry] : entries_) {
+  for (const std::string& id : unfinished_) {
+    Entry& entry = entries_.at(id);
     if (entry.current.state != TransactionState::ongoing) continue;
     abort_at_ms_ = context.now_ms + config_.abort_interval_ms;
     if (entry.pending || entry.current.start_ms + entry.current.timeout_ms >= context.now_ms) continue;
@@ -412,10 +421,12 @@ void Coordinator::abort_timed_out(StepContext& context) {
   }
 }
 
-void Coordinator::expire_idle(StepContext& context, const std::string& after) {
+void Coordinator::expire_idle(StepContext& context) {
   Append* batch = nullptr;
   size_t bytes = 0;
-  for (auto next = entries_.upper_bound(after); next != entries_.end() && bytes < tombstone_batch_bytes; ++next) {
+  auto next = entries_.lower_bound(expiry_cursor_.value_or(""));
+  const auto end = std::ranges::next(next, scanned_ids_per_slice, entries_.end());
+  for (; next != end && bytes < tombstone_batch_bytes; ++next) {
     auto& [id, entry] = *next;
     const bool is_idle = !entry.is_busy() && entry.current.state != TransactionState::ongoing &&
                          entry.current.updated_ms <= context.now_ms - config_.expiration_ms;
@@ -427,12 +438,16 @@ void Coordinator::expire_idle(StepContext& context, const std::string& after) {
     entry.pending = PendingTransition{.id = batch->id, .next = std::nullopt};
     in_flight_[batch->id].push_back(id);
   }
+  expiry_cursor_ = next == entries_.end() ? std::nullopt : std::optional(next->first);
+  if (expiry_cursor_ && batch == nullptr) expire_at_ms_ = context.now_ms + 1;
 }
 
-void Coordinator::for_each(
-    const std::function<void(const std::string& transactional_id, const Transaction&)>& visit) const {
-  for (const auto& [id, entry] : entries_)
-    if (entry.is_committed()) visit(id, entry.current);
+std::optional<std::string> Coordinator::for_each(const Visit& visit, const std::string& first, size_t count) const {
+  for (auto next = entries_.lower_bound(first); next != entries_.end(); ++next, --count) {
+    if (count == 0) return next->first;
+    if (next->second.is_committed()) visit(next->first, next->second.current);
+  }
+  return std::nullopt;
 }
 
 }  // namespace moldau::transactions

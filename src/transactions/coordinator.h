@@ -150,8 +150,9 @@ class Coordinator {
   [[nodiscard]] std::optional<int64_t> next_deadline() const;
   Output tick(int64_t now_ms);
 
-  // Visits the committed state of every transactional id.
-  void for_each(const std::function<void(const std::string& transactional_id, const Transaction&)>& visit) const;
+  // Visits the committed state of up to `count` transactional ids from `first` on. Returns the next id, if any.
+  using Visit = std::function<void(const std::string& transactional_id, const Transaction&)>;
+  std::optional<std::string> for_each(const Visit& visit, const std::string& first = "", size_t count = SIZE_MAX) const;
   // The producers whose transaction is decided to commit, and still needs markers. Null while that is not known, which
   // is until all loaded records are committed.
   [[nodiscard]] std::optional<std::vector<ProducerId>> committing_producers() const;
@@ -196,9 +197,9 @@ class Coordinator {
   void complete_transition(StepContext& context, const std::string& transactional_id);
   void start_background_work(StepContext& context, const std::string& transactional_id, Entry& entry);
   void abort_timed_out(StepContext& context);
-  // Appends one batch of tombstones for expired transactional ids that sort after `after`. Committing that batch
-  // triggers the next batch.
-  void expire_idle(StepContext& context, const std::string& after);
+  // Scans a slice of the transactional ids from `expiry_cursor_` on, and appends the tombstones of the expired ones.
+  // The next slice follows when those are committed.
+  void expire_idle(StepContext& context);
   [[nodiscard]] int8_t version() const;
 
   TransactionsConfig config_;
@@ -208,6 +209,8 @@ class Coordinator {
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<AppendId, std::vector<std::string>> in_flight_;  // the transactional ids of each append
   std::set<std::string> completion_retries_;                // transactional ids whose completion record must be retried
+  std::set<std::string> unfinished_;          // transactional ids whose transaction is ongoing or prepared
+  std::optional<std::string> expiry_cursor_;  // set during a scan
   AppendId last_append_id_ = 0;
   AppendId expiration_append_id_ = 0;
   AppendId uncommitted_load_id_ = 0;  // the append id assigned to the loaded records above the high watermark

@@ -316,6 +316,17 @@ TEST(Coordinator, expires_long_ids_in_small_batches) {
   EXPECT_THAT(std::get<ListResult>(world.responses.at(world.send(ListTransactions{}))).transactions, SizeIs(0));
 }
 
+TEST(Coordinator, expires_an_id_that_follows_many_active_ones) {
+  World world({.expiration_ms = 10'000'000, .expiration_interval_ms = 1'000'000});
+  world.init("last");
+  world.advance_ms(9'500'000);
+  for (int i = 0; i < 2500; ++i) world.init(std::to_string(i));
+  world.advance_ms(1'000'000);
+  for (int slice = 0; slice < 3; ++slice) world.advance_ms(1);
+  ASSERT_THAT(world.in_flight, SizeIs(1));
+  EXPECT_THAT(world.in_flight[0].records, SizeIs(1));
+}
+
 TEST(Coordinator, aborts_large_transactions_one_at_a_time) {
   World world;
   Partitions many;

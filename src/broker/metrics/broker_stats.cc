@@ -87,15 +87,7 @@ task<void> add_sent_bytes(const ApiShard& shard, BrokerStats& stats) {
     }
 }
 
-template <class Hosts>
-std::vector<int32_t> partitions_of(const Hosts& hosts) {
-  std::vector<int32_t> partitions;
-  for (const auto& [partition, host] : hosts) partitions.push_back(partition);
-  return partitions;
-}
-
-task<void> collect_groups(const Broker& broker, const runtime::Shard& shard, ShardStats& stats) {
-  const auto& hosts = broker.groups.hosts_of(shard);
+task<void> collect_groups(const Broker& broker, ShardStats& stats) {
   // Limit the memory used by group metrics. Each committed offset produces five samples, which are copied several times
   // during rendering.
   size_t remaining_bytes = broker.replicas.environment.memory_limit_bytes() / 8 / broker.shards.size();
@@ -104,38 +96,37 @@ task<void> collect_groups(const Broker& broker, const runtime::Shard& shard, Sha
     stats.omitted_group_series += bytes > remaining_bytes ? 1 : 0;
     return bytes <= remaining_bytes && (remaining_bytes -= bytes, true);
   };
-  for (const int32_t partition : partitions_of(hosts)) {
-    const auto host = hosts.find(partition);
-    if (host == hosts.end()) continue;
-    const groups::CoordinatorShard& coordinator = host->second->machine();
-    coordinator.for_each_offset([&](const std::string& group, const std::string& topic, int32_t index,
-                                    const groups::CommittedOffset& committed) {
-      if (committed.offset >= 0 && fits(group.size() + topic.size(), 5))
-        stats.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
-    });
-    coordinator.for_each_group([&](const std::string& group, size_t members) {
-      if (fits(group.size(), 2)) stats.members.emplace_back(group, members);
-    });
-    accumulate_group_stats(stats.groups, coordinator.stats());
-    co_await runtime::yield();
-  }
+  const auto add_offset = [&](const std::string& group, const std::string& topic, int32_t index,
+                              const groups::CommittedOffset& committed) {
+    if (committed.offset >= 0 && fits(group.size() + topic.size(), 5))
+      stats.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
+  };
+  const auto add_group = [&](const std::string& group, size_t members) {
+    if (fits(group.size(), 2)) stats.members.emplace_back(group, members);
+  };
+  co_await broker.groups.visit_groups(
+      [&](const groups::CoordinatorShard& coordinator, const groups::GroupRange& range) {
+        coordinator.for_each_offset(add_offset, range);
+        coordinator.for_each_group(add_group, range);
+        accumulate_group_stats(stats.groups, coordinator.stats(range));
+      });
 }
 
-void collect_transactions(const Broker& broker, const runtime::Shard& shard, TransactionStats& stats) {
-  for (const auto& [index, host] : broker.transactions.hosts_of(shard))
-    host->machine().for_each([&](const std::string&, const transactions::Transaction& transaction) {
-      ++stats.by_state[transaction.state];
-      if (transaction.state == transactions::TransactionState::ongoing)
-        stats.oldest_start_ms = std::min(stats.oldest_start_ms, transaction.start_ms);
-    });
+task<void> collect_transactions(const Broker& broker, TransactionStats& stats) {
+  return broker.transactions.visit_transactions(
+      [&stats](const std::string&, const transactions::Transaction& transaction) {
+        ++stats.by_state[transaction.state];
+        if (transaction.state == transactions::TransactionState::ongoing)
+          stats.oldest_start_ms = std::min(stats.oldest_start_ms, transaction.start_ms);
+      });
 }
 
 task<ShardStats> collect_shard_stats(const Broker& broker, const metadata::MetadataImagePtr& image,
                                      const replicas::ReplicaShard& shard) {
   ShardStats stats;
   co_await collect_logs(image, shard, stats);
-  co_await collect_groups(broker, shard.shard, stats);
-  collect_transactions(broker, shard.shard, stats.transactions);
+  co_await collect_groups(broker, stats);
+  co_await collect_transactions(broker, stats.transactions);
   co_return stats;
 }
 

@@ -2,6 +2,7 @@
 // left.
 
 #include "base/log.h"
+#include "base/work_meter.h"
 #include "groups/cleanup.h"
 #include "groups/group_kinds.h"
 #include "groups/offsets/added_partitions.h"
@@ -88,9 +89,14 @@ bool expire_group(EventContext& context, const Group& group, Tombstones& tombsto
   return true;
 }
 
-// Adds tombstones for the offsets of deleted topics. Returns false if the limit on in-flight tombstones was reached
-// before all groups were scanned.
-bool add_deleted_topic_tombstones(ShardState& shard, Tombstones& tombstones) {
+void continue_soon(EventContext& context) {
+  context.shard.deadlines.set_if_absent({DeadlineKind::cleanup, "", ""}, context.now_ms + 1);
+}
+
+// Adds tombstones for the offsets of deleted topics. Returns false if the limit on in-flight tombstones or the end of a
+// slice was reached before all groups were scanned.
+bool add_deleted_topic_tombstones(EventContext& context, Tombstones& tombstones) {
+  ShardState& shard = context.shard;
   // Delete pending transactional offsets first. Otherwise a transaction could commit such an offset to a group that has
   // already been scanned, and the offset would never get a tombstone.
   if (shard.cleanup.deleted_topics_cursor.empty())
@@ -98,8 +104,14 @@ bool add_deleted_topic_tombstones(ShardState& shard, Tombstones& tombstones) {
       for (const auto& [key, offset] : offsets)
         if (belongs_to_deleted_topic(shard, key.topic, offset) && !tombstones.add(key)) return false;
   const auto& groups = shard.offsets.all();
+  int64_t visited = 0;
   for (auto group = groups.lower_bound(shard.cleanup.deleted_topics_cursor); group != groups.end(); ++group) {
     shard.cleanup.deleted_topics_cursor = group->first;
+    ++work_steps;
+    if (++visited > shard.cleanup.deleted_topics_slice) {
+      continue_soon(context);
+      return false;
+    }
     for (const auto& [topic, partitions] : group->second) {
       if (!shard.cleanup.deleted_topics.contains(topic)) continue;
       for (const auto& [partition, entry] : partitions)
@@ -129,14 +141,21 @@ void continue_expiry(EventContext& context, Tombstones& tombstones) {
   if (!cursor || tombstones.is_full()) return;
   const auto& groups = context.shard.groups;
   auto next = groups.lower_bound(*cursor);
-  while (next != groups.end() && expire_group(context, *next->second, tombstones)) ++next;
+  const auto end = std::ranges::next(next, groups_per_slice, groups.end());
+  for (; next != end && expire_group(context, *next->second, tombstones); ++next) ++work_steps;
+  if (next == end && end != groups.end()) continue_soon(context);
   cursor = next == groups.end() ? std::nullopt : std::optional(next->first);
   tombstones.flush();
 }
 
 void delete_topics(EventContext& context, std::span<const DeletedTopic> topics) {
-  for (const DeletedTopic& topic : topics) context.shard.cleanup.deleted_topics.emplace(topic.name, topic.topic_id);
-  context.shard.cleanup.deleted_topics_cursor.clear();
+  Cleanup& cleanup = context.shard.cleanup;
+  // The scan starts over, so it takes longer steps each time. Frequent deletions would otherwise keep it from ending.
+  cleanup.deleted_topics_slice = cleanup.deleted_topics.empty()
+                                     ? groups_per_slice
+                                     : std::min<int64_t>(2 * cleanup.deleted_topics_slice, INT32_MAX);
+  for (const DeletedTopic& topic : topics) cleanup.deleted_topics.emplace(topic.name, topic.topic_id);
+  cleanup.deleted_topics_cursor.clear();
   continue_cleanup(context);
 }
 
@@ -144,7 +163,7 @@ void continue_deleting_topics(EventContext& context, Tombstones& tombstones) {
   if (context.shard.cleanup.deleted_topics.empty() || tombstones.is_full()) return;
   // Keep the list of deleted topics until no tombstones are in flight: if an append fails, its tombstones must be
   // written again.
-  if (add_deleted_topic_tombstones(context.shard, tombstones) && tombstones.is_idle())
+  if (add_deleted_topic_tombstones(context, tombstones) && tombstones.is_idle())
     context.shard.cleanup.deleted_topics.clear();
   tombstones.flush();
 }

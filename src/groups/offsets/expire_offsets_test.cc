@@ -97,6 +97,32 @@ TEST(OffsetExpiry, next_expiry_pass_deletes_an_empty_group_without_offsets) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
+TEST(Scans, reach_every_group_although_they_go_in_slices) {
+  constexpr size_t groups = 1000;
+  TestWorld world(one_day());
+  for (size_t i = 0; i < groups; ++i) {
+    Member member{world};
+    member.group = std::to_string(i);
+    member.commit(i % 300 == 0 ? "deleted" : "t", 0, 1);
+  }
+  size_t slices = 0;
+  size_t offsets = 0;
+  for (std::optional next = std::string(); next; ++slices) {
+    const GroupRange range = world.shard().slice_from(*next);
+    world.shard().for_each_offset([&offsets](const auto&...) { ++offsets; }, range);
+    next = range.end;
+  }
+  EXPECT_GT(slices, 10U);
+  EXPECT_EQ(offsets, groups);
+
+  const std::vector<DeletedTopic> deleted = {{"deleted", {1, 1}}};
+  world.handle_output(world.shard().on_topics_deleted(deleted, world.now_ms));
+  world.advance(1000);
+  EXPECT_EQ(world.shard().stats().offsets, groups - 4);
+  world.advance(day_ms + 11 * minute_ms);
+  EXPECT_EQ(world.shard().durable_state(), "");
+}
+
 TEST(TopicDeletion, removes_the_topic_offsets_from_every_group) {
   TestWorld world;
   Member a{world}, b{world};

@@ -46,6 +46,12 @@ task<void> for_each_log(ReplicaShard& shard, Filter needs_work, Work work) {
   }
 }
 
+task<void> expire_producers(storage::Log& log) {
+  constexpr size_t producers_per_slice = 1000;
+  std::optional next = ProducerId(INT64_MIN);
+  while ((next = log.expire_producers(*next, producers_per_slice))) co_await runtime::yield();
+}
+
 task<void> delete_old_segments(storage::Log& log) {
   const auto deleted = co_await log.delete_old_segments();
   if (!deleted)
@@ -90,12 +96,8 @@ void Maintenance::start_partition_jobs(ReplicaShard& shard) {
       shard.sleep_ms < 0 ? sleep_interval_ms : std::clamp<int64_t>(shard.sleep_ms, 50, sleep_interval_ms);
   work.every(idle_check_ms, [&shard, &work] { return put_idle_partitions_to_sleep(shard, work.stop_token()); });
   work.every(sleep_interval_ms, [&shard, &work] { return wake_due_partitions(shard, work.stop_token()); });
-  work.every(logs.producer_id_expiration_check_interval_ms, [&shard] {
-    return for_each_log(shard, any_log, [](storage::Log& log) {
-      log.expire_producers();
-      return runtime::ready();
-    });
-  });
+  work.every(logs.producer_id_expiration_check_interval_ms,
+             [&shard] { return for_each_log(shard, any_log, expire_producers); });
 }
 
 void Maintenance::start_directory_jobs() {

@@ -188,7 +188,9 @@ class Log {
 
   // --- producers ---
   runtime::task<log_result<>> take_producer_snapshot();
-  void expire_producers() { state_.producers.expire(state_.options.expiry_now_ms()); }
+  std::optional<ProducerId> expire_producers(ProducerId first = ProducerId(INT64_MIN), size_t count = SIZE_MAX) {
+    return state_.producers.expire(state_.options.expiry_now_ms(), first, count);
+  }
   [[nodiscard]] std::vector<ActiveProducer> active_producers() const;
   [[nodiscard]] const ProducerState& producers() const { return state_.producers; }
 

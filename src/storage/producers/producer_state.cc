@@ -143,11 +143,15 @@ void ProducerState::mark_seen_since(Offset since, int64_t now_ms) {
     if (entry.last_data_offset() >= since) entry.last_seen_ms = now_ms;
 }
 
-void ProducerState::expire(int64_t now_ms) {
-  std::erase_if(producers_, [&](const auto& entry) { return is_expired(entry.second, now_ms); });
+std::optional<ProducerId> ProducerState::expire(int64_t now_ms, ProducerId first, size_t count) {
+  for (auto next = producers_.lower_bound(first); next != producers_.end(); --count) {
+    if (count == 0) return next->first;
+    next = is_expired(next->second, now_ms) ? producers_.erase(next) : std::next(next);
+  }
   std::erase_if(verifications_, [&](const auto& entry) {
     return now_ms - entry.second.started_ms >= config_.producer_id_expiration_ms;
   });
+  return std::nullopt;
 }
 
 void ProducerState::clear(Offset offset) {

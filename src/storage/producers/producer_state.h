@@ -61,8 +61,9 @@ class ProducerState {
 
   // Sets the last-seen time to `now_ms` for producers that wrote at or after offset `since`.
   void mark_seen_since(Offset since, int64_t now_ms);
-  // Removes producers that have been idle for producer.id.expiration.ms and have no open transaction.
-  void expire(int64_t now_ms);
+  // Removes producers that have been idle for producer.id.expiration.ms and have no open transaction. Looks at up to
+  // `count` producers from `first` on, and returns the next one, if any.
+  std::optional<ProducerId> expire(int64_t now_ms, ProducerId first = ProducerId(INT64_MIN), size_t count = SIZE_MAX);
   // Removes all producers and transactions, and sets the end offset to `offset`.
   void clear(Offset offset);
   // Loads an entry from a snapshot.

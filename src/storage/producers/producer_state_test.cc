@@ -115,6 +115,15 @@ TEST(ProducerState, expires_idle_producers_without_open_transaction) {
   EXPECT_EQ(state.producer_count(), 1U);
 }
 
+TEST(ProducerState, expires_producers_in_slices) {
+  ProducerState state{ProducerStateConfig{.producer_id_expiration_ms = 100}};
+  for (int64_t id = 0; id < 3; ++id) state.load(ProducerId(id), {});
+  EXPECT_EQ(state.expire(99999, ProducerId(0), 2), ProducerId(2));
+  EXPECT_EQ(state.producer_count(), 1U);
+  EXPECT_EQ(state.expire(99999, ProducerId(2), 2), std::nullopt);
+  EXPECT_EQ(state.producer_count(), 0U);
+}
+
 TEST(ProducerSnapshot, round_trips_and_detects_every_bit_flip) {
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 3, 0, 2, Offset(5), true));
