@@ -91,9 +91,14 @@ Housekeeper::Removals Housekeeper::plan_removals(const std::function<bool(const 
       const bool is_deleted =
           image->find_topic(partition.topic_id) == nullptr && (is_purge || has_long_been_absent(partition));
       std::vector<RemoteSegmentPtr> segments;
-      for (const auto& [id, entry] : log.entries())
-        if ((is_deleted || entry.state == SegmentState::deletion_started) && !is_needed(*entry.segment))
-          segments.push_back(entry.segment);
+      if (is_deleted) {
+        for (const auto& [id, entry] : log.entries()) segments.push_back(entry.segment);
+      } else {
+        for (const Uuid& id : log.unreadable())
+          if (const RemoteLog::Entry& entry = log.entries().at(id); entry.state == SegmentState::deletion_started)
+            segments.push_back(entry.segment);
+      }
+      std::erase_if(segments, [&](const RemoteSegmentPtr& segment) { return is_needed(*segment); });
       if (is_deleted && segments.size() == log.entries().size())
         removals.partitions.emplace_back(partition, log.topic());
       else if (!is_deleted && !segments.empty())

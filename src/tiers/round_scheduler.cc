@@ -66,7 +66,10 @@ task<void> RoundScheduler::run_rounds(Entry& entry) {
   entry.is_running = true;
   TieredReplica::Outcome outcome = TieredReplica::Outcome::has_more_work;
   while (outcome == TieredReplica::Outcome::has_more_work) {
-    co_await runtime::yield();
+    {  // Many partitions are due together, but only one starts in an event loop iteration.
+      const runtime::Mutex::Guard lock = co_await start_mutex_.lock();
+      co_await runtime::yield();
+    }
     outcome = co_await entry.replica.run_round();
   }
   entry.failures = outcome == TieredReplica::Outcome::failed ? std::min(entry.failures + 1, 10) : 0;

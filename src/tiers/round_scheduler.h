@@ -37,6 +37,7 @@ class RoundScheduler {
 
   TieringServices& services_;
   std::map<PartitionId, Entry> entries_;
+  runtime::Mutex start_mutex_;
   runtime::Scope rounds_;
 };
 

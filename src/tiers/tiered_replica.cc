@@ -79,12 +79,10 @@ task<TieredReplica::Outcome> TieredReplica::run_round() {
 void TieredReplica::update_status() {
   const auto log = remote();
   if (!view_.is_leader || !log) return status_.reset();
-  TieringStatus status{.topic = view_.topic, .partition = partition_.index};
-  for (const auto& [id, entry] : (*log)->entries()) {
-    if (entry.state != SegmentState::copied) continue;
-    status.remote_bytes += entry.segment->size_bytes;
-    ++status.remote_segments;
-  }
+  TieringStatus status{.topic = view_.topic,
+                       .partition = partition_.index,
+                       .remote_bytes = (*log)->copied_bytes(),
+                       .remote_segments = (*log)->copied_count()};
   const std::vector<LocalSegment> due = plan_uploads(view_, **log);
   for (const LocalSegment& segment : due) status.upload_lag_bytes += segment.size_bytes;
   const Offset oldest = due.empty() ? no_offset : due.front().offsets.from;

@@ -1,5 +1,6 @@
 // Retention, and the deletion of remote segments, local segments and orphaned objects.
 #include "base/log.h"
+#include "runtime/slices.h"
 #include "storage/log/log_tiering.h"
 #include "tiers/bucket/segment_objects.h"
 #include "tiers/housekeeper.h"
@@ -144,15 +145,24 @@ task<log_result<>> TieredReplica::sweep_orphans() {
                      static_cast<int64_t>(context_.environment().random() % static_cast<uint64_t>(interval_us / 4));
   if (context_.now_us() < *next_sweep_us_) co_return log_result<>{};
   const auto slot = co_await services_.request_slots.acquire();
-  MOLDAU_CO_TRY(const objects::Listing listing,
+  MOLDAU_CO_TRY(objects::Listing listing,
                 to_log_result(co_await context_.store->list(partition_prefix(view_.topic, partition_),
                                                             objects::ListDepth::recursive)));
   MOLDAU_CO_CHECK(co_await services_.metadata.catch_up(partition_));
+  std::vector<objects::ObjectInfo> suspects;
+  runtime::Slices slices;
+  for (objects::ObjectInfo& object : listing.objects) {
+    MOLDAU_CO_TRY(const RemoteLog* current, remote());
+    const auto name = parse_object_key(object.key);
+    if (name && (!current->entries().contains(name->segment_id) || current->unreadable().contains(name->segment_id)))
+      suspects.push_back(std::move(object));
+    co_await slices.next();
+  }
   MOLDAU_CO_TRY(const RemoteLog* before, remote());
   MOLDAU_CO_TRY(std::vector<RemoteSegment> unrecorded,
-                co_await read_manifests(*context_.store, unrecorded_manifests(*before, listing.objects)));
+                co_await read_manifests(*context_.store, unrecorded_manifests(*before, suspects)));
   MOLDAU_CO_TRY(const RemoteLog* log, remote());
-  std::vector<std::string> keys = plan_sweep(view_, *log, listing.objects, unrecorded);
+  std::vector<std::string> keys = plan_sweep(view_, *log, suspects, unrecorded);
   if (!keys.empty()) MOLDAU_CO_CHECK(co_await confirm_leadership());
   // A restore point may need a complete segment, although its record is lost or belongs to another history.
   std::erase_if(unrecorded, [&keys](const RemoteSegment& segment) {

@@ -1,6 +1,7 @@
 #include "tiers/backup/round.h"
 
 #include "replicas/topic_settings.h"
+#include "runtime/slices.h"
 
 namespace moldau::tiers {
 
@@ -142,11 +143,14 @@ task<void> Round::plan() {
   output_ = {.time_ms = output_.time_ms, .image = output_.image};
   planned_.clear();
   check_transaction_coordinators();
-  for (const auto& [name, topic] : output_.image->topics_by_name) {
+  runtime::Slices slices;
+  for (const auto& [name, id] : output_.image->topic_ids) {
+    co_await slices.next();
     if (!replicas::topic_config(context_.replicas.first_shard(), *output_.image, name).backup_enable) continue;
-    for (const metadata::Partition& partition : topic->partitions) {
-      plan_partition(*topic, partition);
-      if (runtime::Shard::current().should_yield()) co_await runtime::yield();
+    const metadata::Topic& topic = *output_.image->find_topic(id);
+    for (const metadata::Partition& partition : topic.partitions) {
+      plan_partition(topic, partition);
+      co_await slices.next(1 + input_.previous.table.find({id, partition.index}).segments.size());
     }
   }
 }

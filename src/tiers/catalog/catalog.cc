@@ -62,16 +62,20 @@ void Catalog::forget(const PartitionId& partition) {
 
 Catalog::TrimPlan Catalog::plan_trim(int64_t max_dead_records, size_t max_repeats) const {
   TrimPlan plan{.first_needed = next_offset_};
-  std::vector<const RemoteLog::Entry*> live;
-  for (const auto& [partition, log] : logs_)
-    for (const auto& [id, entry] : log.entries()) live.push_back(&entry);
-  if (live.empty()) return plan;
-  std::ranges::sort(live, {}, &RemoteLog::Entry::record_offset);
-  plan.first_needed = live.front()->record_offset;
+  int64_t live_records = 0;
+  for (const auto& [partition, log] : logs_) {
+    live_records += 2 * std::ssize(log.entries());
+    if (!log.entries().empty()) plan.first_needed = std::min(plan.first_needed, log.by_record_offset().begin()->first);
+  }
   // The second limit keeps the repeated records a constant share of all writes.
-  const int64_t live_records = 2 * std::ssize(live);
   if (next_offset_ - plan.first_needed - live_records <= std::max(max_dead_records, live_records)) return plan;
-  for (size_t i = 0; i < std::min(live.size(), max_repeats); ++i) plan.repeats.push_back(*live[i]);
+  std::multimap<Offset, const RemoteLog::Entry*> oldest;
+  for (const auto& [partition, log] : logs_)
+    for (const auto& [record_offset, id] : log.by_record_offset()) {
+      oldest.emplace(record_offset, &log.entries().at(id));
+      if (oldest.size() > max_repeats && oldest.extract(std::prev(oldest.end())).key() == record_offset) break;
+    }
+  for (const auto& [record_offset, entry] : oldest) plan.repeats.push_back(*entry);
   return plan;
 }
 

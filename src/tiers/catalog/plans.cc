@@ -1,6 +1,7 @@
 #include "tiers/catalog/plans.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace moldau::tiers {
@@ -9,22 +10,6 @@ namespace {
 
 // A stretch of the log that retention deletes as a whole.
 using Stretch = LocalSegment;
-
-// The whole log in order: remote segments below the local start offset, then local ones. Omits gaps.
-std::vector<Stretch> stretches_of(const ReplicaView& replica, const RemoteLog& remote) {
-  std::vector<Stretch> stretches;
-  const Offset end = replica.local_start;
-  for (const Span& span : remote.spans({replica.log_start, end}, replica.history)) {
-    const RemoteSegment& segment = *span.segment;
-    const OffsetRange offsets{span.from, std::min(span.to, end)};
-    const double share =
-        static_cast<double>(offsets.to - offsets.from) / static_cast<double>(segment.end_offset - segment.base_offset);
-    stretches.push_back({offsets, static_cast<uint64_t>(share * segment.size_bytes), segment.max_timestamp_ms});
-  }
-  for (const LocalSegment& segment : replica.segments)
-    if (segment.offsets.to > replica.log_start) stretches.push_back(segment);
-  return stretches;
-}
 
 bool has_expired(const ReplicaView& replica, int64_t max_timestamp_ms) {
   return replica.policy.retention_ms >= 0 && max_timestamp_ms < replica.now_ms - replica.policy.retention_ms;
@@ -86,29 +71,48 @@ std::vector<LocalSegment> plan_uploads(const ReplicaView& replica, const RemoteL
 Offset plan_log_start(const ReplicaView& replica, const RemoteLog& remote) {
   Offset start = replica.log_start;
   if (!replica.policy.is_tiered) return start;
-  const std::vector<Stretch> stretches = stretches_of(replica, remote);
+  const Offset remote_end = replica.local_start;
+  std::optional<Span> span = remote.first_span(replica.remote_range(), replica.history);
   // A crash can revert the log start offset, and a follower may not have learned it before it was elected.
-  const Offset first_known = stretches.empty() ? replica.local_start : stretches.front().offsets.from;
+  const Offset first_known = span ? span->from : remote_end;
   const auto earliest_epoch = replica.history.epochs.earliest();
   const Offset deleted_end = std::max(remote.deleted_end(), earliest_epoch ? earliest_epoch->start_offset : start);
   start = std::max(start, std::min(first_known, deleted_end));
 
-  int64_t excess_bytes = replica.policy.retention_bytes < 0 ? INT64_MIN / 2 : -replica.policy.retention_bytes;
-  for (const Stretch& stretch : stretches) excess_bytes += static_cast<int64_t>(stretch.size_bytes);
-  for (const Stretch& stretch : stretches) {
+  auto local = replica.segments |
+               std::views::filter([&](const Stretch& segment) { return segment.offsets.to > replica.log_start; });
+  int64_t excess_bytes = INT64_MIN / 2;
+  if (replica.policy.retention_bytes >= 0) {
+    excess_bytes = static_cast<int64_t>(remote.size_bytes(replica.remote_range(), replica.history)) -
+                   replica.policy.retention_bytes;
+    for (const Stretch& stretch : local) excess_bytes += static_cast<int64_t>(stretch.size_bytes);
+  }
+  const auto expire = [&](const Stretch& stretch) {
     const bool is_active = stretch.offsets.from == replica.segments.back().offsets.from;
-    if (is_active || stretch.offsets.to > replica.retention_limit) break;
-    if (std::cmp_less(excess_bytes, stretch.size_bytes) && !has_expired(replica, stretch.max_timestamp_ms)) break;
+    if (is_active || stretch.offsets.to > replica.retention_limit) return false;
+    if (std::cmp_less(excess_bytes, stretch.size_bytes) && !has_expired(replica, stretch.max_timestamp_ms))
+      return false;
     excess_bytes -= static_cast<int64_t>(stretch.size_bytes);
     start = std::max(start, stretch.offsets.to);
-  }
+    return true;
+  };
+  for (; span; span = remote.first_span({span->to, remote_end}, replica.history))
+    if (!expire({{span->from, std::min(span->to, remote_end)},
+                 span->size_below(remote_end),
+                 span->segment->max_timestamp_ms}))
+      return start;
+  for (const Stretch& stretch : local)
+    if (!expire(stretch)) break;
   return start;
 }
 
 std::vector<RemoteSegmentPtr> plan_deletions(const ReplicaView& replica, const RemoteLog& remote) {
-  std::vector<RemoteSegmentPtr> segments;
-  for (const auto& [id, entry] : remote.entries())
-    if (should_delete(replica, remote, entry)) segments.push_back(entry.segment);
+  if (!replica.policy.is_tiered && !replica.policy.deletes_on_disable) return {};
+  std::vector<RemoteSegmentPtr> segments =
+      remote.beginning_outside(replica.policy.is_tiered ? replica.remote_range() : OffsetRange{});
+  for (const Uuid& id : remote.unreadable()) segments.push_back(remote.entries().at(id).segment);
+  std::erase_if(segments,
+                [&](const auto& segment) { return !should_delete(replica, remote, remote.entries().at(segment->id)); });
   std::ranges::sort(segments, {}, [](const auto& segment) { return std::pair(segment->base_offset, segment->id); });
   return segments;
 }

@@ -2,15 +2,54 @@
 
 #include <algorithm>
 
+#include "base/work_meter.h"
+
 namespace moldau::tiers {
+
+uint64_t Span::size_below(Offset end) const {
+  const auto offsets = static_cast<double>(segment->end_offset - segment->base_offset);
+  return static_cast<uint64_t>(static_cast<double>(std::min(to, end) - from) / offsets * segment->size_bytes);
+}
+
+template <class Change>
+void RemoteLog::update(Entry& entry, Change change) {
+  const Entry before = entry;
+  change();
+  const RemoteSegment& segment = *entry.segment;
+  const int copied = (entry.state == SegmentState::copied) - (before.state == SegmentState::copied);
+  copied_count_ += static_cast<uint64_t>(copied);
+  copied_bytes_ += static_cast<uint64_t>(copied) * segment.size_bytes;
+  if (entry.is_readable() != before.is_readable()) set_readable(entry.segment, entry.is_readable());
+  const bool exists = entry.state != SegmentState::deleted;
+  if (exists && !entry.is_readable())
+    unreadable_.insert(segment.id);
+  else
+    unreadable_.erase(segment.id);
+  by_record_offset_.erase({before.record_offset, segment.id});
+  if (exists) by_record_offset_.emplace(entry.record_offset, segment.id);
+  ++version_;
+}
+
+void RemoteLog::set_readable(const RemoteSegmentPtr& segment, bool is_readable) {
+  auto next = std::ranges::lower_bound(
+      ordered_, std::pair(segment->base_offset, segment->id), {},
+      [](const Ordered& entry) { return std::pair(entry.segment->base_offset, entry.segment->id); });
+  next = is_readable ? ordered_.insert(next, {segment, no_offset}) : ordered_.erase(next);
+  for (; next != ordered_.end(); ++next) {
+    const Offset max_end = std::max(next->segment->end_offset, next == ordered_.begin() ? no_offset : next[-1].max_end);
+    if (std::exchange(next->max_end, max_end) == max_end) break;
+  }
+  coverage_.reset();
+}
 
 void RemoteLog::add(RemoteSegment segment, Offset record_offset) {
   const auto [found, is_new] = entries_.try_emplace(segment.id);
   Entry& entry = found->second;
   if (topic_.empty()) topic_ = segment.topic;
   if (is_new) entry.segment = std::make_shared<const RemoteSegment>(std::move(segment));
-  (entry.state == SegmentState::copy_started ? entry.record_offset : entry.repeated_at) = record_offset;
-  ++version_;
+  update(entry, [&] {
+    (entry.state == SegmentState::copy_started ? entry.record_offset : entry.repeated_at) = record_offset;
+  });
 }
 
 void RemoteLog::change_state(const Uuid& segment_id, SegmentState state) {
@@ -19,37 +58,26 @@ void RemoteLog::change_state(const Uuid& segment_id, SegmentState state) {
   Entry& entry = found->second;
   if (entry.is_readable() && state > SegmentState::copied)
     deleted_end_ = std::max(deleted_end_, entry.segment->end_offset);
-  entry.state = state;
-  if (entry.repeated_at != no_offset) entry.record_offset = std::exchange(entry.repeated_at, no_offset);
+  update(entry, [&] {
+    entry.state = state;
+    if (entry.repeated_at != no_offset) entry.record_offset = std::exchange(entry.repeated_at, no_offset);
+  });
   if (state == SegmentState::deleted) entries_.erase(found);
-  ++version_;
 }
 
 void RemoteLog::mark_missing(const Uuid& segment_id) {
-  if (const auto found = entries_.find(segment_id); found != entries_.end()) found->second.is_missing = true;
-  ++version_;
+  if (const auto found = entries_.find(segment_id); found != entries_.end())
+    update(found->second, [&] { found->second.is_missing = true; });
 }
 
 void RemoteLog::unmark_missing() {
-  for (auto& [id, entry] : entries_)
-    if (std::exchange(entry.is_missing, false)) ++version_;
-}
-
-const std::vector<RemoteLog::Ordered>& RemoteLog::ordered() const {
-  if (std::exchange(ordered_version_, version_) == version_) return ordered_;
-  ordered_.clear();
-  for (const auto& [id, entry] : entries_)
-    if (entry.is_readable()) ordered_.push_back({entry.segment, entry.segment->end_offset});
-  std::ranges::sort(ordered_, {},
-                    [](const Ordered& entry) { return std::pair(entry.segment->base_offset, entry.segment->id); });
-  for (size_t i = 1; i < ordered_.size(); ++i)
-    ordered_[i].max_end = std::max(ordered_[i].max_end, ordered_[i - 1].max_end);
-  return ordered_;
+  for (const Uuid& id : std::set(unreadable_))
+    if (Entry& entry = entries_.at(id); entry.is_missing) update(entry, [&] { entry.is_missing = false; });
 }
 
 std::vector<RemoteSegmentPtr> RemoteLog::containing(Offset offset) const {
   std::vector<RemoteSegmentPtr> found;
-  for (auto it = std::ranges::upper_bound(ordered(), offset, {}, &Ordered::max_end);
+  for (auto it = std::ranges::upper_bound(ordered_, offset, {}, &Ordered::max_end);
        it != ordered_.end() && it->segment->base_offset <= offset; ++it)
     if (it->segment->end_offset > offset) found.push_back(it->segment);
   return found;
@@ -67,28 +95,55 @@ std::optional<Span> RemoteLog::find(Offset offset, const History& history) const
   return best;
 }
 
+std::optional<Span> RemoteLog::first_span(OffsetRange range, const History& history) const {
+  while (range.from < range.to) {
+    ++work_steps;
+    if (std::optional<Span> span = find(range.from, history)) return span;
+    const auto later = std::ranges::upper_bound(ordered_, range.from, {},
+                                                [](const Ordered& entry) { return entry.segment->base_offset; });
+    range.from = later == ordered_.end() ? range.to : later->segment->base_offset;
+  }
+  return std::nullopt;
+}
+
 std::vector<Span> RemoteLog::spans(OffsetRange range, const History& history) const {
   std::vector<Span> found;
-  for (Offset next = range.from; next < range.to;) {
-    if (std::optional<Span> span = find(next, history)) {
-      next = span->to;
-      found.push_back(std::move(*span));
-      continue;
-    }
-    const auto later =
-        std::ranges::upper_bound(ordered(), next, {}, [](const Ordered& entry) { return entry.segment->base_offset; });
-    next = later == ordered_.end() ? range.to : later->segment->base_offset;
+  while (std::optional<Span> span = first_span(range, history)) {
+    range.from = span->to;
+    found.push_back(std::move(*span));
   }
   return found;
 }
 
-std::vector<OffsetRange> RemoteLog::gaps(OffsetRange range, const History& history) const {
-  std::vector<OffsetRange> found;
-  for (const Span& span : spans(range, history)) {
-    if (span.from > range.from) found.push_back({range.from, span.from});
-    range.from = span.to;
+const RemoteLog::Coverage& RemoteLog::coverage(OffsetRange range, const History& history) const {
+  if (coverage_ && coverage_->range == range &&
+      std::min(coverage_->history.end, range.to) == std::min(history.end, range.to) &&
+      std::ranges::equal(coverage_->history.epochs.entries(), history.epochs.entries()))
+    return *coverage_;
+  coverage_ = Coverage{range, history};
+  while (const std::optional<Span> span = first_span(range, history)) {
+    if (span->from > range.from) coverage_->gaps.push_back({range.from, span->from});
+    coverage_->size_bytes += span->size_below(range.to);
+    range.from = span->to;
   }
-  if (range.from < range.to) found.push_back(range);
+  if (range.from < range.to) coverage_->gaps.push_back(range);
+  return *coverage_;
+}
+
+std::vector<OffsetRange> RemoteLog::gaps(OffsetRange range, const History& history) const {
+  return coverage(range, history).gaps;
+}
+
+uint64_t RemoteLog::size_bytes(OffsetRange range, const History& history) const {
+  return coverage(range, history).size_bytes;
+}
+
+std::vector<RemoteSegmentPtr> RemoteLog::beginning_outside(OffsetRange range) const {
+  std::vector<RemoteSegmentPtr> found;
+  auto first = ordered_.begin();
+  for (; first != ordered_.end() && first->segment->base_offset < range.from; ++first) found.push_back(first->segment);
+  for (auto last = ordered_.end(); last != first && last[-1].segment->base_offset >= range.to; --last)
+    found.push_back(last[-1].segment);
   return found;
 }
 
@@ -107,7 +162,7 @@ std::vector<Span> RemoteLog::whole_spans(Offset from, const History& history) co
 
 std::vector<RemoteSegmentPtr> RemoteLog::ending_from(Offset offset) const {
   std::vector<RemoteSegmentPtr> found;
-  for (auto it = std::ranges::lower_bound(ordered(), offset, {}, &Ordered::max_end); it != ordered_.end(); ++it)
+  for (auto it = std::ranges::lower_bound(ordered_, offset, {}, &Ordered::max_end); it != ordered_.end(); ++it)
     if (it->segment->end_offset >= offset) found.push_back(it->segment);
   std::ranges::sort(found, {}, [](const auto& segment) {
     return std::tuple(segment->end_offset, segment->event_timestamp_ms, segment->id);
@@ -127,8 +182,8 @@ LeaderEpochs RemoteLog::infer_epochs(OffsetRange range, LeaderEpoch last_epoch) 
     const auto newest = std::ranges::max_element(candidates, {}, epoch_in);
     if (newest == candidates.end() || epoch_in(*newest) == no_leader_epoch) {
       // Continue below the gap.
-      const auto after = std::ranges::lower_bound(ordered(), last, {},
-                                                  [](const Ordered& entry) { return entry.segment->base_offset; });
+      const auto after =
+          std::ranges::lower_bound(ordered_, last, {}, [](const Ordered& entry) { return entry.segment->base_offset; });
       range.to = after == ordered_.begin() ? range.from : std::min(std::prev(after)->max_end, last);
       if (!candidates.empty()) range.to = std::min(range.to, candidates.back()->base_offset);
       continue;

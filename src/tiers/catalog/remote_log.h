@@ -2,11 +2,14 @@
 // Kafka: RemoteLogMetadataCache.
 //
 // Segments of different leaders overlap, and some belong to a history that an unclean leader election has truncated.
-// Every lookup therefore takes the replica's History.
+// Every lookup therefore takes the replica's History. A partition can have years of segments, so what periodic work
+// needs is indexed, or remembered until the next change.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "tiers/catalog/metadata_records.h"
@@ -21,6 +24,8 @@ struct Span {
 
   // Whether all of the rest of the segment belongs to the replica's history.
   [[nodiscard]] bool reaches_segment_end() const { return to == segment->end_offset; }
+  // The span's share of the segment's size, without the offsets from `end` on.
+  [[nodiscard]] uint64_t size_below(Offset end) const;
 };
 
 struct OffsetRange {
@@ -52,6 +57,12 @@ class RemoteLog {
   [[nodiscard]] const std::string& topic() const { return topic_; }
   // All segments that are not deleted, by id.
   [[nodiscard]] const std::map<Uuid, Entry>& entries() const { return entries_; }
+  // The ids of those that are not readable.
+  [[nodiscard]] const std::set<Uuid>& unreadable() const { return unreadable_; }
+  [[nodiscard]] const std::set<std::pair<Offset, Uuid>>& by_record_offset() const { return by_record_offset_; }
+  // Of the segments in the state `copied`.
+  [[nodiscard]] uint64_t copied_count() const { return copied_count_; }
+  [[nodiscard]] uint64_t copied_bytes() const { return copied_bytes_; }
   // The highest end offset of a copied segment whose deletion has started.
   [[nodiscard]] Offset deleted_end() const { return deleted_end_; }
   // Increases with every change.
@@ -61,6 +72,9 @@ class RemoteLog {
   [[nodiscard]] std::optional<Span> find(Offset offset, const History& history) const;
   // The spans that cover `range`, in order. They are consecutive except at gaps. The last one may end after the range.
   [[nodiscard]] std::vector<Span> spans(OffsetRange range, const History& history) const;
+  [[nodiscard]] std::optional<Span> first_span(OffsetRange range, const History& history) const;
+  // The sum of size_below() over spans().
+  [[nodiscard]] uint64_t size_bytes(OffsetRange range, const History& history) const;
   // The parts of `range` that no segment holds.
   [[nodiscard]] std::vector<OffsetRange> gaps(OffsetRange range, const History& history) const;
   // Consecutive spans from `from` whose segments belong to `history` entirely. Only these make local segments
@@ -68,6 +82,9 @@ class RemoteLog {
   [[nodiscard]] std::vector<Span> whole_spans(Offset from, const History& history) const;
   // The readable segments that end at or after `offset`, by end offset, in any history.
   [[nodiscard]] std::vector<RemoteSegmentPtr> ending_from(Offset offset) const;
+
+  // The readable segments whose base offset is not in `range`, in any history.
+  [[nodiscard]] std::vector<RemoteSegmentPtr> beginning_outside(OffsetRange range) const;
 
   // Infers the leader epochs of `range` from the segments, for a replica that has lost them. Works backward from
   // `last_epoch`, an upper bound for the range, and prefers the newest history.
@@ -78,16 +95,29 @@ class RemoteLog {
     RemoteSegmentPtr segment;
     Offset max_end;  // of this and all earlier segments
   };
-  // The readable segments by base offset; rebuilt on first use after a change.
-  [[nodiscard]] const std::vector<Ordered>& ordered() const;
+  struct Coverage {
+    OffsetRange range;
+    History history;
+    std::vector<OffsetRange> gaps;
+    uint64_t size_bytes = 0;
+  };
+  // Applies `change` to the entry, and updates the indexes.
+  template <class Change>
+  void update(Entry& entry, Change change);
+  void set_readable(const RemoteSegmentPtr& segment, bool is_readable);
   [[nodiscard]] std::vector<RemoteSegmentPtr> containing(Offset offset) const;
+  [[nodiscard]] const Coverage& coverage(OffsetRange range, const History& history) const;
 
   std::string topic_;
   std::map<Uuid, Entry> entries_;
+  std::deque<Ordered> ordered_;  // the readable segments, by base offset and id
+  std::set<Uuid> unreadable_;
+  std::set<std::pair<Offset, Uuid>> by_record_offset_;
+  uint64_t copied_count_ = 0;
+  uint64_t copied_bytes_ = 0;
   Offset deleted_end_{0};
   uint64_t version_ = 0;
-  mutable std::vector<Ordered> ordered_;
-  mutable uint64_t ordered_version_ = 0;
+  mutable std::optional<Coverage> coverage_;  // the last one that was asked for
 };
 
 }  // namespace moldau::tiers
