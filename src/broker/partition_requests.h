@@ -15,6 +15,7 @@
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
 #include "replicas/sleep.h"
+#include "runtime/semaphore.h"
 #include "security/gate.h"
 
 namespace moldau::broker {
@@ -97,6 +98,7 @@ struct PartitionCall {
   std::function<void(protocol::ErrorCode)> reject;
   bool accepts_any_replica = false;
   std::function<bool(const replicas::Partition&)> can_run_asleep = nullptr;  // null means never
+  bool is_overlapped = false;  // run() may wait for the store, and later calls may start meanwhile
 
   [[nodiscard]] bool accepts(const replicas::Partition& partition) const {
     return accepts_any_replica || partition.may_serve_as_leader();
@@ -126,7 +128,20 @@ runtime::task<void> wake_and_run_call(replicas::ReplicaShard& shard, const Call&
 }
 
 template <PartitionOperation Call>
+[[nodiscard]] bool is_overlapped(const Call& call) {
+  if constexpr (requires { call.is_overlapped; })
+    return call.is_overlapped;
+  else
+    return false;
+}
+
+inline runtime::task<void> run_in_slot(runtime::task<void> work, runtime::Semaphore::Units) {
+  co_await std::move(work);
+}
+
+template <PartitionOperation Call>
 runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const std::vector<Call>& calls) {
+  runtime::Semaphore overlap_slots(32);
   runtime::Scope work;
   size_t served_count = 0;
   // Each concurrent call uses kilobytes of memory while it waits, so limit the number of duplicate partitions in a
@@ -141,6 +156,8 @@ runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const s
     // Never yield between concurrent calls, which include appends: the connection's next request could overtake the
     // remaining appends and reorder a producer's batches.
     if (!is_concurrent<Call> && ++served_count % 16 == 0 && shard.shard.should_yield()) co_await runtime::yield();
+    std::optional<runtime::Semaphore::Units> slot;
+    if (is_overlapped(call)) slot.emplace(co_await overlap_slots.acquire());
     const auto found = shard.partitions.find(call.key);
     std::shared_ptr<replicas::Partition> partition = found == shard.partitions.end() ? nullptr : found->second;
     if (partition == nullptr)
@@ -153,6 +170,10 @@ runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const s
              is_concurrent<Call> && calls.size() > 1)
       work.spawn(must_wake ? wake_and_run_call(shard, call, std::move(partition))
                            : run_call(call, std::move(partition)));
+    else if (slot)
+      work.spawn(run_in_slot(
+          must_wake ? wake_and_run_call(shard, call, std::move(partition)) : run_call(call, std::move(partition)),
+          *std::move(slot)));
     else if (must_wake)
       co_await wake_and_run_call(shard, call, std::move(partition));
     else
@@ -162,8 +183,8 @@ runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const s
 }
 
 // Runs each call on its partition's owning shard, with shards running in parallel. On each shard, calls start in order
-// and, unless `is_concurrent` is set, run one at a time. `metered_client`, if not null, is charged for the time spent
-// on other shards.
+// and, unless `is_concurrent` or `is_overlapped` is set, run one at a time. `metered_client`, if not null, is charged
+// for the time spent on other shards.
 template <PartitionOperation Call>
 runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Call> calls,
                                     MeteredClientPtr metered_client = nullptr) {

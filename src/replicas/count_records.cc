@@ -110,7 +110,7 @@ task<RecordCount> count_records(Partition& partition, CountedRange range, storag
 }
 
 task<Offset> offset_at_arrival_time(Partition& partition, int64_t time_ms) {
-  if (partition.is_asleep()) co_return partition.high_watermark();  // it is empty
+  if (partition.is_asleep()) co_return partition.high_watermark();  // it is empty, or nothing has arrived since
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   const Offset end = log->high_watermark();
   const Offset start = std::min(log->local_start_offset(), end);

@@ -70,6 +70,7 @@ struct ReadOptions {
   uint64_t max_copied_bytes = 0;  // reads up to this size may be copied into ReadResult::bytes
   // Whether to wait for records from remote storage. Otherwise the result is empty until a watch fires.
   bool waits_for_download = true;
+  uint64_t reader = 0;  // tells consumers apart, so that each gets its turn in the cache of remote records
   std::optional<FollowerIdentity> follower;
 };
 

@@ -36,7 +36,7 @@ task<log_result<Value>> Partition::await_downloads(int64_t timeout_ms, Attempt a
 
 task<log_result<storage::ReadInfo>> Partition::read_remote(Offset offset, const ReadOptions& options) {
   const RemoteReadOptions remote_options{static_cast<uint32_t>(std::min<uint64_t>(options.max_bytes, INT32_MAX)),
-                                         options.min_one_batch, options.read_committed};
+                                         options.min_one_batch, options.read_committed, options.reader};
   const auto attempt = [&] { return context_.remote_tier->read(*this, offset, remote_options); };
   if (options.waits_for_download)
     co_return co_await await_downloads<storage::ReadInfo>(remote_read_timeout_ms, attempt);

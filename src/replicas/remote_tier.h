@@ -26,6 +26,7 @@ struct RemoteReadOptions {
   uint32_t max_bytes = 0;
   bool min_one_batch = false;
   bool read_committed = false;
+  uint64_t reader = 0;  // see ReadOptions
 };
 
 class RemoteTier {

@@ -12,8 +12,10 @@ namespace {
 
 constexpr int64_t failure_lifetime_us = 1'000'000;
 constexpr int64_t corruption_lifetime_us = 10'000'000;
-constexpr int64_t first_use_timeout_us = 10'000'000;  // a reader that stays away longer has gone
+constexpr int64_t first_use_timeout_us = 10'000'000;
 constexpr int64_t next_use_timeout_us = 3'000'000;
+constexpr int64_t reader_timeout_us = 120'000'000;  // a reader that stays away longer has gone
+constexpr int64_t starvation_us = 3'000'000;
 constexpr int64_t idle_lifetime_us = 600'000'000;
 constexpr uint64_t max_request_bytes = 16 << 20;  // a block is larger only with huge batches or a sparse index
 constexpr uint64_t min_map_cost = 8 << 10;        // bounds the number of entries
@@ -49,9 +51,11 @@ BlockCache::Entry* BlockCache::use(Pool& pool, const Key& key, Demand demand) {
     return nullptr;
   }
   entry.used_us = context_.now_us();
+  if (demand != Demand::read_ahead && entry.block != nullptr)
+    entry.protected_until_us = entry.used_us + next_use_timeout_us;
   if (demand == Demand::read && entry.block != nullptr) {
     entry.is_sequential = entry.is_sequential || ++entry.reads > 1;
-    entry.protected_until_us = entry.used_us + next_use_timeout_us;
+    entry.awaited_until_us = entry.used_us + reader_timeout_us;
   }
   return &entry;
 }
@@ -63,7 +67,7 @@ log_result<SegmentMapPtr> BlockCache::find_map(const RemoteSegmentPtr& segment, 
     return entry->map;
   }
   if (context_.stop.is_stopping()) return fail(interrupted_error());
-  if ((demand == Demand::read || map_slots_.has_room(1)) && make_room(maps_, min_map_cost, demand)) {
+  if ((demand != Demand::read_ahead || map_slots_.has_room(1)) && make_room(maps_, min_map_cost, demand, true)) {
     maps_.entries[key].cost = min_map_cost;
     tasks_.spawn(load_map(segment));
   }
@@ -71,25 +75,42 @@ log_result<SegmentMapPtr> BlockCache::find_map(const RemoteSegmentPtr& segment, 
 }
 
 log_result<BlockPtr> BlockCache::find_block(const RemoteSegmentPtr& segment, const SegmentMapPtr& map, size_t index,
-                                            Demand demand) {
+                                            Demand demand, uint64_t reader) {
   const Key key(cache_id_of(*segment), index);
   if (const Entry* entry = use(blocks_, key, demand)) {
     if (entry->error) return fail(storage::Error(*entry->error));
+    if (entry->is_loading && demand == Demand::read) mark_served(reader);
     return entry->block;
   }
   if (context_.stop.is_stopping()) return fail(interrupted_error());
   const uint64_t cost = std::max<uint64_t>(map->blocks[index].size_bytes(), min_block_cost_);
-  if ((demand == Demand::read || block_slots_.has_room(1)) && make_room(blocks_, cost, demand)) {
-    blocks_.entries[key] = {.cost = cost, .is_sequential = demand == Demand::read_ahead};
-    tasks_.spawn(load_block(segment, map, index));
-  }
+  if (demand == Demand::read_ahead && !block_slots_.has_room(1)) return nullptr;
+  if (!make_room(blocks_, cost, demand, demand == Demand::lookup || (demand == Demand::read && is_starving(reader))))
+    return nullptr;
+  if (demand == Demand::read) mark_served(reader);
+  blocks_.entries[key] = {.cost = cost,
+                          .awaited_until_us = demand == Demand::lookup ? 0 : context_.now_us() + reader_timeout_us,
+                          .is_sequential = demand == Demand::read_ahead};
+  tasks_.spawn(load_block(segment, map, index));
   return nullptr;
+}
+
+void BlockCache::mark_served(uint64_t reader) { readers_[reader] = {context_.now_us()}; }
+
+// Whether the reader is new, or has kept asking in vain. One that was away in between has been busy with its records.
+bool BlockCache::is_starving(uint64_t reader) {
+  constexpr int64_t max_pause_us = 2'000'000;
+  const int64_t now_us = context_.now_us();
+  Reader& state = readers_.try_emplace(reader, now_us, now_us - starvation_us).first->second;
+  if (now_us - std::exchange(state.asked_us, now_us) > max_pause_us || !state.refused_since_us)
+    state.refused_since_us = now_us;
+  return now_us - *state.refused_since_us >= starvation_us;
 }
 
 void BlockCache::mark_finished(const RemoteSegment& segment, size_t index) {
   const auto found = blocks_.entries.find({cache_id_of(segment), index});
   if (found == blocks_.entries.end() || found->second.is_loading) return;
-  found->second.protected_until_us = 0;
+  found->second.protected_until_us = found->second.awaited_until_us = 0;
   found->second.is_sequential = true;
 }
 
@@ -105,24 +126,28 @@ bool BlockCache::is_protected(const Entry& entry) const {
 }
 
 // Charges `cost` to the pool if that can be afforded. One entry is always allowed, however small the pool.
-bool BlockCache::make_room(Pool& pool, uint64_t cost, Demand demand) {
+bool BlockCache::make_room(Pool& pool, uint64_t cost, Demand demand, bool evicts_awaited) {
   if (pool.cost + cost <= pool.capacity / 2) {
     pool.cost += cost;
     return true;
   }
+  const auto is_awaited = [this](const Entry& entry) {
+    return entry.block != nullptr && entry.awaited_until_us > context_.now_us();
+  };
   uint64_t protected_cost = 0;
   std::vector<std::map<Key, Entry>::iterator> evictable;
   for (auto it = pool.entries.begin(); it != pool.entries.end(); ++it)
-    if (is_protected(it->second))
+    if (is_protected(it->second) || (!evicts_awaited && is_awaited(it->second)))
       protected_cost += it->second.cost;
     else
       evictable.push_back(it);
-  const bool fits = demand == Demand::read ? protected_cost == 0 || protected_cost + cost <= pool.capacity
-                                           : protected_cost + cost <= pool.capacity / 2;
+  const bool fits = demand != Demand::read_ahead ? protected_cost == 0 || protected_cost + cost <= pool.capacity
+                                                 : protected_cost + cost <= pool.capacity / 2;
   if (!fits) return false;
   pool.cost += cost;
   if (pool.cost <= pool.capacity) return true;
-  std::ranges::sort(evictable, {}, [](const auto& it) { return std::pair(it->second.used_us, it->first); });
+  std::ranges::sort(evictable, {},
+                    [&](const auto& it) { return std::tuple(is_awaited(it->second), it->second.used_us, it->first); });
   for (const auto& it : evictable)
     if (pool.cost > pool.capacity) erase(pool, it);
   return true;
@@ -156,6 +181,8 @@ task<void> BlockCache::maintain() {
     const uint64_t available_bytes = health->has_free_space() ? (space->free_bytes + blocks_.cost) / 4 : 0;
     blocks_.capacity = std::min(static_cast<uint64_t>(context_.config.cache_bytes), available_bytes);
   }
+  std::erase_if(readers_,
+                [this](const auto& entry) { return entry.second.asked_us + reader_timeout_us < context_.now_us(); });
   for (Pool* pool : {&maps_, &blocks_}) {
     for (auto it = pool->entries.begin(); it != pool->entries.end();) {
       const auto current = it++;

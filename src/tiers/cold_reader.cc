@@ -105,7 +105,8 @@ task<RemoteResult<ColdReader::Records>> ColdReader::read(const ColdLog& log, Off
         later->contents.marks.front().first_offset <= next)
       ++place.index;
     for (; place.index < place.map->blocks.size(); ++place.index) {
-      MOLDAU_CO_TRY(place.block, cache_.find_block(place.span.segment, place.map, place.index, Demand::read));
+      MOLDAU_CO_TRY(place.block,
+                    cache_.find_block(place.span.segment, place.map, place.index, Demand::read, options.reader));
       std::optional<storage::ReadInfo> batches;
       if (place.block != nullptr) {
         MOLDAU_CO_TRY(batches, co_await find_batches(place, range, options));
@@ -116,6 +117,7 @@ task<RemoteResult<ColdReader::Records>> ColdReader::read(const ColdLog& log, Off
       }
       if (cache_.is_read_sequentially(segment, place.index)) read_ahead(log, place);
       if (!batches) co_return std::nullopt;
+      cache_.mark_served(options.reader);
       Records records{.range = std::move(*batches)};
       if (!options.read_committed || !place.block->contents.has_transactions) co_return records;
       const Offset end = offset_limit_at(place.block->contents, records.range.position + records.range.size_bytes);
@@ -185,7 +187,7 @@ task<RemoteResult<storage::OffsetLookupResult>> ColdReader::find_timestamp(const
     if (map == nullptr) co_return std::nullopt;
     for (size_t i = std::max(map->block_of(span.from), map->block_of_timestamp(timestamp_ms)); i < map->blocks.size();
          ++i) {
-      MOLDAU_CO_TRY(const BlockPtr block, cache_.find_block(span.segment, map, i, Demand::read));
+      MOLDAU_CO_TRY(const BlockPtr block, cache_.find_block(span.segment, map, i, Demand::lookup));
       if (block == nullptr) co_return std::nullopt;
       const std::optional<BlockContents::Run> run = block->contents.run_from(span.from);
       if (!run) co_return fail(corrupt_block_error(span.from));

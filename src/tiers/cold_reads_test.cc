@@ -161,6 +161,86 @@ TEST(ColdReads, make_progress_with_a_cache_of_one_block) {
   EXPECT_EQ(cluster.consume(0, 5000).records, cluster.acknowledged);
 }
 
+struct ManyColdPartitions : ::testing::Test {
+  static constexpr int32_t partitions = 12;
+  static constexpr int records = 100;
+
+  void SetUp() override {
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      EXPECT_TRUE(co_await client::set_partition_count(client, topic, partitions, false));
+      co_await runtime::sleep_ms(1000);
+      server::ProduceResults sent;
+      for (int32_t partition = 0; partition < partitions; ++partition)
+        co_await server::produce(client, 0, records, sent, 0, partition);
+    });
+    cluster.world.run_for(20 * one_second_us);
+  }
+  // A block counts as 4 MiB, and the cache takes a quarter of the free space.
+  void leave_room_for_four_blocks() {
+    runtime::simulated::Disk& disk = cluster.machine(1).disk;
+    disk.capacity_bytes = disk.used_bytes() + (64 << 20);
+    cluster.world.run_for(3 * one_second_us);
+  }
+
+  TieredCluster cluster;
+};
+
+TEST_F(ManyColdPartitions, are_downloaded_once_for_a_slow_consumer_although_the_cache_is_small) {
+  leave_room_for_four_blocks();
+  std::multiset<std::string> downloads;
+  cluster.bucket.on_request = [&](objects::RequestKind, const std::string& key) {
+    if (key.ends_with(".log")) downloads.insert(key);
+    return std::nullopt;
+  };
+  cluster.run_client(
+      [&](Cluster& client) -> task<void> {
+        client::Fetcher fetcher(client, {.partition_max_bytes = 300});
+        for (int32_t partition = 0; partition < partitions; ++partition) fetcher.assign({topic, partition}, 0);
+        for (size_t count = 0; count < size_t{partitions} * records; co_await runtime::sleep_ms(5000))
+          if (const auto polled = co_await fetcher.poll(500))
+            for (const client::FetchedPartition& fetched : *polled) count += fetched.records.size();
+      },
+      1000 * one_second_us);
+  ASSERT_FALSE(downloads.empty());
+  for (const std::string& key : downloads)
+    EXPECT_LE(downloads.count(key), cluster.bucket.objects.at(key).bytes.size() / TieredCluster::block_bytes + 1);
+}
+
+TEST_F(ManyColdPartitions, that_a_consumer_has_abandoned_do_not_hold_up_the_next) {
+  leave_room_for_four_blocks();
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    client::Fetcher fetcher(client, {.partition_max_bytes = 100});
+    for (int32_t partition = 1; partition < partitions; ++partition) fetcher.assign({topic, partition}, 0);
+    for (int i = 0; i < 3; ++i) (void)co_await fetcher.poll(500);
+  });
+  EXPECT_EQ(cluster.consume(0, 20'000).records.size(), size_t{records});
+}
+
+TEST_F(ManyColdPartitions, are_searched_by_time_side_by_side) {
+  cluster.bucket.faults.min_latency_ms = 1000;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    std::vector<client::OffsetQuery> queries;
+    for (int32_t partition = 0; partition < partitions; ++partition) queries.push_back({{topic, partition}, 1});
+    const int64_t start_us = cluster.world.now_us();
+    const auto found = co_await client::find_offsets(client, std::move(queries));
+    for (const client::ListOffsetsResult& result : found.value()) EXPECT_EQ(result.offset, 0);
+    EXPECT_LT(cluster.world.now_us() - start_us, 5 * one_second_us) << "each lookup makes three requests";
+  });
+}
+
+TEST(RemoteSegments, add_no_work_to_a_round_in_which_nothing_has_changed) {
+  const auto longest_iteration = [](int records) {
+    TieredCluster cluster;
+    cluster.write(records);
+    EXPECT_TRUE(cluster.offload());
+    cluster.world.run_for(5 * one_second_us);
+    cluster.machine(1).longest_iterations.clear();
+    cluster.world.run_for(5 * one_second_us);
+    return cluster.machine(1).longest_iterations[0];
+  };
+  EXPECT_LT(longest_iteration(2000), longest_iteration(50) + 50);
+}
+
 // Each transaction spans several segments, and the marker of the last one is still local.
 TEST(ColdReads, hide_aborted_transactions_whose_markers_are_in_later_segments) {
   TieredCluster cluster;

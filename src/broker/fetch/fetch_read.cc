@@ -156,7 +156,8 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
                                 .min_one_batch = !call.budget->has_data,
                                 .max_copied_bytes = call.budget->copyable_bytes,
                                 // A replica that repairs its log would take an empty response for the end.
-                                .waits_for_download = call.options->is_debugging_consumer};
+                                .waits_for_download = call.options->is_debugging_consumer,
+                                .reader = call.options->reader};
   if (call.options->follower)
     options.follower = {.broker = call.options->follower->first,
                         .broker_epoch = call.options->follower->second,

@@ -37,6 +37,7 @@ struct FetchOptions {
   bool is_debugging_consumer = false;  // sent with replicas::debugging_consumer_id
   bool finds_transactions = false;     // report when a transaction last wrote to each partition that has records
   int32_t max_bytes = 0;               // size limit for the whole response
+  uint64_t reader = 0;                 // a hash of the connection's address
   // The broker id and broker epoch, if the fetcher is a follower.
   std::optional<std::pair<int32_t, int64_t>> follower;
   std::string rack;                           // the consumer's client.rack (KIP-392); may be empty

@@ -222,6 +222,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
                                              (!is_follower && !context.connection.software_name.starts_with("moldau") &&
                                               is_due_for_inspection(context)),
                        .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes),
+                       .reader = std::hash<std::string>()(context.connection.peer.host) + context.connection.peer.port,
                        .max_files = context.shard.max_open_files_per_fetch};
   if (is_follower) {
     options.follower = {replica_id, request.replica_state.replica_epoch};

@@ -56,6 +56,10 @@ int64_t lookup_timeout_ms(const ListOffsetsRequest& request, const metadata::Eff
 enum class OffsetRequester : uint8_t { consumer, read_committed_consumer, follower };
 
 bool is_known_asleep(const Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested) {
+  constexpr int64_t file_time_precision_ms = 1000;
+  if (requested.is_arrival_time && partition.is_asleep() && requested.timestamp >= 0 &&
+      requested.timestamp - file_time_precision_ms > partition.summary().written_ms)
+    return true;
   return partition.knows_offset_for(requested.timestamp) &&
          std::ranges::all_of(requested.counted_ranges,
                              [&](const auto& range) { return knows_count(partition, range); });
@@ -166,19 +170,20 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
         reject(partition_result, ErrorCode::unknown_topic_or_partition);
         continue;
       }
-      calls.push_back({.access = topic->access,
-                       .key = {topic->topic->id, requested.partition_index},
-                       .current_leader_epoch = requested.current_leader_epoch,
-                       .run =
-                           [&requested, &partition_result, &budget, requester, not_available_error,
-                            timeout_ms](Partition& partition) {
-                             return find_offset(partition, requested, requester, not_available_error, timeout_ms,
-                                                budget, partition_result);
-                           },
-                       .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
-                       .accepts_any_replica = is_debugging_consumer,
-                       .can_run_asleep =
-                           [&requested](const Partition& partition) { return is_known_asleep(partition, requested); }});
+      calls.push_back(
+          {.access = topic->access,
+           .key = {topic->topic->id, requested.partition_index},
+           .current_leader_epoch = requested.current_leader_epoch,
+           .run =
+               [&requested, &partition_result, &budget, requester, not_available_error,
+                timeout_ms](Partition& partition) {
+                 return find_offset(partition, requested, requester, not_available_error, timeout_ms, budget,
+                                    partition_result);
+               },
+           .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
+           .accepts_any_replica = is_debugging_consumer,
+           .can_run_asleep = [&requested](const Partition& partition) { return is_known_asleep(partition, requested); },
+           .is_overlapped = requested.timestamp >= 0 || requested.timestamp == storage::max_timestamp});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));
