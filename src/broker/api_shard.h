@@ -43,7 +43,8 @@ class ApiShard {
   RequestMemory request_memory;
   protocol::ResponsePool describe_pool;
   DescribeLimiter describe_limiter;
-  runtime::Mutex regex_mutex;  // allows one regex matching job at a time; see match_names.h
+  runtime::Mutex regex_mutex;    // allows one regex matching job at a time; see match_names.h
+  runtime::Mutex listing_mutex;  // allows one large Metadata response at a time
   FetchSessionCache fetch_sessions;
   Counter& partition_reads;         // partition reads for Fetch requests
   LatencyHistogram& fetch_latency;  // without the time spent waiting for records

@@ -8,6 +8,7 @@
 #include "protocol/api_table.h"
 #include "protocol/reader.h"
 #include "protocol/writer.h"
+#include "runtime/environment.h"
 
 namespace moldau::broker {
 
@@ -60,6 +61,20 @@ template <class Response>
     }
   }
   return end_reply(context, std::move(writer));
+}
+
+// A response with more partitions than this is not built or encoded in one event loop iteration.
+inline constexpr size_t max_inline_partitions = 1000;
+
+// Replies with what `build()` returns. With many `partitions`, that is called, encoded and destroyed on a worker
+// thread.
+template <class Build>
+[[nodiscard]] runtime::task<Reply> make_bulk_reply(runtime::Environment& environment, const RequestContext& context,
+                                                   size_t partitions, Build build) {
+  if (partitions <= max_inline_partitions) co_return make_reply(context, build());
+  Reply reply;
+  co_await environment.run_off_shard([&] { reply = make_reply(context, build()); });
+  co_return reply;
 }
 
 }  // namespace moldau::broker

@@ -97,12 +97,6 @@ void add_brokers(const MetadataImage& image, const ClientView& view, MetadataRes
   }
 }
 
-void add_all_topics(const MetadataImage& image, const ClientView& view, MetadataResponse& response) {
-  response.topics.reserve(image.topics_by_name.size());
-  for (const auto& [name, topic] : image.topics_by_name)
-    if (view.access.may_describe_topic(name, false)) response.topics.push_back(describe(image, *topic, view));
-}
-
 void add_by_id(const std::set<Uuid>& ids, const MetadataImage& image, const ClientView& view,
                MetadataResponse& response) {
   std::vector<ResponseTopic> unauthorized;
@@ -161,6 +155,27 @@ bool has_operations(const ResponseTopic& topic) {
 
 }  // namespace
 
+bool asks_for_all_topics(const MetadataRequest& request, int16_t version) {
+  return !request.topics || (version == 0 && request.topics->empty());
+}
+
+MetadataResponse make_response_without_topics(const MetadataRequest& request, const MetadataImage& image,
+                                              const ClientView& view) {
+  MetadataResponse response;
+  add_brokers(image, view, response);
+  response.cluster_id = std::string(view.cluster_id);
+  if (request.include_cluster_authorized_operations && view.version <= last_version_with_cluster_operations)
+    response.cluster_authorized_operations = view.access.cluster_operations();
+  return response;
+}
+
+void add_listed_topic(const MetadataRequest& request, const MetadataImage& image, const ClientView& view,
+                      const Topic& topic, MetadataResponse& response) {
+  ResponseTopic& added = response.topics.emplace_back(describe(image, topic, view));
+  if (request.include_topic_authorized_operations)
+    added.topic_authorized_operations = view.access.topic_operations(topic.name);
+}
+
 MetadataResult make_metadata_response(const MetadataRequest& request, const MetadataImage& image,
                                       const ClientView& view, bool may_create) {
   MetadataResult metadata_result;
@@ -172,17 +187,17 @@ MetadataResult make_metadata_response(const MetadataRequest& request, const Meta
     return metadata_result;
   }
 
-  add_brokers(image, view, response);
-  response.cluster_id = std::string(view.cluster_id);
-
-  const bool all_topics = !request.topics || (view.version == 0 && request.topics->empty());
+  response = make_response_without_topics(request, image, view);
+  if (asks_for_all_topics(request, view.version)) {
+    for (const auto& [name, id] : image.topic_ids)
+      if (view.access.may_describe_topic(name, false))
+        add_listed_topic(request, image, view, *image.find_topic(id), response);
+    return metadata_result;
+  }
   std::set<Uuid> ids;
-  if (!all_topics)
-    for (const auto& topic : *request.topics)
-      if (!topic.topic_id.is_zero()) ids.insert(topic.topic_id);
-  if (all_topics) {
-    add_all_topics(image, view, response);
-  } else if (!ids.empty()) {
+  for (const auto& topic : *request.topics)
+    if (!topic.topic_id.is_zero()) ids.insert(topic.topic_id);
+  if (!ids.empty()) {
     add_by_id(ids, image, view, response);
   } else {
     metadata_result.to_create =
@@ -192,8 +207,6 @@ MetadataResult make_metadata_response(const MetadataRequest& request, const Meta
   if (request.include_topic_authorized_operations)
     for (ResponseTopic& topic : response.topics)
       if (has_operations(topic)) topic.topic_authorized_operations = view.access.topic_operations(*topic.name);
-  if (request.include_cluster_authorized_operations && view.version <= last_version_with_cluster_operations)
-    response.cluster_authorized_operations = view.access.cluster_operations();
   return metadata_result;
 }
 

@@ -23,4 +23,13 @@ struct MetadataResult {
                                                     const MetadataImage& image, const ClientView& view,
                                                     bool may_create);
 
+// The parts of make_metadata_response(), for a caller that lists all topics in slices.
+[[nodiscard]] bool asks_for_all_topics(const protocol::MetadataRequest& request, int16_t version);
+[[nodiscard]] protocol::MetadataResponse make_response_without_topics(const protocol::MetadataRequest& request,
+                                                                      const MetadataImage& image,
+                                                                      const ClientView& view);
+// The caller must be authorized to describe the topic.
+void add_listed_topic(const protocol::MetadataRequest& request, const MetadataImage& image, const ClientView& view,
+                      const Topic& topic, protocol::MetadataResponse& response);
+
 }  // namespace moldau::metadata

@@ -1,6 +1,6 @@
 // DescribeLogDirs (KIP-113): the replicas and disk space of each directory in log.dirs.
-#include <map>
-#include <set>
+#include <deque>
+#include <ranges>
 
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
@@ -31,8 +31,10 @@ struct ReplicaSize {
   bool is_future = false;
 };
 
-task<std::vector<ReplicaSize>> collect_replica_sizes(const ReplicaShard& shard, const DescribeLogDirsRequest& request) {
-  std::vector<ReplicaSize> sizes;
+using ReplicaSizes = std::deque<ReplicaSize>;
+
+task<ReplicaSizes> collect_replica_sizes(const ReplicaShard& shard, const DescribeLogDirsRequest& request) {
+  ReplicaSizes sizes;
   const auto add = [&](const metadata::Topic& topic, const metadata::Partition& state, const Partition& partition) {
     sizes.push_back(
         {partition.health()->path(), topic.name, state.index, static_cast<int64_t>(partition.size_bytes())});
@@ -60,6 +62,25 @@ task<std::vector<ReplicaSize>> collect_replica_sizes(const ReplicaShard& shard, 
   co_return sizes;
 }
 
+void add_replicas(std::vector<ReplicaSizes> per_shard, DescribeLogDirsResponse& response) {
+  std::vector<const ReplicaSize*> sorted;
+  for (const ReplicaSize& size : per_shard | std::views::join) sorted.push_back(&size);
+  std::ranges::sort(sorted, {}, [](const ReplicaSize* size) { return std::tie(size->topic, size->partition); });
+  for (const ReplicaSize* size : sorted) {
+    const auto result =
+        std::ranges::find(response.results, size->directory, &DescribeLogDirsResponse::DescribeLogDirsResult::log_dir);
+    if (result == response.results.end() || result->error_code != ErrorCode::none) continue;
+    if (result->topics.empty() || result->topics.back().name != size->topic)
+      result->topics.push_back({.name = size->topic});
+    auto& partitions = result->topics.back().partitions;
+    if (!partitions.empty() && partitions.back().partition_index == size->partition) continue;  // requested twice
+    partitions.push_back({.partition_index = size->partition,
+                          .partition_size = size->bytes,
+                          .offset_lag = size->lag,
+                          .is_future_key = size->is_future});
+  }
+}
+
 }  // namespace
 
 task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::describe_log_dirs> gate) {
@@ -70,16 +91,8 @@ task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::descr
     co_return make_reply(context, error_response);
   }
   replicas::Replicas& replicas = context.broker.replicas;
-  const std::vector<std::vector<ReplicaSize>> per_shard = co_await replicas.shards.on_all(
+  std::vector<ReplicaSizes> per_shard = co_await replicas.shards.on_all(
       [&request](const ReplicaShard& shard) { return collect_replica_sizes(shard, request); });
-  std::map<std::string, std::map<std::string, std::map<int32_t, ReplicaSize>>> sizes;
-  runtime::Slices slices(256);
-  for (const auto& part : per_shard)
-    for (const ReplicaSize& size : part) {
-      sizes[size.directory][size.topic][size.partition] = size;
-      co_await slices.next();
-    }
-
   DescribeLogDirsResponse response;
   for (const auto& directory : replicas.directories->directories()) {
     auto& result = response.results.emplace_back();
@@ -90,23 +103,17 @@ task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::descr
       result.is_hung = context.version >= 2 && !directory->is_offline();
       continue;
     }
-    for (const auto& [topic, partitions] : sizes[directory->path()]) {
-      auto& topic_response = result.topics.emplace_back();
-      topic_response.name = topic;
-      for (const auto& [partition, size] : partitions) {
-        auto& entry = topic_response.partitions.emplace_back();
-        entry.partition_index = partition;
-        entry.partition_size = size.bytes;
-        entry.offset_lag = size.lag;
-        entry.is_future_key = size.is_future;
-      }
-    }
     const auto space = co_await replicas.environment.files().space(directory->path());
     if (!space) continue;
     result.total_bytes = static_cast<int64_t>(space->total_bytes);
     result.usable_bytes = static_cast<int64_t>(space->free_bytes);
   }
-  co_return make_reply(context, response);
+  size_t count = 0;
+  for (const ReplicaSizes& sizes : per_shard) count += sizes.size();
+  co_return co_await make_bulk_reply(replicas.environment, context, count, [&] {
+    add_replicas(std::move(per_shard), response);
+    return std::move(response);
+  });
 }
 
 }  // namespace moldau::broker

@@ -133,7 +133,8 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
                        .accepts_any_replica = group.empty() && !request.describes_schedules,
                        .can_run_asleep =
                            [&request](const Partition& partition) {
-                             return !partition.has_files() || request.describes_schedules;
+                             return !partition.has_files() || request.describes_schedules ||
+                                    request.skips_sleeping_partitions;
                            }});
     }
   }
