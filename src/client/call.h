@@ -70,7 +70,8 @@ client_result<DecodedResponse<Response>> decode_response(client_result<RawRespon
   if (!raw) return fail(std::move(raw).error());
   MOLDAU_ASSERT(raw->key == Response::api_key);
   client_result<DecodedResponse<Response>> response;
-  protocol::Reader reader(raw->body());
+  constexpr size_t max_weight_bytes = size_t{4} << 30;  // enough for millions of topics
+  protocol::Reader reader(raw->body(), max_weight_bytes);
   read(reader, response->message, raw->version);
   if (reader.failed()) return fail(raw->on_decode_error(reader.error()));
   if constexpr (requires { response->message.throttle_time_ms; }) {

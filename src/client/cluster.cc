@@ -217,17 +217,42 @@ static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse:
   return topic;
 }
 
-task<client_result<std::vector<TopicMetadata>>> Cluster::all_topics() {
-  MOLDAU_CO_TRY(auto response, co_await metadata(std::nullopt));
+static client_result<std::vector<TopicMetadata>> sorted_topics(
+    std::vector<MetadataResponse::MetadataResponseTopic> all) {
   std::vector<TopicMetadata> topics;
-  for (auto& raw : response.topics) {
+  for (auto& raw : all) {
     if (!raw.name) continue;
     std::string name = *raw.name;
-    MOLDAU_CO_TRY(TopicMetadata topic, topic_of(std::move(name), std::move(raw)));
+    MOLDAU_TRY(TopicMetadata topic, topic_of(std::move(name), std::move(raw)));
     topics.push_back(std::move(topic));
   }
   std::ranges::sort(topics, {}, &TopicMetadata::name);
-  co_return topics;
+  return topics;
+}
+
+task<client_result<std::vector<TopicMetadata>>> Cluster::all_topics() {
+  MOLDAU_CO_TRY(auto response, co_await metadata(std::nullopt));
+  co_return sorted_topics(std::move(response.topics));
+}
+
+task<client_result<std::vector<TopicMetadata>>> Cluster::existing_topics(std::vector<std::string> names) {
+  std::vector<MetadataResponse::MetadataResponseTopic> found;
+  for (std::span rest(names); !rest.empty();) {
+    const std::span some = rest.first(std::min(rest.size(), topics_per_request));
+    rest = rest.subspan(some.size());
+    MOLDAU_CO_TRY(auto response, co_await metadata(std::vector(some.begin(), some.end())));
+    for (auto& topic : response.topics)
+      if (!topic.partitions.empty()) found.push_back(std::move(topic));
+  }
+  co_return sorted_topics(std::move(found));
+}
+
+task<client_result<Cluster::NotableTopics>> Cluster::notable_topics() {
+  MetadataRequest request{.topics = std::nullopt, .allow_auto_topic_creation = false, .omits_ordinary_topics = true};
+  MOLDAU_CO_TRY(auto response, co_await call_any<MetadataResponse>(std::move(request)));
+  update_brokers(response.message);
+  MOLDAU_CO_TRY(auto topics, sorted_topics(std::move(response.message.topics)));
+  co_return NotableTopics{std::move(topics), response.message.omitted_topics, response.message.may_describe_all_topics};
 }
 
 void Cluster::cache_topics(const std::vector<TopicMetadata>& topics) {

@@ -58,6 +58,9 @@ using BrokerPtr = std::shared_ptr<BrokerConnection>;
 // topic once per partition.
 using TopicPtr = std::shared_ptr<const TopicMetadata>;
 
+// A request about more topics would delay the broker's other clients, or exceed its limits.
+inline constexpr size_t topics_per_request = 1'000;
+
 class Cluster {
  public:
   Cluster(runtime::Environment& environment, ClusterOptions options);
@@ -80,6 +83,15 @@ class Cluster {
   task<client_result<protocol::MetadataResponse>> metadata(std::optional<std::vector<std::string>> topics);
   // Current metadata for all topics, sorted by name. Partitions may be leaderless.
   task<client_result<std::vector<TopicMetadata>>> all_topics();
+  // Likewise for those of `names` that exist and may be described.
+  task<client_result<std::vector<TopicMetadata>>> existing_topics(std::vector<std::string> names);
+  // Like all_topics(), except that a Moldau cluster with very many topics leaves out the healthy ones.
+  struct NotableTopics {
+    std::vector<TopicMetadata> topics;
+    int64_t omitted = 0;
+    bool may_describe_all = false;  // only known if some were omitted
+  };
+  task<client_result<NotableTopics>> notable_topics();
   // Caches these topics, even with leaderless partitions, so that topic() returns them until they are invalidated.
   void cache_topics(const std::vector<TopicMetadata>& topics);
   void invalidate_topic(const std::string& name) { topics_.erase(name); }

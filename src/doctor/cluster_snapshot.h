@@ -212,6 +212,8 @@ struct ClusterSnapshot {
   int64_t sampled_records = 0;
   int64_t sampled_bytes = 0;
   std::map<std::string, std::set<std::string>> not_examined;  // names of skipped resources, by reason
+  // In a cluster with very many topics, `topics` lacks the healthy ones that nobody uses.
+  int64_t idle_topics = 0;
 
   // How long a record may wait before that alone is a problem: some consumers commit only once a minute.
   [[nodiscard]] int64_t lag_threshold_ms() const { return std::min<int64_t>(300'000, window_ms / 2); }

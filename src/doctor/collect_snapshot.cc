@@ -44,16 +44,11 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
   snapshot.window_ms = options.window_ms;
   MOLDAU_CO_TRY(auto description, co_await client::describe_cluster(cluster));
   snapshot.brokers = std::move(description.brokers);
-  MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
-  cluster.cache_topics(topics);
-  for (const client::TopicMetadata& topic : topics) {
-    TopicSnapshot& entry = snapshot.topics[topic.name];
-    entry.metadata = topic;
-    entry.partitions.resize(topic.partitions.size());
-  }
+  MOLDAU_CO_CHECK(co_await collect_topics(context));
   if (co_await client::may_hide_topics(cluster))
     context.record_skipped("not authorized to describe all of them (DESCRIBE), so some may be hidden", "the topics");
   co_await collect_groups(context);
+  co_await add_topics_of_groups(context);
   co_await collect_lagging_replicas(context);
   const int64_t first_pass_us = runtime::Shard::current().now_us();
   co_await collect_offsets(context, OffsetKind::end);
@@ -82,9 +77,10 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
   co_await collect_uploads(context);
   co_await collect_unread_records(context);
   co_await sample_records(context);
+  co_await add_named_topics(context);
   co_await collect_backup(context);
   co_await collect_quorum(context);
-  if (snapshot.quorum.leader_id >= 0 && snapshot.unresponsive_brokers.empty()) {
+  if (context.has_all_topics && snapshot.quorum.leader_id >= 0 && snapshot.unresponsive_brokers.empty()) {
     auto balance = co_await collect_balance(cluster);
     if (balance)
       snapshot.balance = std::move(*balance);

@@ -142,7 +142,9 @@ std::optional<uint32_t> Reader::array_count(bool compact, bool nullable, size_t 
     fail(DecodeError::Reason::count_too_large, count);
     return std::nullopt;
   }
-  if (count > max_array_elements) {
+  // A caller that has set aside memory for more elements may have them.
+  const size_t affordable = max_weight_bytes_ == SIZE_MAX ? 0 : max_weight_bytes_ / min_element_weight_bytes;
+  if (count > max_array_elements && static_cast<size_t>(count) > affordable) {
     fail(DecodeError::Reason::count_over_limit, count);
     return std::nullopt;
   }

@@ -101,6 +101,9 @@ std::string doctor_report(const ClusterSnapshot& snapshot, const Findings& findi
                       pluralize(snapshot.groups.size(), "group"),
                       pluralize(static_cast<size_t>(snapshot.sampled_records), "record"),
                       format_size(static_cast<uint64_t>(snapshot.sampled_bytes)), format_duration(snapshot.window_ms));
+  if (snapshot.idle_topics > 0)
+    text += fmt::format("Left out: {} idle topics with all replicas in sync, and the balance of the brokers.\n",
+                        format_count(snapshot.idle_topics));
   for (const auto& [reason, names] : snapshot.not_examined)
     text += printable(fmt::format("Not examined: {}: {}", doctor::format_list({names.begin(), names.end()}), reason)) +
             "\n";
@@ -124,6 +127,7 @@ boost::json::object doctor_json(const ClusterSnapshot& snapshot, const Findings&
           {"findings", std::move(findings_json)},
           {"schedules", std::move(schedules)},
           {"not_examined", std::move(skipped)},
+          {"idle_topics", snapshot.idle_topics},
           {"examined", boost::json::object{{"brokers", snapshot.brokers.size()},
                                            {"topics", snapshot.topics.size()},
                                            {"groups", snapshot.groups.size()},

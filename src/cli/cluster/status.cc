@@ -13,7 +13,10 @@ static task<client::client_result<ClusterReport>> collect_cluster_report(client:
   MOLDAU_CO_TRY(report.topics, co_await cluster.all_topics());
   report.may_hide_topics = co_await client::may_hide_topics(cluster);
   std::vector<std::string> names;
-  for (const auto& topic : report.topics) names.push_back(topic.name);
+  for (const auto& topic : report.topics)
+    if (std::ranges::any_of(topic.partitions,
+                            [](const auto& partition) { return partition.isr.size() < partition.replicas.size(); }))
+      names.push_back(topic.name);
   constexpr const char* setting = "min.insync.replicas";
   MOLDAU_CO_TRY(const auto configs, co_await client::describe_topic_configs(cluster, std::move(names), {setting}));
   for (const auto& [topic, entries] : configs)

@@ -63,12 +63,16 @@ task<client_result<std::map<std::string, ConfigEntries>>> describe_resource_conf
     Cluster& cluster, int8_t type, std::vector<std::string> resources, std::vector<std::string> names,
     std::vector<std::string>* rejected) {
   std::map<std::string, ConfigEntries> configs;
-  if (resources.empty()) co_return configs;
-  protocol::DescribeConfigsRequest request;
-  for (std::string& name : resources)
-    request.resources.push_back({.resource_type = type, .resource_name = std::move(name), .configuration_keys = names});
-  MOLDAU_CO_TRY(auto response, co_await cluster.call_any<DescribeConfigsResponse>(std::move(request)));
-  for (auto& resource : response.message.results) {
+  std::vector<DescribeConfigsResponse::DescribeConfigsResult> results;
+  for (auto next = resources.begin(); next != resources.end();) {
+    protocol::DescribeConfigsRequest request;
+    while (next != resources.end() && request.resources.size() < topics_per_request)
+      request.resources.push_back(
+          {.resource_type = type, .resource_name = std::move(*next++), .configuration_keys = names});
+    MOLDAU_CO_TRY(auto response, co_await cluster.call_any<DescribeConfigsResponse>(std::move(request)));
+    std::ranges::move(response.message.results, std::back_inserter(results));
+  }
+  for (auto& resource : results) {
     if (resource.error_code == ErrorCode::unknown_topic_or_partition) continue;
     if (resource.error_code != ErrorCode::none && rejected != nullptr) {
       rejected->push_back(resource.resource_name);

@@ -44,9 +44,18 @@ task<client_result<std::vector<LogDirectoryMetadata>>> describe_log_dirs(Cluster
   co_return parse_log_dirs_response(response.message);
 }
 
-task<client_result<std::vector<LogDirectoryMetadata>>> describe_broker_log_dirs(Cluster& cluster, int32_t broker_id) {
+task<client_result<std::vector<LogDirectoryMetadata>>> describe_broker_log_dirs(
+    Cluster& cluster, int32_t broker_id, std::optional<std::vector<TopicPartition>> partitions) {
+  protocol::DescribeLogDirsRequest request = describe_all_log_dirs_request();
+  if (partitions) {
+    auto& topics = request.topics.emplace();
+    for (const TopicPartition& partition : *partitions) {
+      if (topics.empty() || topics.back().topic != partition.topic) topics.push_back({.topic = partition.topic});
+      topics.back().partitions.push_back(partition.partition);
+    }
+  }
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
-  MOLDAU_CO_TRY(const auto response, co_await broker->call<DescribeLogDirsResponse>(describe_all_log_dirs_request()));
+  MOLDAU_CO_TRY(const auto response, co_await broker->call<DescribeLogDirsResponse>(std::move(request)));
   co_return parse_log_dirs_response(response.message);
 }
 

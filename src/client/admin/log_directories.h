@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/cluster.h"
+#include "client/offsets.h"
 
 namespace moldau::client {
 
@@ -29,7 +30,8 @@ struct LogDirectoryMetadata {
 };
 
 task<client_result<std::vector<LogDirectoryMetadata>>> describe_log_dirs(Cluster& cluster);
-task<client_result<std::vector<LogDirectoryMetadata>>> describe_broker_log_dirs(Cluster& cluster, int32_t broker_id);
+task<client_result<std::vector<LogDirectoryMetadata>>> describe_broker_log_dirs(
+    Cluster& cluster, int32_t broker_id, std::optional<std::vector<TopicPartition>> partitions = std::nullopt);
 // Starts moving a replica to another log directory on the same broker. Does not wait for the move to finish.
 task<client_result<>> move_replica(Cluster& cluster, std::string topic, int32_t partition, std::string directory,
                                    std::optional<int32_t> broker_id = std::nullopt);

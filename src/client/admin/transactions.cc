@@ -80,35 +80,40 @@ task<client_result<TransactionDescription>> describe_transaction(Cluster& cluste
 
 static task<client_result<std::vector<OpenTransaction>>> list_open_transactions_on_leaders(
     Cluster& cluster, const protocol::MetadataResponse& metadata) {
-  std::map<int32_t, protocol::DescribeProducersRequest> by_leader;
+  std::map<int32_t, std::vector<protocol::DescribeProducersRequest>> by_leader;
   for (const auto& topic : metadata.topics)
     for (const auto& partition : topic.partitions) {
       if (partition.leader_id < 0 || !topic.name) continue;
-      auto& topics = by_leader[partition.leader_id].topics;
+      auto& requests = by_leader[partition.leader_id];
+      if (requests.empty() || requests.back().topics.size() == topics_per_request)
+        requests.push_back({.skips_sleeping_partitions = true});
+      auto& topics = requests.back().topics;
       if (topics.empty() || topics.back().name != *topic.name) topics.emplace_back().name = *topic.name;
       topics.back().partition_indexes.push_back(partition.partition_index);
     }
   std::vector<OpenTransaction> transactions;
-  for (auto& [leader, request] : by_leader) {
-    MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(leader));
-    MOLDAU_CO_TRY(auto response, co_await connection->call<protocol::DescribeProducersResponse>(std::move(request)));
-    for (const auto& topic : response.message.topics)
-      for (const auto& partition : topic.partitions)
-        for (const auto& producer : partition.active_producers)
-          if (producer.current_txn_start_offset >= 0)
-            transactions.push_back({.partition = {topic.name, partition.partition_index},
-                                    .start_offset = producer.current_txn_start_offset,
-                                    .last_timestamp_ms = producer.last_timestamp,
-                                    .producer_id = producer.producer_id,
-                                    .producer_epoch = producer.producer_epoch,
-                                    .coordinator_epoch = producer.coordinator_epoch});
-  }
+  for (auto& [leader, requests] : by_leader)
+    for (auto& request : requests) {
+      MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(leader));
+      MOLDAU_CO_TRY(auto response, co_await connection->call<protocol::DescribeProducersResponse>(std::move(request)));
+      for (const auto& topic : response.message.topics)
+        for (const auto& partition : topic.partitions)
+          for (const auto& producer : partition.active_producers)
+            if (producer.current_txn_start_offset >= 0)
+              transactions.push_back({.partition = {topic.name, partition.partition_index},
+                                      .start_offset = producer.current_txn_start_offset,
+                                      .last_timestamp_ms = producer.last_timestamp,
+                                      .producer_id = producer.producer_id,
+                                      .producer_epoch = producer.producer_epoch,
+                                      .coordinator_epoch = producer.coordinator_epoch});
+    }
   std::ranges::sort(transactions, {}, &OpenTransaction::partition);
   co_return transactions;
 }
 
-task<client_result<std::vector<OpenTransaction>>> list_open_transactions(Cluster& cluster) {
-  return query_brokers(cluster, std::nullopt, list_open_transactions_on_leaders);
+task<client_result<std::vector<OpenTransaction>>> list_open_transactions(
+    Cluster& cluster, std::optional<std::vector<std::string>> topics) {
+  return query_brokers(cluster, std::move(topics), list_open_transactions_on_leaders);
 }
 
 task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transaction) {

@@ -40,8 +40,9 @@ struct OpenTransaction {
 task<client_result<std::vector<TransactionListing>>> list_transactions(Cluster& cluster);
 // Fails with TRANSACTIONAL_ID_NOT_FOUND if no coordinator knows the transactional id.
 task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id);
-// Lists the open transactions in all topics, sorted by partition.
-task<client_result<std::vector<OpenTransaction>>> list_open_transactions(Cluster& cluster);
+// Lists the open transactions in these topics, or else in all, sorted by partition.
+task<client_result<std::vector<OpenTransaction>>> list_open_transactions(
+    Cluster& cluster, std::optional<std::vector<std::string>> topics = std::nullopt);
 // Aborts a hanging transaction by writing an abort marker directly to its partition, bypassing the coordinator. Other
 // partitions of the transaction are not affected.
 task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transaction);

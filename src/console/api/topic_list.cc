@@ -8,11 +8,19 @@
 #include "console/api/topic_sizes.h"
 #include "console/api/visibility.h"
 #include "protocol/topic_name.h"
+#include "runtime/slices.h"
 #include "server/node.h"
 
 namespace moldau::console {
 
 namespace {
+
+constexpr size_t topics_per_slice = 256;
+
+// The sizes of more topics would not fit into the response of a broker.
+bool knows_sizes(const metadata::MetadataImage& image) {
+  return image.topic_ids.size() <= 10 * metadata::max_examined_topics;
+}
 
 // Only chooses the topics of a page, whose records are then counted.
 double sampled_offsets(const History& history, const std::string& name) {
@@ -61,27 +69,33 @@ struct PartitionCounts {
 task<ApiResult> list_topic_page(client::Cluster& cluster, const ApiRequest& request) {
   static const std::vector<std::string_view> sort_keys{"name", "partitions", "records", "size", "rate", "state"};
   MOLDAU_CO_TRY(const ListQuery query, parse_list_query(request, sort_keys));
-  MOLDAU_CO_TRY(const VisibleNames visible, co_await visible_topics(cluster, request));
   const metadata::MetadataImagePtr image = request.node->image();
+  MOLDAU_CO_TRY(const VisibleNames visible, co_await visible_topics(cluster, request));
   std::unordered_map<const metadata::Topic*, int64_t> bytes;
-  if (query.sort == "size") bytes = co_await fetch_topic_bytes(cluster, *image);
-  const auto key_of = [&](const metadata::Topic& topic) -> double {
-    if (query.sort == "name") return 0;
-    if (query.sort == "partitions") return static_cast<double>(topic.partitions.size());
-    if (query.sort == "records") return sampled_offsets(*request.history, topic.name);
-    if (query.sort == "size") return static_cast<double>(bytes[&topic]);
-    return query.sort == "rate" ? rate_or_zero(*request.history, topic.name) : trouble_of(topic);
+  const std::string_view sort = query.sort == "size" && !knows_sizes(*image) ? "records" : std::string_view(query.sort);
+  if (sort == "size") bytes = co_await fetch_topic_bytes(cluster, *image);
+  const auto key_of = [&](const std::string& name, const Uuid& id) -> double {
+    if (sort == "name") return 0;
+    if (sort == "records") return sampled_offsets(*request.history, name);
+    if (sort == "rate") return rate_or_zero(*request.history, name);
+    const metadata::Topic& topic = *image->find_topic(id);
+    if (sort == "partitions") return static_cast<double>(topic.partitions.size());
+    return sort == "size" ? static_cast<double>(bytes[&topic]) : trouble_of(topic);
   };
   const bool has_internal = request.query_parameter("internal") == "1";
   size_t total = 0;
   std::vector<ListRow> rows;
-  for (const auto& [name, topic] : image->topics_by_name) {
+  rows.reserve(image->topic_ids.size());
+  runtime::Slices slices(topics_per_slice);
+  for (const auto& [name, id] : image->topic_ids) {
+    co_await slices.next();
     if (!visible.contains(name) || (!has_internal && protocol::is_internal_topic(name))) continue;
     ++total;
-    if (query.matches(name)) rows.push_back({.key = key_of(*topic), .name = name});
+    if (query.matches(name)) rows.push_back({.key = key_of(name, id), .name = name});
   }
   const size_t matching = rows.size();
-  std::vector<ListRow> page = select_page(std::move(rows), query);
+  std::vector<ListRow> page;
+  co_await cluster.environment().run_off_shard([&] { page = select_page(std::move(rows), query); });
   std::vector<client::TopicMetadata> topics;
   for (ListRow& row : page) {
     row.index = topics.size();
@@ -103,9 +117,10 @@ task<ApiResult> list_topic_page(client::Cluster& cluster, const ApiRequest& requ
 }
 
 task<ApiResult> show_summary(client::Cluster& cluster, const ApiRequest& request) {
-  MOLDAU_CO_TRY(const VisibleNames visible, co_await visible_topics(cluster, request));
-  MOLDAU_CO_TRY(const bool sees_sizes, co_await may_describe_cluster(cluster, request));
   const metadata::MetadataImagePtr image = request.node->image();
+  MOLDAU_CO_TRY(const VisibleNames visible, co_await visible_topics(cluster, request));
+  MOLDAU_CO_TRY(const bool sees_cluster, co_await may_describe_cluster(cluster, request));
+  const bool sees_sizes = sees_cluster && knows_sizes(*image);
   std::unordered_map<const metadata::Topic*, int64_t> bytes;
   if (sees_sizes) bytes = co_await fetch_topic_bytes(cluster, *image);
   const History& history = *request.history;
@@ -115,7 +130,10 @@ task<ApiResult> show_summary(client::Cluster& cluster, const ApiRequest& request
   int64_t size_bytes = 0;
   double rate = 0;
   std::vector<ListRow> active;
-  for (const auto& [name, topic] : image->topics_by_name) {
+  runtime::Slices slices(topics_per_slice);
+  for (const auto& [id, topic] : image->topics_by_id) {
+    co_await slices.next(topic->partitions.size());
+    const std::string& name = topic->name;
     if (!visible.contains(name)) continue;
     const bool is_internal = protocol::is_internal_topic(name);
     PartitionCounts& counts = is_internal ? internal : user;

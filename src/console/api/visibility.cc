@@ -15,6 +15,10 @@ static bool has_authorizer(const ApiRequest& request) { return request.node->lis
 
 task<client_result<VisibleNames>> visible_topics(client::Cluster& cluster, const ApiRequest& request) {
   VisibleNames visible{.has_all = !has_authorizer(request)};
+  if (!visible.has_all && request.node->image()->topic_ids.size() > metadata::max_examined_topics) {
+    MOLDAU_CO_TRY(const auto listed, co_await cluster.notable_topics());
+    visible.has_all = listed.may_describe_all;
+  }
   if (visible.has_all) co_return visible;
   MOLDAU_CO_TRY(const auto response, co_await cluster.metadata(std::nullopt));
   for (const auto& topic : response.topics)

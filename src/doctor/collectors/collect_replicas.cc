@@ -29,7 +29,7 @@ task<void> measure_lagging_replicas(CollectorContext& context) {
   std::map<int32_t, std::map<TopicPartition, int64_t>> sizes;
   for (const int32_t broker : brokers) {
     if (!snapshot.is_running(broker)) continue;
-    const auto directories = co_await client::describe_broker_log_dirs(context.cluster, broker);
+    const auto directories = co_await describe_log_dirs(context, broker);
     if (!directories) {
       context.record_failure(broker, directories.error());
       continue;
@@ -63,7 +63,9 @@ task<void> collect_lagging_replicas(CollectorContext& context) {
 
 task<void> recheck_lagging_replicas(CollectorContext& context) {
   if (context.snapshot.lagging_replicas.empty()) co_return;
-  const auto topics = co_await context.cluster.all_topics();
+  std::set<std::string> names;
+  for (const LaggingReplica& entry : context.snapshot.lagging_replicas) names.insert(entry.partition.topic);
+  const auto topics = co_await context.cluster.existing_topics({names.begin(), names.end()});
   std::erase_if(context.snapshot.lagging_replicas, [&topics](const LaggingReplica& entry) {
     if (!topics) return true;
     const auto topic = std::ranges::lower_bound(*topics, entry.partition.topic, {}, &client::TopicMetadata::name);

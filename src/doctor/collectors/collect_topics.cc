@@ -17,7 +17,6 @@ using protocol::ListOffsetsRequest;
 using protocol::ListOffsetsResponse;
 
 constexpr size_t partitions_per_request = 2'000;
-constexpr size_t topics_per_request = 1'000;
 
 int64_t timestamp_of(const CollectorContext& context, OffsetKind kind) {
   switch (kind) {
@@ -110,7 +109,7 @@ task<void> fetch_offsets(CollectorContext& context, int32_t leader, std::vector<
 }
 
 task<void> fetch_sizes(CollectorContext& context, int32_t broker) {
-  const auto directories = co_await client::describe_broker_log_dirs(context.cluster, broker);
+  const auto directories = co_await describe_log_dirs(context, broker);
   if (!directories) co_return context.record_failure(broker, directories.error());
   for (const auto& directory : *directories) {
     TieredDisk disk{.broker = broker, .path = directory.path, .usable_bytes = directory.usable_bytes};
@@ -127,7 +126,79 @@ task<void> fetch_sizes(CollectorContext& context, int32_t broker) {
   }
 }
 
+void add_to_snapshot(CollectorContext& context, const std::vector<client::TopicMetadata>& topics) {
+  context.cluster.cache_topics(topics);
+  for (const client::TopicMetadata& topic : topics) {
+    TopicSnapshot& entry = context.snapshot.topics[topic.name];
+    entry.metadata = topic;
+    entry.partitions.resize(topic.partitions.size());
+  }
+}
+
+task<void> add_topics(CollectorContext& context, std::set<std::string> names) {
+  std::erase_if(names, [&](const std::string& name) { return name.empty() || context.snapshot.topics.contains(name); });
+  const auto topics = co_await context.cluster.existing_topics({names.begin(), names.end()});
+  if (!topics) co_return context.record_skipped(topics.error().message, "some topics");
+  add_to_snapshot(context, *topics);
+  context.snapshot.idle_topics -= std::min(context.snapshot.idle_topics, std::ssize(*topics));
+}
+
+task<void> list_awake_topics(CollectorContext& context, int32_t broker, std::set<std::string>& names) {
+  const auto connection = co_await context.cluster.broker(broker);
+  if (!connection) co_return context.record_failure(broker, connection.error());
+  ListOffsetsRequest request{.replica_id = -1, .lists_awake_partitions = true};
+  const auto response = co_await (*connection)->call<ListOffsetsResponse>(std::move(request));
+  if (!response) co_return context.record_failure(broker, response.error());
+  for (const auto& topic : response->message.topics) names.insert(topic.name);
+}
+
 }  // namespace
+
+task<client::client_result<>> collect_topics(CollectorContext& context) {
+  MOLDAU_CO_TRY(const auto listed, co_await context.cluster.notable_topics());
+  add_to_snapshot(context, listed.topics);
+  if (listed.omitted == 0) co_return client::client_result<>{};
+  context.has_all_topics = false;
+  context.snapshot.idle_topics = listed.omitted;
+  std::set<std::string> awake;
+  runtime::Scope scope;
+  for (const auto& broker : context.snapshot.brokers)
+    if (!broker.is_fenced) scope.spawn(list_awake_topics(context, broker.id, awake));
+  co_await scope.join();
+  co_await add_topics(context, std::move(awake));
+  co_return client::client_result<>{};
+}
+
+task<void> add_topics_of_groups(CollectorContext& context) {
+  if (context.has_all_topics) co_return;
+  std::set<std::string> names;
+  for (const auto& [id, group] : context.snapshot.groups)
+    for (const auto& [partition, position] : group.positions) names.insert(partition.topic);
+  co_await add_topics(context, std::move(names));
+}
+
+task<void> add_named_topics(CollectorContext& context) {
+  if (context.has_all_topics) co_return;
+  const ClusterSnapshot& snapshot = context.snapshot;
+  std::set<std::string> names;
+  for (const auto& [id, group] : snapshot.groups)
+    if (const auto setting = group.settings.find(std::string(client::dead_letter_topic_config));
+        setting != group.settings.end())
+      names.insert(setting->second.value.value_or(""));
+  for (const auto& [name, topic] : snapshot.topics) names.insert(schedule_settings(topic.settings).target);
+  for (const FlaggedClient& client : snapshot.flagged_clients) names.insert(client.topic);
+  co_await add_topics(context, std::move(names));
+  co_await collect_configs(context);
+}
+
+task<client::client_result<std::vector<client::LogDirectoryMetadata>>> describe_log_dirs(CollectorContext& context,
+                                                                                         int32_t broker) {
+  if (context.has_all_topics) return client::describe_broker_log_dirs(context.cluster, broker);
+  std::vector<TopicPartition> partitions;
+  for (const auto& [name, topic] : context.snapshot.topics)
+    for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) partitions.push_back({name, index});
+  return client::describe_broker_log_dirs(context.cluster, broker, std::move(partitions));
+}
 
 task<void> collect_offsets(CollectorContext& context, OffsetKind kind) {
   const int64_t timestamp = timestamp_of(context, kind);
@@ -180,8 +251,8 @@ task<void> collect_configs(CollectorContext& context) {
   auto next = context.snapshot.topics.begin();
   while (next != context.snapshot.topics.end()) {
     std::vector<std::string> names;
-    for (; next != context.snapshot.topics.end() && names.size() < topics_per_request; ++next)
-      names.push_back(next->first);
+    for (; next != context.snapshot.topics.end() && names.size() < client::topics_per_request; ++next)
+      if (next->second.settings.empty()) names.push_back(next->first);
     auto configs =
         co_await client::describe_topic_configs(context.cluster, std::move(names), config_names, &unauthorized);
     if (!configs) co_return context.record_skipped(configs.error().message, "topic configs");

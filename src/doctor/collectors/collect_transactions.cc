@@ -24,12 +24,12 @@ static task<void> collect_blocked_records(CollectorContext& context, std::vector
 }
 
 // A transaction that ends between the queries is open in the first only, and one that begins in the last only.
-static task<client::client_result<>> identify_transactions(CollectorContext& context) {
+static task<client::client_result<>> identify_transactions(CollectorContext& context, std::vector<std::string> topics) {
   ClusterSnapshot& snapshot = context.snapshot;
-  MOLDAU_CO_TRY(const auto before, co_await client::list_open_transactions(context.cluster));
+  MOLDAU_CO_TRY(const auto before, co_await client::list_open_transactions(context.cluster, topics));
   if (before.empty()) co_return client::client_result<>{};
   MOLDAU_CO_TRY(const auto listings, co_await client::list_transactions(context.cluster));
-  MOLDAU_CO_TRY(const auto after, co_await client::list_open_transactions(context.cluster));
+  MOLDAU_CO_TRY(const auto after, co_await client::list_open_transactions(context.cluster, topics));
   for (const client::OpenTransaction& open : after) {
     const auto is_same = [&](const auto& other) {
       return other.partition == open.partition && other.start_offset == open.start_offset;
@@ -64,13 +64,15 @@ task<void> collect_transactions(CollectorContext& context) {
         unstable.push_back({id, partition.last_stable, -1, true});
     }
   if (unstable.empty()) co_return;
+  std::set<std::string> topics;
+  for (const client::CountQuery& query : unstable) topics.insert(query.partition.topic);
   co_await collect_blocked_records(context, std::move(unstable));
   const auto state = snapshot.topics.find(std::string(protocol::transaction_state_topic));
   if (state == snapshot.topics.end() || !snapshot.unresponsive_brokers.empty() ||
       std::ranges::any_of(state->second.metadata.partitions,
                           [](const auto& partition) { return partition.leader_id < 0; }))
     co_return context.record_skipped("not all of their coordinators can be asked", "open transactions");
-  if (const auto identified = co_await identify_transactions(context); !identified)
+  if (const auto identified = co_await identify_transactions(context, {topics.begin(), topics.end()}); !identified)
     context.record_skipped(identified.error().message, "open transactions");
 }
 

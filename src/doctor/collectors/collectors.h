@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "client/admin/log_directories.h"
 #include "client/fetcher.h"
 #include "doctor/collect_snapshot.h"
 
@@ -18,6 +19,7 @@ struct CollectorContext {
   client::Cluster& cluster;
   CollectorOptions options;
   ClusterSnapshot snapshot;
+  bool has_all_topics = true;
 
   void record_skipped(const std::string& reason, const std::string& name) {
     snapshot.not_examined[reason].insert(name);
@@ -30,10 +32,21 @@ struct CollectorContext {
   }
 };
 
+// Collects the metadata of all topics. In a cluster with very many, it only takes those that are awake, unhealthy or
+// internal, and the next two add what other parts of the snapshot refer to.
+task<client::client_result<>> collect_topics(CollectorContext& context);
+task<void> add_topics_of_groups(CollectorContext& context);
+// Dead-letter topics, the targets of schedule topics, and the topics of flagged clients. These get no offsets.
+task<void> add_named_topics(CollectorContext& context);
+// A broker's log directories, with at least the partitions of the snapshot.
+task<client::client_result<std::vector<client::LogDirectoryMetadata>>> describe_log_dirs(CollectorContext& context,
+                                                                                         int32_t broker);
+
 enum class OffsetKind : uint8_t { end, start, local_start, uploaded_end, first_in_window, last_stable };
 // Collects offsets for every partition that has a leader. Call in OffsetKind declaration order. `local_start` and
 // `uploaded_end` apply only to tiered topics, so they need collect_configs().
 task<void> collect_offsets(CollectorContext& context, OffsetKind kind);
+// Collects the configs of the topics that have none yet.
 task<void> collect_configs(CollectorContext& context);
 // Collects the size of each partition on its leader's disk, and the free space for tiered partitions.
 task<void> collect_sizes(CollectorContext& context);
