@@ -28,6 +28,7 @@ from tests.harness.network import Network
 from tests.harness.node import ROOT, Node
 from tests.harness.object_stores import Minio
 from tests.harness.volume import enter_mount_namespace
+from tests.soak import workload
 
 MANUAL = (ROOT / "docs" / "production.md").read_text()
 CONTROLLERS, BROKERS, RACKS = 3, 4, 3
@@ -84,6 +85,7 @@ class Machine(Node):
                     "Only a broker": not self.is_controller, "Only a controller": not self.is_broker,
                     "Durable acknowledgments": self.is_broker and self.site.layout.has_durable_acks}
         self.properties = {key: value for heading, applies in sections.items() if applies for key, value in pages.properties(MANUAL, heading).items()}
+        self.properties["moldau.partition.sleep.ms"] = workload.SLEEP_MS
         self.properties_file.parent.mkdir(parents=True)
         self.properties_file.write_text(self.localize("".join(f"{key}={value}\n" for key, value in self.properties.items())))
         shutil.copy(self.site.authority.certificate, self.properties_file.with_name("ca.pem"))
@@ -245,6 +247,11 @@ class Site:
         done = self.attempt(f"moldau --json tiers verify -c {self.brokers[0].properties_file}", **self.brokers[0].environment)
         found = json.loads(done.stdout or "{}").get("topics", {})
         return {topic: count for topic in topics if (count := found.get(topic, {}).get("pending_offsets", "unknown"))}
+
+    def count_wakeups(self):
+        """Since the brokers last started."""
+        samples = (re.search(r"^moldau_partition_wakeups_total (\S+)", broker.http("/metrics"), re.M) for broker in self.brokers)
+        return sum(int(float(sample[1])) for sample in samples if sample)
 
     def verify_store(self):
         """Checks the store as docs/backup-and-restore.md says. Returns how much there was to check."""

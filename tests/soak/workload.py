@@ -19,7 +19,10 @@ TOPICS = {
     "reminders": "",
     "reminders.scheduled": f"--deliver-to reminders --set moldau.schedule.delay.ms={DELAY_MS}",
     "archive": TIERED,
+    "devices": f"{SHORT_SEGMENTS} --set moldau.backup.enable=false",  # sleeps between two records
 }
+BACKED_UP_TOPICS = [topic for topic, options in TOPICS.items() if "backup.enable=false" not in options]
+SLEEP_MS = 100
 GROWING_TOPICS = ("clicks", "jobs")  # all their clients notice added partitions
 
 # In addition to the short request timeouts of the client programs.
@@ -77,6 +80,8 @@ def clients_of(layout):
         Client("librdkafka", "reader", "reminders"),
         Client("franz-go", "producer", "archive", options={"age_ms": 40 * 86_400_000, "pause_ms": 500}),
         Client("franz-go", "reader", "archive"),
+        Client("java", "producer", "devices", options={"pause_ms": 500}),
+        Client("librdkafka", "reader", "devices"),
     ]
     if not layout.has_old_features:  # Kafka 3.9 has neither kind of group
         clients += [Client(library, "member", "clicks", "consumer", settings={"group.protocol": "consumer"}) for library in ("java", "librdkafka")]
