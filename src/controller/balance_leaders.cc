@@ -41,8 +41,13 @@ MetadataRecords Controller::elect_preferred_leaders() const {
 
 MetadataRecords Controller::elect_missing_leaders() const {
   MetadataRecords records;
-  PartitionUpdater(*image(), options_)
-      .add_changes({}, broker_topics_.led_by(metadata::no_leader), is_leaderless, records);
+  PartitionUpdater updater(*image(), options_, topics_in_use());
+  for (const auto& [id, broker] : image()->brokers) {
+    if (broker->fenced)
+      updater.add_changes({.broker_to_remove = id}, broker_topics_.with_replicas_on(id), in_isr(id), records);
+    if (!records.empty()) return records;
+  }
+  updater.add_changes({}, broker_topics_.led_by(metadata::no_leader), is_leaderless, records);
   std::erase_if(records, [](const metadata::MetadataRecord& record) {
     return std::get<protocol::PartitionChangeRecord>(record.message).leader < 0;
   });

@@ -39,9 +39,11 @@ std::set<Uuid> Controller::topics_in_use() const {
 }
 
 void Controller::add_fencing_records(const metadata::Broker& broker, MetadataRecords& records) const {
+  const bool is_whole_operation = records.empty();
   PartitionUpdater(*image(), options_, topics_in_use())
       .add_changes({.broker_to_remove = broker.id}, broker_topics_.with_replicas_on(broker.id), in_isr(broker.id),
                    records);
+  if (is_whole_operation) begin_large_failover(broker, records);
   auto change = change_of(broker);
   change.fenced = 1;
   records.push_back({std::move(change), fenced_record_version});

@@ -108,6 +108,9 @@ ControllerResult<protocol::BrokerRegistrationResponse> Controller::handle(const 
     } else {
       updater.add_changes({.broker_to_remove = broker.id}, topics, in_isr(broker.id), outcome.records);
     }
+    begin_large_failover(*existing, outcome.records);
+    // The broker waits for the offset that is its epoch, which must not be in an earlier batch than its registration.
+    if (outcome.records.size() > max_failover_batch_records) broker.epoch += std::ssize(outcome.records);
   }
   outcome.records.push_back(metadata::broker_record(broker, current.metadata_version()));
   outcome.response.broker_epoch = broker.epoch;

@@ -207,7 +207,7 @@ class Controller {
   [[nodiscard]] metadata::MetadataRecords elect_preferred_leaders() const;
   // Elects any live replica of a leaderless partition, if the topic allows unclean leader election.
   [[nodiscard]] metadata::MetadataRecords elect_unclean_leaders() const;
-  // Finishes the elections that follow the unfencing of a broker, if only some of their batches were committed.
+  // Continues a fencing or unfencing of which only some batches were committed. Call it until it returns nothing.
   [[nodiscard]] metadata::MetadataRecords elect_missing_leaders() const;
 
  private:

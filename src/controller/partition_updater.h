@@ -22,6 +22,16 @@ namespace moldau::controller {
   return partition.leader == metadata::no_leader;
 }
 
+// A failover with more records is split into batches, if its first record changes the state of the broker.
+inline constexpr size_t max_failover_batch_records = 1000;
+
+// Leaders wait for a broker that is out of their ISR, and ask to add it again, until they learn that it is fenced.
+inline void begin_large_failover(const metadata::Broker& broker, metadata::MetadataRecords& records) {
+  if (broker.fenced || records.size() <= max_failover_batch_records) return;
+  protocol::BrokerRegistrationChangeRecord fencing{.broker_id = broker.id, .broker_epoch = broker.epoch, .fenced = 1};
+  records.insert(records.begin(), metadata::MetadataRecord(std::move(fencing), 0));
+}
+
 class PartitionUpdater {
  public:
   // add_changes() begins with the `urgent` topics, for which clients are likely to be waiting.
@@ -39,7 +49,7 @@ class PartitionUpdater {
   // Applies one event to every partition of these topics that matches `filter`.
   void add_changes(const PartitionEvent& event, const BrokerTopics::Topics& topics, const auto& filter,
                    metadata::MetadataRecords& records) {
-    records.reserve(records.size() + topics.size() + 1);  // moving a million records would double their memory
+    records.reserve(records.size() + topics.size() + 2);  // moving a million records would double their memory
     const auto add = [&](const Uuid& id) {
       const metadata::Topic* topic = image_.find_topic(id);
       bool has_rules = false;

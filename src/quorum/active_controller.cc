@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "controller/delegation_tokens.h"
+#include "controller/partition_updater.h"
 #include "metadata/config/broker_layers.h"
 #include "metadata/config/config.h"
 #include "metadata/config/topic_config.h"
@@ -165,7 +166,10 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, std::span<const meta
 // the brokers piece by piece, and Raft gets its turn on every node. Does not wait for the last batch to commit.
 task<ErrorCode> ActiveController::append_in_batches(LeaderEpoch epoch,
                                                     std::span<const metadata::MetadataRecord> records) {
-  constexpr size_t max_batch_records = 1000;
+  constexpr size_t max_batch_records = controller::max_failover_batch_records;
+  const auto* change = std::get_if<protocol::BrokerRegistrationChangeRecord>(&records.front().message);
+  if (change == nullptr || (change->fenced == 0 && change->in_controlled_shutdown == 0))
+    co_return co_await append(epoch, records);
   const auto is_partition_change = [&records](size_t i) {
     return std::holds_alternative<protocol::PartitionChangeRecord>(records[i].message);
   };
@@ -318,7 +322,12 @@ task<void> ActiveController::fence_expired_brokers() {
                                                    const controller::RequestContext& context) {
     auto outcome = controller.fence_one_expired_broker(context.now_ms);
     fenced = outcome.response;
-    if (!fenced && std::exchange(may_miss_leaders_, false)) return controller.elect_missing_leaders();
+    const metadata::MetadataImage& image = *controller.image();
+    if (!fenced && may_miss_leaders_ &&
+        std::ranges::any_of(image.brokers, [&image](const auto& broker) { return image.is_active(broker.first); })) {
+      outcome.records = controller.elect_missing_leaders();
+      may_miss_leaders_ = !outcome.records.empty();
+    }
     return std::move(outcome.records);
   };
   while (co_await change(0, WaitUntil::committed, operation) == ErrorCode::none) {

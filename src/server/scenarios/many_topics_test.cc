@@ -135,7 +135,7 @@ TEST(ManyTopics, and_groups_do_not_lengthen_any_iteration) {
   }
 }
 
-TEST(ManyTopics, fail_over_after_those_in_use) {
+TEST(ManyTopics, fail_over_after_those_in_use_even_if_the_controller_fails_in_between) {
   CrowdedCluster cluster(3, 3'000);
   cluster.create(3);
   cluster.run_client([](Cluster& client) -> task<void> {
@@ -150,7 +150,13 @@ TEST(ManyTopics, fail_over_after_those_in_use) {
   ASSERT_TRUE(cluster.wait_for([](const auto& totals) { return totals.under_replicated > 0; }));
   const metadata::MetadataImagePtr image = cluster.node->image();
   EXPECT_LT(image->totals.under_replicated, 1'000);
+  EXPECT_TRUE(image->find_broker(3)->fenced) << "or the leaders would go on waiting for it";
   for (int i = 0; i < 20; ++i) EXPECT_EQ(image->find_topic(CrowdedCluster::name_of(i))->find(0)->isr.size(), 2U);
+
+  cluster.kill(TestCluster::controller_id);
+  cluster.start_controller();
+  EXPECT_TRUE(
+      cluster.wait_for([](const auto& totals) { return totals.under_replicated == 3'000 && totals.offline == 0; }));
 }
 
 TEST(ManyTopics, all_get_a_leader_if_the_controller_fails_between_two_batches_of_elections) {
