@@ -34,8 +34,7 @@ static runtime::task<Reply> list_many_topics(RequestContext& context, const prot
   const bool is_healthy = image->totals.offline + image->totals.under_replicated == 0;
   const auto is_notable = [&](const std::string& name, const Uuid& id) {
     return protocol::is_internal_topic(name) || name == protocol::remote_log_metadata_topic ||
-           (!is_healthy && response.topics.size() < metadata::max_examined_topics &&
-            std::ranges::any_of(image->find_topic(id)->partitions, is_unhealthy));
+           (!is_healthy && std::ranges::any_of(image->find_topic(id)->partitions, is_unhealthy));
   };
   response.topics.reserve(omits ? 0 : image->topic_ids.size());
   size_t partitions = 0;

@@ -193,10 +193,12 @@ task<void> add_named_topics(CollectorContext& context) {
 
 task<client::client_result<std::vector<client::LogDirectoryMetadata>>> describe_log_dirs(CollectorContext& context,
                                                                                          int32_t broker) {
-  if (context.has_all_topics) return client::describe_broker_log_dirs(context.cluster, broker);
+  constexpr size_t max_named_partitions = 5'000;  // more could exceed the broker's limit for a request
   std::vector<TopicPartition> partitions;
   for (const auto& [name, topic] : context.snapshot.topics)
     for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) partitions.push_back({name, index});
+  if (context.has_all_topics || partitions.size() > max_named_partitions)
+    return client::describe_broker_log_dirs(context.cluster, broker);
   return client::describe_broker_log_dirs(context.cluster, broker, std::move(partitions));
 }
 

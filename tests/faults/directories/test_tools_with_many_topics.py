@@ -1,15 +1,17 @@
 """The doctor, the console and the command line in a cluster with more topics than they examine one by one."""
+import json
 import time
 
 import pytest
 
 from tests.harness import many_topics, raw
 from tests.harness.checks import check, equal, eventually
-from tests.harness.command import as_json, moldau
+from tests.harness.command import as_json, moldau, run
 from tests.harness.console import call_api, log_in, ok
 
 pytestmark = pytest.mark.moldau_only("Apache Kafka has no sleeping partitions")
 
+HAS_PROBLEMS = 10  # the exit code of the doctor
 TOPICS = many_topics.names(10_500)
 PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret" user_ann="secret" user_bob="secret";'
 
@@ -34,6 +36,16 @@ def test_the_doctor_examines_what_is_in_use_and_wakes_nothing_else(world):
     check(node.metric("moldau_partition_wakeups_total") - wakeups < 5, "the tools have woken idle topics")
     equal(len(as_json(world, "topic list")), len(TOPICS), "the number of topics")
     moldau(world, "cluster status")
+
+
+def test_the_doctor_leaves_out_no_topic_that_lacks_a_replica(world):
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
+    cluster.start()
+    world.node = cluster.brokers[0]
+    equal(many_topics.create(world.node.port, TOPICS, 3), {}, "the refusals")
+    cluster.brokers[1].stop()
+    report = json.loads(run(f"-b {world.node.bootstrap} --json doctor", code=HAS_PROBLEMS).stdout)
+    equal((report["idle_topics"], report["examined"]["topics"]), (0, len(TOPICS)), "the topics that were left out, and examined")
 
 
 def test_the_console_shows_each_user_only_their_topics(world):
