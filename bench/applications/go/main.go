@@ -33,6 +33,8 @@ type options struct {
 	Producers   int
 	Consumers   int
 	Seconds     float64
+	// Between the warm-up and the measurement.
+	PauseSeconds float64 `json:"pause_seconds"`
 	// Ends the measurement earlier, when the standard input is closed.
 	UntilEndOfInput bool `json:"until_end_of_input"`
 }
@@ -102,6 +104,7 @@ func main() {
 	for _, consumer := range consumers {
 		consumer.waitFor(plan.firstScheduled)
 	}
+	time.Sleep(time.Duration(o.PauseSeconds * float64(time.Second)))
 	if o.UntilEndOfInput {
 		go func() {
 			_, err := io.Copy(io.Discard, os.Stdin)
