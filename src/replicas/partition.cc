@@ -98,10 +98,10 @@ task<void> Partition::fence_earlier_epochs(const metadata::Partition& registrati
 }
 
 void Partition::become_leader(const replication::PartitionState& state) {
+  awaits_remote_history_ = may_lack_remote_history(state.is_recovering);
   if (log_) {
     log_->begin_leader_epoch(state.leader_epoch);
     log_->assign_epoch_start_in_memory(state.leader_epoch);
-    awaits_remote_history_ = may_lack_remote_history(state);
     storage::LogIntegrity::accept_lost_tail(*log_);
     if (state.is_recovering)
       storage::LogIntegrity::mark_complete(*log_);         // an unclean leader election has accepted the data loss

@@ -182,7 +182,9 @@ class Partition final : public storage::CommitMember,
   [[nodiscard]] WakeFailure wake_failure() const { return wake_failure_; }
   [[nodiscard]] bool is_retired() const { return is_retired_; }
   // A leader whose log was found corrupt on waking serves nobody, until it is known that no other replica takes over.
-  void stop_withholding();
+  [[nodiscard]] bool is_withheld() const { return is_withheld_; }
+  // Returns whether it now awaits_remote_history() instead, which the caller must tell the subscribers.
+  [[nodiscard]] bool stop_withholding();
 
   // Puts off sleep. A partition that is woken soon after it fell asleep waits longer the next time.
   void record_use(int64_t sleep_ms);
@@ -226,6 +228,7 @@ class Partition final : public storage::CommitMember,
   // The error to return when this replica cannot serve a client: KAFKA_STORAGE_ERROR or NOT_LEADER_OR_FOLLOWER.
   [[nodiscard]] protocol::ErrorCode unavailable_error() const;
   [[nodiscard]] int32_t leader_id() const { return leader_id_; }
+  [[nodiscard]] int64_t leader_since_ms() const { return leader_since_ms_; }  // in this epoch, on the shard's clock
   [[nodiscard]] int32_t leader_epoch() const { return leader_epoch_; }
   // The leader's replication state. Null unless this broker is the leader.
   [[nodiscard]] const replication::LeaderReplica* leader_state() const {
@@ -331,7 +334,7 @@ class Partition final : public storage::CommitMember,
   void set_backed_up(bool is_backed_up) { is_backed_up_ = is_backed_up; }
   [[nodiscard]] bool is_backed_up() const { return is_backed_up_; }
   // Call at startup with the partition's end offset in the newest restore point.
-  void expect_records_below(Offset end) { open_->expected_end = end; }
+  void expect_records_below(Offset end) { expected_end_ = std::max(expected_end_, end); }
   // Whether this leader may have lost records that the store has, and serves nobody until resume() is called. It would
   // otherwise reuse their offsets.
   [[nodiscard]] bool awaits_remote_history() const { return awaits_remote_history_; }
@@ -403,7 +406,6 @@ class Partition final : public storage::CommitMember,
     VisibleLog published;            // the log state when the watches were last notified
     CommitWaiters waiters;
     std::function<protocol::RecordsCheck()> make_records_check;
-    Offset expected_end{0};
     uint64_t truncation_count = 0;
     runtime::Mutex truncation_mutex;
     runtime::Signal group_commit_done;  // signaled when a group commit completes
@@ -411,7 +413,7 @@ class Partition final : public storage::CommitMember,
   };
 
   void become_leader(const replication::PartitionState& state);
-  [[nodiscard]] bool may_lack_remote_history(const replication::PartitionState& state) const;
+  [[nodiscard]] bool may_lack_remote_history(bool is_recovering) const;
   void restart_epoch();
   void end_leadership();
   [[nodiscard]] bool is_confirmed_by_isr(int64_t since_ms) const;
@@ -452,6 +454,7 @@ class Partition final : public storage::CommitMember,
   ArrivalTimes arrival_times_;
   Offset opened_end_offset_ = log_end_offset();
   Offset cleaner_offset_{0};
+  Offset expected_end_{0};  // the store may have records up to here
   uint64_t received_bytes_ = 0;
   uint64_t received_records_ = 0;
   int64_t last_used_ms_ = replication::Follower::never;

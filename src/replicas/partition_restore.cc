@@ -15,12 +15,12 @@ static std::unexpected<storage::Error> restore_fenced_error() {
   return fail(storage::Error(protocol::ErrorCode::not_leader_or_follower, "the leader has changed"));
 }
 
-bool Partition::may_lack_remote_history(const replication::PartitionState& state) const {
-  const bool is_suspect = awaits_remote_history_ || state.is_recovering;
-  if (is_backed_up_ && (is_suspect || log_->log_end_offset() < open_->expected_end) &&
-      context_.remote_tier->has_backup())
+bool Partition::may_lack_remote_history(bool is_recovering) const {
+  if (context_.remote_tier == nullptr) return false;
+  const bool is_suspect = awaits_remote_history_ || is_recovering;
+  if (is_backed_up_ && (is_suspect || log_end_offset() < expected_end_) && context_.remote_tier->has_backup())
     return true;
-  return (is_suspect || !log_->corruption_reason().empty()) && log_->config().is_tiered &&
+  return log_ && (is_suspect || !log_->corruption_reason().empty()) && log_->config().is_tiered &&
          context_.remote_tier->has_store() && log_->log_start_offset() == log_->log_end_offset();
 }
 
@@ -36,8 +36,11 @@ void Partition::restart_epoch() {
 bool Partition::resume(LeaderEpoch epoch) {
   if (!is_leader_in(epoch) || !awaits_remote_history_) return false;
   awaits_remote_history_ = false;
-  open_->expected_end = Offset(0);
-  restart_epoch();
+  if (!is_withheld_) expected_end_ = Offset(0);  // otherwise the loss may be newer than the comparison
+  if (log_)
+    restart_epoch();
+  else
+    fire_watches();
   return true;
 }
 

@@ -58,6 +58,7 @@ void Partition::on_woken(std::shared_ptr<storage::Log> log) {
   if (log_->log_end_offset() < expected_end && !log_->corruption().needs_repair())
     log_->record_corruption({.is_incomplete = true},
                             fmt::format("the log is missing; it ended at offset {}", expected_end));
+  if (log_->log_end_offset() < expected_end) expect_records_below(expected_end);
   is_withheld_ = log_->corruption().needs_repair();
   log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
   storage::LogIntegrity::set_persist_end_offset(*log_, persists_end_offset_);
@@ -78,10 +79,13 @@ void Partition::on_wake_failed(const storage::Error& error) {
   if (!leader_state_) follower_watches_.fire();
 }
 
-void Partition::stop_withholding() {
-  if (!std::exchange(is_withheld_, false)) return;
+bool Partition::stop_withholding() {
+  if (!std::exchange(is_withheld_, false)) return false;
+  const bool begins_to_wait = leader_state_ && !awaits_remote_history_ && may_lack_remote_history(false);
+  if (begins_to_wait) awaits_remote_history_ = true;
   maybe_advance_high_watermark();
   fire_watches();
+  return begins_to_wait;
 }
 
 void Partition::record_use(int64_t sleep_ms) {

@@ -5,7 +5,6 @@
 #include "replicas/apply_metadata.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/directories/unless_hung.h"
-#include "replicas/remote_tier.h"
 #include "replicas/replicas.h"
 #include "replicas/topic_settings.h"
 #include "storage/log/log_integrity.h"
@@ -18,11 +17,10 @@ using runtime::task;
 
 // Without directory assignments, a replica that is found corrupt on waking could not be withdrawn.
 bool may_sleep(const ReplicaShard& shard, std::string_view topic, const metadata::TopicConfig& config) {
-  const RemoteTier* tier = shard.leadership.remote_tier;
   return shard.sleep_ms >= 0 && shard.image->metadata_version().has_directory_assignment() &&
          !protocol::is_internal_topic(topic) && topic != protocol::remote_log_metadata_topic &&
          topic != protocol::schedule_state_topic && !config.remote_storage_enable && !config.is_schedule() &&
-         config.restore_point.empty() && !(config.backup_enable && tier != nullptr && tier->has_backup());
+         config.restore_point.empty();
 }
 
 void schedule_work(ReplicaShard& shard, Partition& partition, const storage::LogConfig* config) {
@@ -47,6 +45,10 @@ static size_t max_open_logs(const ReplicaShard& shard) {
 static int64_t idle_time_ms(const ReplicaShard& shard) {
   return shard.awake_partitions.size() > max_open_logs(shard) * 3 / 4 ? std::min<int64_t>(shard.sleep_ms, 100)
                                                                       : shard.sleep_ms;
+}
+
+bool has_room_for_maintenance(const ReplicaShard& shard) {
+  return shard.awake_partitions.size() < max_open_logs(shard) * 7 / 8;
 }
 
 // --- waking ---
@@ -82,6 +84,7 @@ static task<ErrorCode> open_sleeping_log(ReplicaShard& shard, const std::shared_
   schedule_work(shard, *partition, nullptr);
   shard.awake_partitions.emplace(partition->key(), partition);
   partition->on_woken(std::move(*log));
+  for (Subscriber* subscriber : shard.replicas.subscribers()) subscriber->woken(shard, *partition);
   shard.metrics.counter("moldau_partition_wakeups_total", "Sleeping partitions whose logs were opened.").add();
   if (had_failed) shard.held_up_work.spawn(notify_reconfigured(shard, partition));
   co_return ErrorCode::none;
@@ -120,7 +123,7 @@ task<void> wake_due_partitions(ReplicaShard& shard, const runtime::StopToken& st
   const int64_t now_ms = shard.replicas.clock.now_ms();
   while (!stop.is_stopping() && !shard.due_partitions.empty() && (*shard.due_partitions.begin())->due_ms <= now_ms) {
     const std::shared_ptr<Partition> partition = (*shard.due_partitions.begin())->shared_from_this();
-    if (shard.awake_partitions.size() + 8 >= max_open_logs(shard)) break;
+    if (!has_room_for_maintenance(shard)) break;
     if (co_await wake(shard, partition, WakeReason::maintenance) == ErrorCode::none)
       co_await wait_unless_hung(shard.held_up_work, partition->health(), apply_retention(partition->shared_log()));
     else

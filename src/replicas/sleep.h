@@ -10,7 +10,7 @@
 
 namespace moldau::replicas {
 
-// False for the topics whose logs a component watches: internal, tiered, backed-up and schedule topics.
+// False for the topics whose logs a component watches: internal, tiered and schedule topics.
 [[nodiscard]] bool may_sleep(const ReplicaShard& shard, std::string_view topic, const metadata::TopicConfig& config);
 
 enum class WakeReason : uint8_t {
@@ -21,6 +21,9 @@ enum class WakeReason : uint8_t {
 // partition stays awake while the caller shares ownership of it.
 [[nodiscard]] runtime::task<protocol::ErrorCode> wake(ReplicaShard& shard, std::shared_ptr<Partition> partition,
                                                       WakeReason reason = WakeReason::use);
+
+// Whether another log can be opened without taking the memory that clients may need for theirs.
+[[nodiscard]] bool has_room_for_maintenance(const ReplicaShard& shard);
 
 // Makes a sleeping partition wake when retention or compaction has work in it. Null cancels that.
 void schedule_work(ReplicaShard& shard, Partition& partition, const storage::LogConfig* config);

@@ -28,7 +28,7 @@ class Subscriber {
   // became_leader() again.
   virtual runtime::task<void> became_leader(ReplicaShard&, Partition&) { return runtime::ready(); }
   // Instead of became_leader(), which follows later, if the log may lack records that the store has. See
-  // Partition::awaits_remote_history().
+  // Partition::awaits_remote_history(). Also after became_leader(), if waking has shown that.
   virtual void awaits_remote_history(ReplicaShard&, Partition&) {}
   // Another broker is now the leader, or there is no leader. Called for each leader epoch, and when moldau.durable.acks
   // or the log directory changes.
@@ -40,6 +40,8 @@ class Subscriber {
   // has stopped using the log.
   virtual runtime::task<void> removed(ReplicaShard&, PartitionKey) { return runtime::ready(); }
 
+  // The partition has woken, and nobody has used its log yet. This one may interrupt any other callback.
+  virtual void woken(ReplicaShard&, Partition&) {}
   // This node leads the partition, and its topic's settings may have changed.
   virtual runtime::task<void> reconfigured(ReplicaShard&, Partition&) { return runtime::ready(); }
 

@@ -68,22 +68,25 @@ struct Context {
   // Returns false if the node is stopping.
   [[nodiscard]] runtime::task<bool> throttle(replicas::IoThrottle& limit, uint64_t bytes);
 
+  enum class IfAsleep : uint8_t { fail, run };
   // Runs `work(shard, partition)`, which returns a task of a log_result, on the partition's shard. Fails with
   // NOT_LEADER_OR_FOLLOWER if this broker has no usable replica.
   template <class Work>
-  auto on_partition(PartitionId id, Work work) const {
+  auto on_partition(PartitionId id, Work work, IfAsleep if_asleep = IfAsleep::fail) const {
     replicas::ReplicaShard& shard = replicas.shard_of(id.topic_id, id.index);
-    return runtime::call_on(shard.shard, [&shard, id, work = std::move(work)] { return run_on(shard, id, work); });
+    return runtime::call_on(
+        shard.shard, [&shard, id, work = std::move(work), if_asleep] { return run_on(shard, id, work, if_asleep); });
   }
 
  private:
   template <class Work>
-  static auto run_on(replicas::ReplicaShard& shard, PartitionId id, const Work& work)
+  static auto run_on(replicas::ReplicaShard& shard, PartitionId id, const Work& work, IfAsleep if_asleep)
       -> std::invoke_result_t<const Work&, replicas::ReplicaShard&, replicas::Partition&> {
-    replicas::Partition* const partition = shard.find_awake(id.topic_id, id.index);
-    if (partition == nullptr || partition->log().is_offline())
+    replicas::Partition* const partition = shard.find(id.topic_id, id.index);
+    if (partition == nullptr || partition->is_offline() || (partition->is_asleep() && if_asleep == IfAsleep::fail))
       co_return fail(storage::Error(protocol::ErrorCode::not_leader_or_follower, "the replica is not online"));
-    const auto keep_alive = std::pair(partition->shared_from_this(), partition->shared_log());
+    const auto keep_alive =
+        std::pair(partition->shared_from_this(), partition->is_asleep() ? nullptr : partition->shared_log());
     co_return co_await work(shard, *partition);
   }
 };

@@ -156,6 +156,15 @@ void TieredStorage::awaits_remote_history(replicas::ReplicaShard& shard, replica
   shard.held_up_work.spawn(runtime::call_on(shard.replicas.first_shard().shard, start));
 }
 
+void TieredStorage::woken(replicas::ReplicaShard& shard, replicas::Partition& partition) {
+  parts_->participant.round_on(shard.shard).on_woken(partition);
+}
+
+task<void> TieredStorage::resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) {
+  parts_->participant.round_on(shard.shard).on_resigned(partition);
+  return runtime::ready();
+}
+
 bool TieredStorage::has_store() const { return parts_->context.store != nullptr; }
 
 template <class Response>

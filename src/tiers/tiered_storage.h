@@ -38,6 +38,8 @@ class TieredStorage final : public replicas::Component, public replicas::BackupS
   runtime::task<void> stop() override;
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   void awaits_remote_history(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
+  void woken(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
+  runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
 
   [[nodiscard]] bool has_store() const override;
   runtime::task<protocol::BackupRoundResponse> serve(security::Authorized,

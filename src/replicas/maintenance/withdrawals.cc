@@ -160,6 +160,11 @@ class HealthCheck {
                              : shard_.replicas.directories->find(partition.health()->path())->id);
   }
 
+  void stop_withholding(Partition& partition) {
+    if (!partition.stop_withholding()) return;
+    for (Subscriber* subscriber : shard_.replicas.subscribers()) subscriber->awaits_remote_history(shard_, partition);
+  }
+
   void check(PartitionKey key, Partition& partition) {
     storage::Log& log = partition.log();
     const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();
@@ -168,7 +173,7 @@ class HealthCheck {
     const bool is_intact = !is_corrupt && !is_hung && !lacks_space && !log.corruption().has_lost_tail();
     has_corruption = has_corruption || is_corrupt;
     if (is_intact) check_leader(partition);
-    if (!log.corruption().needs_repair()) partition.stop_withholding();
+    if (!log.corruption().needs_repair()) stop_withholding(partition);
     if ((partition.has_directory() && is_intact) || log.is_offline()) return;
     const metadata::Partition* registration = find(key);
     if (registration == nullptr || (registration->leader_epoch != partition.leader_epoch() && !is_hung))
@@ -197,7 +202,7 @@ class HealthCheck {
                       partition.min_insync_replicas());
     MOLDAU_ASSERT_MSG(should_withdraw || !registration->is_lost(self_) || !log.corruption().is_incomplete,
                       "only a complete replica may be reinstated");
-    if (!should_withdraw) partition.stop_withholding();
+    if (!should_withdraw) stop_withholding(partition);
     reassign(partition, *registration, should_withdraw);
   }
 

@@ -9,15 +9,15 @@ using runtime::task;
 
 // The work may outlive the round if the disk hangs, so it owns the snapshot.
 template <class Work>
-static auto run_on_snapshot(replicas::ReplicaShard& shard, ShardSnapshots& snapshots, PartitionId id, Work work)
+static auto run_on_snapshot(replicas::ReplicaShard& shard, const ShardRound& round, PartitionId id, Work work)
     -> std::invoke_result_t<Work, LogSnapshot&> {
   using Task = std::invoke_result_t<Work, LogSnapshot&>;
-  const auto found = snapshots.find(id);
-  if (found == snapshots.end() || !found->second->description()) co_return fail(interrupted_error());
+  const std::shared_ptr<LogSnapshot> found = round.find_cut(id);
+  if (found == nullptr) co_return fail(interrupted_error());
   const auto run = [](std::shared_ptr<LogSnapshot> snapshot, Work owned) -> Task {
     co_return co_await owned(*snapshot);
   };
-  auto outcome = co_await replicas::unless_hung(shard.held_up_work, found->second->disk(), run(found->second, work));
+  auto outcome = co_await replicas::unless_hung(shard.held_up_work, found->disk(), run(found, work));
   if (!outcome) co_return fail(storage::Error(protocol::ErrorCode::kafka_storage_error, "its leader's disk is hung"));
   co_return std::move(*outcome);
 }
@@ -27,7 +27,7 @@ auto Copier::on_snapshot(const CopyOrder& order, Work work) const -> std::invoke
   replicas::ReplicaShard& shard = context_.replicas.shard_of(order.topic_id, order.partition_index);
   const PartitionId id{order.topic_id, order.partition_index};
   return runtime::call_on(
-      shard.shard, [this, &shard, id, work] { return run_on_snapshot(shard, snapshots_.of(shard.shard), id, work); });
+      shard.shard, [this, &shard, id, work] { return run_on_snapshot(shard, rounds_.of(shard.shard), id, work); });
 }
 
 task<log_result<LogSnapshot::Chunk>> Copier::read(const CopyOrder& order, OffsetRange offsets) const {

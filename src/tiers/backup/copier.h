@@ -4,17 +4,15 @@
 
 #include <array>
 
-#include "tiers/backup/log_snapshot.h"
+#include "tiers/backup/shard_round.h"
 #include "tiers/context.h"
 
 namespace moldau::tiers {
 
-using ShardSnapshots = std::map<PartitionId, std::shared_ptr<LogSnapshot>>;
-
 class Copier {
  public:
-  Copier(Context& context, runtime::PerShard<ShardSnapshots>& snapshots, protocol::BackupRoundRequest request)
-      : context_(context), snapshots_(snapshots), request_(std::move(request)) {}
+  Copier(Context& context, runtime::PerShard<ShardRound>& rounds, protocol::BackupRoundRequest request)
+      : context_(context), rounds_(rounds), request_(std::move(request)) {}
 
   // Returns the packs and the copies. Fails if an upload does; a log that cannot be read only gets a lack.
   [[nodiscard]] runtime::task<log_result<protocol::BackupRoundResponse>> run();
@@ -41,7 +39,7 @@ class Copier {
   runtime::task<void> upload(Uuid id, Bytes bytes, runtime::Semaphore::Units slot);
 
   Context& context_;
-  runtime::PerShard<ShardSnapshots>& snapshots_;
+  runtime::PerShard<ShardRound>& rounds_;
   protocol::BackupRoundRequest request_;
   protocol::BackupRoundResponse response_;
   int64_t deadline_us_ = 0;

@@ -43,7 +43,7 @@ void LogSnapshot::cut(std::span<const int64_t> committing) {
                       .size_bytes = static_cast<int64_t>(log_->size_bytes())};
   if (log_->is_offline() || log_->health()->is_hung())
     cut_->lack = "its leader's disk has failed";
-  else if (log_->corruption().needs_truncation())
+  else if (log_->corruption().needs_truncation() || partition_->is_withheld())
     cut_->lack = "its leader's log is corrupt";
   else if (partition_->awaits_remote_history())
     cut_->lack = "its leader is taking lost records from the store";

@@ -4,7 +4,10 @@
 #include "base/log.h"
 #include "replicas/apply_metadata.h"
 #include "replicas/remote_tier.h"
+#include "replicas/sleep.h"
+#include "runtime/slices.h"
 #include "storage/log/log_integrity.h"
+#include "tiers/points/copy_plan.h"
 #include "tiers/replica_view.h"
 
 namespace moldau::tiers {
@@ -21,7 +24,8 @@ struct LostLogs::Recovery {
   std::vector<ProducerId> committing;
   // The log, as of look_at_log():
   std::string topic;
-  History history;  // without epochs that have no records
+  bool is_asleep = false;  // then only `is_backed_up` is known
+  History history;         // without epochs that have no records
   Offset log_start;
   bool is_tiered = false;
   bool is_backed_up = false;
@@ -82,6 +86,14 @@ void LostLogs::release_memory() {
   loaded_us_ = failing_since_us_ = std::nullopt;
 }
 
+static task<void> expect_backed_up_records(ReplicaShard& shard, const Table& table) {
+  runtime::Slices slices(256);
+  for (const auto& [id, backup] : table.partitions) {
+    if (Partition* partition = shard.find(id.topic_id, id.index)) partition->expect_records_below(backup->end);
+    co_await slices.next();
+  }
+}
+
 task<int64_t> LostLogs::compare_with_backup() {
   constexpr int64_t max_wait_us = 5'000'000;
   const log_result<PointPtr> newest = co_await newest_point(context_.now_us(), context_.now_us() + max_wait_us);
@@ -89,10 +101,8 @@ task<int64_t> LostLogs::compare_with_backup() {
     log_warning("cannot compare the logs with the backup: {}", newest.error().message);
     co_return 0;
   }
-  co_await context_.replicas.shards.on_all([&table = (*newest)->table](ReplicaShard& shard) {
-    for (const auto& [key, partition] : shard.awake_partitions)
-      partition->expect_records_below(table.find({key.topic_id, key.partition}).end);
-  });
+  co_await context_.replicas.shards.on_all(
+      [&table = (*newest)->table](ReplicaShard& shard) { return expect_backed_up_records(shard, table); });
   co_return (*newest)->point.next_producer_id;
 }
 
@@ -106,20 +116,38 @@ task<void> LostLogs::stop() {
 }
 
 task<log_result<>> LostLogs::look_at_log(Recovery& recovery) {
-  return context_.on_partition(recovery.partition, [&recovery](ReplicaShard& shard, Partition& partition) {
+  const auto look = [&recovery](ReplicaShard& shard, Partition& partition) {
     if (!partition.is_leader_in(recovery.epoch) || !partition.awaits_remote_history())
       return runtime::ready(log_result<>(fail(interrupted_error())));
+    recovery.topic = partition.topic();
+    recovery.is_asleep = partition.is_asleep();
+    recovery.is_backed_up = partition.is_backed_up() && shard.leadership.remote_tier->has_backup();
+    if (recovery.is_asleep) return runtime::ready(log_result<>{});
     const storage::Log& log = partition.log();
     const bool is_intact = !log.corruption().needs_truncation();  // otherwise its epochs may be wrong
-    recovery.topic = partition.topic();
     recovery.history = history_of(log);
     (void)recovery.history.epochs.truncate_from_end(log.log_end_offset());
     recovery.log_start = log.log_start_offset();
     recovery.is_tiered = is_intact && log.config().is_tiered;
-    recovery.is_backed_up = is_intact && partition.is_backed_up() && shard.leadership.remote_tier->has_backup();
+    recovery.is_backed_up = is_intact && recovery.is_backed_up;
     recovery.may_lack_tombstones = log.config().is_compacted && !storage::LogIntegrity::was_recently_caught_up(log);
     return runtime::ready(log_result<>{});
-  });
+  };
+  return context_.on_partition(recovery.partition, look, Context::IfAsleep::run);
+}
+
+// Returns true if the summary shows that the log has all records of the point, and the leader has resumed.
+static task<log_result<bool>> resume_or_wake(ReplicaShard& shard, Partition& partition, LeaderEpoch epoch,
+                                             const PartitionBackup& backup) {
+  if (partition.is_asleep() && continues(partition.summary(), backup)) {
+    co_await replicas::resume_leader(shard, partition, epoch);
+    co_return true;
+  }
+  protocol::ErrorCode error = protocol::ErrorCode::kafka_storage_error;
+  if (!partition.is_asleep() || replicas::has_room_for_maintenance(shard))
+    error = co_await replicas::wake(shard, partition.shared_from_this(), replicas::WakeReason::maintenance);
+  if (error != protocol::ErrorCode::none) co_return fail(storage::Error(error, "its log cannot be opened yet"));
+  co_return false;
 }
 
 // Segments can be newer than the newest point. A log that has records does not wait for __remote_log_metadata unless it
@@ -229,6 +257,16 @@ task<log_result<>> LostLogs::attempt(Recovery& recovery) {
           fmt::format("{}. {}-{} and perhaps other partitions continue, although the backup may have records that they "
                       "have lost. moldau restore --topic gets those back",
                       newest.error().message, recovery.topic, recovery.partition.index));
+  }
+  if (recovery.is_asleep) {
+    const auto try_to_resume = [&](ReplicaShard& shard, Partition& partition) {
+      return resume_or_wake(shard, partition, recovery.epoch, point->table.find(recovery.partition));
+    };
+    MOLDAU_CO_TRY(const bool has_resumed,
+                  co_await context_.on_partition(recovery.partition, try_to_resume, Context::IfAsleep::run));
+    if (has_resumed) co_return log_result<>{};
+    MOLDAU_CO_CHECK(co_await look_at_log(recovery));
+    if (!recovery.is_backed_up) point = std::make_shared<const LoadedPoint>();
   }
   if (recovery.is_tiered)
     MOLDAU_CO_CHECK(co_await continue_after_segments(recovery, point->table.find(recovery.partition)));

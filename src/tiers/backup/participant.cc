@@ -10,25 +10,15 @@ using runtime::task;
 
 namespace {
 
-bool is_position_topic(std::string_view topic) {
-  return topic == protocol::offsets_topic || topic == protocol::share_group_state_topic ||
-         topic == protocol::schedule_state_topic;
-}
-
 std::unexpected<storage::Error> round_error(std::string message) {
   return fail(storage::Error(ErrorCode::invalid_request, std::move(message)));
 }
 
-task<std::vector<PartitionCut>> describe_cuts(ShardSnapshots& snapshots) {
-  constexpr int64_t commit_timeout_us = 3'000'000;
-  const int64_t deadline_us = Shard::current().now_us() + commit_timeout_us;
-  std::vector<PartitionCut> cuts;
-  for (const auto& [id, snapshot] : snapshots) {
-    if (!snapshot->description()) continue;
-    co_await snapshot->wait_until_committed(deadline_us);
-    cuts.push_back(*snapshot->description());
-  }
-  co_return cuts;
+bool may_follow(RoundStep step, RoundStep last) {
+  if (step == RoundStep::compare) return last == RoundStep::release;
+  // Only cut_records tells the shards when the cut was.
+  if (step > RoundStep::cut_records && step < RoundStep::end && last < RoundStep::cut_records) return false;
+  return step <= RoundStep::end && (step > last || (step == last && step == RoundStep::poll));
 }
 
 }  // namespace
@@ -39,7 +29,8 @@ Participant::Participant(Context& context, MetadataTopic& metadata, Ownership& o
       metadata_(metadata),
       ownership_(ownership),
       transactions_(transactions),
-      snapshots_(context.environment().shards(), [](const Shard&) { return std::make_unique<ShardSnapshots>(); }) {}
+      rounds_(context.environment().shards(),
+              [&](const Shard& shard) { return std::make_unique<ShardRound>(context.replicas.shards.of(shard)); }) {}
 
 task<Participant::Response> Participant::serve(BackupRoundRequest request) {
   const runtime::Mutex::Guard lock = co_await mutex_.lock();
@@ -56,30 +47,30 @@ task<log_result<Participant::Response>> Participant::run_step(BackupRoundRequest
     round_id_ = request.round_id;
   } else if (round_id_ != request.round_id) {
     co_return round_error("another coordinator has begun a round");
-  } else if (step < last_step_ || step > RoundStep::end || (step == last_step_ && step != RoundStep::poll)) {
+  } else if (!may_follow(step, last_step_)) {
     co_return round_error("the steps of the round are out of order");
   }
-  last_step_ = step;
+  if (step != RoundStep::compare) last_step_ = step;
   last_step_us_ = context_.now_us();
   switch (step) {
     case RoundStep::begin:
-      co_await context_.replicas.shards.on_all([this](ReplicaShard& shard) {
-        for (const auto& [key, partition] : shard.awake_partitions)
-          if (partition->is_leader() && partition->is_backed_up())
-            snapshots_.of(shard.shard)[{key.topic_id, key.partition}] = std::make_shared<LogSnapshot>(*partition);
-      });
+      co_await rounds_.on_all([](ShardRound& round) { round.begin(); });
       break;
     case RoundStep::hold:
       co_return co_await hold(request.hold_ms);
     case RoundStep::cut_positions:
     case RoundStep::cut_records:
-      co_await cut(step == RoundStep::cut_positions, request.committing_producer_ids);
+      co_await rounds_.on_all(
+          [&](ShardRound& round) { round.cut(step == RoundStep::cut_positions, request.committing_producer_ids); });
       break;
     case RoundStep::release:
       co_return co_await release();
+    case RoundStep::compare:
+      co_return co_await compare(request.expected_logs);
     case RoundStep::copy:
       if (request.history_id != metadata_.topic_id()) co_return round_error("it belongs to another cluster");
-      copier_ = std::make_unique<Copier>(context_, snapshots_, std::move(request));
+      co_await rounds_.on_all([](ShardRound& round) { round.begin_copy(); });
+      copier_ = std::make_unique<Copier>(context_, rounds_, std::move(request));
       copying_.spawn(run_copier());
       [[fallthrough]];
     case RoundStep::poll:
@@ -105,27 +96,24 @@ task<Participant::Response> Participant::hold(int64_t duration_ms) {
   co_return response;
 }
 
-task<void> Participant::cut(bool is_for_positions, std::span<const int64_t> committing) {
-  co_await context_.replicas.shards.on_all([&](ReplicaShard& shard) {
-    for (const auto& [key, partition] : shard.awake_partitions) {
-      if (!partition->is_leader() || !partition->is_backed_up() ||
-          is_position_topic(partition->topic()) != is_for_positions)
-        continue;
-      std::shared_ptr<LogSnapshot>& snapshot = snapshots_.of(shard.shard)[{key.topic_id, key.partition}];
-      if (snapshot == nullptr || !snapshot->is_current()) snapshot = std::make_shared<LogSnapshot>(*partition);
-      snapshot->cut(committing);
-    }
-  });
-}
-
 task<log_result<Participant::Response>> Participant::release() {
   const std::vector<int> was_held = co_await context_.replicas.shards.on_all(
       [this](ReplicaShard&) { return transactions_.release_commits() ? 1 : 0; });
   if (std::ranges::count(was_held, 0) > 0)
     co_return fail(storage::Error(ErrorCode::request_timed_out, "the cut took too long"));
-  Response response;
-  auto by_shard = co_await snapshots_.on_all(&describe_cuts);
+  Response response{.can_compare = true};
+  auto by_shard = co_await rounds_.on_all([](ShardRound& round) { return round.describe_cuts(); });
   for (std::vector<PartitionCut>& cuts : by_shard) std::ranges::move(cuts, std::back_inserter(response.cuts));
+  co_return response;
+}
+
+task<Participant::Response> Participant::compare(std::span<const ExpectedLog> logs) {
+  Response response;
+  auto by_shard = co_await rounds_.on_all([logs](ShardRound& round) { return round.compare(logs); });
+  for (Response& part : by_shard) {
+    std::ranges::move(part.cuts, std::back_inserter(response.cuts));
+    std::ranges::copy(part.changed_logs, std::back_inserter(response.changed_logs));
+  }
   co_return response;
 }
 
@@ -149,9 +137,9 @@ task<log_result<Participant::Response>> Participant::poll() {
 task<void> Participant::end_round() {
   if (!std::exchange(round_id_, std::nullopt)) co_return;
   if (copier_ != nullptr) copier_->cancel();
-  co_await snapshots_.on_all([this](ShardSnapshots& snapshots) {
+  co_await rounds_.on_all([this](ShardRound& round) {
     (void)transactions_.release_commits();
-    snapshots.clear();
+    round.end();
   });
   co_await copying_.join();
   copier_.reset();

@@ -18,6 +18,7 @@ enum class RoundStep : int8_t {
   copy,           // start the Copier, and wait a little for it
   poll,           // wait a little more
   end,
+  compare,  // between release and copy, any number of times: compare logs without a cut with the previous point
 };
 
 class Participant {
@@ -29,6 +30,8 @@ class Participant {
   // Ends a round whose coordinator has gone silent, or any round if the node is stopping. Call periodically.
   [[nodiscard]] runtime::task<void> end_abandoned_round();
 
+  [[nodiscard]] ShardRound& round_on(const runtime::Shard& shard) { return rounds_.of(shard); }  // call on that shard
+
   // The time of the newest complete point, as the last coordinator has stated it; -1 if there is none.
   int64_t complete_point_ms = -1;
 
@@ -37,8 +40,8 @@ class Participant {
 
   runtime::task<log_result<Response>> run_step(protocol::BackupRoundRequest request);
   runtime::task<Response> hold(int64_t duration_ms);
-  runtime::task<void> cut(bool is_for_positions, std::span<const int64_t> committing);
   runtime::task<log_result<Response>> release();
+  runtime::task<Response> compare(std::span<const ExpectedLog> logs);
   runtime::task<void> run_copier();
   runtime::task<log_result<Response>> poll();
   runtime::task<void> end_round();
@@ -47,7 +50,7 @@ class Participant {
   MetadataTopic& metadata_;
   Ownership& ownership_;
   coordinators::TransactionCoordinators& transactions_;
-  runtime::PerShard<ShardSnapshots> snapshots_;
+  runtime::PerShard<ShardRound> rounds_;
   runtime::Mutex mutex_;  // held for a step
   std::optional<int64_t> round_id_;
   RoundStep last_step_ = RoundStep::end;

@@ -10,6 +10,10 @@ using protocol::BackupRoundResponse;
 using protocol::ErrorCode;
 using runtime::task;
 
+void Round::Member::take_cuts() {
+  for (PartitionCut& cut : response.cuts) cuts.try_emplace({cut.topic_id, cut.partition_index}, std::move(cut));
+}
+
 task<void> Round::send(int32_t broker, RoundStep step, BackupRoundRequest request) {
   request.round_id = id_;
   request.step = static_cast<int8_t>(step);
@@ -55,8 +59,8 @@ task<log_result<>> Round::take_cut(int32_t hold_ms) {
       co_return fail(
           storage::Error(ErrorCode::request_timed_out,
                          fmt::format("the brokers did not take a cut within {} ms; check their load", hold_ms)));
-    for (PartitionCut& described : member.response.cuts)
-      member.cuts[{described.topic_id, described.partition_index}] = std::move(described);
+    member.can_compare = member.response.can_compare;
+    member.take_cuts();
   }
   co_return co_await confirm_metadata(cut_us);
 }
@@ -86,11 +90,14 @@ result<Round::Member*, std::string> Round::leader_of(const metadata::Partition& 
   return &member->second;
 }
 
+void Round::keep_previous(const PartitionId& id) {
+  const auto& previous = input_.previous.table.partitions;
+  if (const auto found = previous.find(id); found != previous.end()) output_.table.partitions.insert(*found);
+}
+
 void Round::add_lack(const metadata::Topic& topic, int32_t index, std::string reason) {
   output_.lacks.push_back({topic.name, index, std::move(reason)});
-  const auto& previous = input_.previous.table.partitions;
-  if (const auto found = previous.find({topic.id, index}); found != previous.end())
-    output_.table.partitions.insert(*found);
+  keep_previous({topic.id, index});
 }
 
 // The leader epochs of an empty tiered partition tell its later segments from those of another history.
@@ -123,7 +130,7 @@ void Round::plan_partition(const metadata::Topic& topic, const metadata::Partiti
   if (!leader) return add_lack(topic, id.index, leader.error());
   const auto found = (*leader)->cuts.find(id);
   if (found == (*leader)->cuts.end() || found->second.leader_epoch != partition.leader_epoch)
-    return add_lack(topic, id.index, "its leader has changed, or has not opened it");
+    return add_lack(topic, id.index, "its leader has changed, or has not opened it yet");
   const PartitionCut& cut = found->second;
   const RemoteLog* const remote = cut.is_tiered ? services_.metadata.log_of(id).value_or(nullptr) : nullptr;
   auto plan = plan_copy(input_.previous.table.find(id), cut, remote, input_.rules);
@@ -139,20 +146,63 @@ void Round::plan_partition(const metadata::Topic& topic, const metadata::Partiti
   store(id, cut, std::move(plan->kept));
 }
 
+task<void> Round::compare_on(int32_t broker) {
+  constexpr size_t max_rewrites = 256;  // for a round; each wakes a log
+  Member& member = members_.at(broker);
+  const std::vector<Uncut> partitions = std::exchange(member.uncut, {});
+  BackupRoundRequest request;
+  std::vector<bool> may_keep;
+  runtime::Slices slices;
+  for (const auto& [topic, partition, is_compacted] : partitions) {
+    const PartitionBackup& previous = input_.previous.table.find({topic->id, partition->index});
+    const Upkeep upkeep = upkeep_of(previous, is_compacted, input_.rules);
+    may_keep.push_back(upkeep == Upkeep::none || (upkeep == Upkeep::rewrite && !input_.rewrites_all));
+    ExpectedLog& log = request.expected_logs.emplace_back(expected_log_of(previous, is_compacted));
+    log.topic_id = topic->id;
+    log.partition_index = partition->index;
+    log.leader_epoch = partition->leader_epoch;
+    log.needs_cut = !may_keep.back() || (upkeep == Upkeep::rewrite && ++rewrite_count_ <= max_rewrites);
+    co_await slices.next();
+  }
+  if (member.failure.empty()) co_await send(broker, RoundStep::compare, std::move(request));
+  member.take_cuts();
+  for (const int32_t position : member.response.changed_logs)
+    if (position >= 0 && position < std::ssize(may_keep)) may_keep[static_cast<size_t>(position)] = false;
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    const PartitionId id{partitions[i].topic->id, partitions[i].partition->index};
+    if (member.failure.empty() && may_keep[i] && !member.cuts.contains(id))
+      keep_previous(id);
+    else
+      plan_partition(*partitions[i].topic, *partitions[i].partition);
+    co_await slices.next();
+  }
+}
+
 task<void> Round::plan() {
+  constexpr size_t max_logs_per_comparison = 1000;
   output_ = {.time_ms = output_.time_ms, .image = output_.image};
   planned_.clear();
+  rewrite_count_ = 0;
   check_transaction_coordinators();
   runtime::Slices slices;
   for (const auto& [name, id] : output_.image->topic_ids) {
     co_await slices.next();
-    if (!replicas::topic_config(context_.replicas.first_shard(), *output_.image, name).backup_enable) continue;
+    const metadata::TopicConfig config = replicas::topic_config(context_.replicas.first_shard(), *output_.image, name);
+    if (!config.backup_enable) continue;
     const metadata::Topic& topic = *output_.image->find_topic(id);
     for (const metadata::Partition& partition : topic.partitions) {
+      const auto leader = leader_of(partition);
+      if (leader && (*leader)->can_compare && !(*leader)->cuts.contains({id, partition.index})) {
+        (*leader)->uncut.push_back({&topic, &partition, config.cleanup_compact});
+        if ((*leader)->uncut.size() == max_logs_per_comparison) co_await compare_on(partition.leader);
+        continue;
+      }
       plan_partition(topic, partition);
       co_await slices.next(1 + input_.previous.table.find({id, partition.index}).segments.size());
     }
   }
+  for (const auto& [broker, member] : members_)
+    if (!member.uncut.empty()) co_await compare_on(broker);
 }
 
 task<void> Round::copy_on(int32_t broker) {

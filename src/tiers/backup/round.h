@@ -40,12 +40,22 @@ class Round {
   [[nodiscard]] runtime::task<void> end(int64_t complete_point_ms);
 
  private:
+  // A partition whose leader has reported no cut, mostly because it sleeps.
+  struct Uncut {
+    const metadata::Topic* topic = nullptr;
+    const metadata::Partition* partition = nullptr;
+    bool is_compacted = false;
+  };
   struct Member {
     protocol::BackupRoundResponse response;         // to the last step
     std::string failure;                            // why it has dropped out
     std::map<int32_t, int32_t> coordinator_epochs;  // by partition of __transaction_state
     std::map<PartitionId, PartitionCut> cuts;
+    bool can_compare = false;
+    std::vector<Uncut> uncut;  // for the next comparison
     std::vector<CopyOrder> orders;
+
+    void take_cuts();  // from `response`
   };
   struct Planned {
     const metadata::Topic* topic = nullptr;
@@ -59,6 +69,7 @@ class Round {
   runtime::task<log_result<>> take_cut(int32_t hold_ms);
   runtime::task<log_result<>> confirm_metadata(int64_t since_us);
   runtime::task<void> plan();
+  runtime::task<void> compare_on(int32_t broker);
   void check_transaction_coordinators();
   void plan_partition(const metadata::Topic& topic, const metadata::Partition& partition);
   // The partition's leader, if it has taken part until now; otherwise why not.
@@ -66,6 +77,7 @@ class Round {
   runtime::task<void> copy_on(int32_t broker);
   runtime::task<void> apply_copies();
   void store(const PartitionId& id, const PartitionCut& cut, PartitionBackup backup);
+  void keep_previous(const PartitionId& id);
   // The partition stays as it was in the previous point.
   void add_lack(const metadata::Topic& topic, int32_t index, std::string reason);
 
@@ -75,6 +87,7 @@ class Round {
   int64_t id_ = 0;
   std::map<int32_t, Member> members_;
   std::map<PartitionId, Planned> planned_;  // those with an order
+  size_t rewrite_count_ = 0;                // of the logs that were to be woken only for that
   RoundOutput output_;
 };
 

@@ -180,6 +180,43 @@ result<PartitionBackup, std::string> apply_copy(PartitionBackup kept, const Part
   return kept;
 }
 
+Upkeep upkeep_of(const PartitionBackup& previous, bool is_compacted, const CopyRules& rules) {
+  const auto has_extent_in = [&](const std::set<Uuid>& packs) {
+    return !packs.empty() &&
+           std::ranges::any_of(previous.extents, [&](const Extent& extent) { return packs.contains(extent.pack); });
+  };
+  const bool has_changed_kind = !previous.segments.empty() || (!is_compacted && previous.compacted_bytes > 0);
+  if (has_changed_kind || has_extent_in(rules.missing)) return Upkeep::repair;
+  return has_extent_in(rules.stale) ? Upkeep::rewrite : Upkeep::none;
+}
+
+static LeaderEpoch last_epoch_of(const PartitionBackup& backup) {
+  LeaderEpoch last = no_leader_epoch;
+  if (backup.log_start == backup.end) return last;
+  for (const EpochEntry& entry : backup.epochs)
+    if (entry.start_offset < backup.end) last = entry.epoch;
+  return last;
+}
+
+ExpectedLog expected_log_of(const PartitionBackup& previous, bool is_compacted) {
+  return {.log_start_offset = previous.log_start.value(),
+          .end_offset = previous.end.value(),
+          .last_epoch = last_epoch_of(previous).value(),
+          .compacted_bytes = is_compacted ? previous.compacted_bytes : -1};
+}
+
+// A crash can revert a log start offset.
+bool is_as_expected(const storage::LogSummary& log, const ExpectedLog& expected) {
+  return log.start.value() <= expected.log_start_offset && log.end.value() == expected.end_offset &&
+         (expected.log_start_offset == expected.end_offset || log.last_epoch.epoch.value() == expected.last_epoch) &&
+         (expected.compacted_bytes < 0 || std::cmp_equal(log.size_bytes, expected.compacted_bytes));
+}
+
+bool continues(const storage::LogSummary& log, const PartitionBackup& backup) {
+  return backup.end <= log.end &&
+         (backup.end <= std::max(log.start, backup.log_start) || last_epoch_of(backup) == log.last_epoch.epoch);
+}
+
 std::set<Uuid> find_stale_packs(const Table& table, int64_t before_ms) {
   std::unordered_map<Uuid, uint64_t> needed_bytes;
   for (const auto& [id, backup] : table.partitions)

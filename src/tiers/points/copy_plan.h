@@ -6,6 +6,7 @@
 
 #include "protocol/messages/backup_round_request.h"
 #include "protocol/messages/backup_round_response.h"
+#include "storage/seal.h"
 #include "tiers/catalog/remote_log.h"
 #include "tiers/points/table.h"
 
@@ -13,6 +14,7 @@ namespace moldau::tiers {
 
 using PartitionCut = protocol::BackupRoundResponse::PartitionCut;
 using CopyOrder = protocol::BackupRoundRequest::CopyOrder;
+using ExpectedLog = protocol::BackupRoundRequest::ExpectedLog;
 using PartitionCopy = protocol::BackupRoundResponse::PartitionCopy;
 
 struct CopyRules {
@@ -39,6 +41,21 @@ struct CopyPlan {
 // Adds what the partition's leader has copied into `packs`. Fails if that does not fit the plan.
 [[nodiscard]] result<PartitionBackup, std::string> apply_copy(PartitionBackup kept, const PartitionCut& cut,
                                                               const PartitionCopy& copy, std::span<const Uuid> packs);
+
+// What the backup of an unchanged log needs. All but `none` take a cut, and so wake the log.
+enum class Upkeep : uint8_t {
+  none,
+  rewrite,  // can wait for a later round
+  repair,
+};
+[[nodiscard]] Upkeep upkeep_of(const PartitionBackup& previous, bool is_compacted, const CopyRules& rules);
+
+// Describes the log that `previous` is a whole copy of. Sets only the offsets, the last epoch and the size.
+[[nodiscard]] ExpectedLog expected_log_of(const PartitionBackup& previous, bool is_compacted);
+// Whether a sleeping log is that one.
+[[nodiscard]] bool is_as_expected(const storage::LogSummary& log, const ExpectedLog& expected);
+// Whether a sleeping log has every record of the backup, or has deleted it. False if the summary cannot tell.
+[[nodiscard]] bool continues(const storage::LogSummary& log, const PartitionBackup& backup);
 
 // The packs that were written before `before_ms`, and hold bytes that the table no longer needs.
 [[nodiscard]] std::set<Uuid> find_stale_packs(const Table& table, int64_t before_ms);

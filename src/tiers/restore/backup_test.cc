@@ -1,4 +1,6 @@
 // What the brokers write to the store and delete from it, as seen by a restore.
+#include <ranges>
+
 #include "tiers/restore/lost_cluster_for_test.h"
 
 namespace moldau::tiers::test {
@@ -24,6 +26,54 @@ TEST(Backup, partitions_share_a_pack) {
   const objects::RequestCounts before = cluster.bucket.counts;
   cluster.world.run_for(10 * LostCluster::interval_us);
   EXPECT_LE(cluster.bucket.counts.puts - before.puts, 11U) << "an idle round writes only its point";
+}
+
+TEST(Backup, wakes_a_sleeping_log_only_for_records_that_the_store_lacks) {
+  LostCluster cluster(3, 1, only_on_request);
+  cluster.create("unused");
+  cluster.create("rare");
+  const Values rare = cluster.write("rare", 3);
+  cluster.back_up();
+  cluster.world.run_for(2 * second_us);
+  std::vector<std::string> operations;
+  cluster.world.set_trace_sink([&](const std::string& event) {
+    if (event.contains("/rare-0") || event.contains("/unused-0")) operations.push_back(event);
+  });
+  for (const int id : {1, 2, 3}) {
+    cluster.shut_down(id);
+    cluster.back_up();
+    cluster.start(id);
+    ASSERT_TRUE(cluster.run_until_ready());
+    cluster.back_up();
+  }
+  cluster.world.set_trace_sink({});
+  EXPECT_THAT(operations, IsEmpty());
+  cluster.recover();
+  EXPECT_EQ(cluster.read("rare").values, rare);
+  EXPECT_EQ(cluster.read("unused").end, 0);
+}
+
+TEST(Backup, points_are_complete_while_topics_come_and_go) {
+  LostCluster cluster(3);
+  cluster.create("wide", {}, 1500);  // more than one comparison takes
+  cluster.back_up();
+  const size_t before = cluster.points().size();
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    client::Producer producer(client, {.linger_ms = 0, .allow_auto_create = false});
+    for (int i = 0; i < 150; ++i) {
+      const std::string name = fmt::format("device-{}", i);
+      EXPECT_TRUE(co_await client::create_topic(client, {.name = name, .partitions = 1, .replication_factor = 3}));
+      while (!co_await producer.send(cluster.next_record(name))) co_await runtime::sleep_ms(5);  // until it is known
+      co_await runtime::sleep_ms(50);
+      if (i >= 70) {  // a point lacks a topic whose last records are deleted before they are copied
+        EXPECT_TRUE(co_await client::delete_topic(client, fmt::format("device-{}", i - 70)));
+      }
+    }
+    co_await producer.close();
+  });
+  const std::vector<PointName> points = cluster.points();
+  ASSERT_GT(points.size(), before + 3);
+  EXPECT_TRUE(std::ranges::all_of(points | std::views::drop(before), &PointName::is_complete));
 }
 
 TEST(Backup, point_says_what_it_lacks_and_has_everything_else) {

@@ -19,6 +19,10 @@ client::OutgoingRecord record_of(const std::string& topic, const std::string& va
   return {.topic = topic, .partition = 0, .key = to_bytes("count"), .value = to_bytes(value)};
 }
 
+// These are written so rarely that they are mostly asleep, and some wake during each step of a round.
+constexpr int64_t rare_topic_count = 4;
+std::string rare_topic(int64_t number) { return fmt::format("rare-{}", number % rare_topic_count); }
+
 // Each application finds its state in the cluster, so it also continues after a restore.
 class Applications {
  public:
@@ -57,12 +61,14 @@ class Applications {
     co_return offsets.empty() ? 0 : offsets.front().offset;
   }
 
-  // Each transaction writes one value to both `events` and `payments`.
+  // Each transaction writes one value to `events`, `payments` and, now and then, a rare topic.
   task<Outcome> transfer_with(client::TransactionalProducer& producer) {
     MOLDAU_CO_CHECK(co_await producer.init());
     while (true) {
-      const std::string value = next_value();
+      const bool is_rare = cluster_.world.random().chance(0.25);
+      const std::string value = (is_rare ? "rare " : "") + next_value();
       producer.begin();
+      if (is_rare) MOLDAU_CO_CHECK(co_await producer.send(record_of(rare_topic(++rare_count_), value)));
       for (const char* topic : {"events", "payments"}) MOLDAU_CO_CHECK(co_await producer.send(record_of(topic, value)));
       MOLDAU_CO_CHECK(co_await producer.flush());
       task<Outcome> ending = cluster_.world.random().chance(0.8) ? producer.commit() : producer.abort();
@@ -153,6 +159,7 @@ class Applications {
 
   LostCluster& cluster_;
   int64_t count_ = 0;
+  int64_t rare_count_ = 0;
 };
 
 std::vector<std::string> in_order(const Values& values) {
@@ -172,6 +179,7 @@ class BusyCluster {
 
   explicit BusyCluster(uint64_t seed) : seed(seed) {
     for (const char* topic : {"payments", "receipts", "input", "output"}) cluster.create(topic);
+    for (int64_t i = 0; i < rare_topic_count; ++i) cluster.create(rare_topic(i));
     cluster.create("changelog", {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0.01"}});
     // Slow links between the brokers give the applications time to overtake the steps of a cut.
     const int slow = static_cast<int>(world.random().between(2, 3));
@@ -181,6 +189,11 @@ class BusyCluster {
   }
 
   void run_until_disaster() {
+    const std::vector<PointName> earlier = cluster.points();
+    const auto has_new_point = [&] {
+      const std::vector<PointName> points = complete_points();
+      return !points.empty() && (earlier.empty() || earlier.back() < points.back());
+    };
     cluster.bucket.faults = faults;
     applications.table_acknowledged_ms.clear();
     world.boot(clients, [this](runtime::Environment& environment) { return applications.run(environment); });
@@ -191,7 +204,7 @@ class BusyCluster {
     cluster.start(broker);
     ASSERT_TRUE(cluster.run_until_ready());
     world.run_for(world.random().between(2 * second_us, 3 * second_us));
-    for (int seconds = 0; seconds < 30 && complete_points().empty(); ++seconds) world.run_for(second_us);
+    for (int seconds = 0; seconds < 30 && !has_new_point(); ++seconds) world.run_for(second_us);
     for (int id = 1; id <= 3; ++id) cluster.kill(id);
     world.kill(clients);
   }
@@ -234,6 +247,12 @@ class BusyCluster {
     const Replay payments = cluster.read("payments");
     ASSERT_GE(payments.end, 0);
     EXPECT_THAT(in_order(cluster.read("events").values), testing::UnorderedElementsAreArray(in_order(payments.values)));
+    std::vector<std::string> expected_rare = in_order(payments.values);
+    std::erase_if(expected_rare, [](const std::string& value) { return !value.starts_with("rare"); });
+    std::vector<std::string> rare;
+    for (int64_t i = 0; i < rare_topic_count; ++i)
+      std::ranges::copy(in_order(cluster.read(rare_topic(i)).values), std::back_inserter(rare));
+    EXPECT_THAT(rare, testing::UnorderedElementsAreArray(expected_rare));
     const int64_t position = cluster.committed_offset("processor");
     EXPECT_LE(position, payments.end);
     EXPECT_EQ(in_order(cluster.read("receipts").values), in_order(values_below(payments.values, position)));

@@ -307,7 +307,8 @@ class LostCluster : public server::TestCluster {
         "rlmm.config.remote.log.metadata.topic.num.partitions=2\noffsets.topic.replication.factor={0}\n"
         "transaction.state.log.replication.factor={0}\ntransaction.state.log.min.isr={2}\n"
         "transaction.state.log.num.partitions=1\nlog.cleaner.backoff.ms=200\nlog.cleaner.dedupe.buffer.size=1100000\n"
-        "log.index.size.max.bytes=4096\nbroker.session.timeout.ms=3000\nbroker.heartbeat.interval.ms=500\n",
+        "log.index.size.max.bytes=4096\nbroker.session.timeout.ms=3000\nbroker.heartbeat.interval.ms=500\n"
+        "moldau.partition.sleep.ms=0\n",
         brokers, interval_us / 1000, std::min(brokers, 2));
   }
   static std::string refusal_in(const RestoreReport& of) {

@@ -58,6 +58,26 @@ TEST(LostLogs, only_replica_that_lost_its_disk_continues_after_the_backup) {
   EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
 }
 
+TEST(LostLogs, only_replica_that_wakes_without_its_records_continues_after_the_backup) {
+  for (const bool has_restarted : {false, true}) {
+    LostCluster cluster;
+    cluster.create("plain");
+    const Values plain = cluster.write("plain", 10);
+    cluster.back_up();
+    cluster.world.run_for(2 * second_us);
+    if (has_restarted) cluster.shut_down(1);
+    runtime::simulated::Disk& disk = cluster.machine(1).disk;
+    runtime::simulated::InodePtr file;
+    ASSERT_EQ(disk.find("/data/plain-0/00000000000000000000.log", file), 0);
+    ASSERT_EQ(disk.truncate(*file, file->cached.size() / 2, 0), 0);
+    if (has_restarted) cluster.start_all();
+    EXPECT_EQ(cluster.write("plain", 1).begin()->first, 10);
+    EXPECT_EQ(values_below(cluster.read("plain").values, 10), plain);
+    cluster.back_up();
+    EXPECT_THAT(cluster.problems(1), testing::Not(Contains(HasSubstr("the store is ahead"))));
+  }
+}
+
 TEST(LostLogs, stale_follower_continues_after_the_backup) {
   LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
   prepare(cluster, {2, 3});
