@@ -207,9 +207,7 @@ std::optional<std::string> ActiveController::exceeded_limit(const metadata::Meta
   runtime::MemoryPlan plan = environment_.memory_plan();
   const metadata::EffectiveConfig config(
       metadata::broker_layers(*options_.config.static_config, *state_.image(), options_.node_id).effective);
-  // Tiered and backed-up partitions never sleep.
-  if (config.get<"moldau.partition.sleep.ms">() < 0 || options_.config.static_config->contains("moldau.remote.store"))
-    plan.max_replicas = plan.max_open_logs;
+  if (config.get<"moldau.partition.sleep.ms">() < 0) plan.max_replicas = plan.max_open_logs;
   return quorum::exceeded_limit(records, *state_.image(), options_.node_id, plan);
 }
 

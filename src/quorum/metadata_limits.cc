@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
+#include "base/text.h"
 #include "metadata/section_sizes.h"
 #include "protocol/topic_name.h"
 
@@ -28,6 +30,47 @@ static bool exceeds_local_replica_limit(const metadata::MetadataRecords& records
   return replicas > max_replicas;
 }
 
+static size_t local_replicas_of(const metadata::Topic* topic, int32_t node_id) {
+  if (topic == nullptr) return 0;
+  return static_cast<size_t>(std::ranges::count_if(
+      topic->partitions, [&](const metadata::Partition& partition) { return partition.has_replica(node_id); }));
+}
+
+// Tiered partitions never sleep. Only a request that adds some makes this visit the configs of all topics.
+static bool exceeds_tiered_replica_limit(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
+                                         int32_t node_id, size_t max_open_logs) {
+  using metadata::ResourceType;
+  const auto is_tiered = [&](const std::string& name) {
+    return image.config_of(ResourceType::topic, name).get<"remote.storage.enable">();
+  };
+  std::set<std::string_view> enabled;
+  for (const metadata::MetadataRecord& record : records)
+    if (const auto* config = std::get_if<protocol::ConfigRecord>(&record.message);
+        config != nullptr && config->resource_type == std::to_underlying(ResourceType::topic) &&
+        config->name == "remote.storage.enable" && lower_case(config->value.value_or("")) == "true" &&
+        !is_tiered(config->resource_name))
+      enabled.insert(config->resource_name);
+  size_t replicas = 0;
+  for (const std::string_view name : enabled) replicas += local_replicas_of(image.find_topic(name), node_id);
+  std::set<Uuid> created;
+  for (const metadata::MetadataRecord& record : records) {
+    if (const auto* topic = std::get_if<protocol::TopicRecord>(&record.message); topic && enabled.contains(topic->name))
+      created.insert(topic->topic_id);
+    const auto* partition = std::get_if<protocol::PartitionRecord>(&record.message);
+    if (partition == nullptr) continue;
+    const metadata::Topic* topic = image.find_topic(partition->topic_id);
+    if (topic != nullptr ? is_tiered(topic->name) : created.contains(partition->topic_id))
+      replicas += static_cast<size_t>(std::ranges::count(partition->replicas, node_id));
+  }
+  const auto all = image.totals.replicas.find(node_id);
+  const size_t at_most = replicas + (all == image.totals.replicas.end() ? 0 : static_cast<size_t>(all->second));
+  if (replicas == 0 || at_most <= max_open_logs) return false;
+  for (const auto& [resource, config] : image.configs)
+    if (resource.type == ResourceType::topic && config->get<"remote.storage.enable">())
+      replicas += local_replicas_of(image.find_topic(resource.name), node_id);
+  return replicas > max_open_logs;
+}
+
 std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& records,
                                           const metadata::MetadataImage& image, int32_t node_id,
                                           const runtime::MemoryPlan& plan) {
@@ -35,6 +78,9 @@ std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& recor
   if (exceeds_local_replica_limit(records, image, node_id, plan.max_replicas))
     return "A broker would have more partitions than its memory limit allows. Delete topics, add brokers, or give it "
            "more memory (moldau.memory.limit.bytes).";
+  if (exceeds_tiered_replica_limit(records, image, node_id, plan.max_open_logs))
+    return "A broker would have more tiered partitions than its memory limit allows. Delete tiered topics, add "
+           "brokers, or give it more memory (moldau.memory.limit.bytes).";
 
   struct SectionLimit {
     metadata::Section section;

@@ -32,9 +32,30 @@ struct MetadataLimits : testing::Test {
 
   static std::string long_name(int number) { return fmt::format("{:01000}", number); }
 
-  const runtime::MemoryPlan plan{.metadata_section_bytes = 20'000};
+  const runtime::MemoryPlan plan{.max_replicas = 10, .max_open_logs = 2, .metadata_section_bytes = 20'000};
   metadata::MetadataImagePtr image = std::make_shared<const metadata::MetadataImage>();
 };
+
+TEST_F(MetadataLimits, limits_tiered_partitions_to_those_that_can_be_awake) {
+  using namespace protocol;
+  const auto partition = [](int topic, int index) {
+    return PartitionRecord{.partition_id = index, .topic_id = {1, topic}, .replicas = {1}, .isr = {1}, .leader = 1};
+  };
+  const auto tiering = [](std::string name) {
+    return ConfigRecord{std::to_underlying(metadata::ResourceType::topic), name, "remote.storage.enable", "true", {}};
+  };
+  for (int topic = 1; topic <= 5; ++topic) {
+    EXPECT_EQ(apply(TopicRecord{.name = fmt::format("t{}", topic), .topic_id = {1, topic}}), "");
+    EXPECT_EQ(apply(partition(topic, 0)), "");
+  }
+  for (const char* name : {"t1", "t2", "t2"}) EXPECT_EQ(apply(tiering(name)), "");
+  EXPECT_THAT(apply(tiering("t3")), testing::HasSubstr("more tiered partitions"));
+  EXPECT_THAT(apply(partition(1, 1)), testing::HasSubstr("more tiered partitions"));
+  EXPECT_EQ(apply(partition(3, 1)), "");
+  const metadata::MetadataRecords creation{
+      {TopicRecord{.name = "t6", .topic_id = {1, 6}}, 0}, {tiering("t6"), 0}, {partition(6, 0), 0}};
+  EXPECT_TRUE(exceeded_limit(creation, *image, 1, plan));
+}
 
 TEST_F(MetadataLimits, limits_each_section_independently) {
   using namespace protocol;
