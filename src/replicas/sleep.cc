@@ -36,6 +36,21 @@ std::vector<std::pair<PartitionKey, Offset>> awake_leaders(const ReplicaShard& s
   return leaders;
 }
 
+task<std::vector<std::pair<PartitionKey, Offset>>> recently_written_sleepers(const ReplicaShard& shard,
+                                                                             int64_t within_ms, size_t max_count) {
+  const int64_t since_ms = std::max<int64_t>(shard.replicas.environment.wall_clock_ms() - within_ms, 0);
+  std::multimap<int64_t, std::pair<PartitionKey, Offset>> by_time;
+  const auto visit = [&](const metadata::Topic&, const metadata::Partition&, const Partition& partition) {
+    if (!partition.is_asleep() || !partition.is_leader() || partition.summary().written_ms < since_ms) return;
+    by_time.emplace(partition.summary().written_ms, std::pair(partition.key(), partition.log_end_offset()));
+    if (by_time.size() > max_count) by_time.erase(by_time.begin());
+  };
+  co_await shard.visit_partitions(shard.image, visit);
+  std::vector<std::pair<PartitionKey, Offset>> newest;
+  for (const auto& [time_ms, partition] : by_time) newest.push_back(partition);
+  co_return newest;
+}
+
 // Hashing does not spread the partitions quite evenly.
 static size_t max_open_logs(const ReplicaShard& shard) {
   return shard.replicas.environment.memory_plan().max_open_logs / shard.replicas.shards.size() * 5 / 4;

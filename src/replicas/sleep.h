@@ -30,6 +30,9 @@ void schedule_work(ReplicaShard& shard, Partition& partition, const storage::Log
 
 // The partitions that are awake and that this broker leads, each with its end offset when it woke.
 [[nodiscard]] std::vector<std::pair<PartitionKey, Offset>> awake_leaders(const ReplicaShard& shard);
+// Likewise, the sleeping ones that were written within `within_ms`: the `max_count` newest. Visits all, in slices.
+[[nodiscard]] runtime::task<std::vector<std::pair<PartitionKey, Offset>>> recently_written_sleepers(
+    const ReplicaShard& shard, int64_t within_ms, size_t max_count);
 
 // Periodic jobs of a shard. Both end early once `stop` is requested.
 [[nodiscard]] runtime::task<void> put_idle_partitions_to_sleep(ReplicaShard& shard, const runtime::StopToken& stop);

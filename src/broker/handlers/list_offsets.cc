@@ -116,9 +116,16 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
 
 }  // namespace
 
-task<void> add_awake_partitions(RequestContext& context, Gate<ApiKey::list_offsets> gate,
+task<void> add_awake_partitions(RequestContext& context, Gate<ApiKey::list_offsets> gate, int64_t written_within_ms,
                                 ListOffsetsResponse& response) {
-  const auto by_shard = co_await context.broker.replicas.shards.on_all(&replicas::awake_leaders);
+  auto by_shard = co_await context.broker.replicas.shards.on_all(&replicas::awake_leaders);
+  if (written_within_ms > 0) {
+    const size_t max_count = 1000 / by_shard.size();
+    auto recent = co_await context.broker.replicas.shards.on_all([=](replicas::ReplicaShard& shard) {
+      return replicas::recently_written_sleepers(shard, written_within_ms, max_count);
+    });
+    std::ranges::move(recent, std::back_inserter(by_shard));
+  }
   const metadata::MetadataImagePtr image = context.image();
   for (const auto& [key, woken_end] : by_shard | std::views::join) {
     const metadata::Topic* topic = image->find_topic(key.topic_id);
@@ -187,7 +194,7 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));
-  if (request.lists_awake_partitions) co_await add_awake_partitions(context, gate, response);
+  if (request.lists_awake_partitions) co_await add_awake_partitions(context, gate, request.written_within_ms, response);
   co_return make_reply(context, response);
 }
 

@@ -146,7 +146,8 @@ task<void> add_topics(CollectorContext& context, std::set<std::string> names) {
 task<void> list_awake_topics(CollectorContext& context, int32_t broker, std::set<std::string>& names) {
   const auto connection = co_await context.cluster.broker(broker);
   if (!connection) co_return context.record_failure(broker, connection.error());
-  ListOffsetsRequest request{.replica_id = -1, .lists_awake_partitions = true};
+  ListOffsetsRequest request{
+      .replica_id = -1, .lists_awake_partitions = true, .written_within_ms = context.snapshot.window_ms};
   const auto response = co_await (*connection)->call<ListOffsetsResponse>(std::move(request));
   if (!response) co_return context.record_failure(broker, response.error());
   for (const auto& topic : response->message.topics) names.insert(topic.name);

@@ -29,13 +29,16 @@ def test_the_doctor_examines_what_is_in_use_and_wakes_nothing_else(world):
     eventually(lambda: node.metric("moldau_sleeping_partitions") == len(TOPICS), "all topics sleep")
     wakeups = node.metric("moldau_partition_wakeups_total")
 
-    report = as_json(world, "doctor")
+    time.sleep(2.5)  # until the records are older than the window
+    report = as_json(world, "doctor --since 1s", code=HAS_PROBLEMS)  # for that window, the group is late
     equal(report["idle_topics"], len(TOPICS) - 1, "the topics that were left out")
     equal(report["not_examined"], [], "what could not be examined")
     equal(as_json(world, "transaction find-hanging"), [], "the hanging transactions")
     check(node.metric("moldau_partition_wakeups_total") - wakeups < 5, "the tools have woken idle topics")
     equal(len(as_json(world, "topic list")), len(TOPICS), "the number of topics")
     moldau(world, "cluster status")
+    eventually(lambda: node.metric("moldau_sleeping_partitions") == len(TOPICS), "all topics sleep")
+    equal(as_json(world, "doctor")["idle_topics"], len(TOPICS) - 50, "the topics without a record in the window")
 
 
 def test_the_doctor_leaves_out_no_topic_that_lacks_a_replica(world):
