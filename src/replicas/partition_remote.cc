@@ -56,7 +56,8 @@ task<log_result<std::optional<storage::OffsetLookupResult>>> Partition::offset_f
                                                                                              int64_t timeout_ms) {
   if (is_asleep()) {
     if (is_offline()) co_return fail(health()->offline_error());
-    if (timestamp_ms != storage::earliest_timestamp) co_return std::nullopt;
+    if (timestamp_ms != storage::earliest_timestamp && timestamp_ms != storage::earliest_local_timestamp)
+      co_return std::nullopt;
     const bool is_empty = summary().start == summary().end;
     const LeaderEpoch epoch = is_empty && is_leader() ? LeaderEpoch(leader_epoch_) : summary().first_epoch;
     co_return storage::OffsetLookupResult{.offset = summary().start, .leader_epoch = epoch};

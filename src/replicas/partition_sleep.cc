@@ -27,9 +27,10 @@ bool Partition::knows_epoch(LeaderEpoch epoch) const {
   return log_ || !has_files() || epoch == no_leader_epoch || epoch >= summary().last_epoch.epoch;
 }
 
+// A tiered log never sleeps, so nothing has been uploaded.
 bool Partition::knows_offset_for(int64_t timestamp_ms) const {
-  if (log_ || timestamp_ms == storage::earliest_timestamp || timestamp_ms == storage::latest_timestamp) return true;
-  return summary().start == summary().end && (timestamp_ms >= 0 || timestamp_ms == storage::max_timestamp);
+  const bool needs_records = timestamp_ms >= 0 || timestamp_ms == storage::max_timestamp;
+  return log_ || !needs_records || summary().start == summary().end;
 }
 
 bool Partition::knows_read(Offset offset, int32_t last_fetched_epoch, bool may_return_records) const {
