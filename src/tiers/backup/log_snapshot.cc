@@ -19,13 +19,15 @@ LogSnapshot::LogSnapshot(replicas::Partition& partition)
       log_(partition.shared_log()),
       leader_epoch_(partition.leader_epoch()),
       truncation_count_(log_->truncation_count()),
+      was_incomplete_(partition.awaits_remote_history() || partition.is_withheld()),
       log_start_(log_->log_start_offset()),
       local_start_(log_->local_start_offset()),
       segments_(log_->segments_between(local_start_, Offset(INT64_MAX))),
       epochs_(log_->leader_epochs()) {}
 
 bool LogSnapshot::is_current() const {
-  return partition_->shared_log() == log_ && partition_->is_leader_in(leader_epoch_) && check_unchanged();
+  return !was_incomplete_ && partition_->shared_log() == log_ && partition_->is_leader_in(leader_epoch_) &&
+         check_unchanged();
 }
 
 void LogSnapshot::cut(std::span<const int64_t> committing) {

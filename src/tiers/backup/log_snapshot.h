@@ -14,7 +14,7 @@ class LogSnapshot {
   // Fixes the log start offset.
   explicit LogSnapshot(replicas::Partition& partition);
 
-  // Whether the partition still has this log, in the same leader epoch.
+  // Whether the partition still has this log, in the same leader epoch and with the same history.
   [[nodiscard]] bool is_current() const;
   // Fixes the end offset and the segments. `committing` has the producers whose transactions are decided to commit.
   void cut(std::span<const int64_t> committing);
@@ -52,6 +52,7 @@ class LogSnapshot {
   std::shared_ptr<storage::Log> log_;
   LeaderEpoch leader_epoch_;
   uint64_t truncation_count_;
+  bool was_incomplete_;  // records of earlier leader epochs may have been appended since
   Offset log_start_;
   Offset local_start_;
   std::vector<storage::SegmentPtr> segments_;

@@ -146,6 +146,27 @@ TEST(LostLogs, cluster_that_was_rolled_back_says_so_and_continues_after_the_back
   }
 }
 
+TEST(LostLogs, sleeping_leaders_of_older_disks_continue_after_the_backup) {
+  LostCluster cluster(3);
+  constexpr int partitions = 30;
+  cluster.create("wide", {}, partitions);
+  std::vector<runtime::simulated::Disk> old(3);
+  const auto write_to_all = [&] {
+    int32_t next = 0;
+    cluster.write("wide", partitions, [&](client::OutgoingRecord& record) { record.partition = next++; });
+    cluster.back_up();
+  };
+  write_to_all();
+  for (int id = 1; id <= 3; ++id) copy_disk(cluster.machine(id).disk, old[static_cast<size_t>(id - 1)]);
+  write_to_all();
+  for (int id = 1; id <= 3; ++id) cluster.world.crash(cluster.machine(id));
+  for (int id = 1; id <= 3; ++id) std::swap(cluster.machine(id).disk, old[static_cast<size_t>(id - 1)]);
+  cluster.start_all();
+  cluster.world.run_for(20 * second_us);
+  for (int id = 1; id <= 3; ++id) EXPECT_THAT(cluster.problems(id), testing::Not(Contains(HasSubstr("are gone from"))));
+  EXPECT_EQ(cluster.read("wide").end, 2);
+}
+
 TEST(LostLogs, store_that_is_down_delays_an_unclean_election_only_briefly) {
   LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
   prepare(cluster, {2, 3});
