@@ -101,8 +101,8 @@ task<void> Backup::stop() {
 task<void> Backup::run_rounds(Demand demand) {
   constexpr int max_setbacks = 10;
   last_round_us_ = context_.now_us();
-  log_result<> outcome = co_await make_point(demand.needs_audit, false);
-  if (outcome && demand.is_purge) outcome = co_await make_point(true, true);
+  log_result<> outcome = co_await catch_up(demand.needs_audit, false);
+  if (outcome && demand.is_purge) outcome = co_await catch_up(true, true);
   if (context_.stop.is_stopping()) co_return;
   context_.problems.update(std::string(round_subject), outcome);
   last_error_ = outcome ? "" : outcome.error().message;
@@ -111,6 +111,23 @@ task<void> Backup::run_rounds(Demand demand) {
   if (!outcome && !metadata_.is_loaded()) setbacks_ = 1;
   served_ticket_ = std::max(served_ticket_, demand.ticket);
   changed_.notify_all();
+}
+
+task<log_result<>> Backup::catch_up(bool needs_audit, bool is_purge) {
+  constexpr int64_t pause_ms = 1000;  // for the logs of the last round to fall asleep
+  constexpr int max_futile_rounds = 3;
+  size_t fewest = SIZE_MAX;
+  for (int futile_rounds = 0; futile_rounds < max_futile_rounds;) {
+    MOLDAU_CO_CHECK(co_await make_point(std::exchange(needs_audit, false), is_purge));
+    if (deferred_count_ == 0) co_return log_result<>{};
+    futile_rounds = deferred_count_ < fewest ? 0 : futile_rounds + 1;
+    fewest = std::min(fewest, deferred_count_);
+    if (!co_await context_.stop.sleep_ms(pause_ms)) co_return fail(interrupted_error());
+  }
+  if (!is_purge) co_return log_result<>{};
+  co_return fail(storage::Error(ErrorCode::leader_not_available,
+                                "nothing was purged, because too many partitions are in use to open the sleeping ones. "
+                                "Give the brokers more memory (moldau.memory.limit.bytes)"));
 }
 
 task<log_result<>> Backup::make_point(bool needs_audit, bool is_purge) {
@@ -130,6 +147,8 @@ task<log_result<>> Backup::make_point(bool needs_audit, bool is_purge) {
       [&] { input.rules.stale = find_stale_packs(input.previous.table, stale_ms); });
   Round round({context_, metadata_, participant_, peers_}, std::move(input));
   log_result<RoundOutput> output = co_await round.run();
+  deferred_count_ = output ? output->deferred_count : 0;
+  is_purge = is_purge && deferred_count_ == 0;  // this point only moves some of the extents
   log_result<> outcome;
   if (output)
     outcome = co_await finish_point(name, std::move(*output), is_purge);
@@ -168,7 +187,7 @@ void Backup::report_divergence(const RoundOutput& round) {
   if (round.diverged.empty() && !is_metadata_behind) return;
   const std::string what = is_metadata_behind
                                ? "is newer than this cluster's metadata, so topics and settings may be missing"
-                               : fmt::format("has records that {} no longer has, such as {}",
+                               : fmt::format("has records that are gone from {}, such as {}",
                                              pluralize(round.diverged.size(), "partition"), round.diverged.front());
   const std::string time = format_timestamp(previous.name.time_ms);
   context_.problems.report_briefly(
@@ -276,7 +295,8 @@ task<ManageBackupResponse> Backup::serve(ManageBackupRequest request) {
   co_return response;
 }
 
-// Waits for as long as this broker's uploads go on, but not so long that a supervisor would kill the process.
+// Waits for as long as this broker's comparisons and uploads go on, but not so long that a supervisor would kill the
+// process.
 task<void> Backup::make_final_point() {
   constexpr int64_t max_idle_us = 4'000'000;
   constexpr int64_t max_total_us = 25'000'000;
@@ -284,7 +304,10 @@ task<void> Backup::make_final_point() {
   context_.is_making_final_point = true;
   context_.interrupted.notify_all();
   const int64_t started_us = context_.now_us();
-  std::pair<uint64_t, int64_t> progress(context_.store->request_counts().uploaded_bytes, started_us);
+  const auto work_done = [this] {
+    return context_.store->request_counts().uploaded_bytes + participant_.comparison_count;
+  };
+  std::pair<uint64_t, int64_t> progress(work_done(), started_us);
   ManageBackupRequest request{.action = static_cast<int8_t>(BackupAction::make_final_point), .max_wait_ms = wait_ms};
   std::string failure;
   while (context_.now_us() < std::min(progress.second + max_idle_us, started_us + max_total_us)) {
@@ -304,8 +327,7 @@ task<void> Backup::make_final_point() {
     }
     request.ticket = response ? response->ticket : 0;
     if (!response) co_await context_.stop.sleep_ms(wait_ms);
-    const uint64_t uploaded_bytes = context_.store->request_counts().uploaded_bytes;
-    if (uploaded_bytes != progress.first) progress = {uploaded_bytes, context_.now_us()};
+    if (work_done() != progress.first) progress = {work_done(), context_.now_us()};
   }
   if (!failure.empty()) log_warning("stopping although the latest records may not be backed up: {}", failure);
 }

@@ -46,6 +46,8 @@ class Backup {
   [[nodiscard]] int64_t max_age_ms() const;
   [[nodiscard]] int64_t next_round_us();
   runtime::task<void> run_rounds(Demand demand);
+  // Repeats make_point() while that reduces the sleeping partitions that are left over.
+  runtime::task<log_result<>> catch_up(bool needs_audit, bool is_purge);
   runtime::task<log_result<>> make_point(bool needs_audit, bool is_purge);
   runtime::task<log_result<>> finish_point(PointName name, RoundOutput round, bool is_purge);
   void report_divergence(const RoundOutput& round);
@@ -64,6 +66,7 @@ class Backup {
 
   std::optional<int64_t> last_round_us_;  // when it began; null if there was none since this broker took over
   int setbacks_ = 0;                      // consecutive rounds without a complete point
+  size_t deferred_count_ = 0;             // of the last round
   std::string last_error_;
   std::pair<size_t, size_t> topic_counts_;  // topics and partitions
   int64_t topics_changed_us_ = 0;

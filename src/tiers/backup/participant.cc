@@ -113,7 +113,9 @@ task<Participant::Response> Participant::compare(std::span<const ExpectedLog> lo
   for (Response& part : by_shard) {
     std::ranges::move(part.cuts, std::back_inserter(response.cuts));
     std::ranges::copy(part.changed_logs, std::back_inserter(response.changed_logs));
+    std::ranges::copy(part.deferred_logs, std::back_inserter(response.deferred_logs));
   }
+  ++comparison_count;
   co_return response;
 }
 

@@ -34,6 +34,7 @@ class Participant {
 
   // The time of the newest complete point, as the last coordinator has stated it; -1 if there is none.
   int64_t complete_point_ms = -1;
+  uint64_t comparison_count = 0;  // shows that a round makes progress before its uploads begin
 
  private:
   using Response = protocol::BackupRoundResponse;

@@ -1,5 +1,7 @@
 #include "tiers/backup/round.h"
 
+#include <set>
+
 #include "replicas/topic_settings.h"
 #include "runtime/slices.h"
 
@@ -168,12 +170,19 @@ task<void> Round::compare_on(int32_t broker) {
   member.take_cuts();
   for (const int32_t position : member.response.changed_logs)
     if (position >= 0 && position < std::ssize(may_keep)) may_keep[static_cast<size_t>(position)] = false;
+  const std::set<int32_t> deferred(member.response.deferred_logs.begin(), member.response.deferred_logs.end());
   for (size_t i = 0; i < partitions.size(); ++i) {
-    const PartitionId id{partitions[i].topic->id, partitions[i].partition->index};
-    if (member.failure.empty() && may_keep[i] && !member.cuts.contains(id))
+    const auto& [topic, partition, is_compacted] = partitions[i];
+    const PartitionId id{topic->id, partition->index};
+    const bool is_uncut = member.failure.empty() && !member.cuts.contains(id);
+    if (is_uncut && may_keep[i]) {
       keep_previous(id);
-    else
-      plan_partition(*partitions[i].topic, *partitions[i].partition);
+    } else if (is_uncut && deferred.contains(static_cast<int32_t>(i))) {
+      add_lack(*topic, id.index, "more sleeping partitions have changed than one round can open");
+      ++output_.deferred_count;
+    } else {
+      plan_partition(*topic, *partition);
+    }
     co_await slices.next();
   }
 }
@@ -264,7 +273,8 @@ task<log_result<RoundOutput>> Round::run() {
     if (!cut) continue;
     co_await plan();
     // A new lack is mostly a leader change, which is over in a moment.
-    if (input_.is_last_broker || output_.lacks.size() <= input_.previous.point.lacks.size() || ++unsettled_cuts == 3)
+    if (input_.is_last_broker || output_.deferred_count > 0 ||
+        output_.lacks.size() <= input_.previous.point.lacks.size() || ++unsettled_cuts == 3)
       break;
     if (!co_await context_.stop.sleep_ms(settling_ms)) co_return fail(interrupted_error());
   }

@@ -27,6 +27,7 @@ struct RoundOutput {
   metadata::MetadataImagePtr image;
   Table table;
   std::vector<Lack> lacks;
+  size_t deferred_count = 0;          // the lacks for which a later round will have time and memory
   std::vector<std::string> diverged;  // the partitions whose log contradicts the previous point
 };
 

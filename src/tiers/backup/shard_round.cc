@@ -11,8 +11,6 @@ namespace moldau::tiers {
 using replicas::Partition;
 using runtime::task;
 
-static constexpr int64_t max_step_us = 3'000'000;
-
 static bool is_position_topic(std::string_view topic) {
   return topic == protocol::offsets_topic || topic == protocol::share_group_state_topic ||
          topic == protocol::schedule_state_topic;
@@ -61,7 +59,8 @@ std::shared_ptr<LogSnapshot> ShardRound::find_cut(const PartitionId& id) const {
 }
 
 task<std::vector<PartitionCut>> ShardRound::describe_cuts() {
-  const int64_t deadline_us = shard_.shard.now_us() + max_step_us;
+  constexpr int64_t commit_timeout_us = 3'000'000;
+  const int64_t deadline_us = shard_.shard.now_us() + commit_timeout_us;
   std::vector<PartitionCut> cuts;
   for (const auto& [id, snapshot] : snapshots_) {
     if (!snapshot->description()) continue;
@@ -85,20 +84,22 @@ bool ShardRound::was_as_expected(const ExpectedLog& expected) const {
   return partition->is_asleep() && is_as_expected(partition->summary(), expected);
 }
 
-task<void> ShardRound::wake_logs(std::vector<PartitionId>& ids, int64_t deadline_us) {
-  while (!ids.empty() && shard_.shard.now_us() < deadline_us && replicas::has_room_for_maintenance(shard_)) {
-    Partition* partition = shard_.find(ids.back().topic_id, ids.back().index);
-    ids.pop_back();
-    if (partition == nullptr || !has_led_since_cut(*partition)) continue;
-    (void)co_await replicas::unless_hung(
-        shard_.held_up_work, partition->health(),
-        replicas::wake(shard_, partition->shared_from_this(), replicas::WakeReason::maintenance));
+task<void> ShardRound::wake_logs(std::span<const ExpectedLog> logs, std::vector<int32_t>& positions,
+                                 int64_t deadline_us) {
+  while (!positions.empty() && shard_.shard.now_us() < deadline_us && replicas::has_room_for_maintenance(shard_)) {
+    const ExpectedLog& log = logs[static_cast<size_t>(positions.back())];
+    positions.pop_back();
+    if (Partition* partition = shard_.find(log.topic_id, log.partition_index))
+      (void)co_await replicas::unless_hung(
+          shard_.held_up_work, partition->health(),
+          replicas::wake(shard_, partition->shared_from_this(), replicas::WakeReason::maintenance));
   }
 }
 
 task<protocol::BackupRoundResponse> ShardRound::compare(std::span<const ExpectedLog> logs) {
   constexpr int max_concurrent_wakes = 4;  // leaves the other ReplicaShard::wake_slots to clients
-  const int64_t deadline_us = shard_.shard.now_us() + max_step_us;
+  constexpr int64_t max_waking_us = 2'000'000;
+  const int64_t deadline_us = shard_.shard.now_us() + max_waking_us;
   protocol::BackupRoundResponse response;
   std::vector<PartitionId> wanted;
   runtime::Slices slices(256);
@@ -108,11 +109,14 @@ task<protocol::BackupRoundResponse> ShardRound::compare(std::span<const Expected
     if (&shard_.replicas.shard_of(log.topic_id, log.partition_index) != &shard_) continue;
     const bool has_changed = !was_as_expected(log);
     if (has_changed) response.changed_logs.push_back(position);
-    if (has_changed || log.needs_cut) wanted.push_back({log.topic_id, log.partition_index});
+    if (!has_changed && !log.needs_cut) continue;
+    wanted.push_back({log.topic_id, log.partition_index});
+    if (const Partition* partition = shard_.find(log.topic_id, log.partition_index);
+        partition != nullptr && partition->is_asleep() && has_led_since_cut(*partition))
+      response.deferred_logs.push_back(position);
   }
-  std::vector<PartitionId> to_wake = wanted;
   runtime::Scope wakers;
-  for (int i = 0; i < max_concurrent_wakes; ++i) wakers.spawn(wake_logs(to_wake, deadline_us));
+  for (int i = 0; i < max_concurrent_wakes; ++i) wakers.spawn(wake_logs(logs, response.deferred_logs, deadline_us));
   co_await wakers.join();
   for (const PartitionId& id : wanted)
     if (const std::shared_ptr<LogSnapshot> snapshot = find_cut(id)) response.cuts.push_back(*snapshot->description());

@@ -15,7 +15,7 @@ class ShardRound {
   void begin();
   void cut(bool is_for_positions, std::span<const int64_t> committing);
   [[nodiscard]] runtime::task<std::vector<PartitionCut>> describe_cuts();
-  // Ignores the logs of other shards. Sets `changed_logs` and `cuts`, for which it wakes as many logs as it can afford.
+  // Ignores the logs of other shards. Wakes as many of those that need a cut as time and memory allow.
   [[nodiscard]] runtime::task<protocol::BackupRoundResponse> compare(std::span<const ExpectedLog> logs);
   void begin_copy();
   void end();
@@ -30,7 +30,9 @@ class ShardRound {
  private:
   [[nodiscard]] bool was_as_expected(const ExpectedLog& expected) const;
   [[nodiscard]] bool has_led_since_cut(const replicas::Partition& partition) const;
-  runtime::task<void> wake_logs(std::vector<PartitionId>& ids, int64_t deadline_us);
+  // Takes from `positions` those that it has tried.
+  runtime::task<void> wake_logs(std::span<const ExpectedLog> logs, std::vector<int32_t>& positions,
+                                int64_t deadline_us);
 
   replicas::ReplicaShard& shard_;
   bool takes_snapshots_ = false;

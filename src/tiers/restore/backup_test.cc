@@ -46,11 +46,44 @@ TEST(Backup, wakes_a_sleeping_log_only_for_records_that_the_store_lacks) {
     ASSERT_TRUE(cluster.run_until_ready());
     cluster.back_up();
   }
+  cluster.run_client([](Cluster& client) -> task<void> {  // as moldau tiers verify and the doctor do
+    for (const char* topic : {"rare", "unused"})
+      for (const int64_t kind : {storage::earliest_local_timestamp, storage::latest_tiered_timestamp}) {
+        const auto found = co_await client::find_offsets(client, {{{topic, 0}, kind}});
+        EXPECT_EQ(found.value().front().offset, kind == storage::earliest_local_timestamp ? 0 : -1);
+      }
+  });
   cluster.world.set_trace_sink({});
   EXPECT_THAT(operations, IsEmpty());
   cluster.recover();
   EXPECT_EQ(cluster.read("rare").values, rare);
   EXPECT_EQ(cluster.read("unused").end, 0);
+}
+
+// With this much memory, a node may have 2,700 replicas, of which about 700 can be awake.
+TEST(Backup, takes_several_rounds_for_more_sleeping_logs_than_can_be_open) {
+  constexpr int partitions = 1000;
+  LostCluster cluster(1, 1, only_on_request);
+  cluster.shut_down(1);
+  cluster.machine(1).memory_limit_bytes = 32 << 20;
+  cluster.machine(1).disk.max_preallocation_bytes = 4096;
+  cluster.start_all();
+  cluster.create("wide", {}, partitions);
+  const auto write_to_all = [&](std::string value) {
+    int32_t next = 0;
+    cluster.write("wide", partitions,
+                  [&](client::OutgoingRecord& record) { record.partition = next++, record.value = to_bytes(value); });
+  };
+  write_to_all("first");
+  cluster.back_up();
+  for (const std::string& key : cluster.keys_holding("first")) cluster.bucket.objects.erase(key);
+  EXPECT_EQ(cluster.request_point(BackupAction::purge).last_error, "");
+  EXPECT_EQ(cluster.points().size(), 1U);
+  write_to_all("second");
+  cluster.world.run_for(2 * second_us);
+  cluster.shut_down(1);
+  EXPECT_TRUE(cluster.points().back().is_complete);
+  EXPECT_THAT(cluster.keys_holding("second"), testing::SizeIs(testing::Gt(1)));
 }
 
 TEST(Backup, points_are_complete_while_topics_come_and_go) {
