@@ -262,7 +262,7 @@ class Soak:
         applications.kill()
         self.expect(WRONG_COUNT, lambda: self.miscounted_partitions("totals"))
         self.report_all(anomalies.violations(applications.clients, applications.events, self.logs))
-        self.expect(INCOMPLETE_BACKUP, lambda: self.site.missing_from_backup(workload.BACKED_UP_TOPICS))
+        self.expect(INCOMPLETE_BACKUP, lambda: self.site.missing_from_backup(workload.TOPICS))
         self.occasions = anomalies.occasions(self.site.layout, applications.events, self.logs) | self.site.verify_store()
         self.occasions["wakeups of sleeping partitions"] = self.site.count_wakeups()
         self.report_all((IDLE_CHECK, f"there were no {name}") for name, count in self.occasions.items() if count <= 0)

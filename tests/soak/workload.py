@@ -19,9 +19,8 @@ TOPICS = {
     "reminders": "",
     "reminders.scheduled": f"--deliver-to reminders --set moldau.schedule.delay.ms={DELAY_MS}",
     "archive": TIERED,
-    "devices": f"{SHORT_SEGMENTS} --set moldau.backup.enable=false",  # sleeps between two records
+    "devices": SHORT_SEGMENTS,  # sleeps between two records
 }
-BACKED_UP_TOPICS = [topic for topic, options in TOPICS.items() if "backup.enable=false" not in options]
 SLEEP_MS = 100
 GROWING_TOPICS = ("clicks", "jobs")  # all their clients notice added partitions
 
