@@ -62,14 +62,14 @@ def test_fourth_broker_samples_only_once_it_is_used(world):
 
 def test_dead_broker_that_is_not_fenced_yet(world):
     """The other brokers still list groups, and a lag that cannot be measured is a gap and not zero."""
-    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
-    for broker in cluster.brokers:
-        broker.properties["broker.session.timeout.ms"] = "600000"
+    cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=3)
     cluster.start()
     cluster.create_topic("orders", [[3]])
+    cluster.ensure_healthy()
+    cluster.controller.kill()  # it would fence the broker within milliseconds, whatever the session timeout
     cluster.broker(3).kill()
     world.node = cluster.broker(1)
-    equal(eventually(lambda: call_api(world, "list/groups")[1].get("unanswered_brokers"), "a list of groups"), [3], "the missing brokers")
+    equal(ok(call_api(world, "list/groups"))["unanswered_brokers"], [3], "the missing brokers")
     history = eventually(lambda: (found := ok(call_api(world, "history")))["incomplete_times"] and found, "an incomplete sample")
     equal(history["lag"][history["times"].index(history["incomplete_times"][-1])], None, "the lag")
 
