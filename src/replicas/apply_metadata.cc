@@ -11,6 +11,7 @@
 #include "replicas/sleep.h"
 #include "replicas/topic_settings.h"
 #include "runtime/slices.h"
+#include "storage/log/log_sleep.h"
 
 namespace moldau::replicas {
 
@@ -123,7 +124,7 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
   DirectorySet& directories = *shard.replicas.directories;
   if (auto sleeping = may_sleep(shard, topic.name, config) ? directories.claim_sleeping_log(spec) : std::nullopt) {
     const auto partition = std::make_shared<Partition>(std::move(identity), std::move(*sleeping), shard.leadership);
-    schedule_work(shard, *partition, &spec.config);
+    schedule_work(shard, *partition, storage::next_work_ms(partition->summary(), spec.config));
     co_return co_await add_partition(shard, partition, registration, config);
   }
   auto opened_log = co_await directories.open_log(shard, spec);
@@ -157,7 +158,7 @@ task<RemovedLog> drop_partition(ReplicaShard& shard, PartitionKey key) {
     const runtime::Mutex::Guard sleep_lock = co_await partition->lock_sleep();
     shard.partitions.erase(key);
     shard.awake_partitions.erase(key);
-    schedule_work(shard, *partition, nullptr);
+    schedule_work(shard, *partition, INT64_MAX);
     partition->retire();
   }
   shard.leadership.throttled_replicas.set(key, false);
@@ -298,12 +299,13 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
 
 task<void> apply_config(ReplicaShard& shard, std::shared_ptr<Partition> partition,
                         const metadata::TopicConfig& config) {
-  if (partition->is_asleep() && !may_sleep(shard, partition->topic(), config))
+  const bool must_wake = !may_sleep(shard, partition->topic(), config);
+  if (partition->is_asleep() && must_wake && has_room_for_maintenance(shard))
     (void)co_await wake(shard, partition, WakeReason::maintenance);
   if (shard.dropping.contains(partition->key()) || partition->is_retired()) co_return;
   const storage::LogConfig for_log = log_config(config);
   if (partition->is_asleep())
-    schedule_work(shard, *partition, &for_log);
+    schedule_work(shard, *partition, must_wake ? 0 : storage::next_work_ms(partition->summary(), for_log));
   else
     partition->log().update_config(for_log);
   apply_replication_config(shard, *partition, config);

@@ -79,6 +79,8 @@ struct ReplicaShard {
   Partitions awake_partitions;                     // those of them whose logs are open
   std::set<Partition*, ByDueTime> due_partitions;  // the sleeping ones, by Partition::due_ms
   std::optional<int64_t> refused_wake_ms;          // when too many logs were last open to wake another
+  std::vector<PartitionKey> reserve_logs;          // opened for maintenance while clients held most of the others
+  std::optional<int64_t> work_behind_since_ms;     // due partitions have waited for room ever since
   runtime::Semaphore wake_slots{8};  // bounds the logs that are opened at once, and so the I/O threads that they take
   // Future logs of partitions that are being moved to another log directory (AlterReplicaLogDirs).
   std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> future_logs;

@@ -23,9 +23,9 @@ bool may_sleep(const ReplicaShard& shard, std::string_view topic, const metadata
          config.restore_point.empty();
 }
 
-void schedule_work(ReplicaShard& shard, Partition& partition, const storage::LogConfig* config) {
+void schedule_work(ReplicaShard& shard, Partition& partition, int64_t due_ms) {
   if (partition.due_ms != INT64_MAX) shard.due_partitions.erase(&partition);
-  partition.due_ms = config == nullptr ? INT64_MAX : storage::next_work_ms(partition.summary(), *config);
+  partition.due_ms = due_ms;
   if (partition.due_ms != INT64_MAX) shard.due_partitions.insert(&partition);
 }
 
@@ -62,18 +62,26 @@ static int64_t idle_time_ms(const ReplicaShard& shard) {
                                                                       : shard.sleep_ms;
 }
 
-bool has_room_for_maintenance(const ReplicaShard& shard) {
-  return shard.awake_partitions.size() < max_open_logs(shard) * 7 / 8;
+// The last eighth of the limit is left to clients. Maintenance then has a small reserve on top of the limit.
+static bool is_crowded(const ReplicaShard& shard) {
+  return shard.awake_partitions.size() >= max_open_logs(shard) * 7 / 8;
 }
+
+static bool has_reserve(const ReplicaShard& shard) { return shard.reserve_logs.size() < max_open_logs(shard) / 16; }
+
+bool has_room_for_maintenance(const ReplicaShard& shard) { return !is_crowded(shard) || has_reserve(shard); }
 
 // --- waking ---
 
-static task<ErrorCode> open_sleeping_log(ReplicaShard& shard, const std::shared_ptr<Partition>& partition) {
+static task<ErrorCode> open_sleeping_log(ReplicaShard& shard, const std::shared_ptr<Partition>& partition,
+                                         WakeReason reason) {
   const auto slot = co_await shard.wake_slots.acquire();
   if (partition->is_retired() || shard.image->find_topic(partition->topic_id()) == nullptr)
     co_return ErrorCode::not_leader_or_follower;
   if (partition->is_offline()) co_return ErrorCode::kafka_storage_error;
-  if (shard.awake_partitions.size() >= max_open_logs(shard)) {
+  if (reason == WakeReason::maintenance && is_crowded(shard) && has_reserve(shard)) {
+    shard.reserve_logs.push_back(partition->key());
+  } else if (shard.awake_partitions.size() >= max_open_logs(shard) + shard.reserve_logs.size()) {
     shard.refused_wake_ms = shard.shard.now_ms();
     co_return ErrorCode::kafka_storage_error;
   }
@@ -93,15 +101,19 @@ static task<ErrorCode> open_sleeping_log(ReplicaShard& shard, const std::shared_
     partition->on_wake_failed(log.error());
     co_return ErrorCode::kafka_storage_error;
   }
-  if (shard.image->find_topic(partition->topic_id()) != nullptr)  // the configs may have changed meanwhile
-    (*log)->update_config(log_config(topic_config(shard, *shard.image, partition->topic())));
+  bool is_late = had_failed;  // a component may have found it asleep, and passed it over
+  if (shard.image->find_topic(partition->topic_id()) != nullptr) {  // the configs may have changed meanwhile
+    const metadata::TopicConfig config = topic_config(shard, *shard.image, partition->topic());
+    (*log)->update_config(log_config(config));
+    is_late = is_late || (partition->due_ms == 0 && !may_sleep(shard, partition->topic(), config));
+  }
   (*log)->update_config(shard.producer_state_config);
-  schedule_work(shard, *partition, nullptr);
+  schedule_work(shard, *partition, INT64_MAX);
   shard.awake_partitions.emplace(partition->key(), partition);
   partition->on_woken(std::move(*log));
   for (Subscriber* subscriber : shard.replicas.subscribers()) subscriber->woken(shard, *partition);
   shard.metrics.counter("moldau_partition_wakeups_total", "Sleeping partitions whose logs were opened.").add();
-  if (had_failed) shard.held_up_work.spawn(notify_reconfigured(shard, partition));
+  if (is_late) shard.held_up_work.spawn(notify_reconfigured(shard, partition));
   co_return ErrorCode::none;
 }
 
@@ -115,7 +127,7 @@ task<ErrorCode> wake(ReplicaShard& shard, std::shared_ptr<Partition> partition, 
   }
   const runtime::Mutex::Guard lock = co_await partition->lock_sleep();
   if (!partition->is_asleep()) co_return ErrorCode::none;
-  co_return co_await open_sleeping_log(shard, partition);
+  co_return co_await open_sleeping_log(shard, partition, reason);
 }
 
 task<void> retry_failed_wakes(ReplicaShard& shard) {
@@ -135,16 +147,22 @@ static task<void> apply_retention(std::shared_ptr<storage::Log> log) {
 }
 
 task<void> wake_due_partitions(ReplicaShard& shard, const runtime::StopToken& stop) {
+  std::erase_if(shard.reserve_logs,
+                [&](PartitionKey key) { return !is_crowded(shard) || !shard.awake_partitions.contains(key); });
   const int64_t now_ms = shard.replicas.clock.now_ms();
   while (!stop.is_stopping() && !shard.due_partitions.empty() && (*shard.due_partitions.begin())->due_ms <= now_ms) {
     const std::shared_ptr<Partition> partition = (*shard.due_partitions.begin())->shared_from_this();
-    if (!has_room_for_maintenance(shard)) break;
+    if (!has_room_for_maintenance(shard)) {
+      if (!shard.work_behind_since_ms) shard.work_behind_since_ms = shard.shard.now_ms();
+      co_return;
+    }
     if (co_await wake(shard, partition, WakeReason::maintenance) == ErrorCode::none)
       co_await wait_unless_hung(shard.held_up_work, partition->health(), apply_retention(partition->shared_log()));
-    else
-      schedule_work(shard, *partition, nullptr);  // retry_failed_wakes() takes over
+    else if (has_room_for_maintenance(shard))
+      schedule_work(shard, *partition, INT64_MAX);  // retry_failed_wakes() takes over
     co_await runtime::yield();
   }
+  shard.work_behind_since_ms.reset();
 }
 
 // --- falling asleep ---
@@ -190,7 +208,7 @@ static task<void> try_to_sleep(ReplicaShard& shard, std::shared_ptr<Partition> p
   entry.summary = std::make_shared<const storage::LogSummary>(*summary);
   shard.awake_partitions.erase(partition->key());
   partition->fall_asleep(entry.summary);
-  schedule_work(shard, *partition, &log->config());
+  schedule_work(shard, *partition, storage::next_work_ms(*summary, log->config()));
   co_await close_sleeping_log(*shard.replicas.directories->find(log->log_dir()), log, std::move(entry));
 }
 

@@ -25,8 +25,9 @@ enum class WakeReason : uint8_t {
 // Whether another log can be opened without taking the memory that clients may need for theirs.
 [[nodiscard]] bool has_room_for_maintenance(const ReplicaShard& shard);
 
-// Makes a sleeping partition wake when retention or compaction has work in it. Null cancels that.
-void schedule_work(ReplicaShard& shard, Partition& partition, const storage::LogConfig* config);
+// Makes a sleeping partition wake at that time since the epoch, or as soon after as there is room. INT64_MAX cancels
+// that.
+void schedule_work(ReplicaShard& shard, Partition& partition, int64_t due_ms);
 
 // The partitions that are awake and that this broker leads, each with its end offset when it woke.
 [[nodiscard]] std::vector<std::pair<PartitionKey, Offset>> awake_leaders(const ReplicaShard& shard);

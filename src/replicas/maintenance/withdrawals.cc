@@ -50,7 +50,8 @@ namespace {
 
 constexpr int64_t health_check_interval_ms = 1000;
 constexpr int64_t stall_threshold_ms = 10'000;
-constexpr size_t max_listed_problems = 10;  // per shard
+constexpr int64_t max_work_delay_ms = 300'000;  // Kafka checks retention this often
+constexpr size_t max_listed_problems = 10;      // per shard
 
 std::string describe_corruption(const Partition& partition, const storage::Log& log,
                                 const metadata::Partition& registration) {
@@ -297,6 +298,12 @@ task<void> Withdrawals::check_replicas(ShardState& state) {
     problems.emplace_back(
         "more partitions are in use at once than the memory limit allows, and the others must wait: give the node more "
         "memory (moldau.memory.limit.bytes), or add brokers");
+  if (const int64_t behind_ms = now_ms - state.shard.work_behind_since_ms.value_or(now_ms);
+      behind_ms >= max_work_delay_ms)
+    problems.push_back(
+        fmt::format("retention and compaction of sleeping partitions have been behind for {} minutes, because too many "
+                    "logs are open: give the node more memory (moldau.memory.limit.bytes), or add brokers",
+                    behind_ms / 60'000));
   state.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
 
   if (health_check.assignments.empty()) co_return;

@@ -53,7 +53,7 @@ void World::boot(Node& node, Main main) {
   const uint64_t incarnation = next_incarnation_++;
   ++node.boots_;
   trace("boot", node.host, incarnation);
-  auto environment = std::make_unique<SimulatedEnvironment>(*this, node, incarnation, node.shards_,
+  auto environment = std::make_unique<SimulatedEnvironment>(*this, node, incarnation, node.shard_count,
                                                             Random::mix(seed_ ^ Random::mix(incarnation)));
   node.environment_ = environment.get();
   environment->start(std::move(main));

@@ -54,6 +54,7 @@ struct DiskFaults {
 class Node {
  public:
   const std::string host;  // the machine's only network address
+  int shard_count;         // of the next process
   Disk disk;
   DiskFaults disk_faults;
   // The offset of this node's wall clock from simulated time. Change it to make the clock jump.
@@ -76,8 +77,7 @@ class Node {
  private:
   friend World;
   void environment_ended() { environment_ = nullptr; }
-  Node(std::string name, int shards) : host(std::move(name)), shards_(shards) {}
-  int shards_;
+  Node(std::string name, int shards) : host(std::move(name)), shard_count(shards) {}
   int boots_ = 0;
   int64_t powered_on_at_us_ = 0;
   SimulatedEnvironment* environment_ = nullptr;

@@ -1,5 +1,6 @@
 // Idle partitions sleep, and nothing that a client or an operator relies on changes with that.
 #include "client/admin/configs.h"
+#include "client/transactional_producer.h"
 #include "server/orders_for_test.h"
 #include "storage/seal.h"
 
@@ -251,6 +252,93 @@ TEST_F(Sleep, can_be_switched_off) {
   });
   cluster.world.run_for(100 * second_us);
   for (const int id : {1, 2, 3}) EXPECT_TRUE(has_files(id) && !sleeps(id));
+}
+
+// One node whose clients hold nearly all the logs that its memory allows, and a sleeping topic.
+struct CrowdedSleep : ::testing::Test {
+  static constexpr int64_t second_us = TestCluster::second_us;
+
+  void SetUp() override {
+    cluster.kill(1);
+    cluster.machine(1).shard_count = 1;
+    cluster.machine(1).memory_limit_bytes = 32 << 20;  // about 850 open logs
+    cluster.machine(1).disk.max_preallocation_bytes = 4096;
+    cluster.start(1);
+    ASSERT_TRUE(cluster.run_until_ready());
+  }
+  // Creates the topic, and writes a record to each partition. An open transaction keeps them awake.
+  void fill(std::string name, int32_t partitions, bool should_stay_awake) {
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      EXPECT_TRUE(
+          co_await client::create_topic(client, {.name = name, .partitions = partitions, .replication_factor = 1}));
+      co_await runtime::sleep_ms(1000);
+      client::TransactionalProducer producer(client, {.transactional_id = name, .timeout_ms = 900'000});
+      EXPECT_TRUE(co_await producer.init());
+      producer.begin();
+      for (int32_t i = 0; i < partitions; ++i)
+        EXPECT_TRUE(co_await producer.send({.topic = name, .partition = i, .value = to_bytes("value")}));
+      EXPECT_TRUE(co_await producer.flush());
+      if (!should_stay_awake) {
+        EXPECT_TRUE(co_await producer.commit());
+      }
+      co_await producer.close();
+    });
+    cluster.world.run_for(5 * second_us);
+  }
+  void expire_orders(std::string file_delete_delay_ms) {
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      const std::vector<client::ConfigChange> changes{{"retention.bytes", "0"},
+                                                      {"file.delete.delay.ms", file_delete_delay_ms}};
+      EXPECT_TRUE(co_await client::alter_topic_configs(client, topic, changes, false));
+    });
+  }
+  bool has_first_segment(std::string_view name, int32_t partition) {
+    InodePtr file;
+    return cluster.machine(1).disk.find(fmt::format("/data/{}-{}/{:020}.log", name, partition, 0), file) == 0;
+  }
+
+  TestCluster cluster{1, 1,
+                      "moldau.partition.sleep.ms=100\ntransaction.state.log.num.partitions=1\n"
+                      "transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n"
+                      "offsets.topic.replication.factor=1\n"};
+};
+
+TEST_F(CrowdedSleep, retention_goes_on_and_leaves_the_clients_their_logs) {
+  constexpr int32_t partitions = 120;
+  fill(topic, partitions, false);
+  fill("busy", 800, true);
+  expire_orders("10000");
+  cluster.world.run_for(3 * second_us);
+  fill("late", 40, true);
+  cluster.world.run_for(60 * second_us);
+  for (int32_t i = 0; i < partitions; ++i) ASSERT_FALSE(has_first_segment(topic, i)) << i;
+  EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
+}
+
+TEST_F(CrowdedSleep, retention_that_falls_behind_is_reported) {
+  fill(topic, 120, false);
+  fill("busy", 800, true);
+  expire_orders("3600000");  // a log stays open until its deleted files are gone
+  cluster.world.run_for(310 * second_us);
+  EXPECT_THAT(cluster.problems(1), testing::ElementsAre(testing::HasSubstr("retention and compaction")));
+  cluster.run_client([](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::delete_topic(client, "busy")); });
+  cluster.world.run_for(20 * second_us);
+  EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
+}
+
+TEST_F(CrowdedSleep, a_topic_that_becomes_a_schedule_starts_when_there_is_room) {
+  constexpr int32_t partitions = 120;
+  fill(topic, partitions, false);
+  fill("busy", 800, true);
+  cluster.run_client([](Cluster& client) -> task<void> {
+    EXPECT_TRUE(
+        co_await client::create_topic(client, {.name = "due", .partitions = partitions, .replication_factor = 1}));
+    EXPECT_TRUE(co_await client::alter_topic_configs(client, topic, {{"moldau.schedule.target", "due"}}, false));
+    co_await runtime::sleep_ms(5000);
+    EXPECT_TRUE(co_await client::delete_topic(client, "busy"));
+  });
+  cluster.world.run_for(30 * second_us);
+  for (int32_t i = 0; i < partitions; ++i) ASSERT_TRUE(has_first_segment("due", i)) << i;
 }
 
 }  // namespace
