@@ -95,6 +95,17 @@ task<log_result<bool>> Copier::has_been_cleaned(const CopyOrder& order) const {
   co_return size_bytes != order.check_bytes;
 }
 
+static bool has_sought_batch(const CopyOrder& order, ByteView batches) {
+  if (order.sought_end < 0) return false;
+  protocol::BatchCursor cursor(batches);
+  for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
+    if ((*batch)->magic != 2) continue;
+    const protocol::RecordBatchHeader header = protocol::read_batch_header((*batch)->bytes);
+    if (header.next_offset() == Offset(order.sought_end)) return header.crc == order.sought_crc;
+  }
+  return false;
+}
+
 // A compacted log is copied in one round or not at all. A gap among its new records may have held a tombstone, so then
 // the earlier records are copied again too.
 task<log_result<>> Copier::copy_new_records(CopyOrder& order, PartitionCopy& copy) {
@@ -120,6 +131,7 @@ task<log_result<>> Copier::copy_new_records(CopyOrder& order, PartitionCopy& cop
     if (extents.empty() && order.last_batch_crc >= 0 && chunk->previous_batch_crc >= 0)
       copy.has_diverged = chunk->previous_batch_crc != order.last_batch_crc;
     needs_earlier = needs_earlier || copy.has_diverged || (is_compacted && chunk->has_gaps);
+    copy.has_sought_batch = copy.has_sought_batch || has_sought_batch(order, chunk->batches);
     last_batch_crc = chunk->last_batch_crc;
     const Offset from = std::exchange(next, chunk->to);
     co_await add(from, std::move(*chunk), Age::fresh, extents);

@@ -139,8 +139,8 @@ void Round::plan_partition(const metadata::Topic& topic, const metadata::Partiti
   if (!plan) return add_lack(topic, id.index, std::move(plan.error()));
   if (plan->has_diverged) output_.diverged.push_back(fmt::format("{}-{}", topic.name, id.index));
   if (plan->order) {
+    planned_[id] = {&topic, partition.leader, &cut, std::move(plan->kept), plan->order->sought_end >= 0};
     (*leader)->orders.push_back(std::move(*plan->order));
-    planned_[id] = {&topic, partition.leader, &cut, std::move(plan->kept)};
     return;
   }
   if (!cut.lack.empty()) output_.lacks.push_back({topic.name, id.index, cut.lack});
@@ -253,7 +253,7 @@ task<void> Round::apply_copies() {
       }
       if (const std::string& lack = copy.lack.empty() ? planned.cut->lack : copy.lack; !lack.empty())
         output_.lacks.push_back({planned.topic->name, copy.partition_index, lack});
-      if (copy.has_diverged)
+      if (copy.has_diverged || (planned.seeks_batch && !copy.has_sought_batch))
         output_.diverged.push_back(fmt::format("{}-{}", planned.topic->name, copy.partition_index));
       store(node.key(), *planned.cut, std::move(*backup));
       if (runtime::Shard::current().should_yield()) co_await runtime::yield();

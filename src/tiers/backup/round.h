@@ -63,6 +63,7 @@ class Round {
     int32_t leader = -1;
     const PartitionCut* cut = nullptr;
     PartitionBackup kept;
+    bool seeks_batch = false;  // the log has diverged unless it has that batch
   };
 
   runtime::task<void> send(int32_t broker, RoundStep step, protocol::BackupRoundRequest request);

@@ -142,6 +142,14 @@ result<CopyPlan, std::string> plan_copy(const PartitionBackup& previous, const P
                   .first_offset = kept.segments_end().value(),
                   .new_from = kept.end.value(),
                   .last_batch_crc = cut.is_compacted ? -1 : kept.last_batch_crc};
+  // A leader lowers the epochs of records from the store if the metadata was rolled back. Checksums stay the same,
+  // so the copy decides.
+  if (plan.has_diverged && kept.end < previous.end && previous.end <= history.end &&
+      history.epochs.epoch_of(previous.end - 1) < previous.history().epochs.epoch_of(previous.end - 1)) {
+    plan.has_diverged = false;
+    order.sought_end = previous.end.value();
+    order.sought_crc = previous.last_batch_crc;
+  }
   plan_rewrites(kept, local_start, rules, order);
   if (cut.is_compacted || previous.compacted_bytes > 0) plan_compaction_check(kept, order);
   if (kept.end < history.end || !order.rewrites.empty() || kept.compacted_bytes != previous.compacted_bytes)

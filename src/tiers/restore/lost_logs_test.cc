@@ -167,6 +167,43 @@ TEST(LostLogs, sleeping_leaders_of_older_disks_continue_after_the_backup) {
   EXPECT_EQ(cluster.read("wide").end, 2);
 }
 
+// The records of the point have a leader epoch that the old metadata has not reached, so the leader lowers it.
+TEST(LostLogs, records_with_a_lower_leader_epoch_are_reported_as_gone_only_if_they_differ) {
+  for (const bool is_store_down : {false, true}) {
+    LostCluster cluster;
+    cluster.create("plain");
+    cluster.write("plain", 3);
+    cluster.shut_down(1);
+    runtime::simulated::Disk old;
+    copy_disk(cluster.machine(1).disk, old);
+    for (int restart = 0; restart < 3; ++restart) {
+      cluster.start_all();
+      cluster.shut_down(1);
+    }
+    cluster.start_all();
+    cluster.write("plain", 3);
+    cluster.back_up();
+    const Values written = cluster.read("plain").values;
+    cluster.shut_down(1);
+    std::swap(cluster.machine(1).disk, old);
+    cluster.bucket.faults.is_full = true;
+    cluster.bucket.faults.is_down = is_store_down;
+    cluster.start_all();
+    if (is_store_down) cluster.write("plain", 3);
+    const Values current = cluster.read("plain").values;
+    EXPECT_EQ(current.size(), written.size());
+    EXPECT_EQ(current != written, is_store_down);
+    // The old metadata grows longer than that of the point, so only the logs can show a difference.
+    for (int i = 0; i < 50; ++i) cluster.create(fmt::format("filler-{}", i));
+    cluster.bucket.faults.is_full = cluster.bucket.faults.is_down = false;
+    cluster.back_up();
+    cluster.world.run_for(6 * second_us);
+    EXPECT_THAT(cluster.problems(1), Contains(HasSubstr("are gone from")).Times(is_store_down ? 1 : 0));
+    cluster.recover();
+    EXPECT_EQ(cluster.read("plain").values, current);
+  }
+}
+
 TEST(LostLogs, store_that_is_down_delays_an_unclean_election_only_briefly) {
   LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
   prepare(cluster, {2, 3});
