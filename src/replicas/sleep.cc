@@ -56,15 +56,13 @@ static size_t max_open_logs(const ReplicaShard& shard) {
   return shard.replicas.environment.memory_plan().max_open_logs / shard.replicas.shards.size() * 5 / 4;
 }
 
-// Partitions sleep sooner when the open logs approach their share of the memory.
-static int64_t idle_time_ms(const ReplicaShard& shard) {
-  return shard.awake_partitions.size() > max_open_logs(shard) * 3 / 4 ? std::min<int64_t>(shard.sleep_ms, 100)
-                                                                      : shard.sleep_ms;
+// Partitions then sleep sooner, and the rest of the limit is left to clients. Maintenance has a reserve on top of it.
+static bool is_crowded(const ReplicaShard& shard) {
+  return shard.awake_partitions.size() >= max_open_logs(shard) * 3 / 4;
 }
 
-// The last eighth of the limit is left to clients. Maintenance then has a small reserve on top of the limit.
-static bool is_crowded(const ReplicaShard& shard) {
-  return shard.awake_partitions.size() >= max_open_logs(shard) * 7 / 8;
+static int64_t idle_time_ms(const ReplicaShard& shard) {
+  return is_crowded(shard) ? std::min<int64_t>(shard.sleep_ms, 100) : shard.sleep_ms;
 }
 
 static bool has_reserve(const ReplicaShard& shard) { return shard.reserve_logs.size() < max_open_logs(shard) / 16; }
@@ -172,9 +170,8 @@ static bool is_unused(const ReplicaShard& shard, const std::shared_ptr<Partition
   constexpr long own_references = 3;  // the shard's two maps, and `partition`
   return !partition->needs_waking() && !partition->is_retired() && partition.use_count() == own_references &&
          partition->shared_log().use_count() == 1 + other_log_owners && shard.sleep_ms >= 0 &&
-         partition->is_idle_for(idle_time_ms(shard)) && storage::LogSleep::is_settled(partition->log()) &&
-         !shard.future_logs.contains(partition->key()) && !shard.dropping.contains(partition->key()) &&
-         shard.image->find_topic(partition->topic_id()) != nullptr &&
+         partition->is_idle_for(idle_time_ms(shard)) && !shard.future_logs.contains(partition->key()) &&
+         !shard.dropping.contains(partition->key()) && shard.image->find_topic(partition->topic_id()) != nullptr &&
          may_sleep(shard, partition->topic(), topic_config(shard, *shard.image, partition->topic()));
 }
 
@@ -190,6 +187,9 @@ static task<void> close_sleeping_log(LogDir& directory, std::shared_ptr<storage:
 static task<void> try_to_sleep(ReplicaShard& shard, std::shared_ptr<Partition> partition) {
   if (!is_unused(shard, partition, 0)) co_return;
   const std::shared_ptr<storage::Log> log = partition->shared_log();
+  // file.delete.delay.ms is for readers, and there is none.
+  if (is_crowded(shard) && log->has_deleted_files()) (void)co_await log->remove_deleted_files(INT64_MAX);
+  if (!storage::LogSleep::is_settled(*log)) co_return;
   const auto fingerprint = [&] {
     return std::tuple(log->log_start_offset(), log->log_end_offset(), log->size_bytes(), log->truncation_count(),
                       partition->cleaner_offset());
@@ -200,7 +200,8 @@ static task<void> try_to_sleep(ReplicaShard& shard, std::shared_ptr<Partition> p
   if (!summary || has_work()) co_return;
   if (!co_await log->take_producer_snapshot()) co_return;
   if (!co_await log->flush()) co_return;
-  if (!is_unused(shard, partition, 1) || partition->shared_log() != log || fingerprint() != before || has_work())
+  if (!is_unused(shard, partition, 1) || partition->shared_log() != log || !storage::LogSleep::is_settled(*log) ||
+      fingerprint() != before || has_work())
     co_return;
 
   const runtime::Mutex::Guard lock = co_await partition->lock_sleep();  // is free

@@ -300,10 +300,10 @@ task<void> Withdrawals::check_replicas(ShardState& state) {
         "memory (moldau.memory.limit.bytes), or add brokers");
   if (const int64_t behind_ms = now_ms - state.shard.work_behind_since_ms.value_or(now_ms);
       behind_ms >= max_work_delay_ms)
-    problems.push_back(
-        fmt::format("retention and compaction of sleeping partitions have been behind for {} minutes, because too many "
-                    "logs are open: give the node more memory (moldau.memory.limit.bytes), or add brokers",
-                    behind_ms / 60'000));
+    problems.push_back(fmt::format(
+        "work for sleeping partitions, such as retention and compaction, has been behind for {} minutes, because too "
+        "many logs are open: give the node more memory (moldau.memory.limit.bytes), or add brokers",
+        behind_ms / 60'000));
   state.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
 
   if (health_check.assignments.empty()) co_return;

@@ -285,10 +285,9 @@ struct CrowdedSleep : ::testing::Test {
     });
     cluster.world.run_for(5 * second_us);
   }
-  void expire_orders(std::string file_delete_delay_ms) {
-    cluster.run_client([&](Cluster& client) -> task<void> {
-      const std::vector<client::ConfigChange> changes{{"retention.bytes", "0"},
-                                                      {"file.delete.delay.ms", file_delete_delay_ms}};
+  void expire_orders() {
+    cluster.run_client([](Cluster& client) -> task<void> {
+      const std::vector<client::ConfigChange> changes{{"retention.bytes", "0"}, {"file.delete.delay.ms", "3600000"}};
       EXPECT_TRUE(co_await client::alter_topic_configs(client, topic, changes, false));
     });
   }
@@ -307,26 +306,23 @@ TEST_F(CrowdedSleep, retention_goes_on_and_leaves_the_clients_their_logs) {
   constexpr int32_t partitions = 120;
   fill(topic, partitions, false);
   fill("busy", 800, true);
-  expire_orders("10000");
-  cluster.world.run_for(3 * second_us);
+  expire_orders();
   fill("late", 40, true);
-  cluster.world.run_for(60 * second_us);
+  cluster.world.run_for(10 * second_us);
   for (int32_t i = 0; i < partitions; ++i) ASSERT_FALSE(has_first_segment(topic, i)) << i;
   EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
 }
 
-TEST_F(CrowdedSleep, retention_that_falls_behind_is_reported) {
-  fill(topic, 120, false);
+TEST_F(CrowdedSleep, logs_that_only_wait_for_their_deleted_files_make_way_for_clients) {
+  fill(topic, 800, false);
+  expire_orders();
+  cluster.world.run_for(10 * second_us);
   fill("busy", 800, true);
-  expire_orders("3600000");  // a log stays open until its deleted files are gone
-  cluster.world.run_for(310 * second_us);
-  EXPECT_THAT(cluster.problems(1), testing::ElementsAre(testing::HasSubstr("retention and compaction")));
-  cluster.run_client([](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::delete_topic(client, "busy")); });
-  cluster.world.run_for(20 * second_us);
+  cluster.world.run_for(10 * second_us);
   EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
 }
 
-TEST_F(CrowdedSleep, a_topic_that_becomes_a_schedule_starts_when_there_is_room) {
+TEST_F(CrowdedSleep, work_that_finds_no_room_is_reported_and_starts_when_there_is_some) {
   constexpr int32_t partitions = 120;
   fill(topic, partitions, false);
   fill("busy", 800, true);
@@ -334,11 +330,13 @@ TEST_F(CrowdedSleep, a_topic_that_becomes_a_schedule_starts_when_there_is_room) 
     EXPECT_TRUE(
         co_await client::create_topic(client, {.name = "due", .partitions = partitions, .replication_factor = 1}));
     EXPECT_TRUE(co_await client::alter_topic_configs(client, topic, {{"moldau.schedule.target", "due"}}, false));
-    co_await runtime::sleep_ms(5000);
-    EXPECT_TRUE(co_await client::delete_topic(client, "busy"));
   });
+  cluster.world.run_for(310 * second_us);  // schedules stay awake, so the first ones have used up the reserve
+  EXPECT_THAT(cluster.problems(1), testing::Contains(testing::HasSubstr("has been behind for 5 minutes")));
+  cluster.run_client([](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::delete_topic(client, "busy")); });
   cluster.world.run_for(30 * second_us);
   for (int32_t i = 0; i < partitions; ++i) ASSERT_TRUE(has_first_segment("due", i)) << i;
+  EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
 }
 
 }  // namespace
