@@ -5,6 +5,11 @@
 
 namespace moldau::runtime {
 
+task<io_result<>> File::write_through_at(uint64_t position, ByteView bytes) {
+  MOLDAU_CO_CHECK(co_await write_at(position, {&bytes, 1}));
+  co_return co_await sync();
+}
+
 namespace {
 std::string parent_of(const std::string& path) {
   const size_t slash = path.rfind('/');

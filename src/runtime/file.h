@@ -48,6 +48,11 @@ class File {
   // that must be recorded before any other task runs.
   virtual io_result<> write_blocking(uint64_t position, ByteView bytes) = 0;
 
+  // Like write_at followed by sync, but where possible in one system call, without the page cache, and without queuing
+  // behind other flushes. The position and the size must be multiples of 4096, and this File must be used for nothing
+  // else.
+  virtual task<io_result<>> write_through_at(uint64_t position, ByteView bytes);
+
   // Flushes written data to stable storage (fdatasync). Never retry after an error: the kernel may have dropped the
   // dirty pages, so the file's contents are unknown even if a retry succeeds.
   virtual task<io_result<>> sync() = 0;

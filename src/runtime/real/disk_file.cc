@@ -241,6 +241,29 @@ io_result<> DiskFile::write_blocking(uint64_t position, ByteView bytes) {
   return {};
 }
 
+task<io_result<>> DiskFile::write_through_at(uint64_t position, ByteView bytes) {
+  const int error_number = co_await on_io_thread(threads_.write_through, [&] {
+    constexpr size_t alignment = 4096;
+    const auto buffer = std::make_unique_for_overwrite<std::byte[]>(bytes.size() + alignment);
+    std::byte* const aligned = buffer.get() + (alignment - reinterpret_cast<uintptr_t>(buffer.get()) % alignment);
+    std::ranges::copy(bytes, aligned);
+    bool is_direct = fcntl(descriptor_.get(), F_SETFL, O_DIRECT) == 0;
+    for (size_t bytes_done = 0; bytes_done < bytes.size();) {
+      const iovec vector{aligned + bytes_done, bytes.size() - bytes_done};
+      const ssize_t n = pwritev2(descriptor_.get(), &vector, 1, static_cast<off_t>(position + bytes_done), RWF_DSYNC);
+      if (n > 0)
+        bytes_done += static_cast<size_t>(n);
+      else if (n < 0 && errno == EINVAL && std::exchange(is_direct, false))  // the file system has larger blocks
+        (void)fcntl(descriptor_.get(), F_SETFL, 0);
+      else if (n == 0 || errno != EINTR)
+        return n == 0 ? EIO : errno;
+    }
+    return 0;
+  });
+  if (error_number != 0) co_return error(error_number, "write");
+  co_return io_result<>{};
+}
+
 task<io_result<>> DiskFile::sync() {
   const int error_number =
       co_await on_io_thread(threads_.flush, [&] { return fdatasync(descriptor_.get()) == 0 ? 0 : errno; });

@@ -114,7 +114,7 @@ DiskStall DiskFileSystem::stall(const std::string& directory) {
   DiskThreads& disk = threads_for(directory);
   const int64_t blocked_us = disk.blocked_calls > 0 ? monotonic_us() - disk.blocked_since_us : 0;
   return {.operation_ms = std::max(blocked_us, disk.quick.oldest_job_us()) / 1000,
-          .flush_ms = disk.flush.without_progress_us() / 1000};
+          .flush_ms = std::max(disk.flush.without_progress_us(), disk.write_through.oldest_job_us()) / 1000};
 }
 
 void DiskFileSystem::stop_isolated_threads() {

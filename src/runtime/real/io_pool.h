@@ -69,13 +69,15 @@ class IoPool {
 // CLOCK_MONOTONIC in microseconds.
 [[nodiscard]] int64_t monotonic_us();
 
-// The threads of a file system. Flushes have their own, so that fsync on a slow disk does not delay reads.
+// The threads of a file system. Flushes have their own, so that fsync on a slow disk does not delay reads. They have
+// more of them, because the kernel merges concurrent flushes.
 struct DiskThreads {
   explicit DiskThreads(int max_threads, Priority priority = Priority::normal)
-      : quick(max_threads, priority), flush(max_threads, priority) {}
+      : quick(max_threads, priority), flush(4 * max_threads, priority), write_through(1, priority) {}
   void stop() {
     quick.stop();
     flush.stop();
+    write_through.stop();
   }
 
   // Brackets a call that blocks a thread other than these.
@@ -87,6 +89,7 @@ struct DiskThreads {
 
   IoPool quick;
   IoPool flush;
+  IoPool write_through;
   bool is_isolated = false;  // see FileSystem::isolate()
   std::atomic<int> blocked_calls{0};
   std::atomic<int64_t> blocked_since_us{0};

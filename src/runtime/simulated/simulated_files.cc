@@ -237,6 +237,14 @@ task<io_result<>> SimulatedFile::write_at(uint64_t position, std::span<const Byt
   return write_later(position, parts, delay_us);
 }
 
+// Unlike write_at, this never stops within a sector.
+task<io_result<>> SimulatedFile::write_through_at(uint64_t position, ByteView bytes) {
+  if (SimulatedFiles& files = files_of(environment_); files.is_faulty(path_))
+    co_return co_await files.after_fault<void>(path_, "write", [&] { return write_through_at(position, bytes); });
+  MOLDAU_CO_CHECK(write_now(position, {&bytes, 1}));
+  co_return co_await sync();
+}
+
 void SimulatedFile::write_prefix_now(uint64_t position, std::span<const ByteView> parts) {
   if (!writable_) return;
   Node& node = environment_.node();

@@ -49,6 +49,7 @@ class SimulatedFile final : public File {
   }
   task<io_result<>> write_at(uint64_t position, std::span<const ByteView> parts) override;
   io_result<> write_blocking(uint64_t position, ByteView bytes) override { return write_now(position, {&bytes, 1}); }
+  task<io_result<>> write_through_at(uint64_t position, ByteView bytes) override;
   task<io_result<>> sync() override;
   task<io_result<>> sync_file_system() override;
   task<io_result<>> truncate(uint64_t size_bytes) override;
