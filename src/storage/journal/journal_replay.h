@@ -1,0 +1,31 @@
+// Replays the journal that a crash has left in a log directory. It needs neither the metadata nor an open log, so the
+// node and `moldau log replay` do the same. See docs/internals/journal.md.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "base/ids.h"
+#include "runtime/file.h"
+#include "storage/error.h"
+
+namespace moldau::storage {
+
+struct JournalReplay {
+  bool had_journal = false;
+  // By partition directory: the offset below which all records were durable.
+  std::map<std::string, Offset, std::less<>> end_offsets;
+  uint64_t bytes = 0;       // written to segments
+  size_t skipped_logs = 0;  // closed, truncated, deleted or opened by another program since their entries were written
+  std::string corruption;   // why entries may be missing; empty if none is
+};
+
+// Writes the entries to their segments, flushes those, and then removes the journal; a corrupt one is renamed to
+// `moldau.journal.damaged`. It can be repeated after an error or a crash. The caller must hold the directory's lock,
+// and no log may be open. Fails with unsupported_version if a newer release wrote the journal.
+runtime::task<log_result<JournalReplay>> replay_journal(runtime::FileSystem& files, std::string log_dir);
+
+// Fails like replay_journal() if the journal is too new, and changes nothing.
+runtime::task<log_result<>> check_journal_version(runtime::FileSystem& files, std::string log_dir);
+
+}  // namespace moldau::storage
