@@ -806,5 +806,40 @@ TEST(SimulatedLog, commit_is_retried_when_out_of_file_descriptors) {
   });
 }
 
+// Readers take no lock, and the first one to use a corrupt index rebuilds it.
+TEST(SimulatedLog, lookups_and_appends_wait_for_the_rebuild_of_an_index) {
+  for (uint64_t seed = 0; seed < rounds_for_test(20); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.options.config.index_interval_bytes = 1;
+    world.run([](Log& log) -> task<void> {
+      for (int i = 0; i < 20; ++i) {
+        Bytes batch = batch_at(first_ms + i, 20'000);  // the rebuild then needs many reads
+        EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+      }
+      EXPECT_TRUE(co_await log.close());
+    });
+    runtime::simulated::InodePtr time_index;
+    ASSERT_EQ(world.node.disk.find("/data/t-0/00000000000000000000.timeindex", time_index), 0);
+    time_index->cached.resize(5);
+    world.options.had_clean_shutdown = true;
+    world.node.disk_faults.deferred = 1;
+    world.run([](Log& log) -> task<void> {
+      runtime::Scope clients;
+      const auto find_last = [](Log& in) -> task<void> {
+        const auto found = co_await in.offset_for_timestamp(first_ms + 19);
+        EXPECT_TRUE(found && *found && (*found)->offset == Offset(19));
+      };
+      for (int i = 20; i < 30; ++i) {
+        clients.spawn(find_last(log));
+        co_await runtime::sleep_ms(1);
+        clients.spawn(append_at(log, first_ms + i));
+      }
+      co_await clients.join();
+      co_await expect_timestamp_lookups(log, 30);
+    });
+  }
+}
+
 }  // namespace
 }  // namespace moldau::storage::test

@@ -140,7 +140,7 @@ task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<co
   MOLDAU_ASSERT_MSG(can_index_offset(batches.back().last_offset()),
                     "the log must roll before the relative offset overflows");
   if (!offset_index_.file().is_loaded()) MOLDAU_CO_CHECK(co_await ensure_offset_index());
-  if (!max_timestamp_) MOLDAU_CO_CHECK(co_await max_timestamp());
+  if (!max_timestamp_ || rebuild_mutex_.is_locked()) MOLDAU_CO_CHECK(co_await max_timestamp());
   FilePtr file = log_.get_if_open();
   if (file == nullptr) {
     MOLDAU_CO_TRY(file, co_await log_file());

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/signal.h"
 #include "storage/batch_scanner.h"
 #include "storage/file_names.h"
 #include "storage/log_config.h"
@@ -240,7 +241,8 @@ class Segment {
   bool expects_indexes_ = false;
   std::optional<int64_t> first_timestamp_ms_;     // cached timestamp of the first batch
   std::optional<TimestampOffset> max_timestamp_;  // loaded lazily
-  std::optional<BatchLocation> newest_batch_;     // last appended batch; fast path for tail reads
+  runtime::Mutex rebuild_mutex_;  // while it is locked, the indexes and max_timestamp_ cover only some of the batches
+  std::optional<BatchLocation> newest_batch_;  // last appended batch; fast path for tail reads
 };
 
 using SegmentPtr = std::shared_ptr<Segment>;

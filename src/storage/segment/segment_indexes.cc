@@ -10,20 +10,25 @@ using runtime::FilePtr;
 using runtime::task;
 
 task<log_result<>> Segment::ensure_offset_index() {
-  if (offset_index_.file().is_loaded()) co_return log_result<>{};
-  MOLDAU_CO_TRY(const bool is_valid, co_await offset_index_.load(path(FileKind::offset_index)));
-  if (!is_valid) MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
+  if (!offset_index_.file().is_loaded()) {
+    MOLDAU_CO_TRY(const bool is_valid, co_await offset_index_.load(path(FileKind::offset_index)));
+    if (!is_valid) MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
+  }
+  if (rebuild_mutex_.is_locked()) (void)co_await rebuild_mutex_.lock();
   co_return log_result<>{};
 }
 
 task<log_result<>> Segment::ensure_time_index() {
-  if (time_index_.file().is_loaded()) co_return log_result<>{};
-  MOLDAU_CO_TRY(const bool is_valid, co_await time_index_.load(path(FileKind::time_index)));
-  if (!is_valid) MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
+  if (!time_index_.file().is_loaded()) {
+    MOLDAU_CO_TRY(const bool is_valid, co_await time_index_.load(path(FileKind::time_index)));
+    if (!is_valid) MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
+  }
+  if (rebuild_mutex_.is_locked()) (void)co_await rebuild_mutex_.lock();
   co_return log_result<>{};
 }
 
 task<log_result<bool>> Segment::rebuild_indexes(LogConfig config) {
+  const runtime::Mutex::Guard lock = co_await rebuild_mutex_.lock();
   log_warning("rebuilding missing or corrupt indexes of {}", path(FileKind::log));
   offset_index_.start_empty();
   time_index_.start_empty();

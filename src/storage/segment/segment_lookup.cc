@@ -89,7 +89,7 @@ task<log_result<Offset>> Segment::read_next_offset() {
 }
 
 task<log_result<TimestampOffset>> Segment::max_timestamp() {
-  if (!max_timestamp_) {
+  if (!max_timestamp_ || rebuild_mutex_.is_locked()) {
     MOLDAU_CO_CHECK(co_await ensure_time_index());
     // With a wrong time index, retention would delete the segment too early and timestamp lookups would skip it.
     const TimestampOffset last = time_index_.last_entry();
