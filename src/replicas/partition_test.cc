@@ -91,10 +91,8 @@ task<void> run_partition_scenario(Environment& environment, PartitionScenario sc
   std::shared_ptr<storage::Log> log =
       std::move(*co_await storage::Log::open(log_options(environment, open_files, health)));
   PartitionWorld world;
-  storage::GroupCommit commits(environment.files(), health,
-                               {.rounds = &world.metrics.counter("rounds", ""),
-                                .logs = &world.metrics.counter("logs", ""),
-                                .flush_latency = &world.metrics.histogram("flush", "")});
+  storage::Journal journal(environment, health);
+  storage::GroupCommit commits(journal, 64 << 10, world.metrics);
   world.partition =
       std::make_shared<Partition>(Partition::Identity{.topic = "t", .topic_id = Uuid{1, 2}}, log, world.context);
   world.become_leader(0, 0);

@@ -1,6 +1,7 @@
 #include "replicas/replica_shard.h"
 
 #include "metadata/config/topic_defaults.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
 #include "runtime/descriptor_budget.h"
@@ -89,16 +90,9 @@ MetricLabels partition_labels(const std::string& topic, int32_t partition) {
 }
 
 storage::GroupCommit& ReplicaShard::group_commit_for(const storage::DirectoryHealthPtr& directory) {
-  const auto found = group_commits.find(directory->path());
-  if (found != group_commits.end()) return found->second;
-  const MetricLabels labels{{"directory", directory->path()}};
-  const storage::GroupCommitMetrics commit_metrics{
-      .rounds = &metrics.counter("moldau_group_commits_total", "Group commits (flush rounds) for moldau.durable.acks.",
-                                 labels),
-      .logs = &metrics.counter("moldau_group_commit_logs_total", "Logs flushed by group commits.", labels),
-      .flush_latency = &metrics.histogram("moldau_group_commit_seconds", "Duration of a group commit.", labels)};
-  return group_commits.try_emplace(directory->path(), replicas.environment.files(), directory, commit_metrics)
-      .first->second;
+  storage::Journal& journal = replicas.directories->find(directory->path())->files->journal();
+  const auto max_journal_bytes = static_cast<uint64_t>(config.get<"moldau.journal.bytes">());
+  return group_commits.try_emplace(directory->path(), journal, max_journal_bytes, metrics).first->second;
 }
 
 }  // namespace moldau::replicas

@@ -68,7 +68,8 @@ struct ReplicaShard {
   metadata::EffectiveConfig config{metadata::ConfigMap{}};
   metadata::TopicConfig topic_defaults;  // for settings that a topic does not override
   storage::ProducerStateConfig producer_state_config;
-  int64_t sleep_ms = -1;  // moldau.partition.sleep.ms
+  int64_t sleep_ms = -1;                 // moldau.partition.sleep.ms
+  std::set<std::string> durable_topics;  // those that set moldau.durable.acks=true themselves
   storage::TailCache tail_cache;
   storage::OpenFiles open_files;
   // Declared after `open_files`, because a log's destructor closes its files through that cache.

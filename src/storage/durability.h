@@ -1,8 +1,9 @@
 // Durability: tracks the offset up to which a log is on stable storage.
 //
-// All records below the durable end offset are flushed. Below the recovery point, indexes and snapshots are flushed
-// too, so recovery after a power loss starts there. Invariant: recovery point <= durable end offset <= log end offset.
-// This class does no I/O: the Log flushes and then reports here. See docs/internals/durability.md.
+// All records below the durable end offset are durable, in their segments or in the journal. Below the synced end
+// offset they are durable in the segments. Below the recovery point, indexes and snapshots are too, so recovery after a
+// power loss starts there. Invariant: recovery point <= synced end offset <= durable end offset <= log end offset. This
+// class does no I/O: the Log flushes and then reports here. See docs/internals/durability.md.
 #pragma once
 
 #include <cstdint>
@@ -14,12 +15,15 @@ namespace moldau::storage {
 class Durability {
  public:
   [[nodiscard]] Offset recovery_point() const { return recovery_point_; }
+  [[nodiscard]] Offset synced_end() const { return synced_end_; }
   [[nodiscard]] Offset durable_end() const { return durable_end_; }
 
   // Sets the initial state when the log is opened.
   void open_at(Offset recovery_point, Offset durable_end, int64_t now_ms);
-  // Call after the records below `end` were synced to disk. Advances only the durable end offset.
+  // Call after the records below `end` became durable in the journal.
   void on_commit(Offset end);
+  // Call after their segments were synced.
+  void on_sync(Offset end);
   // Call after everything below `end` was flushed: records, indexes, snapshots and directory entries.
   void on_flush(Offset end, int64_t now_ms);
   // Whether flush.ms has passed since the last flush.
@@ -45,6 +49,7 @@ class Durability {
   };
 
   Offset recovery_point_{0};
+  Offset synced_end_{0};
   Offset durable_end_{0};
   Offset removed_below_{0};
   OffsetGap truncation_gap_;

@@ -8,9 +8,10 @@ MEMORY, DESCRIPTORS, STRAY_FILES = "memory growth", "descriptor growth", "stray 
 
 # What a log directory holds when nothing is being written, moved or deleted. A crash can leave the temporary copy
 # of a file with a fixed name, which the next write reuses.
-DIRECTORY_FILES = re.compile(r"(\.lock|\.moldau_(run|seal|state|voter)|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint)(\.tmp)?")
+DIRECTORY_FILES = re.compile(r"(\.lock|\.moldau_(run|seal|state|voter)|moldau\.journal|meta\.properties|bootstrap\.checkpoint|[a-z-]+-offset-checkpoint)(\.tmp)?")
 LOG_FILES = re.compile(r"\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)|(leader-epoch-checkpoint"
-                       r"|partition\.metadata|quorum-state|\.moldau_state|moldau\.(end|manifest))(\.tmp)?")
+                       r"|partition\.metadata|quorum-state|\.moldau_state|moldau\.(end|manifest))(\.tmp)?"
+                       r"|0[4-9]\d{18}\.log\.cleaned")  # a journal token
 
 # (anomaly, field of Usage, how much it may rise in a third of a calm period)
 RESOURCES = ((MEMORY, "megabytes", 5), (DESCRIPTORS, "descriptors", 20))

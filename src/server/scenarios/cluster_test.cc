@@ -156,7 +156,8 @@ TEST(Cluster, with_durable_acks_replica_truncated_by_recovery_catches_up_before_
   ProduceResults sent;
   const int32_t leader = write_to_both(cluster, sent);
   for (const int id : {1, 2}) cluster.world.crash(cluster.machine(id));
-  // Corruption in the last batch looks like a write torn by the power loss.
+  // Without the journal, corruption in the last batch looks like a write torn by the power loss.
+  ASSERT_EQ(cluster.machine(leader).disk.remove("/data/moldau.journal"), 0);
   cluster.machine(leader).disk.flip_bit(first_segment, first_segment_of(cluster, leader)->durable.size() - 2, 0);
   expect_no_loss_if_restarted_first(cluster, leader, sent);
 }
@@ -171,7 +172,11 @@ TEST(Cluster, with_durable_acks_follower_acknowledges_only_synced_records) {
   cluster.machine(follower).disk_faults = {.deferred = 1, .slow = 1};
   cluster.spawn_client([&](Cluster& client) -> task<void> { co_await produce(client, 10, 1, sent); });
   ASSERT_TRUE(cluster.world.run_until([&] { return sent.acknowledged.size() == 11; }, 10 * TestCluster::second_us));
-  EXPECT_EQ(first_segment_of(cluster, follower)->durable.size(), first_segment_of(cluster, leader)->cached.size());
+  const Bytes& written = first_segment_of(cluster, leader)->cached;
+  const auto has_last_batch = [last = as_text(written).substr(written.size() - 40)](const auto& file) {
+    return as_text(file->durable).contains(last);
+  };
+  EXPECT_TRUE(std::ranges::any_of(cluster.machine(follower).disk.all_files(), has_last_batch));
 }
 
 TEST(Cluster, a_controlled_shutdown_moves_leadership_first) {

@@ -6,7 +6,6 @@
 #include "storage/compaction/segment_groups.h"
 #include "storage/log/log_integrity.h"
 #include "storage/log/log_swap.h"
-#include "storage/run_file.h"
 #include "storage/segment/segment_reader.h"
 #include "storage/segment/segment_verification.h"
 
@@ -24,26 +23,6 @@ LastRecords last_records_of(const ProducerState& producers) {
   for (const auto& [id, entry] : producers.producers())
     last_records.emplace(id, LastRecord{entry.last_data_offset(), entry.epoch});
   return last_records;
-}
-
-// The records that justify a deletion (a newer record for the key, or a transaction marker) must be durable before
-// cleaning starts. Otherwise the cleaner could delete a key's durable old value, and a power loss could then lose the
-// unflushed new value.
-task<log_result<>> make_records_durable(Log& log) {
-  MOLDAU_CO_TRY(const Log::Commit commit, co_await log.begin_commit());
-  runtime::FileSystem& files = log.environment().files();
-  runtime::io_result<> synced;
-  for (const FilePtr& file : commit.files)
-    if (synced) synced = co_await file->sync();
-  if (synced && commit.has_new_files) synced = co_await files.sync_directory(log.directory());
-  if (!synced) {
-    co_await record_failed_flush(files, log.health(), synced.error().message());
-    co_return fail(Error(synced.error()));
-  }
-  if (log.is_offline())
-    co_return fail(log.health()->offline_error());  // a concurrent flush failed, so this sync guarantees nothing
-  log.end_commit(commit);
-  co_return log_result<>{};
 }
 
 log_result<> check_not_corrupt(Segment& segment) {
@@ -278,7 +257,9 @@ task<log_result<CleaningResult>> clean_log(Log& log, CleaningRange range, const 
   MOLDAU_ASSERT_MSG(options.offset_map.max_keys() >= 1, "the offset map must have capacity for at least one key");
   if (range.first_dirty_offset == range.first_uncleanable_offset)
     co_return CleaningResult{.is_finished = true, .next_dirty_offset = range.first_dirty_offset};
-  MOLDAU_CO_CHECK(co_await make_records_durable(log));
+  // The records that justify a deletion (a newer record for the key, or a transaction marker) must be durable first.
+  // Otherwise the cleaner could delete a key's durable old value, and a power loss could then lose the new one.
+  MOLDAU_CO_CHECK(co_await log.sync_records());
   MOLDAU_CO_CHECK(co_await verify_sources(log, range.first_uncleanable_offset, options));
   CleaningRound round(log, range, options);
   co_return co_await round.run();

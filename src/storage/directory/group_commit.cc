@@ -1,104 +1,80 @@
 #include "storage/directory/group_commit.h"
 
-#include "storage/run_file.h"
-
 namespace moldau::storage {
 
-using runtime::FilePtr;
 using runtime::task;
 
-// syncfs needs an open file on the file system. This file exists in every formatted log directory.
-static constexpr std::string_view syncfs_file_name = "meta.properties";
-
-// A round that runs out of file descriptors has flushed nothing, so it is safe to retry.
+// A commit that runs out of file descriptors has lost nothing, so it is safe to retry.
 static constexpr int max_commit_retries = 50;
 static constexpr int64_t commit_retry_backoff_ms = 100;
 
+static Counter& commits_counter(MetricRegistry& metrics, const Journal& journal, const char* method) {
+  return metrics.counter("moldau_durable_commits_total", "Times that the new records of a log were made durable.",
+                         {{"directory", journal.health()->path()}, {"method", method}});
+}
+
+GroupCommit::GroupCommit(Journal& journal, uint64_t max_journal_bytes, MetricRegistry& metrics)
+    : journal_(journal),
+      max_journal_bytes_(max_journal_bytes),
+      host_(metrics, journal.health()->path()),
+      journaled_commits_(commits_counter(metrics, journal, "journal")),
+      synced_commits_(commits_counter(metrics, journal, "segment")) {}
+
 void GroupCommit::request(CommitMemberPtr member) {
-  if (!member->is_queued_) {
-    member->is_queued_ = true;
-    queued_members_.push_back(std::move(member));
-  }
-  if (running_) return;
-  running_ = true;
-  rounds_.spawn(run_rounds());
+  if (member->is_syncing_ || std::exchange(member->is_queued_, true)) return;
+  queued_members_.push_back(std::move(member));
+  if (queued_members_.size() == 1) host_.scope.spawn(dispatch());
 }
 
-task<> GroupCommit::run_rounds() {
+// Does not wait for earlier commits: whatever arrives during a round can still join the next one.
+task<> GroupCommit::dispatch() {
   co_await runtime::yield();  // batch with other appends in this event loop iteration
-  while (!queued_members_.empty()) {
-    const Members members = std::exchange(queued_members_, {});
-    for (const CommitMemberPtr& member : members) member->is_queued_ = false;
-    const int64_t started_us = runtime::Shard::current().read_clock_us();
-    log_result<> outcome = co_await commit(members);
-    for (int retries_left = max_commit_retries; !outcome && outcome.error().is_resource_exhausted && retries_left > 0;
-         --retries_left) {
-      co_await runtime::sleep_ms(commit_retry_backoff_ms);
-      outcome = co_await commit(members);
+  const bool has_journal = journal_.prepare(host_, max_journal_bytes_);
+  std::vector<Journaled> entries;
+  entries.reserve(queued_members_.size());
+  for (CommitMemberPtr& member : std::exchange(queued_members_, {}))
+    begin_commit(std::move(member), has_journal, entries);
+  if (!entries.empty()) co_await await_round(std::move(entries));
+}
+
+void GroupCommit::begin_commit(CommitMemberPtr member, bool has_journal, std::vector<Journaled>& entries) {
+  member->is_queued_ = false;
+  std::shared_ptr<Log> log = member->log_to_commit();
+  if (log->durable_end_offset() == log->log_end_offset() && !log->is_offline()) return member->on_commit({});
+  const bool may_join = has_journal && log->health() == journal_.health();  // it may have moved since the request
+  const std::optional<uint32_t> new_bytes = may_join ? LogJournal::new_bytes(*log) : std::nullopt;
+  if (new_bytes == 0 && member->journaling_bytes_ > 0) return;
+  if (new_bytes > 0 && *new_bytes + member->journaling_bytes_ <= LogJournal::max_journaled_bytes) {
+    if (const auto commit = LogJournal::begin_commit(*log, journal_, host_)) {
+      member->journaling_bytes_ += commit->size_bytes;
+      return entries.push_back({std::move(member), std::move(log), *commit});
     }
-    if (!outcome && !outcome.error().is_resource_exhausted)
-      co_await record_failed_flush(files_, health_, outcome.error().message);
-    metrics_.rounds->add();
-    metrics_.logs->add(members.size());
-    metrics_.flush_latency->record_us(runtime::Shard::current().read_clock_us() - started_us);
-    for (const CommitMemberPtr& member : members) member->on_commit(outcome);
   }
-  running_ = false;
+  member->is_syncing_ = true;
+  host_.scope.spawn(sync(std::move(member), std::move(log), may_join));
 }
 
-task<log_result<>> GroupCommit::commit(const Members& members) {
-  std::vector<std::pair<std::shared_ptr<Log>, Log::Commit>> commits;
-  std::vector<FilePtr> files;
-  std::vector<std::shared_ptr<Log>> logs_with_new_files;
-  for (const CommitMemberPtr& member : members) {
-    std::shared_ptr<Log> log = member->log_to_commit();
-    if (log->health() != health_) continue;  // the log has moved to another log directory since the request
-    MOLDAU_CO_TRY(Log::Commit pending, co_await log->begin_commit());
-    if (pending.has_new_files) logs_with_new_files.push_back(log);
-    // With more than max_individual_syncs files, sync() flushes the whole file system, so there is no need to keep
-    // every file open.
-    if (files.size() <= max_individual_syncs)
-      files.insert(files.end(), std::make_move_iterator(pending.files.begin()),
-                   std::make_move_iterator(pending.files.end()));
-    pending.files.clear();
-    commits.emplace_back(std::move(log), std::move(pending));
+task<> GroupCommit::await_round(std::vector<Journaled> entries) {
+  const log_result<> outcome = co_await journal_.commit(host_, entries.back().commit.round);
+  journaled_commits_.add(entries.size());
+  for (const auto& [member, log, commit] : entries) {
+    if (outcome) LogJournal::end_commit(*log, commit);
+    member->journaling_bytes_ -= commit.size_bytes;
+    member->on_commit(outcome);
   }
-  MOLDAU_CO_CHECK(co_await sync(std::move(files), std::move(logs_with_new_files)));
-  if (health_->is_offline()) co_return fail(health_->offline_error());  // a concurrent flush on another shard failed
-  for (const auto& [log, pending] : commits) log->end_commit(pending);
-  co_return log_result<>{};
 }
 
-task<log_result<>> GroupCommit::sync(std::vector<FilePtr> files,
-                                     std::vector<std::shared_ptr<Log>> logs_with_new_files) {
-  if (files.size() > max_individual_syncs) co_return co_await sync_file_system();
+task<> GroupCommit::sync(CommitMemberPtr member, std::shared_ptr<Log> log, bool joins_journal) {
   log_result<> outcome;
-  runtime::Scope syncs;
-  for (const FilePtr& file : files) syncs.spawn(sync_file(file, outcome));
-  co_await syncs.join();
-  if (!outcome) co_return outcome;
-  for (const std::shared_ptr<Log>& log : logs_with_new_files) {
-    const auto synced = co_await files_.sync_directory(log->directory());
-    // The directory may be gone if the log was concurrently moved or deleted.
-    if (!synced && log->health() == health_) co_return fail(Error(synced.error()));
+  for (int retries_left = max_commit_retries;; --retries_left) {
+    task<log_result<>> attempt = joins_journal ? LogJournal::join(*log) : log->sync_records();
+    outcome = co_await std::move(attempt);
+    if (outcome || !outcome.error().is_resource_exhausted || retries_left == 0) break;
+    co_await runtime::sleep_ms(commit_retry_backoff_ms);
   }
-  co_return outcome;
-}
-
-task<> GroupCommit::sync_file(FilePtr file, log_result<>& outcome) {
-  const auto synced = co_await file->sync();
-  if (synced) co_return;
-  co_await record_failed_flush(files_, health_, synced.error().message());
-  outcome = fail(Error(synced.error()));
-}
-
-task<log_result<>> GroupCommit::sync_file_system() {
-  if (syncfs_file_ == nullptr) {
-    MOLDAU_CO_TRY(syncfs_file_, co_await files_.open(fmt::format("{}/{}", health_->path(), syncfs_file_name),
-                                                     runtime::OpenMode::read));
-  }
-  MOLDAU_CO_CHECK(co_await syncfs_file_->sync_file_system());
-  co_return log_result<>{};
+  synced_commits_.add();
+  member->is_syncing_ = false;
+  member->on_commit(outcome);
 }
 
 }  // namespace moldau::storage

@@ -51,7 +51,7 @@ std::optional<Offset> LogDirectory::StartupFiles::find(Checkpoint checkpoint, Le
 }
 
 LogDirectory::LogDirectory(runtime::Environment& environment, DirectoryHealthPtr health)
-    : environment_(environment), health_(std::move(health)) {}
+    : environment_(environment), health_(std::move(health)), journal_(environment, health_) {}
 
 task<log_result<std::unique_ptr<LogDirectory>>> LogDirectory::open(runtime::Environment& environment,
                                                                    std::string path) {
@@ -86,6 +86,7 @@ task<log_result<>> LogDirectory::load() {
   MOLDAU_CO_TRY(const std::vector<runtime::DirectoryEntry> entries, co_await files.list(path()));
   MOLDAU_CO_CHECK(co_await check_sidecar_versions(
       files, path(), entries, [](const runtime::DirectoryEntry& entry) { return !entry.is_directory; }));
+  MOLDAU_CO_CHECK(co_await check_journal_version(files, path()));
   was_empty_ = true;
   for (const runtime::DirectoryEntry& entry : entries) {
     if (entry.name != lock_file) was_empty_ = false;
@@ -350,10 +351,22 @@ task<log_result<>> LogDirectory::remove_stale_run_file() {
   co_return log_result<>{};
 }
 
+task<log_result<>> LogDirectory::replay() {
+  MOLDAU_CO_TRY(replay_, co_await replay_journal(environment_.files(), path()));
+  if (replay_.had_journal)
+    log_info("{}: replayed {} bytes of {} logs from the journal, and skipped {} that were closed or changed since",
+             path(), replay_.bytes, replay_.end_offsets.size(), replay_.skipped_logs);
+  if (!replay_.corruption.empty())
+    log_error("{}/{} is corrupt ({}) and has been renamed to {}.damaged; check the disk", path(), journal_file,
+              replay_.corruption, journal_file);
+  co_return log_result<>{};
+}
+
 task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests) {
   broker_epoch_ = current_epoch;
   crashed_without_reboot_ = crashed_without_reboot(previous_epoch);
   co_await prepare_run_file();
+  MOLDAU_CO_CHECK(co_await replay());
   MOLDAU_CO_CHECK(co_await renew_seal(previous_epoch));
   load_ledger();
   if (trust_manifests && seal_state_ == SealState::none) seal_state_ = SealState::corrupt;
@@ -436,6 +449,9 @@ void LogDirectory::fill_log_options(LogOptions& options) const {
   options.had_clean_shutdown = had_clean_shutdown_;
   options.crashed_without_reboot = crashed_without_reboot_;
   options.had_failed_flush = last_run_.had_failed_flush;
+  const auto journaled = replay_.end_offsets.find(partition_directory_name(options.topic, options.partition));
+  if (journaled != replay_.end_offsets.end()) options.journaled_end = journaled->second;
+  options.had_corrupt_journal = !replay_.corruption.empty();
   const std::shared_ptr<const StartupFiles> startup = startup_.load();
   const auto offset = [&](Checkpoint checkpoint) {
     return startup->find(checkpoint, {options.topic, options.partition}).value_or(Offset(0));
@@ -535,6 +551,7 @@ task<log_result<>> LogDirectory::mark_clean_shutdown(int64_t broker_epoch) {
     health_->handle_error(synced.error());
     co_return fail(std::move(synced.error()));
   }
+  MOLDAU_CO_CHECK(co_await journal_.remove());
   // Remove the run file first: after a clean shutdown, another program may write to this directory, which would make
   // the run file stale.
   MOLDAU_CO_CHECK(co_await remove_run_file(environment_.files(), path()));

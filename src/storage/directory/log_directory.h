@@ -18,6 +18,8 @@
 #include "runtime/signal.h"
 #include "storage/checkpoints.h"
 #include "storage/directory/ledger.h"
+#include "storage/journal/journal.h"
+#include "storage/journal/journal_replay.h"
 #include "storage/log/log_types.h"
 #include "storage/partition_directory.h"
 #include "storage/run_file.h"
@@ -64,10 +66,10 @@ class LogDirectory {
   runtime::task<log_result<>> remove_stale_run_file();
   // Opens the run file, so that a directory failure can be recorded immediately. Called by begin_run().
   runtime::task<void> prepare_run_file();
-  // Call before opening any log. Removes the clean shutdown marker. `previous_epoch` is this broker's epoch in the
-  // cluster metadata before startup (-1 if none), which identifies the directory's last writer. `current_epoch` is the
-  // broker epoch of this run. `trust_manifests` means that no other program has written to this directory, so a missing
-  // or stale seal is treated as corrupt.
+  // Call before opening any log. Replays the journal and removes the clean shutdown marker. `previous_epoch` is this
+  // broker's epoch in the cluster metadata before startup (-1 if none), which identifies the directory's last writer.
+  // `current_epoch` is the broker epoch of this run. `trust_manifests` means that no other program has written to this
+  // directory, so a missing or stale seal is treated as corrupt.
   runtime::task<log_result<>> begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests = false);
   // Call once all logs are opened and recovered. Writes the run file, from which the next startup determines how this
   // run ended.
@@ -90,6 +92,9 @@ class LogDirectory {
   [[nodiscard]] bool is_seal_complete(std::optional<int64_t> previous_epoch = {}) const;
   // Frees what was read at startup about the logs, except for those that `may_still_open`.
   void end_loading(const std::function<bool(Ledger::Name)>& may_still_open);
+
+  // For use between begin_run() and mark_clean_shutdown().
+  [[nodiscard]] Journal& journal() { return journal_; }
 
   // Filled by begin_run(). Thread-safe.
   [[nodiscard]] Ledger& ledger() { return ledger_; }
@@ -151,6 +156,7 @@ class LogDirectory {
   runtime::task<log_result<>> read_clean_shutdown_marker();
   runtime::task<log_result<>> read_seal();
   runtime::task<log_result<>> renew_seal(int64_t previous_epoch);
+  runtime::task<log_result<>> replay();
   void load_ledger();
   [[nodiscard]] bool is_due(size_t file) const;
   runtime::task<log_result<>> write_seal_changes(bool is_final, bool may_prune);
@@ -186,6 +192,8 @@ class LogDirectory {
   bool has_clean_shutdown_marker_ = false;
   std::atomic<int64_t> new_logs_left_{INT64_MAX};
   Ledger ledger_;
+  Journal journal_;
+  JournalReplay replay_;
   bool are_logs_loaded_ = false;          // update_seal() has been called
   std::array<int64_t, 5> replaced_ms_{};  // when each checkpoint, and then the seal, was last replaced
   runtime::Mutex seal_mutex_;

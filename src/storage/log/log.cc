@@ -215,6 +215,7 @@ task<log_result<>> Log::close() {
 }
 
 task<log_result<>> Log::write_shutdown_state(const LockGuard& lock) {
+  MOLDAU_CO_CHECK(co_await leave_journal(lock));
   const bool has_resolved_corruption = !state_.corruption_reason.empty() && !state_.corruption.needs_truncation();
   if (state_.has_aborts_missing_from_manifest() || has_resolved_corruption) co_await state_.write_manifest(lock);
   MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(lock, true));

@@ -175,16 +175,9 @@ class Log {
   // Flushes the whole log to stable storage.
   runtime::task<log_result<>> flush();
   [[nodiscard]] bool is_flush_due(int64_t now_ms) const;
-  // This log's part of a group commit: the files to sync to make all records below `end` durable. After syncing the
-  // files, pass this object to end_commit().
-  struct Commit {
-    Offset end{0};
-    uint64_t truncation_count = 0;
-    std::vector<runtime::FilePtr> files;
-    bool has_new_files = false;  // new files require a sync of the partition directory too
-  };
-  runtime::task<log_result<Commit>> begin_commit();
-  void end_commit(const Commit& commit);
+  // Flushes only the records, and so advances the durable end offset but not the recovery point. A truncation in the
+  // meantime leaves that offset as it is.
+  runtime::task<log_result<>> sync_records() { return sync_records(false); }
 
   // --- producers ---
   runtime::task<log_result<>> take_producer_snapshot();
@@ -221,6 +214,7 @@ class Log {
  private:
   // The operations that only some components need are in headers of their own.
   friend class LogIntegrity;
+  friend class LogJournal;
   friend class LogMove;
   friend class LogSleep;
   friend class LogSwap;
@@ -350,6 +344,13 @@ class Log {
   runtime::task<log_result<>> sync_directory();
   runtime::task<Error> handle_flush_error(runtime::IoError error);
 
+  // log_journal.cc
+  runtime::task<log_result<UnsyncedFiles>> unsynced_records(const LockGuard& lock);
+  runtime::task<log_result<>> sync_records(bool joins_journal);
+  void copy_for_journal(ByteView appended);
+  // Call before a segment is truncated or replaced, or the log is closed.
+  runtime::task<log_result<>> leave_journal(const LockGuard& lock);
+
   // log_retention.cc
   runtime::task<log_result<>> advance_log_start(const LockGuard& lock, Offset to);
   void advance_local_start(const LockGuard& lock, Offset to);
@@ -381,6 +382,14 @@ class Log {
   std::optional<Offset> first_unstable_offset_;
   Offset retention_limit_offset_{0};
   LastCaughtUp last_caught_up_;
+  struct {
+    int64_t token = 0;  // 0 if no token file can exist
+    // While the log is in the journal: all earlier bytes are durable, or in a round.
+    std::optional<OffsetMetadata> covered_end;
+    std::optional<Bytes> new_bytes;  // a copy of what was appended after that, unless it is too much
+    uint64_t listing = 0;            // see Journal::try_append()
+    uint64_t leave_count = 0;
+  } journal_;
   bool persist_end_offset_ = false;
   OffsetMetadata first_unstable_metadata_;  // position of first_unstable_offset_, resolved lazily
   uint64_t truncation_count_ = 0;           // lets a flush or commit detect a concurrent truncation

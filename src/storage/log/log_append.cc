@@ -254,6 +254,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
   }
   segment.record_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
   if (persist_end_offset_) co_await state_.record_end_offset(lock, prepared.last_offset + 1);
+  if (journal_.new_bytes) copy_for_journal(prepared.bytes);
   info.size_bytes = size_bytes;
   const TailCache::Handle previous = last_cached_batch_;
   set_log_end(prepared.last_offset + 1);

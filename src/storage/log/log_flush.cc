@@ -1,5 +1,5 @@
-// Makes writes durable. A flush syncs records, indexes and producer snapshots, and advances the recovery point. A group
-// commit (group_commit.h) syncs only records, and advances only the durable end offset.
+// Makes writes durable. A flush syncs records, indexes and producer snapshots, and advances the recovery point. For
+// records alone, see log_journal.cc.
 #include <algorithm>
 #include <cerrno>
 
@@ -52,8 +52,6 @@ task<log_result<>> Log::sync_directory() {
 task<log_result<Log::UnsyncedFiles>> Log::unsynced_files(Offset from, Offset offset) {
   const CheckedLockGuard lock(*this, co_await mutex_.lock());
   if (is_closed_) co_return UnsyncedFiles{};
-  // A flush must also make segment deletions durable by syncing the directory. A group commit can ignore deletions,
-  // because the records after a deleted segment are in a new file, which forces a directory sync anyway.
   UnsyncedFiles unsynced{.has_new_files = state_.durability.has_removals_after(from),
                          .active_base_offset = active().base_offset()};
   for (const SegmentPtr& segment : segments_between(from, offset)) {
@@ -98,25 +96,6 @@ task<log_result<>> Log::flush_below(Offset offset) {
     break;
   }
   co_return log_result<>{};
-}
-
-task<log_result<Log::Commit>> Log::begin_commit() {
-  if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const CheckedLockGuard lock(*this, co_await mutex_.lock());
-  Commit commit{.end = log_end_.offset, .truncation_count = truncation_count_};
-  if (is_closed_) co_return commit;
-  const Offset from = durable_end_offset();
-  for (const SegmentPtr& segment : segments_between(from, commit.end)) {
-    auto file = co_await segment->log_file();
-    if (!file) co_return fail(handle_error(std::move(file.error())));
-    commit.files.push_back(std::move(*file));
-    commit.has_new_files = commit.has_new_files || segment->base_offset() >= from;
-  }
-  co_return commit;
-}
-
-void Log::end_commit(const Commit& commit) {
-  if (commit.truncation_count == truncation_count_) state_.durability.on_commit(std::min(commit.end, log_end_.offset));
 }
 
 }  // namespace moldau::storage

@@ -62,12 +62,13 @@ task<log_result<>> Log::create_active_segment(const LockGuard&, Offset base) {
 }
 
 // An empty segment is rolled on explicit request, or when the index is too small for even one entry.
-task<log_result<>> Log::replace_empty_segment(const LockGuard&) {
+task<log_result<>> Log::replace_empty_segment(const LockGuard& lock) {
   // A nonempty file without valid records is corrupt. That can go undetected at startup, because recovery is skipped
   // after a clean shutdown. Apache Kafka also fails the roll.
   if (active().size_bytes() != 0)
     co_return fail(Error(ErrorCode::corrupt_message, fmt::format("cannot roll {}: it has {} bytes but no records",
                                                                  active().path(FileKind::log), active().size_bytes())));
+  MOLDAU_CO_CHECK(co_await leave_journal(lock));
   const SegmentPtr old_segment = state_.segments.rbegin()->second;
   SegmentPtr new_segment = state_.make_segment(old_segment->base_offset());
   MOLDAU_CO_CHECK(co_await old_segment->change_stage(FileStage::deleted));

@@ -74,11 +74,13 @@ task<log_result<bool>> LogSwap::replace_segments(Log& log, SegmentPtr cleaned, s
     co_await discard_cleaned_segment(log, std::move(cleaned));
     co_return false;
   }
+  log_result<> prepared = co_await log.leave_journal(lock);
   for (const SegmentPtr& segment : replaced)
-    if (auto pinned = co_await segment->pin_files(); !pinned) {
-      co_await discard_cleaned_segment(log, std::move(cleaned));
-      co_return fail(log.handle_error(std::move(pinned.error())));
-    }
+    if (prepared) prepared = co_await segment->pin_files();
+  if (!prepared) {
+    co_await discard_cleaned_segment(log, std::move(cleaned));
+    co_return fail(log.handle_error(std::move(prepared.error())));
+  }
   if (auto swapped = co_await replace_segments(log, lock, std::move(cleaned), std::move(replaced)); !swapped) {
     // After any error, the files may no longer match the in-memory segments. The next startup completes the swap.
     log.state_.options.health->set_offline(swapped.error().message);

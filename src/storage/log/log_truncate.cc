@@ -53,6 +53,7 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
     MOLDAU_CO_CHECK(co_await truncate_fully(lock, offset));
     co_return true;
   }
+  MOLDAU_CO_CHECK(co_await leave_journal(lock));
   ++truncation_count_;
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(lock));
   MOLDAU_CO_CHECK(co_await state_.clear_recorded_offsets(lock, offset));
@@ -163,6 +164,7 @@ static task<log_result<>> reuse_segment_file(Segment& deleted, Segment& new_segm
 task<log_result<>> Log::truncate_fully(const LockGuard& lock, Offset offset) {
   log_info("{}: truncating fully from log end offset {} and starting at offset {}", directory(), log_end_.offset,
            offset);
+  MOLDAU_CO_CHECK(co_await leave_journal(lock));
   ++truncation_count_;
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(lock));
   MOLDAU_CO_CHECK(co_await state_.clear_recorded_offsets(lock, offset));

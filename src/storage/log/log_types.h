@@ -48,6 +48,9 @@ struct LogOptions {
   // A flush failed before the last shutdown. The page cache may hold data that never reached the disk, so the unflushed
   // segments are rewritten.
   bool had_failed_flush = false;
+  // From the replay of the journal: all records below this offset were durable.
+  Offset journaled_end{0};
+  bool had_corrupt_journal = false;
   // Whether the log maintains a manifest (a checksummed list of its segments), and validates at startup the data that
   // Kafka's checksums do not cover. See seal.h.
   bool keeps_manifest = false;

@@ -3,7 +3,6 @@
 #include "base/rounds_for_test.h"
 #include "protocol/batch_builder.h"
 #include "storage/compaction/log_cleaning.h"
-#include "storage/directory/group_commit.h"
 #include "storage/directory/log_directory.h"
 #include "storage/log/log_for_test.h"
 #include "storage/log/log_integrity.h"
@@ -251,38 +250,6 @@ TEST(SimulatedLog, flush_failure_just_before_crash_is_seen_at_next_startup) {
       EXPECT_TRUE(last && last->had_failed_flush);
     });
   }
-}
-
-// A log is deleted before a group commit round has synced its directory. This is not a disk failure.
-TEST(SimulatedLog, commit_of_deleted_log_does_not_take_directory_offline) {
-  struct Member : CommitMember {
-    explicit Member(Log& target) : log(target) {}
-    [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log}; }
-    void on_commit(const log_result<>&) override {}
-    Log& log;
-  };
-  int renamed_during_commit = 0;
-  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
-    SCOPED_TRACE(fmt::format("seed {}", seed));
-    SimulatedLogWorld world(seed);
-    world.node.disk_faults.deferred = 1;
-    world.run([&](Log& log) -> task<void> {
-      const DirectoryHealthPtr health = log.health();
-      MetricRegistry metrics;
-      GroupCommit commits(log.environment().files(), health,
-                          {.rounds = &metrics.counter("rounds", ""),
-                           .logs = &metrics.counter("logs", ""),
-                           .flush_latency = &metrics.histogram("flush", "")});
-      co_await append_at(log, first_ms);
-      commits.request(std::make_shared<Member>(log));
-      for (int i = 0; i < 3; ++i) co_await runtime::yield();
-      EXPECT_TRUE(co_await LogMove::rename_directory(log, "t-0.0123456789abcdef0123456789abcdef-delete"));
-      renamed_during_commit += metrics.counter("rounds", "").value() == 0 ? 1 : 0;
-      co_await commits.stop();
-      EXPECT_FALSE(health->is_offline());
-    });
-  }
-  EXPECT_GT(renamed_during_commit, 0);
 }
 
 // Closing writes the remaining index entries and producer state. Both must be durable, because the clean shutdown
@@ -704,16 +671,6 @@ TEST(SimulatedLog, segments_dropped_by_recovery_do_not_reappear) {
   EXPECT_GT(dropped, 0);
 }
 
-// Commits as GroupCommit does. Afterwards, all records are guaranteed to be durable.
-task<void> commit(Log& log) {
-  const auto pending = co_await log.begin_commit();
-  EXPECT_TRUE(pending);
-  if (!pending) co_return;
-  for (const runtime::FilePtr& file : pending->files) EXPECT_TRUE(co_await file->sync());
-  if (pending->has_new_files) EXPECT_TRUE(co_await log.environment().files().sync_directory(log.directory()));
-  log.end_commit(*pending);
-}
-
 // Rolls, appends a record and commits it. The roll's background flush is delayed, so that only the commit syncs any
 // data.
 task<void> commit_in_new_segment(Log& log, runtime::simulated::DiskFaults& disk) {
@@ -722,7 +679,7 @@ task<void> commit_in_new_segment(Log& log, runtime::simulated::DiskFaults& disk)
   co_await runtime::sleep_ms(1);
   disk.max_latency_us = saved_latency_us;
   co_await append_at(log, first_ms + 1000);
-  co_await commit(log);
+  EXPECT_TRUE(co_await log.sync_records());
 }
 
 // A torn tail that recovery truncated must not reappear and cause later committed records to be truncated.
@@ -762,7 +719,7 @@ TEST(SimulatedLog, commit_after_failed_append_survives_next_power_loss) {
     Offset durable_end(0);
     world.run_until_idle([&](Log& log) -> task<void> {
       co_await append_at(log, first_ms);
-      co_await commit(log);
+      EXPECT_TRUE(co_await log.sync_records());
       world.node.disk.capacity_bytes = world.node.disk.used_bytes() + 300;
       world.node.disk_faults.early_writeback = 0.5;
       Bytes batch = batch_at(first_ms + 1, 600);
@@ -777,33 +734,6 @@ TEST(SimulatedLog, commit_after_failed_append_survives_next_power_loss) {
       co_return;
     });
   }
-}
-
-struct SingleLogCommitMember : CommitMember {
-  explicit SingleLogCommitMember(Log& target) : log(target) {}
-  [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log}; }
-  void on_commit(const log_result<>& outcome) override { EXPECT_TRUE(outcome); }
-  Log& log;
-};
-
-TEST(SimulatedLog, commit_is_retried_when_out_of_file_descriptors) {
-  SimulatedLogWorld world(1);
-  world.run([&world](Log& log) -> task<void> {
-    MetricRegistry metrics;
-    GroupCommit commits(log.environment().files(), log.health(),
-                        {.rounds = &metrics.counter("rounds", ""),
-                         .logs = &metrics.counter("logs", ""),
-                         .flush_latency = &metrics.histogram("flush", "")});
-    co_await append_at(log, first_ms);
-    world.node.disk_faults.emfile_error = 1;
-    commits.request(std::make_shared<SingleLogCommitMember>(log));
-    co_await runtime::sleep_ms(1000);
-    EXPECT_EQ(log.durable_end_offset(), Offset(0));
-    EXPECT_FALSE(log.is_offline());
-    world.node.disk_faults.emfile_error = 0;
-    co_await commits.stop();
-    EXPECT_EQ(log.durable_end_offset(), Offset(1));
-  });
 }
 
 // Readers take no lock, and the first one to use a corrupt index rebuilds it.

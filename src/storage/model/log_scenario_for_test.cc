@@ -33,6 +33,7 @@ LogScenario::LogScenario(uint64_t seed)
   replay_limit_bytes_ = static_cast<uint64_t>(one_of({300, 3'000, 2 << 20}));
   for (int64_t& weight : weights_) weight = one_of({0, 1, 1, 2, 4});
   fills_disk_ = pick(4) == 0;
+  is_durable_ = config_.flush_messages == INT64_MAX && pick(3) != 0;
 }
 
 void LogScenario::trace(std::string message) {
@@ -52,7 +53,7 @@ LogOptions LogScenario::log_options_for(int directory, const std::string& name) 
   LogOptions options;
   options.environment = environment_;
   options.open_files = open_files_;
-  options.health = std::make_shared<DirectoryHealth>(directory == 0 ? "/a" : "/b");
+  options.health = disks_[directory]->journal.health();
   options.directory = options.health->path() + "/" + name;
   options.topic = "t";
   options.topic_id = Uuid{1, 2};
@@ -63,6 +64,8 @@ LogOptions LogScenario::log_options_for(int directory, const std::string& name) 
   options.had_clean_shutdown = last_shutdown_ == Shutdown::clean && run_number_ > 1;
   options.had_failed_flush = last_shutdown_ == Shutdown::kill && has_failed_[static_cast<size_t>(directory)];
   options.crashed_without_reboot = last_shutdown_ == Shutdown::kill && pick(3) != 0;
+  const auto& journaled = disks_[directory]->replay.end_offsets;
+  if (const auto found = journaled.find(name); found != journaled.end()) options.journaled_end = found->second;
   options.replay_limit_bytes = replay_limit_bytes_;
   return options;
 }
@@ -73,6 +76,9 @@ task<void> LogScenario::run_process(Environment& environment, int steps) {
   environment_ = &environment;
   open_files_ = &open_files;
   for (const char* directory : {"/a", "/b"}) (void)co_await runtime::make_directories(environment.files(), directory);
+  LogDisk first(environment, "/a", 16384 << pick(4));
+  LogDisk second(environment, "/b", 16384 << pick(4));
+  disks_ = {&first, &second};
   co_await open();
   if (log_ == nullptr) co_return;  // open() has reported the failure
   for (int i = 0; i < steps && !testing::Test::HasFailure(); ++i) {
@@ -85,11 +91,13 @@ task<void> LogScenario::run_process(Environment& environment, int steps) {
     ++steps_;
     co_await step();
     in_progress_ = {};
+    if (is_durable_ && !testing::Test::HasFailure()) co_await commit();
     if (!testing::Test::HasFailure()) co_await check();
   }
   if (injects_failure_ && !testing::Test::HasFailure()) co_await inject_io_error();
   is_idle_ = true;
   if (next_shutdown_ != Shutdown::clean || testing::Test::HasFailure()) co_await runtime::sleep_ms(timeout_us);
+  for (LogDisk* disk : disks_) co_await disk->commits.stop();
   for (const auto& log : {log_, future_log_}) {
     if (log == nullptr) continue;
     EXPECT_TRUE(co_await log->flush());

@@ -17,12 +17,10 @@
 #include <string>
 
 #include "runtime/simulated/world.h"
+#include "storage/directory/group_commit.h"
+#include "storage/journal/journal_replay.h"
 #include "storage/model/model_log_for_test.h"
 #include "storage/open_files.h"
-
-namespace moldau::storage {
-class Log;
-}
 
 namespace moldau::storage::test {
 
@@ -58,6 +56,18 @@ class LogScenario {
     std::optional<Offset> truncate_to;  // truncation target
     std::optional<Offset> new_log_start;
     CleanedBatches cleaned;  // compaction results, which may be partly applied
+  };
+
+  // A log directory during one run.
+  struct LogDisk {
+    LogDisk(Environment& environment, std::string path, uint64_t journal_bytes)
+        : journal(environment, std::make_shared<DirectoryHealth>(std::move(path))),
+          commits(journal, journal_bytes, metrics) {}
+
+    MetricRegistry metrics;
+    Journal journal;
+    GroupCommit commits;
+    JournalReplay replay;
   };
 
   // --- runs ---
@@ -119,6 +129,7 @@ class LogScenario {
   LogConfig config_;
   uint64_t replay_limit_bytes_;
   std::array<int64_t, 16> weights_;  // relative probability of each step kind
+  bool is_durable_;                  // commits after every step
   bool fills_disk_;                  // appends occasionally hit a full disk
 
   ModelLog model_;
@@ -139,6 +150,7 @@ class LogScenario {
   // State of the current run:
   Environment* environment_ = nullptr;
   OpenFiles* open_files_ = nullptr;
+  std::array<LogDisk*, 2> disks_{};
   std::shared_ptr<Log> log_;
   std::shared_ptr<Log> future_log_;
   InProgressStep in_progress_;

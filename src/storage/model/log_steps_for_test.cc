@@ -5,9 +5,9 @@
 #include <cerrno>
 
 #include "protocol/batch_builder.h"
+#include "storage/directory/group_commit_for_test.h"
 #include "storage/log/log.h"
 #include "storage/model/log_scenario_for_test.h"
-#include "storage/run_file.h"
 
 namespace moldau::storage::test {
 
@@ -227,15 +227,10 @@ task<void> LogScenario::flush() {
   EXPECT_EQ(log_->durable_end_offset(), model_.end_offset);
 }
 
-// Mirrors group_commit.cc: records become durable, but indexes and snapshots are not flushed.
+// Records become durable, but indexes and snapshots are not flushed.
 task<void> LogScenario::commit() {
   trace(fmt::format("commit at {}", model_.end_offset));
-  const auto commit = co_await log_->begin_commit();
-  EXPECT_TRUE(commit);
-  if (!commit) co_return;
-  for (const runtime::FilePtr& file : commit->files) EXPECT_TRUE(co_await file->sync());
-  if (commit->has_new_files) EXPECT_TRUE(co_await environment_->files().sync_directory(log_->directory()));
-  log_->end_commit(*commit);
+  EXPECT_TRUE(co_await commit_log(disks_[current_dir_]->commits, *log_));
   EXPECT_EQ(log_->durable_end_offset(), model_.end_offset);
 }
 
@@ -252,10 +247,8 @@ task<void> LogScenario::inject_io_error() {
   node_.disk_faults.fail_next_syncs = 1;
   if (fault_kind == 1) {
     (void)co_await log_->flush();
-  } else if (const auto commit = co_await log_->begin_commit()) {
-    for (const runtime::FilePtr& file : commit->files)
-      if (const auto synced = co_await file->sync(); !synced)
-        co_await record_failed_flush(environment_->files(), log_->health(), synced.error().message());
+  } else {
+    (void)co_await commit_log(disks_[current_dir_]->commits, *log_);
   }
   node_.disk_faults.fail_next_syncs = 0;
 }

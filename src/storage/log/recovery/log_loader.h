@@ -71,7 +71,9 @@ class LogLoader {
   // Consults the table, and reports and records its verdict. `offset` is where a corrupt log must be truncated, or
   // where a lost tail ended. The caller changes the files.
   recovery::Verdict judge(const recovery::Evidence& evidence, Offset offset, const std::string& finding);
-  [[nodiscard]] Offset flushed_end() const { return std::max(log_.options.recovery_point, min_written_end_offset_); }
+  [[nodiscard]] Offset flushed_end() const {
+    return std::max({log_.options.recovery_point, log_.options.journaled_end, min_written_end_offset_});
+  }
   // Whether every write from before the restart survived, on disk or in the page cache.
   [[nodiscard]] bool all_writes_survived() const {
     return log_.options.had_clean_shutdown || log_.options.crashed_without_reboot;
@@ -116,6 +118,7 @@ class LogLoader {
   Offset cached_end_offset_ = no_offset;  // cached log end offset after a clean shutdown
   bool has_epoch_checkpoint_ = false;     // the leader epoch checkpoint was readable
   bool is_manifest_stale_ = false;
+  bool had_journal_token_ = false;
 };
 
 }  // namespace moldau::storage

@@ -238,7 +238,8 @@ void LogLoader::check_log_end_offset(Offset end, Shutdown shutdown) {
   // A newer epoch means that an unclean leader election has replaced the committed records.
   const bool is_replaced = seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch;
   if (is_replaced) log_.options.high_watermark = Offset(0);
-  const Offset known_end = std::max(is_replaced ? Offset(0) : seal.high_watermark, min_written_end_offset_);
+  const Offset known_end =
+      std::max({is_replaced ? Offset(0) : seal.high_watermark, log_.options.journaled_end, min_written_end_offset_});
   if (end >= known_end && (epoch == no_leader_epoch || epoch >= seal.committed_epoch)) return;
   Evidence evidence = evidence_of(Finding::short_log, end < known_end ? end : no_offset);
   evidence.shutdown = shutdown;

@@ -1,8 +1,10 @@
-// Cleans up the temporary files left in a partition directory by an interrupted deletion or compaction.
+// Cleans up the temporary files left in a partition directory by an interrupted deletion or compaction, and the
+// token of a journal that has been replayed.
 #include <algorithm>
 #include <cerrno>
 
 #include "base/log.h"
+#include "storage/journal/journal_format.h"
 #include "storage/log/recovery/log_loader.h"
 
 namespace moldau::storage {
@@ -30,6 +32,8 @@ task<log_result<>> LogLoader::remove_temp_files() {
       other_files_.push_back(entry.name);
     }
   }
+  had_journal_token_ = std::ranges::any_of(
+      temporary, [](const SegmentFileName& name) { return name.base_offset >= Offset(min_journal_token); });
   // A .swap file at or after the first .cleaned file belongs to the same incomplete compaction, so it is discarded too,
   // and first: without the .cleaned files, it would look complete.
   std::ranges::partition(temporary, [](const SegmentFileName& name) { return name.stage != FileStage::cleaned; });
