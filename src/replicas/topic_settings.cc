@@ -1,15 +1,35 @@
 #include "replicas/topic_settings.h"
 
+#include <algorithm>
+
 #include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
-#include "protocol/topic_name.h"
 
 namespace moldau::replicas {
+
+static std::optional<bool> own_durable_acks(const metadata::MetadataImage& image, const std::string& topic) {
+  return image.config_of(metadata::ResourceType::topic, topic).find<"moldau.durable.acks">();
+}
+
+bool update_durable_topics(ReplicaShard& shard, const metadata::MetadataImage& image,
+                           const metadata::MetadataChanges& changes) {
+  const bool had_none = shard.durable_topics.empty();
+  for (const auto& [type, name] : changes.configs) {
+    if (type != metadata::ResourceType::topic || protocol::is_internal_topic(name)) continue;
+    if (own_durable_acks(image, name).value_or(false))
+      shard.durable_topics.insert(name);
+    else
+      shard.durable_topics.erase(name);
+  }
+  return had_none != shard.durable_topics.empty();
+}
 
 metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::MetadataImage& image,
                                    const std::string& topic) {
   metadata::TopicConfig config =
       metadata::topic_config(shard.topic_defaults, image.config_of(metadata::ResourceType::topic, topic));
+  if (!shard.durable_topics.empty() && std::ranges::count(coordinator_topics, topic) > 0)
+    config.durable_acks = own_durable_acks(image, topic).value_or(true);
   if (!metadata::is_tierable_topic(topic)) config.remote_storage_enable = false;
   // A restore starts without transactional ids, and finds the remote segments in the store.
   if (topic == protocol::transaction_state_topic || topic == protocol::remote_log_metadata_topic)
