@@ -64,6 +64,7 @@ void add_directory_drain(Command directory, Context& context);
 void add_log(Command app, Context& context);  // also adds the subcommands below
 void add_log_dump(Command log, Context& context);
 void add_log_verify(Command log, Context& context);
+void add_log_replay(Command log, Context& context);
 void add_log_salvage(Command log, Context& context);
 void add_log_repair_index(Command log, Context& context);
 void add_storage(Command app, Context& context);  // also adds the subcommands below

@@ -106,6 +106,7 @@ constexpr Example all_examples[] = {
     {"Print the first batches of a partition with their records",
      "moldau log dump moldau-data/orders-0 --records -n 10"},
     {"Check all files of a stopped node", "moldau log verify moldau-data"},
+    {"Prepare a crashed node for Apache Kafka", "moldau log replay moldau-data"},
     {"Save what is left of a corrupt partition", "moldau log salvage moldau-data/orders-3 --to saved/orders-3"},
     {"Rebuild broken indexes", "moldau log repair-index moldau-data/orders-3"},
     {"Format the first node of a cluster",

@@ -1,5 +1,5 @@
-// `moldau log salvage` and `moldau log repair-index`: offline recovery of a corrupt partition. Salvaging copies the
-// valid batches to a new directory and skips the corrupt ones.
+// `moldau log salvage`, `repair-index` and `replay`: offline recovery. Salvaging copies the valid batches of a corrupt
+// partition to a new directory and skips the corrupt ones.
 #include "storage/salvage/salvage.h"
 
 #include <fmt/format.h>
@@ -17,6 +17,8 @@
 #include "cli/units.h"
 #include "quorum/raft/format.h"
 #include "runtime/real/environment.h"
+#include "storage/journal/journal_format.h"
+#include "storage/journal/journal_replay.h"
 
 namespace moldau::cli {
 
@@ -24,6 +26,9 @@ using runtime::task;
 using storage::QuarantinedRange;
 
 namespace {
+
+constexpr std::string_view partition_advice = "Specify a partition directory, such as moldau-data/TOPIC-0";
+constexpr std::string_view log_dir_advice = "Specify an entry of log.dirs, such as moldau-data";
 
 std::string offsets_text(const QuarantinedRange& range) {
   if (range.end_offset == Offset(INT64_MAX)) return fmt::format("offsets from {} onward", range.first_offset);
@@ -168,18 +173,54 @@ task<void> repair(runtime::Environment& environment, const Context& context, std
                                                : fmt::format("Rebuilt {}.", repaired->repaired.size())));
 }
 
+task<void> replay(runtime::Environment& environment, const Context& context, std::string log_dir, ExitCode& code) {
+  if (!co_await environment.files().status(fmt::format("{}/{}", log_dir, raft::meta_properties_file_name))) {
+    print_error(context, fmt::format("{} is not a log directory", log_dir), std::string(log_dir_advice));
+    code = ExitCode::usage;
+    co_return;
+  }
+  const auto lock = co_await storage::lock_log_dir(environment.files(), log_dir);
+  if (!lock) {
+    code = fail_with_storage_error(context, lock.error());
+    co_return;
+  }
+  const auto replayed = co_await storage::replay_journal(environment.files(), log_dir);
+  if (!replayed) {
+    code = fail_with_storage_error(context, replayed.error());
+    co_return;
+  }
+  code = replayed->corruption.empty() ? ExitCode::ok : ExitCode::corrupt;
+  if (context.is_json) {
+    print_json(boost::json::object{{"had_journal", replayed->had_journal},
+                                   {"bytes", replayed->bytes},
+                                   {"logs", replayed->end_offsets.size()},
+                                   {"skipped_logs", replayed->skipped_logs},
+                                   {"corruption", replayed->corruption}});
+    co_return;
+  }
+  if (!replayed->had_journal)
+    print(fmt::format("{} has no journal: its segments hold all records.\n", log_dir));
+  else
+    print(fmt::format("Replayed {} to {} logs, and skipped {} that were closed or changed since.\n",
+                      format_size(replayed->bytes), replayed->end_offsets.size(), replayed->skipped_logs));
+  if (code == ExitCode::corrupt)
+    print(
+        fmt::format("The journal is corrupt: {}. Acknowledged records may be missing here, so start the other "
+                    "replicas first. It is kept as {}.damaged.\n",
+                    replayed->corruption, storage::journal_file));
+}
+
 // The storage layer looks for the lock file in the parent directory, so it needs an absolute path.
 std::string absolute_path(const std::string& path) {
   return std::filesystem::absolute(path).lexically_normal().string();
 }
 
-// Checks that the partition directory exists, then runs `work`, a task that stores its exit code in its second
+// Checks that the directory exists, then runs `work`, a task that stores its exit code in its second
 // argument.
 template <class Work>
-ExitCode run_offline(const Context& context, const std::string& directory, Work work) {
+ExitCode run_offline(const Context& context, const std::string& directory, std::string_view advice, Work work) {
   if (std::error_code ignored; !std::filesystem::is_directory(directory, ignored)) {
-    print_error(context, fmt::format("{} is not a directory", directory),
-                "Specify a partition directory, such as moldau-data/TOPIC-0");
+    print_error(context, fmt::format("{} is not a directory", directory), std::string(advice));
     return ExitCode::usage;
   }
   set_log_level(LogLevel::off);  // avoids duplicates: the command prints storage errors itself
@@ -190,6 +231,18 @@ ExitCode run_offline(const Context& context, const std::string& directory, Work 
 }
 
 }  // namespace
+
+void add_log_replay(Command log, Context& context) {
+  auto directory = std::make_shared<std::string>();
+  Command command = log.add_command(
+      "replay", "Write the journal that a crash has left to the segments; exit code 4 if the journal is corrupt");
+  command.add_option("directory", *directory, "A log directory").required();
+  command.set_handler([directory, &context] {
+    return run_offline(context, *directory, log_dir_advice, [&](runtime::Environment& environment, ExitCode& code) {
+      return replay(environment, context, absolute_path(*directory), code);
+    });
+  });
+}
 
 void add_log_salvage(Command log, Context& context) {
   struct LogSalvageOptions {
@@ -202,9 +255,10 @@ void add_log_salvage(Command log, Context& context) {
   command.add_option("partition", options->from, "The source partition directory, which is not modified").required();
   command.add_option("--to DIRECTORY", options->to, "The directory to create").required();
   command.set_handler([options, &context] {
-    return run_offline(context, options->from, [&](runtime::Environment& environment, ExitCode& code) {
-      return salvage(environment, context, absolute_path(options->from), absolute_path(options->to), code);
-    });
+    return run_offline(
+        context, options->from, partition_advice, [&](runtime::Environment& environment, ExitCode& code) {
+          return salvage(environment, context, absolute_path(options->from), absolute_path(options->to), code);
+        });
   });
 }
 
@@ -215,7 +269,7 @@ void add_log_repair_index(Command log, Context& context) {
       "Rebuild a partition's indexes that do not match its segments; exit code 4 if any problem was found");
   command.add_option("partition", *directory, "The partition's directory").required();
   command.set_handler([directory, &context] {
-    return run_offline(context, *directory, [&](runtime::Environment& environment, ExitCode& code) {
+    return run_offline(context, *directory, partition_advice, [&](runtime::Environment& environment, ExitCode& code) {
       return repair(environment, context, absolute_path(*directory), code);
     });
   });

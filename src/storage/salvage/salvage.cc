@@ -5,6 +5,7 @@
 
 #include "storage/checkpoints.h"
 #include "storage/file_names.h"
+#include "storage/journal/journal_format.h"
 #include "storage/salvage/stopped_partition.h"
 #include "storage/seal.h"
 
@@ -89,18 +90,25 @@ task<log_result<std::string>> repair_transaction_index(StoppedPartition& partiti
 
 }  // namespace
 
-task<log_result<std::unique_ptr<runtime::FileLock>>> lock_parent_log_dir(runtime::FileSystem& files,
-                                                                         std::string partition) {
-  while (partition.size() > 1 && partition.ends_with('/')) partition.pop_back();
-  const size_t slash = partition.rfind('/');
-  const std::string path = (slash == std::string::npos ? std::string(".") : partition.substr(0, slash)) + "/.lock";
-  using Lock = std::unique_ptr<runtime::FileLock>;
-  if (!co_await files.status(path)) co_return Lock();  // no broker has ever used this directory
+task<log_result<LogDirLock>> lock_log_dir(runtime::FileSystem& files, std::string log_dir) {
+  const std::string path = log_dir + "/.lock";
+  if (!co_await files.status(path)) co_return LogDirLock();  // no broker has ever used this directory
   auto locked = co_await files.lock(path);
   if (locked) co_return std::move(*locked);
   if (locked.error().error_number != EWOULDBLOCK) co_return fail(Error(locked.error()));
   co_return fail(
-      Error(ErrorCode::kafka_storage_error, fmt::format("{} is in use: another process holds {}", partition, path)));
+      Error(ErrorCode::kafka_storage_error, fmt::format("{} is in use: another process holds {}", log_dir, path)));
+}
+
+task<log_result<LogDirLock>> lock_parent_log_dir(runtime::FileSystem& files, std::string partition) {
+  while (partition.size() > 1 && partition.ends_with('/')) partition.pop_back();
+  const size_t slash = partition.rfind('/');
+  const std::string log_dir = slash == std::string::npos ? std::string(".") : partition.substr(0, slash);
+  MOLDAU_CO_TRY(LogDirLock lock, co_await lock_log_dir(files, log_dir));
+  if (!co_await files.status(fmt::format("{}/{}", log_dir, journal_file))) co_return lock;
+  co_return fail(
+      Error(ErrorCode::kafka_storage_error,
+            fmt::format("some records may be only in the journal: first run moldau log replay {}", log_dir)));
 }
 
 task<log_result<SalvageResult>> salvage_partition(runtime::Environment& environment, std::string from, std::string to,
