@@ -14,7 +14,7 @@ moldau_unit_tests(sim)
 add_library(moldau_corruption STATIC corruption/corruption.cc)
 moldau_compile(moldau_corruption hot corruption/corruption.cc)
 target_include_directories(moldau_corruption PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(moldau_corruption PUBLIC moldau_protocol moldau_simulated)
+target_link_libraries(moldau_corruption PUBLIC moldau_storage moldau_simulated)
 
 # The corruption sweep: injects each kind of corruption into a three-node cluster.
 file(GLOB sources CONFIGURE_DEPENDS sweep/*.cc)

@@ -175,7 +175,7 @@ void Faults::cluster_power_loss() {
     lose_sector(victim);
 }
 
-// Fills a sector of some partition's log with zeros, while the machine is down.
+// Fills a sector of some partition's log, or of a journal, with zeros, while the machine is down.
 void Faults::lose_sector(const Server& broker) {
   runtime::simulated::Disk& disk = broker.machine.disk;
   std::vector<std::pair<std::string, runtime::simulated::InodePtr>> logs;
@@ -184,6 +184,8 @@ void Faults::lose_sector(const Server& broker) {
     disk.list(directory, partitions);
     for (const runtime::DirectoryEntry& partition : partitions) {
       const std::string path = fmt::format("{}/{}", directory, partition.name);
+      if (runtime::simulated::InodePtr journal; path.ends_with(".journal") && disk.find(path, journal) == 0)
+        logs.insert(logs.end(), 4, {path, journal});
       std::vector<runtime::DirectoryEntry> files;
       if (partition.is_directory && !partition.name.starts_with("__cluster_metadata")) disk.list(path, files);
       for (const runtime::DirectoryEntry& file : files) {

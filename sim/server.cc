@@ -116,6 +116,9 @@ metadata::LoadedConfig config_of(const Plan& plan, int id) {
     input.overrides.push_back(fmt::format("moldau.partition.sleep.ms={}", kind * 20));
   if (plan.has_power_loss && !(plan.cluster && plan.cluster->relies_on_replication) && is_broker)
     input.overrides.push_back(plan.durable_acks ? "moldau.durable.acks=true" : "log.flush.interval.messages=1");
+  // The smallest journal overflows all the time, and the largest rarely wraps around.
+  if (plan.durable_acks && is_broker)
+    input.overrides.push_back(fmt::format("moldau.journal.bytes={}", 16384 << plan.seed % 5));
   auto loaded = metadata::load_node_config(input);
   if (!loaded) fmt::print(stderr, "{}\n", fmt::join(loaded.error(), "\n"));
   MOLDAU_ASSERT_MSG(loaded.has_value(), "the simulation's configuration is not valid");

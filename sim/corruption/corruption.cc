@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "protocol/record_batch.h"
 #include "runtime/simulated/simulated_environment.h"
+#include "storage/journal/journal_format.h"
 
 namespace moldau::sim {
 
@@ -47,7 +48,7 @@ constexpr HeaderField header_fields[] = {{"base offset", {0, 8}},
                                          {"base sequence", {53, 57}},
                                          {"count", {57, 61}}};
 constexpr size_t unchecked_header_bytes = 16;  // base offset, length and leader epoch, which the CRC does not cover
-constexpr size_t sector_bytes = 512;
+using storage::journal_format::sector_bytes;
 
 // Collects the corruptions for one file, omitting no-ops and duplicates.
 class FileCorruptions {
@@ -150,6 +151,30 @@ void add_binary_corruptions(FileCorruptions& corruptions, size_t size) {
       corruptions.flip(fmt::format("byte {} from the end", distance_from_end), size - distance_from_end, 1);
 }
 
+void add_journal_corruptions(FileCorruptions& corruptions, const Bytes& bytes) {
+  using namespace storage::journal_format;  // NOLINT(google-build-using-namespace)
+  const std::optional<Header> header = decode_header(bytes);
+  if (!header || header->file_bytes() != bytes.size()) return;
+  std::map<uint64_t, Sector> used;
+  for (size_t position = block_bytes; position < bytes.size(); position += sector_bytes)
+    if (const auto sector = decode_sector(*header, ByteView(bytes).subspan(position, sector_bytes));
+        sector && !sector->payload.empty())
+      used[sector->number] = *sector;
+  if (used.empty()) return;
+  const Sector newest = used.rbegin()->second;
+  for (const auto& [label, number] :
+       {std::pair("oldest needed", newest.first_needed), std::pair("middle", (newest.first_needed + newest.number) / 2),
+        std::pair("newest", newest.number)}) {
+    const size_t begin = header->position_of(used.lower_bound(number)->first);
+    corruptions.flip(fmt::format("the number of the {} sector", label), begin + 11, 0);
+    corruptions.flip(fmt::format("an entry in the {} sector", label), begin + 60, 0);
+    corruptions.zero(fmt::format("the {} sector", label), {begin, begin + sector_bytes});
+    corruptions.add("older copy", fmt::format("of the {} sector", label), [=](Bytes& changed) {
+      std::ranges::copy(encode_unused_sectors(*header, 1), changed.data() + begin);
+    });
+  }
+}
+
 // Removes everything at and under `path`, except for the files in `remaining` and their directories.
 void remove_all_except(Disk& disk, const std::string& path, const Files& remaining) {
   std::vector<runtime::DirectoryEntry> entries;
@@ -183,6 +208,7 @@ std::vector<Corruption> file_corruptions(const std::string& path, const Bytes& b
   corruptions.shorten("by a byte", size - 1);
   corruptions.shorten("by half", size / 2);
 
+  if (path.ends_with(storage::journal_file)) add_journal_corruptions(corruptions, bytes);
   const bool has_batches = path.ends_with(".log") || path.ends_with(".checkpoint");
   if (const std::vector<Range> batches = has_batches ? batches_of(bytes) : std::vector<Range>(); !batches.empty()) {
     add_batch_corruptions(corruptions, "last", batches.back());

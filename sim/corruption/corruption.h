@@ -2,7 +2,7 @@
 // randomized simulation runs pick faults at random.
 //
 // These functions must be called from the simulator's driver code, not from a shard. They distinguish only between
-// record batches, text and other binary data, so a new file type needs no change here.
+// record batches, the journal, text and other binary data, so a new file type needs no change here.
 #pragma once
 
 #include <functional>

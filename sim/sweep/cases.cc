@@ -29,7 +29,7 @@ std::string kind_of(const std::string& path, const Files& files) {
   const std::string name = path.substr(directory.size() + 1);
   if (name.find_first_not_of("0123456789") != offset_digits) return name;
   const std::string extension = name.substr(name.find('.'));
-  if (extension == ".snapshot" || extension == ".checkpoint") return extension;
+  if (extension == ".snapshot" || extension == ".checkpoint" || extension == ".log.cleaned") return extension;
   bool is_first = true;
   bool is_last = true;
   const std::string segment = fmt::format("{}/{}.log", directory, name.substr(0, offset_digits));

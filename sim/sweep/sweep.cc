@@ -2,7 +2,7 @@
 // time in a fresh copy of the same simulated cluster, and checks that clients and the other nodes are unaffected. See
 // docs/internals/simulation.md.
 //
-//   sweep [--tiered | --asleep] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]
+//   sweep [--tiered | --asleep | --durable] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]
 //
 // A case is one corruption in one of 12 situations, which combine the corrupted node's role with its process state.
 // --every 1 runs all cases, --every 12 runs each file corruption in one situation, and --every 120 runs a tenth of the
@@ -11,7 +11,8 @@
 // --verbose also prints passing cases, and --trace prints each case's events and logs (including the setup phase,
 // unless --only is given). The output ends with a table of outcomes. The exit code is 1 if a case failed. With
 // --tiered, two topics are tiered, and the cases corrupt their files and objects. With --asleep, the partitions fall
-// asleep before the situation begins.
+// asleep before the situation begins. With --durable, the nodes have a journal, which the cases corrupt, and a killed
+// node loses all that it has not flushed.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <regex.h>
@@ -47,8 +48,8 @@ struct Settings {
   std::string only;
   size_t every = 0;
   size_t part = 0;
-  bool is_tiered = false;
-  bool is_asleep = false;
+  Variant variant = Variant::plain;
+  std::string mode;  // the option that chose the variant, or --asleep
   bool list_only = false;
   bool is_verbose = false;
   bool is_tracing = false;
@@ -56,7 +57,8 @@ struct Settings {
 
 [[noreturn]] void usage() {
   std::fputs(
-      "usage: sweep [--tiered | --asleep] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] [--trace]\n",
+      "usage: sweep [--tiered | --asleep | --durable] [--only REGEX] [--every 12] [--part 0] [--list] [--verbose] "
+      "[--trace]\n",
       stderr);
   std::exit(2);
 }
@@ -67,10 +69,8 @@ Settings parse(int argc, char** argv) {
     const std::string argument = argv[i];
     if (argument == "--list")
       settings.list_only = true;
-    else if (argument == "--tiered")
-      settings.is_tiered = true;
-    else if (argument == "--asleep")
-      settings.is_asleep = true;
+    else if (argument == "--tiered" || argument == "--asleep" || argument == "--durable")
+      settings.mode = argument;
     else if (argument == "--verbose")
       settings.is_verbose = true;
     else if (argument == "--trace")
@@ -84,6 +84,8 @@ Settings parse(int argc, char** argv) {
     else
       usage();
   }
+  if (settings.mode == "--tiered") settings.variant = Variant::tiered;
+  if (settings.mode == "--durable") settings.variant = Variant::durable;
   if (settings.every == 0) settings.every = settings.only.empty() ? situation_count : 1;
   return settings;
 }
@@ -217,9 +219,12 @@ std::string run_situation(SweepCluster& cluster, size_t situation_index, const s
   const size_t role = situation_index / std::size(state_names);
   const size_t state = situation_index % std::size(state_names);
   cluster.enter_situation({static_cast<Situation::Role>(role), static_cast<Situation::State>(state)});
-  std::vector<Case> cases = settings.is_tiered
+  std::vector<Case> cases = settings.variant == Variant::tiered
                                 ? list_tiered_cases(cluster.files(), cluster.older_files(), cluster.objects())
                                 : list_cases(cluster.files(), cluster.older_files(), foreign.at(cluster.victim()));
+  if (settings.variant == Variant::durable)
+    std::erase_if(cases,
+                  [](const Case& one) { return !one.kind.ends_with(".journal") && !one.kind.ends_with(".cleaned"); });
   cases.insert(cases.begin(), {"volume", "nothing", {.fault = "no damage"}});
 
   std::string lines;
@@ -251,11 +256,12 @@ std::map<int, Files> prepare_foreign_volumes() {
 
 int sweep(const Settings& settings) {
   set_log_level(LogLevel::off);
-  SweepCluster& cluster = *new SweepCluster("own", 1, settings.is_tiered);
+  SweepCluster& cluster = *new SweepCluster("own", 1, settings.variant);
   if (settings.is_tracing && settings.only.empty()) trace(cluster.world());
   cluster.prepare(1);
-  if (settings.is_asleep) cluster.let_partitions_sleep();
-  const std::map<int, Files> foreign = settings.is_tiered ? std::map<int, Files>() : prepare_foreign_volumes();
+  if (settings.mode == "--asleep") cluster.let_partitions_sleep();
+  const std::map<int, Files> foreign =
+      settings.variant != Variant::plain ? std::map<int, Files>{{1, {}}, {2, {}}, {3, {}}} : prepare_foreign_volumes();
   Table table;
   for (size_t situation_index = 0; situation_index < situation_count; ++situation_index) {
     const std::string lines =
@@ -266,9 +272,7 @@ int sweep(const Settings& settings) {
   if (settings.list_only) return 0;
   table.print();
   if (table.total[Table::failed] > 0)
-    fmt::print("reproduce a case with: ./dev sim --sweep {}--only 'NAME$' --trace\n", settings.is_tiered   ? "--tiered "
-                                                                                      : settings.is_asleep ? "--asleep "
-                                                                                                           : "");
+    fmt::print("reproduce a case with: ./dev sim --sweep {} --only 'NAME$' --trace\n", settings.mode);
   return table.total[Table::failed] == 0 && table.total != Table::Counts{} ? 0 : 1;
 }
 

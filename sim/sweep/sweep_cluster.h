@@ -30,8 +30,8 @@ struct Situation {
 
 class SweepCluster {
  public:
-  SweepCluster(std::string name, uint64_t seed, bool is_tiered = false)
-      : nodes_(seed, is_tiered), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
+  SweepCluster(std::string name, uint64_t seed, Variant variant = Variant::plain)
+      : nodes_(seed, variant), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
 
   // Populates the cluster. Restarts each node `restarts` times while doing so, which bumps the epochs.
   void prepare(int restarts);

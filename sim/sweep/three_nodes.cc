@@ -18,7 +18,7 @@ constexpr int64_t check_interval_us = 2000;
 constexpr int64_t persistent_problem_us = 15 * second_us;
 
 // Uses small files and short intervals. All durability-related configs keep their defaults.
-metadata::LoadedConfig config_of(int id, bool is_tiered) {
+metadata::LoadedConfig config_of(int id, Variant variant) {
   std::string properties = fmt::format(
       "process.roles=broker,controller\nnode.id={0}\nlog.dirs={1}\n"
       "listeners=PLAINTEXT://10.0.0.{0}:9092,CONTROLLER://10.0.0.{0}:9093\ncontroller.listener.names=CONTROLLER\n"
@@ -32,7 +32,8 @@ metadata::LoadedConfig config_of(int id, bool is_tiered) {
       "log.cleaner.backoff.ms=2000\nlog.cleaner.dedupe.buffer.size=1100000\n"
       "log.retention.check.interval.ms=5000\nlog.segment.delete.delay.ms=500\n",
       id, volume_path, index_max_bytes);
-  if (is_tiered)
+  if (variant == Variant::durable) properties += "moldau.durable.acks=true\nmoldau.journal.bytes=262144\n";
+  if (variant == Variant::tiered)
     properties +=
         "moldau.remote.store=s3://simulated/\nremote.log.manager.task.interval.ms=1000\n"
         "moldau.remote.backup.interval.ms=0\n"
@@ -71,9 +72,10 @@ bool is_uploaded(const objects::SimulatedBucket& bucket, const Bytes& segment) {
 
 }  // namespace
 
-ThreeNodes::ThreeNodes(uint64_t seed, bool has_store) : world(seed), bucket(world, seed), is_tiered(has_store) {
+ThreeNodes::ThreeNodes(uint64_t seed, Variant variant)
+    : world(seed), bucket(world, seed), is_tiered(variant == Variant::tiered), is_durable(variant == Variant::durable) {
   for (const int id : node_ids)
-    members_.push_back({&world.add_node(fmt::format("10.0.0.{}", id)), config_of(id, is_tiered), {}});
+    members_.push_back({&world.add_node(fmt::format("10.0.0.{}", id)), config_of(id, variant), {}});
   for (const int id : node_ids) machine(id).disk.max_preallocation_bytes = index_max_bytes;
 }
 
@@ -114,7 +116,11 @@ void ThreeNodes::stop(int id) {
   });
 }
 
-void ThreeNodes::kill(int id) { world.kill(machine(id)); }
+void ThreeNodes::kill(int id) {
+  if (!is_durable) return world.kill(machine(id));
+  for (const auto& file : machine(id).disk.all_files()) file->dirty.clear();
+  world.crash(machine(id));
+}
 
 server::Node* ThreeNodes::node(int id) const { return machine(id).is_running() ? member(id).process->node : nullptr; }
 
@@ -147,7 +153,7 @@ void ThreeNodes::check_healthy_nodes() const {
     if (const auto& process = member(id).process; id != victim_ && process && !process->failure.empty())
       throw InvariantViolation{fmt::format("healthy node {} failed: {}", id, process->failure)};
   for (const Segment& segment : committed_segments_)
-    if (segment.file->cached.size() < segment.size_bytes)
+    if (segment.file->cached.size() < segment.size_bytes && (!is_durable || metadata(segment.node_id)))  // replayed
       throw InvariantViolation{
           fmt::format("a healthy node discarded committed data: node {} truncated {} from {} to {} bytes",
                       segment.node_id, segment.path, segment.size_bytes, segment.file->cached.size())};

@@ -33,13 +33,18 @@ struct InvariantViolation {
   std::string what;
 };
 
+// `tiered`: the nodes use a bucket for tiered storage. `durable`: they have moldau.durable.acks, and a node that is
+// killed loses its page cache too.
+enum class Variant : uint8_t { plain, tiered, durable };
+
 class ThreeNodes {
  public:
-  ThreeNodes(uint64_t seed, bool has_store);
+  ThreeNodes(uint64_t seed, Variant variant);
 
   runtime::simulated::World world;
   objects::SimulatedBucket bucket;
-  const bool is_tiered;  // the nodes use `bucket` for tiered storage
+  const bool is_tiered;
+  const bool is_durable;
 
   [[nodiscard]] runtime::simulated::Node& machine(int id) const { return *member(id).machine; }
   // Starts the node without waiting for it to become ready. Does nothing if it is already running.

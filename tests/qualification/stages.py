@@ -71,8 +71,8 @@ STAGES = {
         build("package", "simulate"), simulate("", 500), simulate("--cluster", 500), simulate("--balancer", 100),
         simulate("--tiered", 200), simulate("--tiered --cluster", 200),
         "MOLDAU_LOG_MODEL=$SEED..$((SEED + 2999)) ./dev test -R '^storage\\.LogModel\\.'"]),
-    "sweeps": Stage("a sixth of the corruption sweep, and a twelfth each of the tiered and the sleeping one",
-                    [build("package", "sweep"), sweep("", 12), sweep("--tiered", 24), sweep("--asleep", 24)]),
+    "sweeps": Stage("a sixth of the corruption sweep, a twelfth each of the tiered and the sleeping one, and the journal's",
+                    [build("package", "sweep"), sweep("", 12), sweep("--tiered", 24), sweep("--asleep", 24), sweep("--durable", 2)]),
 
     "lint": Stage("ruff, ShellCheck, Prettier and clang-tidy", ["./dev lint"]),
     "debug": Stage("each source compiles alone, and the simulator's traces do not depend on the build",
