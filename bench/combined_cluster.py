@@ -19,6 +19,15 @@ RETAINED_PROPERTIES = ("process.roles", "node.id", "listeners", "log.dirs", "mol
                        "controller.listener.names", "auto.create.topics.enable")
 
 
+def certificate(directory):
+    """Creates a self-signed certificate. Returns its path and that of a PEM keystore that also has the key."""
+    key, cert, keystore = directory / "key.pem", directory / "certificate.pem", directory / "both.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "30", "-subj", "/CN=localhost", "-addext",
+                    "subjectAltName=DNS:localhost", "-keyout", key, "-out", cert], check=True, stderr=subprocess.DEVNULL)
+    keystore.write_text(key.read_text() + cert.read_text())
+    return cert, keystore
+
+
 class Tools:
     """Runs each Kafka tool in a new JVM."""
     version = apache_kafka.VERSION
@@ -33,11 +42,21 @@ class CombinedCluster(Cluster):
         """`kind` is "moldau" or "kafka"; `program` is the path of an alternative Moldau binary."""
         directory = pathlib.Path(tempfile.mkdtemp(prefix=f"moldau-bench-{kind}-", dir=parent))
         super().__init__(directory, port, Tools(), peers=0, brokers_under_test=3, target=kind, controller=None, shards=shards)
-        self.kind, self.topics = kind, {}
+        self.kind, self.topics, self.disks, self.certificate = kind, {}, (), None
         for node in self.brokers:
             node.properties = {key: node.properties[key] for key in RETAINED_PROPERTIES} | properties
             node.properties["offsets.topic.num.partitions"] = "1"  # librdkafka triggers the creation of __consumer_offsets even without joining a group
             node.jvm, node.program = apache_kafka.SHIPPED_JVM, program or node.program
+
+    def use_tls(self):
+        """Adds a listener with TLS to each node, for replication and applications. Call it before the nodes start."""
+        self.certificate, keystore = certificate(self.directory)
+        self.tls_servers = [f"localhost:{node.port + 5}" for node in self.brokers]
+        for node, address in zip(self.brokers, self.tls_servers):
+            node.properties["listeners"] += f",SSL://{address}"
+            node.properties |= {"inter.broker.listener.name": "SSL", "ssl.keystore.type": "PEM", "ssl.keystore.location": str(keystore),
+                                "ssl.truststore.type": "PEM", "ssl.truststore.location": str(self.certificate),
+                                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL"}
 
     @property
     def pids(self):

@@ -37,22 +37,30 @@ def idle_seconds():
     return (int(idle) + int(iowait)) / TICKS / os.cpu_count()
 
 
-class Window:
-    """Measures the resource usage of a set of processes, starting at construction."""
+def device_counters(paths):
+    """Returns the writes and the megabytes that the block devices under the paths have completed so far."""
+    devices = {os.stat(path).st_dev for path in paths}
+    stats = [pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split() for device in devices]
+    return sum(int(fields[4]) for fields in stats), sum(int(fields[6]) for fields in stats) * 512 / 1e6
 
-    def __init__(self, pids):
-        self.pids, self.compilers = pids, compiler_seconds(pids)
+
+class Window:
+    """Measures the resource usage of a set of processes, and of the disks under some paths, starting at construction."""
+
+    def __init__(self, pids, disks=()):
+        self.pids, self.disks, self.compilers = pids, disks, compiler_seconds(pids)
         self.start_clocks = self.clocks()
 
     def clocks(self):
-        return time.monotonic(), sum(map(cpu_seconds, self.pids)), idle_seconds()
+        return time.monotonic(), sum(map(cpu_seconds, self.pids)), idle_seconds(), *device_counters(self.disks)
 
     def cost(self):
         """Returns CPU usage excluding JIT compilation, the JIT's share, and overall machine utilization."""
-        seconds, used, idle = (now - then for now, then in zip(self.clocks(), self.start_clocks))
+        seconds, used, idle, writes, megabytes = (now - then for now, then in zip(self.clocks(), self.start_clocks))
         jit_seconds = sum(now - self.compilers.get(thread, 0) for thread, now in compiler_seconds(self.pids).items())
         return {"cpu_seconds": used - jit_seconds, "cores": (used - jit_seconds) / seconds,
-                "compiling_share": jit_seconds and jit_seconds / used, "busy_share": 1 - idle / seconds}
+                "compiling_share": jit_seconds and jit_seconds / used, "busy_share": 1 - idle / seconds,
+                "device_writes": writes / seconds, "device_mb": megabytes / seconds}
 
 
 def warm_up(step, max_seconds):

@@ -53,6 +53,8 @@ def requests_served(cluster, api):
 def run_application(cluster, load, client, seconds, profile=None):
     """Returns the application's results and the resource usage during the measurement window."""
     options = {**dataclasses.asdict(load), "client": client, "servers": cluster.bootstrap.split(","), "seconds": seconds}
+    if cluster.certificate:
+        options |= {"servers": cluster.tls_servers, "certificate": str(cluster.certificate)}
     with (profiler(cluster.pids, profile) as control_perf,
           subprocess.Popen([APPLICATION, json.dumps(options)], stdout=subprocess.PIPE, text=True) as application):
         def next_line():
@@ -64,7 +66,7 @@ def run_application(cluster, load, client, seconds, profile=None):
         try:
             next_line()
             control_perf("enable")
-            nodes, clients = Window(cluster.pids), Window([application.pid])
+            nodes, clients = Window(cluster.pids, cluster.disks), Window([application.pid])
             next_line()
             cost = {**nodes.cost(), "client_cores": clients.cost()["cores"]}
             control_perf("disable")

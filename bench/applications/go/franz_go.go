@@ -3,7 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"log"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +17,13 @@ import (
 type franzGo struct{}
 
 func newFranzGo(o options, opts ...kgo.Opt) *kgo.Client {
+	if o.Certificate != "" {
+		pem, err := os.ReadFile(o.Certificate)
+		check(err)
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(pem)
+		opts = append(opts, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
+	}
 	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(o.Servers...))...)
 	check(err)
 	return client

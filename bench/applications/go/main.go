@@ -33,6 +33,8 @@ type options struct {
 	Producers   int
 	Consumers   int
 	Seconds     float64
+	// Trusted for TLS, which only franz-go uses here. Empty for plaintext.
+	Certificate string
 	// Between the warm-up and the measurement.
 	PauseSeconds float64 `json:"pause_seconds"`
 	// Ends the measurement earlier, when the standard input is closed.
