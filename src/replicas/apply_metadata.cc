@@ -385,7 +385,7 @@ task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata
     for (Subscriber* subscriber : shard.replicas.subscribers()) co_await subscriber->broker_settings_changed(image);
   if ((changes.acls || is_first_image) && &shard == &shard.replicas.first_shard())
     for (Subscriber* subscriber : shard.replicas.subscribers()) co_await subscriber->acls_changed(image);
-  if (update_durable_topics(shard, image, changes)) {
+  if (update_durable_topics(shard, image, changes, is_first_image)) {
     runtime::Slices slices;
     for (const std::string_view name : coordinator_topics)
       if (const metadata::Topic* topic = image.find_topic(std::string(name)))

@@ -12,15 +12,18 @@ static std::optional<bool> own_durable_acks(const metadata::MetadataImage& image
 }
 
 bool update_durable_topics(ReplicaShard& shard, const metadata::MetadataImage& image,
-                           const metadata::MetadataChanges& changes) {
+                           const metadata::MetadataChanges& changes, bool is_first_image) {
   const bool had_none = shard.durable_topics.empty();
-  for (const auto& [type, name] : changes.configs) {
-    if (type != metadata::ResourceType::topic || protocol::is_internal_topic(name)) continue;
-    if (own_durable_acks(image, name).value_or(false))
-      shard.durable_topics.insert(name);
+  const auto update = [&](const metadata::ConfigResource& resource) {
+    if (resource.type != metadata::ResourceType::topic || protocol::is_internal_topic(resource.name)) return;
+    if (own_durable_acks(image, resource.name).value_or(false))
+      shard.durable_topics.insert(resource.name);
     else
-      shard.durable_topics.erase(name);
-  }
+      shard.durable_topics.erase(resource.name);
+  };
+  if (is_first_image)
+    for (const auto& [resource, config] : image.configs) update(resource);
+  for (const metadata::ConfigResource& resource : changes.configs) update(resource);
   return had_none != shard.durable_topics.empty();
 }
 

@@ -16,7 +16,7 @@ inline constexpr std::string_view coordinator_topics[] = {protocol::offsets_topi
                                                           protocol::share_group_state_topic};
 // Returns whether that has changed for them.
 bool update_durable_topics(ReplicaShard& shard, const metadata::MetadataImage& image,
-                           const metadata::MetadataChanges& changes);
+                           const metadata::MetadataChanges& changes, bool is_first_image);
 
 // The topic's overrides merged with the shard's defaults.
 [[nodiscard]] metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::MetadataImage& image,

@@ -68,8 +68,8 @@ TEST(DurableTopic, keeps_its_records_transactions_and_committed_offsets) {
 }
 
 TEST(DurableTopic, committed_offsets_are_durable_only_while_a_topic_is) {
-  enum Then : uint8_t { nothing, switched_off, opted_out };
-  for (const Then then : {nothing, switched_off, opted_out}) {
+  enum Then : uint8_t { nothing, restarted, switched_off, opted_out };
+  for (const Then then : {nothing, restarted, switched_off, opted_out}) {
     SCOPED_TRACE(static_cast<int>(then));
     DurableTopicWorld world;
     world.cluster.run_client([&](Cluster& client) -> task<void> {
@@ -80,12 +80,13 @@ TEST(DurableTopic, committed_offsets_are_durable_only_while_a_topic_is) {
       co_await commit_order_offset(client, 2);
       if (then == switched_off) co_await set_durable_acks(client, topic, "false");
       if (then == opted_out) co_await set_durable_acks(client, "__consumer_offsets", "false");
-      co_await commit_order_offset(client, 3);
     });
+    if (then == restarted) world.lose_power();
+    world.cluster.run_client([](Cluster& client) { return commit_order_offset(client, 3); });
     world.lose_power();
     world.cluster.run_client([&](Cluster& client) -> task<void> {
       const int64_t offset = co_await committed_order_offset(client);
-      EXPECT_EQ(offset, then == nothing ? 3 : 2);
+      EXPECT_EQ(offset, then <= restarted ? 3 : 2);
     });
   }
 }
