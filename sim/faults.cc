@@ -352,10 +352,16 @@ void Faults::slow_disk() {
   });
 }
 
+// A directory that has no room for the replay of its journal fails, and its operator restarts the node.
 void Faults::fill_disk() {
-  runtime::simulated::Disk& disk = pick_broker().machine.disk;
+  Server& broker = pick_broker();
+  runtime::simulated::Disk& disk = broker.machine.disk;
   disk.capacity_bytes = disk.used_bytes() + world_.random().below(4000);
-  world_.after(world_.random().between(100'000, 2'000'000), [&disk] { disk.capacity_bytes = UINT64_MAX; });
+  const int replayed_boot = broker.metadata() == nullptr ? -1 : broker.machine.boots();
+  world_.after(world_.random().between(100'000, 2'000'000), [this, &broker, replayed_boot] {
+    broker.machine.disk.capacity_bytes = UINT64_MAX;
+    if (plan_.durable_acks && broker.machine.boots() != replayed_boot && broker.is_unhealthy()) broker.request_stop();
+  });
 }
 
 // Makes the next fsync fail. A crash follows soon afterward, because only a restart reveals what the failed flush left

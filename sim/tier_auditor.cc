@@ -127,7 +127,13 @@ void TierAuditor::check(const SentRecord& record) {
 }
 
 void TierAuditor::audit() {
-  if (has_reported_) return;
+  const auto may_have_to_replay = [](const Server* broker) {
+    return broker->metadata() == nullptr && std::ranges::any_of(log_directories, [&](const char* directory) {
+             runtime::simulated::InodePtr journal;
+             return broker->machine.disk.find(fmt::format("{}/moldau.journal", directory), journal) == 0;
+           });
+  };
+  if (has_reported_ || std::ranges::any_of(workload_.brokers, may_have_to_replay)) return;
   const History& history = workload_.history;
   places_.assign(workload_.next_value, 0);
   scan_store();

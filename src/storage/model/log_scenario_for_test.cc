@@ -91,8 +91,8 @@ task<void> LogScenario::run_process(Environment& environment, int steps) {
     ++steps_;
     co_await step();
     in_progress_ = {};
-    if (is_durable_ && !testing::Test::HasFailure()) co_await commit();
     if (!testing::Test::HasFailure()) co_await check();
+    if (is_durable_ && !testing::Test::HasFailure()) co_await commit();
   }
   if (injects_failure_ && !testing::Test::HasFailure()) co_await inject_io_error();
   is_idle_ = true;
