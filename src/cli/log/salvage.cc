@@ -88,6 +88,10 @@ boost::json::array affected_transactions_json(const std::vector<storage::Transac
 }
 
 ExitCode fail_with_storage_error(const Context& context, const storage::Error& error) {
+  if (error.code == protocol::ErrorCode::policy_violation) {
+    print_error(context, error.message, "First run moldau log replay on that directory");
+    return ExitCode::failed;
+  }
   const bool is_usage_error = error.code == protocol::ErrorCode::invalid_request;
   print_error(context, error.message,
               is_usage_error
@@ -189,25 +193,29 @@ task<void> replay(runtime::Environment& environment, const Context& context, std
     code = fail_with_storage_error(context, replayed.error());
     co_return;
   }
-  code = replayed->corruption.empty() ? ExitCode::ok : ExitCode::corrupt;
+  const std::string damaged_file = fmt::format("{}/{}.damaged", log_dir, storage::journal_file);
+  std::string damage = replayed->damage;
+  if (!replayed->is_complete && damage.empty()) {
+    if (co_await environment.files().status(damaged_file)) damage = "an earlier replay was not complete";
+  }
+  code = damage.empty() ? ExitCode::ok : ExitCode::corrupt;
   if (context.is_json) {
-    print_json(boost::json::object{{"had_journal", replayed->had_journal},
-                                   {"bytes", replayed->bytes},
+    print_json(boost::json::object{{"bytes", replayed->bytes},
                                    {"logs", replayed->end_offsets.size()},
                                    {"skipped_logs", replayed->skipped_logs},
-                                   {"corruption", replayed->corruption}});
+                                   {"damage", damage}});
     co_return;
   }
-  if (!replayed->had_journal)
-    print(fmt::format("{} has no journal: its segments hold all records.\n", log_dir));
+  if (replayed->end_offsets.empty() && replayed->skipped_logs == 0)
+    print(fmt::format("{} has nothing to replay.\n", log_dir));
   else
     print(fmt::format("Replayed {} to {} logs, and skipped {} that were closed or changed since.\n",
                       format_size(replayed->bytes), replayed->end_offsets.size(), replayed->skipped_logs));
-  if (code == ExitCode::corrupt)
+  if (!damage.empty())
     print(
-        fmt::format("The journal is corrupt: {}. Acknowledged records may be missing here, so start the other "
-                    "replicas first. It is kept as {}.damaged.\n",
-                    replayed->corruption, storage::journal_file));
+        fmt::format("Acknowledged records may be missing: {}. Moldau will look for them on the other replicas; start "
+                    "Apache Kafka here only after those. The journal is kept as {}.\n",
+                    damage, damaged_file));
 }
 
 // The storage layer looks for the lock file in the parent directory, so it needs an absolute path.
@@ -235,7 +243,7 @@ ExitCode run_offline(const Context& context, const std::string& directory, std::
 void add_log_replay(Command log, Context& context) {
   auto directory = std::make_shared<std::string>();
   Command command = log.add_command(
-      "replay", "Write the journal that a crash has left to the segments; exit code 4 if the journal is corrupt");
+      "replay", "Write the journal that a crash has left to the segments; exit code 4 if records may be missing");
   command.add_option("directory", *directory, "A log directory").required();
   command.set_handler([directory, &context] {
     return run_offline(context, *directory, log_dir_advice, [&](runtime::Environment& environment, ExitCode& code) {

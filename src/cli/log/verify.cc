@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "cli/commands.h"
 #include "cli/context.h"
@@ -13,6 +14,7 @@
 #include "cli/progress.h"
 #include "cli/units.h"
 #include "storage/checkpoints.h"
+#include "storage/journal/journal_format.h"
 #include "storage/producers/producer_snapshot.h"
 #include "storage/segment/index_verifier.h"
 #include "storage/segment/offset_index.h"
@@ -130,6 +132,7 @@ std::vector<LogFile> with_segment(std::vector<LogFile> files) {
 
 ExitCode verify(const Context& context, const std::vector<std::string>& paths) {
   VerifyStats stats;
+  std::set<std::string> with_journal;
   Progress progress(!context.is_json);
   for (const std::string& path : paths) {
     auto found = find_log_files(path);
@@ -145,9 +148,20 @@ ExitCode verify(const Context& context, const std::vector<std::string>& paths) {
     std::map<std::string, std::vector<LogFile>> directories;
     for (LogFile& file : with_segment(std::move(*found)))
       directories[std::filesystem::path(file.path).parent_path().string()].push_back(std::move(file));
-    for (const auto& [directory, files] : directories) verify_directory(files, stats, progress);
+    for (const auto& [directory, files] : directories) {
+      verify_directory(files, stats, progress);
+      const auto log_dir = std::filesystem::absolute(directory).lexically_normal().parent_path();
+      std::error_code error;
+      const auto size_bytes = std::filesystem::file_size(log_dir / storage::journal_file, error);
+      if (!error && size_bytes != storage::journal_format::block_bytes) with_journal.insert(log_dir.string());
+    }
   }
   progress.clear();
+  for (const std::string& log_dir : with_journal)
+    fmt::print(stderr,
+               "Note: the latest records may be only in the journal. Unless the node is running, first run: moldau log "
+               "replay {}\n",
+               log_dir);
   if (context.is_json) {
     boost::json::array corruptions;
     for (const Corruption& entry : stats.corruptions)

@@ -134,7 +134,7 @@ TEST(GroupCommit, one_round_serves_all_logs_and_flushes_no_segment) {
   world.lose_page_cache();
   world.restart();
   for (int i = 0; i < 20; ++i) EXPECT_EQ(world.segment(i)->durable, written[i]);
-  EXPECT_EQ(world.file(journal_path), nullptr);
+  EXPECT_EQ(world.file(journal_path)->cached.size(), journal_format::block_bytes);
 }
 
 TEST(GroupCommit, a_request_that_a_round_has_already_served_flushes_nothing) {
@@ -315,6 +315,38 @@ TEST(GroupCommit, any_corrupt_sector_with_records_is_reported) {
       // A later entry proves that the missing records were durable.
       EXPECT_EQ(world.log().corruption().is_incomplete, block > 0 && block < 5);
     }
+}
+
+// `moldau log replay`, or a startup that crashes, must not use up the evidence.
+TEST(GroupCommit, an_earlier_replay_does_not_change_whether_records_may_be_missing) {
+  enum Damage : uint8_t { none, flipped, deleted, shortened_segment };
+  for (const Damage damage : {none, flipped, deleted, shortened_segment}) {
+    SCOPED_TRACE(static_cast<int>(damage));
+    JournalWorld world(1);
+    world.run_process(write_five_rounds);
+    world.lose_page_cache();
+    if (damage == flipped) world.node.disk.flip_bit(journal_path, 2 * 4096, 0);
+    if (damage == deleted) world.node.disk.remove(journal_path);
+    if (damage == shortened_segment) world.segment(0)->cached.clear();
+    world.run([&](Environment& environment) -> task<void> {
+      const auto replayed = co_await replay_journal(environment.files(), "/data");
+      EXPECT_EQ(replayed.value().is_complete, damage == none);
+    });
+    world.restart();
+    EXPECT_EQ(world.log().corruption().has_lost_tail(), damage != none);
+  }
+}
+
+TEST(GroupCommit, a_journal_that_is_deleted_while_in_use_takes_the_directory_offline) {
+  JournalWorld world(1);
+  world.run_process([&](JournalProcess& process) -> task<void> {
+    co_await write_five_rounds(process);
+    co_await process.directory.update_free_space();
+    EXPECT_FALSE(process.directory.is_offline());
+    world.node.disk.remove(journal_path);
+    co_await process.directory.update_free_space();
+    EXPECT_TRUE(process.directory.is_offline());
+  });
 }
 
 TEST(GroupCommit, a_round_that_the_disk_has_dropped_is_reported) {

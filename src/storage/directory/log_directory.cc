@@ -352,13 +352,17 @@ task<log_result<>> LogDirectory::remove_stale_run_file() {
 }
 
 task<log_result<>> LogDirectory::replay() {
-  MOLDAU_CO_TRY(replay_, co_await replay_journal(environment_.files(), path()));
-  if (replay_.had_journal)
+  auto replayed = co_await replay_journal(environment_.files(), path());
+  if (!replayed && replayed.error().is_disk_full())
+    replayed.error().message +=
+        ". The journal holds records that must be written there: free up space and restart the node";
+  MOLDAU_CO_TRY(replay_, std::move(replayed));
+  if (!replay_.end_offsets.empty() || replay_.skipped_logs > 0)
     log_info("{}: replayed {} bytes of {} logs from the journal, and skipped {} that were closed or changed since",
              path(), replay_.bytes, replay_.end_offsets.size(), replay_.skipped_logs);
-  if (!replay_.corruption.empty())
-    log_error("{}/{} is corrupt ({}) and has been renamed to {}.damaged; check the disk", path(), journal_file,
-              replay_.corruption, journal_file);
+  if (!replay_.damage.empty())
+    log_error("{}/{} cannot be replayed completely ({}), and has been renamed to {}.damaged; check the disk", path(),
+              journal_file, replay_.damage, journal_file);
   co_return log_result<>{};
 }
 
@@ -451,7 +455,7 @@ void LogDirectory::fill_log_options(LogOptions& options) const {
   options.had_failed_flush = last_run_.had_failed_flush;
   const auto journaled = replay_.end_offsets.find(partition_directory_name(options.topic, options.partition));
   if (journaled != replay_.end_offsets.end()) options.journaled_end = journaled->second;
-  options.had_corrupt_journal = !replay_.corruption.empty();
+  options.may_lack_journal = !replay_.is_complete;
   const std::shared_ptr<const StartupFiles> startup = startup_.load();
   const auto offset = [&](Checkpoint checkpoint) {
     return startup->find(checkpoint, {options.topic, options.partition}).value_or(Offset(0));
@@ -500,6 +504,7 @@ task<void> LogDirectory::adjust_ballast(runtime::DiskSpace space) {
 }
 
 task<void> LogDirectory::update_free_space() {
+  co_await journal_.check_file();
   const auto space = co_await environment_.files().space(path());
   if (!space) co_return;
   const auto reserved_bytes = static_cast<int64_t>(std::min(space->total_bytes / 100, max_reserved_bytes));

@@ -136,7 +136,8 @@ class LogDirectory {
   runtime::task<log_result<>> remove(std::string name);
 
   // Measures the space available for client records: the free space minus a reserve of 1% of the disk, capped at 64
-  // MiB. Also sets aside a ballast while there is room, and releases it when even the reserve is gone.
+  // MiB. Also sets aside a ballast while there is room, and releases it when even the reserve is gone. Checks that the
+  // journal still exists.
   runtime::task<void> update_free_space();
   // New logs leave 1% of the inodes, at most 10,000, to the logs that exist. Thread-safe.
   [[nodiscard]] bool has_inodes_for_new_log() const { return new_logs_left_ > 0; }

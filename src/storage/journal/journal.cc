@@ -121,9 +121,17 @@ task<log_result<>> Journal::create_file(std::string temporary_path, uint64_t max
   co_return log_result<>{};
 }
 
+task<> Journal::check_file() {
+  const auto is_in_use = [](State& state) { return state.file != nullptr; };
+  if (!state_.with(is_in_use)) co_return;
+  const auto status = co_await environment_.files().status(path());
+  if (!status && status.error().error_number == ENOENT && state_.with(is_in_use))
+    health_->set_offline(path() +
+                         " was deleted while it held acknowledged records. Restart the node, but not the machine");
+}
+
 task<log_result<>> Journal::remove() {
-  const bool was_used = state_.with([](State& state) { return std::exchange(state, {}).next_allocation_us != 0; });
-  if (!was_used) co_return log_result<>{};
+  state_.with([](State& state) { state = {}; });
   const auto removed = co_await environment_.files().remove(path());
   if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
   co_return log_result<>{};

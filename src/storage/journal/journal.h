@@ -48,6 +48,8 @@ class Journal {
   [[nodiscard]] std::optional<Round> try_append(Host& host, const JournalEntry& entry, uint64_t& listing);
   // Waits until the round is durable, and writes it unless another shard does.
   runtime::task<log_result<>> commit(Host& host, Round round);
+  // Takes the directory offline if somebody has deleted the file. Call it periodically.
+  runtime::task<> check_file();
   // Removes the file. All segments must be flushed, and no host may have tasks.
   runtime::task<log_result<>> remove();
 

@@ -41,7 +41,7 @@ std::optional<Header> decode_header(ByteView block) {
   const std::string_view rest = payload->substr(space + 1);
   const auto seed = parse_number(payload->substr(0, space));
   const auto count = parse_number(rest.substr(0, rest.find_first_of(" \n")));
-  if (!seed || !count || *count <= 0 || *count > INT32_MAX) return std::nullopt;
+  if (!seed || !count || *count < 0 || *count > INT32_MAX) return std::nullopt;
   return Header{static_cast<uint32_t>(*seed), static_cast<uint64_t>(*count)};
 }
 

@@ -41,7 +41,7 @@ inline constexpr size_t block_bytes = 4096;
 
 struct Header {
   uint32_t checksum_seed = 0;  // random, so that the sectors of another journal are not valid here
-  uint64_t sector_count = 0;
+  uint64_t sector_count = 0;   // 0 once it has been replayed
 
   [[nodiscard]] uint64_t file_bytes() const { return block_bytes + sector_count * sector_bytes; }
   [[nodiscard]] uint64_t position_of(uint64_t number) const {

@@ -45,9 +45,9 @@ class JournalReplayer {
     MOLDAU_CO_TRY(const std::optional<Header> header, co_await read_journal_header(*journal_));
     if (header) {
       header_ = *header;
-      MOLDAU_CO_CHECK(co_await replay_rounds());
+      if (header_.sector_count > 0) MOLDAU_CO_CHECK(co_await replay_rounds());
     } else {
-      outcome_.corruption = "its header is corrupt";
+      outcome_.damage = "the header is corrupt";
     }
     std::vector<std::string> paths;
     for (const auto& [key, segment] : std::exchange(segments_, {})) paths.push_back(segment.path);
@@ -98,9 +98,9 @@ class JournalReplayer {
       if (is_round_readable) payload.insert(payload.end(), sector->payload.begin(), sector->payload.end());
       if (is_present) continue;
       // An older sector in the newest round, or after it, is the end. Nothing from there on was acknowledged.
-      if ((!sector || number < newest.round_start) && outcome_.corruption.empty())
-        outcome_.corruption = fmt::format("the sector at position {} {}", header_.position_of(number),
-                                          sector ? "has older contents" : "fails its checksum");
+      if ((!sector || number < newest.round_start) && outcome_.damage.empty())
+        outcome_.damage = fmt::format("the sector at position {} {}", header_.position_of(number),
+                                      sector ? "has older contents" : "fails its checksum");
       if (number >= newest.round_start) co_return log_result<>{};
     }
   }
@@ -141,8 +141,12 @@ class JournalReplayer {
       if (!status && status.error().error_number != ENOENT) co_return fail(Error(status.error()));
       if (status) segment.size_bytes = status->size_bytes;
     }
-    // If earlier bytes are missing, recovery finds that the log ends too early.
-    if (!segment.size_bytes || *segment.size_bytes < entry.position) co_return log_result<>{};
+    if (!segment.size_bytes) co_return log_result<>{};
+    if (*segment.size_bytes < entry.position) {
+      if (outcome_.damage.empty())
+        outcome_.damage = fmt::format("{} ends before position {}", segment.path, entry.position);
+      co_return log_result<>{};
+    }
     FilePtr file = segment.file.get_if_open();
     if (file == nullptr) {
       MOLDAU_CO_TRY(file, co_await segment.file.open(segment.path, runtime::OpenMode::read_write));
@@ -161,7 +165,7 @@ class JournalReplayer {
   uint64_t buffer_position_ = 0;
   std::map<std::pair<int64_t, std::string>, bool> tokens_;  // whether the file exists
   std::map<std::pair<int64_t, Offset>, Target> segments_;   // by token and base offset
-  JournalReplay outcome_{.had_journal = true};
+  JournalReplay outcome_;
 };
 
 }  // namespace
@@ -169,17 +173,29 @@ class JournalReplayer {
 task<log_result<JournalReplay>> replay_journal(runtime::FileSystem& files, std::string log_dir) {
   const std::string path = fmt::format("{}/{}", log_dir, journal_file);
   (void)co_await files.remove(path + ".tmp");
-  const auto file = co_await files.open(path, runtime::OpenMode::read);
+  const auto file = co_await files.open(path, runtime::OpenMode::read_write);
   if (!file && file.error().error_number == ENOENT) co_return JournalReplay{};
   if (!file) co_return fail(Error(file.error()));
   JournalReplayer replayer(files, log_dir, *file);
   MOLDAU_CO_TRY(JournalReplay replay, co_await replayer.run());
-  if (replay.corruption.empty())
-    MOLDAU_CO_CHECK(co_await files.remove(path));
-  else
+  replay.is_complete = replay.damage.empty();
+  if (replay.is_complete) {
+    // Overwriting the header needs no free space, and is atomic, because the text fits into one sector.
+    const Bytes header = journal_format::encode_header({});
+    const ByteView parts[] = {header};
+    MOLDAU_CO_CHECK(co_await (*file)->write_at(0, parts));
+    MOLDAU_CO_CHECK(co_await (*file)->sync());
+    MOLDAU_CO_CHECK(co_await (*file)->truncate(header.size()));
+  } else {
     MOLDAU_CO_CHECK(co_await files.rename(path, path + ".damaged"));
+  }
   MOLDAU_CO_CHECK(co_await files.sync_directory(log_dir));
   co_return replay;
+}
+
+task<bool> needs_replay(runtime::FileSystem& files, std::string log_dir) {
+  const auto status = co_await files.status(fmt::format("{}/{}", log_dir, journal_file));
+  co_return status && status->size_bytes != journal_format::block_bytes;
 }
 
 task<log_result<>> check_journal_version(runtime::FileSystem& files, std::string log_dir) {

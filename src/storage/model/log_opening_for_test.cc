@@ -24,7 +24,7 @@ task<void> LogScenario::open() {
     for (const char* directory : directories) EXPECT_TRUE(co_await environment_->files().sync_directory(directory));
   for (int i = 0; i < 2; ++i) {
     disks_[i]->replay = (co_await replay_journal(environment_->files(), directories[i])).value();
-    EXPECT_EQ(disks_[i]->replay.corruption, "");
+    EXPECT_EQ(disks_[i]->replay.damage, "");
     if (is_first_run && i != current_dir_) continue;
     if (!is_first_run && !co_await environment_->files().status(std::string(directories[i]) + "/t-0")) continue;
     LoadReport report;

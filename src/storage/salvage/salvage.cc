@@ -5,7 +5,7 @@
 
 #include "storage/checkpoints.h"
 #include "storage/file_names.h"
-#include "storage/journal/journal_format.h"
+#include "storage/journal/journal_replay.h"
 #include "storage/salvage/stopped_partition.h"
 #include "storage/seal.h"
 
@@ -105,10 +105,9 @@ task<log_result<LogDirLock>> lock_parent_log_dir(runtime::FileSystem& files, std
   const size_t slash = partition.rfind('/');
   const std::string log_dir = slash == std::string::npos ? std::string(".") : partition.substr(0, slash);
   MOLDAU_CO_TRY(LogDirLock lock, co_await lock_log_dir(files, log_dir));
-  if (!co_await files.status(fmt::format("{}/{}", log_dir, journal_file))) co_return lock;
+  if (!co_await needs_replay(files, log_dir)) co_return lock;
   co_return fail(
-      Error(ErrorCode::kafka_storage_error,
-            fmt::format("some records may be only in the journal: first run moldau log replay {}", log_dir)));
+      Error(ErrorCode::policy_violation, fmt::format("some records may be only in the journal of {}", log_dir)));
 }
 
 task<log_result<SalvageResult>> salvage_partition(runtime::Environment& environment, std::string from, std::string to,

@@ -18,7 +18,8 @@ using LogDirLock = std::unique_ptr<runtime::FileLock>;
 // Locks a log directory, so that no node can use it. Returns null if there is no lock file. Fails with
 // kafka_storage_error if another process holds the lock.
 runtime::task<log_result<LogDirLock>> lock_log_dir(runtime::FileSystem& files, std::string log_dir);
-// Likewise for the one that contains the partition directory. Also fails if it has a journal to replay.
+// Likewise for the one that contains the partition directory. Fails with policy_violation if it has a journal to
+// replay.
 runtime::task<log_result<LogDirLock>> lock_parent_log_dir(runtime::FileSystem& files, std::string partition);
 
 // Called periodically with the current file and the number of bytes read so far.

@@ -86,8 +86,10 @@ def test_replay_prepares_the_directory_for_kafka(world):
         node.lose_power()
         check("moldau log replay" in log_command("salvage", node.segment().parent, "--to", world.directory / "saved").stderr,
               "a log was salvaged without its journal")
+        check("moldau log replay" in log_command("verify", node.segment().parent).stderr, "log verify does not mention the journal")
         equal(log_command("replay", node.segment().parent).returncode, 2, "the exit code for a partition directory")
         equal(json.loads(log_command("replay", node.data, "--json").stdout)["logs"], PARTITIONS, "replayed logs")
+        equal(log_command("replay", node.data).stdout, f"{node.data} has nothing to replay.\n", "a second replay")
         with node.kafka() as kafka:
             kafka.start()
             node.expect_all_records()

@@ -78,8 +78,8 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
   if (options.seal) check_log_end_offset(end, shutdown);
-  if (options.had_corrupt_journal && had_journal_token_)
-    judge({.finding = Finding::corrupt_journal, .shutdown = shutdown}, end,
+  if (options.may_lack_journal && had_journal_token_)
+    judge({.finding = Finding::lost_journal, .shutdown = shutdown}, end,
           fmt::format("records from offset {} onward may be missing", end));
   // Records were lost. The seal will track that loss from now on, so `moldau.end` need not.
   if (end < log_.recorded.end) MOLDAU_CO_CHECK(co_await log_.clear_recorded_offsets(lock_, end));

@@ -44,8 +44,8 @@ static constexpr Case cases[] = {
   {"deleted tail",            ends_before_start, truncate},
   {"lost tail",               short_log,         lost_tail,  may_be_lost},
   {"missing tail",            short_log,         incomplete},
-  {"corrupt journal",         corrupt_journal,   lost_tail,  may_be_lost},
-  {"needless journal",        corrupt_journal,   keep},
+  {"lost journal",            lost_journal,      lost_tail,  may_be_lost},
+  {"needless journal",        lost_journal,      keep},
 };
 // clang-format on
 

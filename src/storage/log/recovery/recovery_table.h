@@ -18,7 +18,7 @@ enum class Finding : uint8_t {
   future_epoch,       // a leader epoch that the partition has not reached
   ends_before_start,  // the log end offset is below the log start offset
   short_log,          // the log end offset is below an offset that it once reached
-  corrupt_journal,    // the log had entries in a journal of which a part cannot be read
+  lost_journal,       // the log has a token, but the journal is missing or damaged
 };
 
 enum class Shutdown : uint8_t { clean, process_crash, power_loss };  // the last: any loss of the page cache

@@ -63,8 +63,8 @@ constexpr Example examples[] = {
     {"lost tail", lost_tail, {.finding = short_log, .shutdown = power_loss}},
     {"missing tail", incomplete, {.finding = short_log, .shutdown = power_loss, .is_flushed = true}},
     {"missing tail", incomplete, {.finding = short_log, .shutdown = Shutdown::process_crash}},
-    {"corrupt journal", lost_tail, {.finding = corrupt_journal, .shutdown = power_loss}},
-    {"needless journal", keep, {.finding = corrupt_journal, .shutdown = Shutdown::process_crash}},
+    {"lost journal", lost_tail, {.finding = lost_journal, .shutdown = power_loss}},
+    {"needless journal", keep, {.finding = lost_journal, .shutdown = Shutdown::process_crash}},
 };
 
 TEST(RecoveryTable, every_case_has_an_example) {
@@ -86,7 +86,7 @@ std::vector<Enum> up_to(Enum last) {
 }
 
 void for_all_evidence(const std::function<void(const Evidence&)>& check) {
-  for (const Finding finding : up_to(corrupt_journal))
+  for (const Finding finding : up_to(lost_journal))
     for (const Shutdown shutdown : up_to(power_loss))
       for (const Manifest manifest : up_to(Manifest::current))
         for (const Listing listing : up_to(Listing::next_is_missing))
