@@ -490,7 +490,9 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   // During log comparison after an unclean shutdown (unclean_shutdown.h), a corrupt replica may supply records that the
   // other broker lacks, but must never cause that broker to truncate.
   const bool is_corrupt = log && !leader_state_ && log->corruption().needs_truncation();
-  if (is_corrupt && !options.follower) co_return ReadResult{.error = unavailable_error()};
+  // A replica that has lost records may have been elected without knowing yet, so that consumers would believe it.
+  const bool lacks_offset = log && !leader_state_ && log->corruption().is_incomplete && offset > log_end_offset();
+  if ((is_corrupt || lacks_offset) && !options.follower) co_return ReadResult{.error = unavailable_error()};
   ReadResult outcome{.high_watermark = high_watermark().value(),
                      .last_stable_offset = last_stable_offset().value(),
                      .log_start_offset = log_start_offset().value()};
