@@ -32,8 +32,8 @@ struct PowerLossWorld {
   }
 
   // Node `id` keeps the first `kept[id - 1]` records, or with SIZE_MAX whatever was flushed.
-  void cut_power(std::array<size_t, 3> kept) {
-    for (const int id : {1, 2, 3}) {
+  void cut_power(std::array<size_t, 3> kept, std::initializer_list<int> ids = {1, 2, 3}) {
+    for (const int id : ids) {
       runtime::simulated::InodePtr file;
       const bool has_replica = cluster.machine(id).disk.find("/data/orders-0/00000000000000000000.log", file) == 0;
       if (!has_replica || kept.at(static_cast<size_t>(id - 1)) == SIZE_MAX) {
@@ -236,7 +236,9 @@ TEST_P(PowerLoss, a_group_does_not_skip_them_if_its_coordinator_stays_away) {
     co_await runtime::sleep_ms(10'000);
   });
   world.flush_disks();
-  world.cut_power({20, 40, 10});
+  // If its connections closed, the controller might fence node 3 first.
+  world.cluster.world.pause(world.cluster.machine(3), 3600 * world.second_us);
+  world.cut_power({20, 40}, {1, 2});
   for (const int id : {1, 2}) world.cluster.start(id);
   world.cluster.world.run_for(60 * world.second_us);
   if (!GetParam())  // with ELR, the last known leader is one that has returned
