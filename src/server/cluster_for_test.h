@@ -156,7 +156,8 @@ class TestCluster {
   }
 
   void boot(Member& member, const std::string& properties) {
-    const std::string file = "moldau.journal.bytes=131072\n" + properties;  // the simulated disk is in memory
+    const bool has_journal = properties.contains("moldau.durable.acks");  // which takes memory on a simulated disk
+    const std::string file = (has_journal ? "moldau.journal.bytes=131072\n" : "") + properties;
     auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = file});
     MOLDAU_ASSERT_MSG(loaded.has_value(), "the test's configuration is not valid");
     const auto config = std::make_shared<metadata::LoadedConfig>(std::move(*loaded));

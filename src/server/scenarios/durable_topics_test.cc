@@ -23,7 +23,8 @@ struct DurableTopicWorld {
     ASSERT_TRUE(cluster.run_until_ready());
   }
 
-  TestCluster cluster{3, 1, "transaction.state.log.num.partitions=2\n", TestCluster::Controllers::every_broker};
+  TestCluster cluster{3, 1, "transaction.state.log.num.partitions=2\nmoldau.journal.bytes=131072\n",
+                      TestCluster::Controllers::every_broker};
   ProduceResults sent;
 };
 
