@@ -59,16 +59,16 @@ func main() {
 
 func handle(client *kgo.Client, submission *kgo.Record) {
 	ctx := context.Background()
-	var records []*kgo.Record
 	var verdict string
 	if tries := recordAttempt(ctx, client, submission); tries <= maxTries {
 		verdict = judge(submission.Value)
 	} else {
 		verdict = fmt.Sprintf("gave up after %d workers crashed", maxTries)
-		records = append(records, deadLetter(submission, verdict))
+		// Wait for the acknowledgment: records for different partitions arrive in any order, even from one call.
+		check(client.ProduceSync(ctx, deadLetter(submission, verdict)).FirstErr())
 	}
-	records = append(records, &kgo.Record{Topic: "verdicts", Partition: replyTo(submission), Key: submission.Key, Value: []byte(verdict)})
-	check(client.ProduceSync(ctx, records...).FirstErr())
+	reply := &kgo.Record{Topic: "verdicts", Partition: replyTo(submission), Key: submission.Key, Value: []byte(verdict)}
+	check(client.ProduceSync(ctx, reply).FirstErr())
 	check(client.CommitRecords(ctx, submission))
 }
 
