@@ -238,15 +238,13 @@ task<std::string> ShardRepairer::repair_from_any_replica(PartitionKey key, std::
         if (!records) fetch_error = records.error().code;
         co_return records;
       };
-      const auto outcome = co_await storage::repair_log(*log, {.read = read, .should_stop = [this, key] {
-                                                                 return work_.is_stopping() ||
-                                                                        cleaner_.for_shard(shard_).should_abort(key);
-                                                               }});
+      const storage::RepairOptions options{
+          .read = read,
+          .should_stop = [&] { return work_.is_stopping() || cleaner_.for_shard(shard_).should_abort(key); },
+          .on_repaired = [&](const storage::SegmentRepair& repair) { report_repair(*log, broker, repair); }};
+      const auto outcome = co_await storage::repair_log(*log, options);
       source->close();
-      if (outcome)
-        report_repair(*log, broker, *outcome);
-      else
-        problem = outcome.error().message;
+      if (!outcome) problem = outcome.error().message;
       if (!outcome && broker == partition->leader_id() && log->has_corruption()) {
         const ErrorCode error = outcome.error().code;
         is_leader_corrupt = fetch_error == ErrorCode::corrupt_message;
@@ -273,13 +271,13 @@ task<std::string> ShardRepairer::repair_from_any_replica(PartitionKey key, std::
   co_return problems;
 }
 
-void ShardRepairer::report_repair(const storage::Log& log, int32_t source, const storage::RepairOutcome& outcome) {
-  counters_.repaired->add(outcome.repaired.size());
-  counters_.bytes->add(outcome.bytes_copied);
-  for (const storage::QuarantinedRange& range : outcome.repaired)
+void ShardRepairer::report_repair(const storage::Log& log, int32_t source, const storage::SegmentRepair& repair) {
+  counters_.repaired->add(repair.ranges.size());
+  counters_.bytes->add(repair.bytes_copied);
+  for (const storage::CorruptRange& range : repair.ranges)
     log_info("{}-{}: repaired offsets {} to {} with records from node {}{}", log.topic(), log.partition(),
              range.first_offset, range.end_offset - 1, source,
-             outcome.replaced_all_segments ? ", from which all older records of this compacted log were copied" : "");
+             repair.replaced_all_segments ? ", from which all older records of this compacted log were copied" : "");
 }
 
 task<log_result<ReplicaRecords>> ShardRepairer::fetch(PartitionKey key, PeerReplica source, Offset from) {

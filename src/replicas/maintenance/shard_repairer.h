@@ -55,7 +55,7 @@ class ShardRepairer {
   [[nodiscard]] bool may_truncate(PartitionKey key) const;
   [[nodiscard]] std::vector<int32_t> source_brokers(PartitionKey key) const;
   runtime::task<storage::log_result<storage::ReplicaRecords>> fetch(PartitionKey key, PeerReplica source, Offset from);
-  void report_repair(const storage::Log& log, int32_t source, const storage::RepairOutcome& outcome);
+  void report_repair(const storage::Log& log, int32_t source, const storage::SegmentRepair& repair);
 
   ReplicaShard& shard_;
   Cleaner& cleaner_;

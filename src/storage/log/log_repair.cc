@@ -188,24 +188,20 @@ class LogRepairer {
  public:
   LogRepairer(Log& log, const RepairOptions& options) : log_(log), options_(options) {}
 
-  task<log_result<RepairOutcome>> run() {
+  task<log_result<>> run() {
     const std::vector<QuarantinedRange> quarantined = LogIntegrity::quarantined_ranges(log_);
-    if (quarantined.empty()) co_return std::move(outcome_);
+    if (quarantined.empty()) co_return log_result<>{};
     if (quarantined.back().first_offset >= log_.active_base_offset()) MOLDAU_CO_CHECK(co_await log_.roll());
     const Offset end = log_.active_base_offset();
     const std::vector<SegmentPtr> segments = log_.segments_between(Offset(0), end);
     const auto is_corrupt = [](const SegmentPtr& segment) { return segment->integrity().has_corruption(); };
     // The roll may have waited for a truncation that removed the corrupt records.
-    if (std::ranges::none_of(segments, is_corrupt)) co_return std::move(outcome_);
-    outcome_.replaced_all_segments = log_.config().is_compacted;
+    if (std::ranges::none_of(segments, is_corrupt)) co_return log_result<>{};
+    replaces_all_ = log_.config().is_compacted;
     for (const SegmentPtr& segment : segments)
-      if (!outcome_.replaced_all_segments && is_corrupt(segment)) MOLDAU_CO_CHECK(co_await replace({segment}, end));
-    if (outcome_.replaced_all_segments) MOLDAU_CO_CHECK(co_await replace(segments, end));
-    const std::vector<QuarantinedRange> remaining = LogIntegrity::quarantined_ranges(log_);
-    for (const QuarantinedRange& range : quarantined)
-      if (std::ranges::find(remaining, range.first_offset, &QuarantinedRange::first_offset) == remaining.end())
-        outcome_.repaired.push_back(range);
-    co_return std::move(outcome_);
+      if (!replaces_all_ && is_corrupt(segment)) MOLDAU_CO_CHECK(co_await replace({segment}, end));
+    if (replaces_all_) MOLDAU_CO_CHECK(co_await replace(segments, end));
+    co_return log_result<>{};
   }
 
  private:
@@ -214,7 +210,7 @@ class LogRepairer {
     MOLDAU_CO_TRY(SegmentPtr output, co_await LogSwap::create_cleaned_segment(log_, replaced.front()->base_offset()));
     SegmentRewriter rewriter(log_, options_, *output);
     log_result<bool> written;
-    if (outcome_.replaced_all_segments)
+    if (replaces_all_)
       written =
           co_await rewriter.copy_from_replica({std::max(output->base_offset(), log_.log_start_offset()), end, true});
     else
@@ -226,9 +222,14 @@ class LogRepairer {
       if (!written) co_return fail(std::move(written.error()));
       co_return log_result<>{};
     }
-    MOLDAU_CO_TRY(const bool is_swapped,
-                  co_await LogSwap::replace_segments(log_, std::move(output), std::move(replaced)));
-    if (is_swapped) outcome_.bytes_copied += rewriter.bytes_copied();
+    MOLDAU_CO_TRY(const bool is_swapped, co_await LogSwap::replace_segments(log_, std::move(output), replaced));
+    if (is_swapped && options_.on_repaired) {
+      SegmentRepair repair{
+          .ranges = {}, .bytes_copied = rewriter.bytes_copied(), .replaced_all_segments = replaces_all_};
+      for (const SegmentPtr& segment : replaced)
+        std::ranges::copy(segment->integrity().corrupt_ranges(), std::back_inserter(repair.ranges));
+      options_.on_repaired(repair);
+    }
     co_return log_result<>{};
   }
 
@@ -242,7 +243,7 @@ class LogRepairer {
       MOLDAU_CO_TRY(const bool is_complete, co_await rewriter.copy_from_replica({begin, range.end_offset}));
       // Unless the repair was stopped, the source replica has an offset gap here, which means that the log used to be
       // compacted. Fall back to replacing all closed segments.
-      if (!is_complete) outcome_.replaced_all_segments = !options_.should_stop || !options_.should_stop();
+      if (!is_complete) replaces_all_ = !options_.should_stop || !options_.should_stop();
       if (!is_complete) co_return false;
     }
     MOLDAU_CO_CHECK(co_await rewriter.copy_intact(segment, intact_from, segment->size_bytes()));
@@ -251,12 +252,12 @@ class LogRepairer {
 
   Log& log_;
   const RepairOptions& options_;
-  RepairOutcome outcome_;
+  bool replaces_all_ = false;  // whether all closed segments are fetched, instead of only the corrupt ranges
 };
 
 }  // namespace
 
-task<log_result<RepairOutcome>> repair_log(Log& log, const RepairOptions& options) {
+task<log_result<>> repair_log(Log& log, const RepairOptions& options) {
   LogRepairer repair(log, options);
   co_return co_await repair.run();
 }

@@ -24,20 +24,21 @@ struct ReplicaRecords {
   Offset end;                         // exclusive fetch limit; later records may be uncommitted
 };
 
-struct RepairOptions {
-  std::function<runtime::task<log_result<ReplicaRecords>>(Offset from)> read;
-  std::function<bool()> should_stop;
-};
-
-struct RepairOutcome {
-  std::vector<QuarantinedRange> repaired;
+// One rewritten segment that has been swapped in.
+struct SegmentRepair {
+  std::vector<CorruptRange> ranges;    // the corruption in the segments that it replaced
   uint64_t bytes_copied = 0;           // bytes fetched from the other replica
   bool replaced_all_segments = false;  // all closed segments were replaced, as for compacted logs
 };
 
-// Repairs the corrupt ranges listed by LogIntegrity::quarantined_ranges(). A range is missing from the result if the
-// log changed concurrently or the repair was stopped. After an error, the log is either unchanged or partially
-// repaired.
-runtime::task<log_result<RepairOutcome>> repair_log(Log& log, const RepairOptions& options);
+struct RepairOptions {
+  std::function<runtime::task<log_result<ReplicaRecords>>(Offset from)> read;
+  std::function<bool()> should_stop;
+  std::function<void(const SegmentRepair&)> on_repaired;  // called after each swap, because a later one may fail
+};
+
+// Repairs the corrupt ranges listed by LogIntegrity::quarantined_ranges(). A range may remain if the log changed
+// concurrently or the repair was stopped. After an error, the log is either unchanged or partially repaired.
+runtime::task<log_result<>> repair_log(Log& log, const RepairOptions& options);
 
 }  // namespace moldau::storage

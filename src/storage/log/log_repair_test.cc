@@ -63,6 +63,7 @@ struct RepairWorld {
   LogWorld world;
   FakeSourceReplica source;
   std::vector<Offset> base_offsets;
+  std::vector<Offset> reported;  // the first offset of each range that was reported as repaired
 
   explicit RepairWorld(uint64_t seed = 1) {
     std::mt19937_64 random(seed);
@@ -100,8 +101,17 @@ struct RepairWorld {
     for (const SegmentPtr& segment : world.log->segments_between(Offset(0), world.log->log_end_offset()))
       ASSERT_TRUE(now(LogIntegrity::verify_segment(*world.log, segment, {})));
   }
-  log_result<RepairOutcome> repair() {
-    return now(repair_log(*world.log, {.read = [this](Offset from) { return source.read(from); }, .should_stop = {}}));
+  log_result<> repair(const std::function<void()>& before_fetch = [] {}) {
+    const auto read = [&](Offset from) {
+      before_fetch();
+      return source.read(from);
+    };
+    const auto on_repaired = [this](const SegmentRepair& repair) {
+      EXPECT_FALSE(repair.replaced_all_segments);
+      EXPECT_GT(repair.bytes_copied, 0U);
+      for (const CorruptRange& range : repair.ranges) reported.push_back(range.first_offset);
+    };
+    return now(repair_log(*world.log, {.read = read, .should_stop = {}, .on_repaired = on_repaired}));
   }
 };
 
@@ -126,7 +136,6 @@ TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
     });
     const auto outcome = fixture.repair();
     ASSERT_TRUE(outcome) << outcome.error().message;
-    EXPECT_FALSE(outcome->replaced_all_segments);
     fixture.verify_all();
     EXPECT_TRUE(LogIntegrity::quarantined_ranges(*fixture.world.log).empty());
     const std::map<Offset, Bytes> repaired_batches = batches_of(*fixture.world.log);
@@ -177,6 +186,39 @@ TEST(LogRepair, leaves_log_unchanged_if_source_replica_is_unusable) {
   }
 }
 
+TEST(LogRepair, reports_repaired_segment_although_the_next_one_fails) {
+  RepairWorld fixture;
+  const Offset first = fixture.base_offsets[0];
+  const Offset second = fixture.base_offsets[1];
+  fixture.corrupt([&] {
+    for (const Offset base : {first, second}) fixture.file(base)[65] ^= std::byte{1};
+  });
+  const Offset end = std::exchange(fixture.source.end, second);
+  EXPECT_FALSE(fixture.repair());
+  EXPECT_EQ(fixture.reported, std::vector{first});
+  fixture.source.end = end;
+  EXPECT_TRUE(fixture.repair());
+  EXPECT_EQ(fixture.reported, (std::vector{first, second}));
+}
+
+TEST(LogRepair, reports_corruption_that_is_found_during_the_repair) {
+  RepairWorld fixture;
+  Log& log = *fixture.world.log;
+  const Offset first = fixture.base_offsets[0];
+  const Offset second = fixture.base_offsets[1];
+  const auto corrupt_and_scrub = [&](Offset base) {
+    fixture.file(base)[65] ^= std::byte{1};
+    EXPECT_TRUE(now(LogIntegrity::verify_segment(log, log.segments_between(base, base + 1).front(), {})));
+  };
+  corrupt_and_scrub(first);
+  bool is_first_fetch = true;
+  EXPECT_TRUE(fixture.repair([&] {
+    if (std::exchange(is_first_fetch, false)) corrupt_and_scrub(second);
+  }));
+  EXPECT_FALSE(log.has_corruption());
+  EXPECT_EQ(fixture.reported, (std::vector{first, second}));
+}
+
 Bytes single_keyed_batch(std::string_view key, std::optional<std::string_view> value) {
   protocol::BatchBuilder builder(protocol::BatchOptions{});
   builder.append(1'750'000'000'000, as_bytes(key), value ? std::optional(as_bytes(*value)) : std::nullopt);
@@ -205,10 +247,14 @@ TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
     const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
     ASSERT_TRUE(now(LogIntegrity::verify_segment(*world.log, segment, {})));
     ASSERT_EQ(LogIntegrity::quarantined_ranges(*world.log).size(), 1U);
-    const auto outcome =
-        now(repair_log(*world.log, {.read = [&](Offset from) { return source.read(from); }, .should_stop = {}}));
+    bool replaced_all_segments = false;
+    const auto outcome = now(repair_log(
+        *world.log,
+        {.read = [&](Offset from) { return source.read(from); },
+         .should_stop = {},
+         .on_repaired = [&](const SegmentRepair& repair) { replaced_all_segments = repair.replaced_all_segments; }}));
     ASSERT_TRUE(outcome) << outcome.error().message;
-    EXPECT_TRUE(outcome->replaced_all_segments);
+    EXPECT_TRUE(replaced_all_segments);
     std::vector<Offset> remaining;
     for (const auto& [offset, batch] : batches_of(*world.log)) remaining.push_back(offset);
     EXPECT_EQ(remaining, (std::vector<Offset>{Offset(1), Offset(3), Offset(4)}));

@@ -375,8 +375,8 @@ TEST(SimulatedLog, repair_finds_nothing_to_do_after_waiting_for_a_truncation) {
       EXPECT_TRUE(co_await truncated.truncate_to(Offset(0), LeaderEpoch(1)));
     }(log));
     queued.spawn([](Log& repaired) -> task<void> {
-      const auto outcome = co_await repair_log(repaired, {});
-      EXPECT_TRUE(outcome && outcome->repaired.empty());
+      const RepairOptions options{.on_repaired = [](const SegmentRepair&) { ADD_FAILURE() << "nothing is corrupt"; }};
+      EXPECT_TRUE(co_await repair_log(repaired, options));
     }(log));
     lock.reset();
     co_await queued.join();
