@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import gzip
 import resource
+import socket
 import struct
 
 import pytest
@@ -39,6 +40,15 @@ def commit(node, group, partitions, metadata=""):
     response = raw.round_trip(node.port, raw.request(8, 2, raw.string(group) + struct.pack(">i", -1) + raw.string("") + struct.pack(">qi", -1, 1) +
                                                      raw.string("topic") + struct.pack(">i", len(partitions)) + offsets))
     return {error for _, error in struct.iter_unpack(">ih", response[-6 * len(partitions):])}
+
+
+def wait_until_served(node, api, connections, count_before=0):
+    """Waits until the node has served the request on each connection, and leaves the responses unread."""
+    for connection in connections:
+        with contextlib.suppress(ConnectionResetError):  # the node may close it for holding an unsent response
+            connection.socket.recv(1, socket.MSG_PEEK)
+    # The node's console samples groups with the same requests, so the count may be higher.
+    eventually(lambda: node.metric("moldau_requests_total", api=api) >= count_before + len(connections), "all requests are served")
 
 
 def check_peak(node):
@@ -102,7 +112,7 @@ def test_concurrent_offset_fetches_for_large_group(world):
         for reader in readers:
             reader.send(raw.request(9, 2, raw.string("group") + struct.pack(">i", -1)))
         node.thaw()
-        eventually(lambda: node.metric("moldau_requests_total", api="OffsetFetch") == 600, "all requests are served")
+        wait_until_served(node, "OffsetFetch", readers)
     check_peak(node)
 
 

@@ -10,7 +10,7 @@ import subprocess
 import crc32c
 import pytest
 
-from tests.faults.test_memory_limit import LIMIT, check_peak, commit, init_producer
+from tests.faults.test_memory_limit import LIMIT, check_peak, commit, init_producer, wait_until_served
 from tests.harness import messages, raw
 from tests.harness.certificates import Authority
 from tests.harness.checks import TIMEOUT, check, equal, eventually
@@ -47,9 +47,10 @@ def send_concurrently(node, api, version, **request):
     """Sends the request on many connections that never read, then checks the node's peak memory."""
     before = node.metric("moldau_requests_total", api=api)
     with contextlib.ExitStack() as stack:
-        for _ in range(30):
-            stack.enter_context(raw.Connection(node.port)).send(messages.encode_request(api, version, request))
-        eventually(lambda: node.metric("moldau_requests_total", api=api) == before + 30, "all requests are served")
+        readers = [stack.enter_context(raw.Connection(node.port)) for _ in range(30)]
+        for reader in readers:
+            reader.send(messages.encode_request(api, version, request))
+        wait_until_served(node, api, readers, before)
     check_peak(node)
 
 
