@@ -84,78 +84,7 @@ result<size_t, BatchError> read_record_length(DecompressedBytes& bytes, int32_t 
   return static_cast<size_t>(length);
 }
 
-// Reads contiguous bytes with as few branches as possible. The first read past the end is a permanent error.
-class ByteScanner {
- public:
-  explicit ByteScanner(ByteView bytes) : begin_(bytes.data()), cursor_(begin_), end_(begin_ + bytes.size()) {}
-
-  // Reads a varint of at most `max_bytes` bytes: 5 for 32-bit values, 10 for 64-bit values.
-  template <int max_bytes>
-  int64_t zigzag() {
-    uint64_t raw = 0;
-    for (int i = 0; i < max_bytes && cursor_ != end_; ++i) {
-      const auto byte = std::to_integer<uint64_t>(*cursor_++);
-      raw |= (byte & 0x7f) << (7 * i);
-      if (byte < 0x80) {
-        if constexpr (max_bytes == 5) raw &= 0xffffffff;
-        return static_cast<int64_t>((raw >> 1) ^ (uint64_t{0} - (raw & 1)));
-      }
-    }
-    failed_ = true;
-    return 0;
-  }
-  void skip(size_t count) {
-    if (count > remaining()) {
-      failed_ = true;
-    } else {
-      cursor_ += count;
-    }
-  }
-  bool skip_nullable() {
-    const auto length = static_cast<int32_t>(zigzag<5>());
-    if (length >= 0) skip(static_cast<size_t>(length));
-    return length >= 0;
-  }
-  // Limits reading to the next `count` bytes. Returns false if there are fewer.
-  bool limit_to(size_t count) {
-    if (count > remaining()) return false;
-    end_ = cursor_ + count;
-    return true;
-  }
-  [[nodiscard]] bool failed() const { return failed_; }
-  [[nodiscard]] size_t remaining() const { return static_cast<size_t>(end_ - cursor_); }
-  [[nodiscard]] size_t position() const { return static_cast<size_t>(cursor_ - begin_); }
-
- private:
-  const std::byte* begin_;
-  const std::byte* cursor_;
-  const std::byte* end_;
-  bool failed_ = false;
-};
-
 }  // namespace
-
-std::optional<PartialRecord> read_partial_record(ByteView& rest) {
-  ByteScanner bytes(rest);
-  const auto length = static_cast<int32_t>(bytes.zigzag<5>());
-  if (length < 0 || bytes.failed()) return std::nullopt;
-  if (!bytes.limit_to(static_cast<size_t>(length))) return std::nullopt;
-  PartialRecord record;
-  bytes.skip(1);  // attributes
-  record.timestamp_delta = bytes.zigzag<10>();
-  record.offset_delta = static_cast<int32_t>(bytes.zigzag<5>());
-  record.has_key = bytes.skip_nullable();
-  bytes.skip_nullable();
-  const auto header_count = static_cast<int32_t>(bytes.zigzag<5>());
-  if (header_count < 0) return std::nullopt;
-  for (int32_t i = 0; i < header_count && !bytes.failed(); ++i) {
-    if (!bytes.skip_nullable()) return std::nullopt;
-    bytes.skip_nullable();
-  }
-  if (bytes.failed() || bytes.remaining() != 0) return std::nullopt;
-  rest = rest.subspan(bytes.position());
-  return record;
-}
 
 result<PartialRecord, BatchError> read_partial_record(DecompressedBytes& bytes, int32_t max_record_bytes) {
   // Fast path: most records fit entirely in the decompression window. Other records, including malformed records, are

@@ -13,13 +13,25 @@ namespace {
 
 constexpr size_t max_record_errors = 1000;
 
-void add_error(RecordCheckSummary& summary, int32_t index, std::string message) {
+[[gnu::cold]] void add_error(RecordCheckSummary& summary, int32_t index, std::string_view message) {
   ++summary.error_count;
-  if (summary.errors.size() < max_record_errors) summary.errors.push_back({index, std::move(message)});
+  if (summary.errors.size() < max_record_errors) summary.errors.push_back({index, std::string(message)});
 }
 
-void check_record(const RecordBatchHeader& header, const ValidationSettings& settings, int64_t now_ms, int32_t index,
-                  int64_t timestamp_ms, const PartialRecord& record, RecordCheckSummary& summary) {
+[[gnu::cold]] void reject_timestamp(const ValidationSettings& settings, int64_t now_ms, int32_t index,
+                                    int64_t timestamp_ms, int64_t offset, RecordCheckSummary& summary) {
+  summary.has_timestamp_error = true;
+  add_error(summary, index,
+            fmt::format("timestamp {} of the record at offset {} is outside the range [{}, {}] allowed by "
+                        "message.timestamp.before.max.ms = {} and message.timestamp.after.max.ms = {}",
+                        timestamp_ms, offset, wrapping_sum(now_ms, wrapping_sum(~settings.timestamp_before_max_ms, 1)),
+                        wrapping_sum(now_ms, settings.timestamp_after_max_ms), settings.timestamp_before_max_ms,
+                        settings.timestamp_after_max_ms));
+}
+
+[[gnu::always_inline]] inline void check_record(const RecordBatchHeader& header, const ValidationSettings& settings,
+                                                int64_t now_ms, int32_t index, int64_t timestamp_ms,
+                                                PartialRecord record, RecordCheckSummary& summary) {
   summary.max_timestamp_ms = std::max(summary.max_timestamp_ms, timestamp_ms);
   summary.has_consecutive_offsets &= record.offset_delta == index;
   if (settings.is_compacted && !record.has_key)
@@ -28,14 +40,8 @@ void check_record(const RecordBatchHeader& header, const ValidationSettings& set
     const int64_t age_ms = wrapping_sum(now_ms, wrapping_sum(~timestamp_ms, 1));
     const int64_t ahead_ms = wrapping_sum(~age_ms, 1);
     if (age_ms <= settings.timestamp_before_max_ms && ahead_ms <= settings.timestamp_after_max_ms) return;
-    summary.has_timestamp_error = true;
-    return add_error(summary, index,
-                     fmt::format("timestamp {} of the record at offset {} is outside the range [{}, {}] allowed by "
-                                 "message.timestamp.before.max.ms = {} and message.timestamp.after.max.ms = {}",
-                                 timestamp_ms, wrapping_sum(header.base_offset.value(), record.offset_delta),
-                                 wrapping_sum(now_ms, wrapping_sum(~settings.timestamp_before_max_ms, 1)),
-                                 wrapping_sum(now_ms, settings.timestamp_after_max_ms),
-                                 settings.timestamp_before_max_ms, settings.timestamp_after_max_ms));
+    return reject_timestamp(settings, now_ms, index, timestamp_ms,
+                            wrapping_sum(header.base_offset.value(), record.offset_delta), summary);
   }
   if (header.timestamp_type() == TimestampType::log_append_time) {
     summary.has_timestamp_error = true;
