@@ -167,8 +167,8 @@ task<void> FollowedPartitions::exchange(FetchExchange& exchange) {
 task<void> FollowedPartitions::make_durable(const FetchExchange& exchange) {
   runtime::Scope commits;  // one group commit covers all partitions
   for (const auto& [key, response] : exchange.responses) {
-    Partition* partition = shard_.find(key.topic_id, key.partition);
-    if (partition != nullptr && response->records.size() > 0) commits.spawn(partition->make_durable());
+    if (response->records.size() == 0) continue;
+    if (Partition* partition = shard_.find(key.topic_id, key.partition)) commits.spawn(partition->make_durable());
   }
   co_await commits.join();
 }

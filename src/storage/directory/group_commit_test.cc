@@ -137,6 +137,31 @@ TEST(GroupCommit, one_round_serves_all_logs_and_flushes_no_segment) {
   EXPECT_EQ(world.file(journal_path)->cached.size(), journal_format::block_bytes);
 }
 
+TEST(GroupCommit, a_round_waits_for_more_entries_unless_one_log_is_alone) {
+  JournalWorld world(2);
+  world.journal_bytes = 1 << 20;
+  world.run_process([](JournalProcess& process) -> task<void> {
+    // Returns the rounds that two commits need if they are a millisecond apart.
+    const auto rounds_for_two = [&](size_t second_log) -> task<uint64_t> {
+      const uint64_t before = process.count("moldau_journal_rounds_total");
+      runtime::Scope commits;
+      for (const size_t log : {size_t{0}, second_log}) {
+        co_await process.append(log);
+        commits.spawn(process.commit(log));
+        co_await runtime::sleep_ms(1);
+      }
+      co_await commits.join();
+      co_return process.count("moldau_journal_rounds_total") - before;
+    };
+    co_await process.join();
+    EXPECT_EQ(co_await rounds_for_two(0), 2u);
+    co_await process.write_to_all();
+    EXPECT_EQ(co_await rounds_for_two(1), 1u);
+    for (int i = 0; i < 20; ++i) co_await rounds_for_two(0);
+    EXPECT_EQ(co_await rounds_for_two(0), 2u);
+  });
+}
+
 TEST(GroupCommit, a_request_that_a_round_has_already_served_flushes_nothing) {
   JournalWorld world(1);
   world.run_process([](JournalProcess& process) -> task<void> {

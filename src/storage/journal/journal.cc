@@ -22,10 +22,11 @@ constexpr uint64_t allocation_step_sectors = 2048;
 constexpr int64_t allocation_retry_us = 60'000'000;
 constexpr int write_back_concurrency = 2;  // more would make the rounds queue behind them in the disk
 
-// A disk that flushes faster than this would spend its operations on nearly empty rounds. The limit applies for some
-// rounds after one that served several logs, so a producer that is alone never waits.
-constexpr int64_t min_paced_round_us = 1500;
-constexpr Journal::Round paced_rounds = 16;
+// A round waits this long after its first entry, because each costs device operations and thread switches, however
+// little it holds. That applies for some rounds after one that served several logs, so a producer that is alone never
+// waits.
+constexpr int64_t gathering_us = 1600;
+constexpr Journal::Round gathering_rounds = 16;
 
 task<io_result<>> flush_segment_file(runtime::FileSystem& files, std::string path) {
   const auto file = co_await files.open(path, runtime::OpenMode::read_write);
@@ -146,7 +147,8 @@ std::optional<Journal::Round> Journal::try_append(Host& host, const JournalEntry
     if (size_bytes > max_round_bytes || end_sector - state.first_needed_sector > state.header.sector_count)
       return std::nullopt;
     if (std::exchange(state.last_token, entry.token) != entry.token && !state.payload.empty())
-      state.paced_until = state.open_round + paced_rounds;
+      state.gathers_until = state.open_round + gathering_rounds;
+    if (state.payload.empty()) state.first_entry_us = Shard::current().now_us();
     journal_format::append_entry(state.payload, entry);
     if (std::exchange(listing, state.listing) != state.listing)
       state.dirty_segments.push_back(
@@ -184,8 +186,10 @@ task<log_result<>> Journal::commit(Host& host, Round round) {
 task<> Journal::write_rounds(Host& host) {
   Shard& shard = Shard::current();
   for (bool has_more = true; has_more;) {
+    const int64_t due_us = state_.with(
+        [](State& state) { return state.open_round < state.gathers_until ? state.first_entry_us + gathering_us : 0; });
+    if (shard.read_clock_us() < due_us) co_await host.scope.sleep_until(due_us);
     const int64_t started_us = shard.read_clock_us();
-    const bool is_paced = state_.with([](State& state) { return state.open_round < state.paced_until; });
     const io_result<> written = co_await write_round(host);
     if (!written) co_await record_failed_flush(environment_.files(), health_, written.error().message());
     host.round_latency.record_us(shard.read_clock_us() - started_us);
@@ -200,8 +204,6 @@ task<> Journal::write_rounds(Host& host) {
       return state.next_sector - state.first_needed_sector >= state.header.sector_count / 2;
     });
     write_back_if(host, is_half_full);
-    if (is_paced && shard.read_clock_us() < started_us + min_paced_round_us)
-      co_await host.scope.sleep_until(started_us + min_paced_round_us);
     has_more = state_.with([](State& state) { return state.is_writing = !state.payload.empty() && !state.has_failed; });
   }
 }

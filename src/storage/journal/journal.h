@@ -65,7 +65,8 @@ class Journal {
     int64_t next_allocation_us = 0;  // INT64_MAX while one is in progress, or done
     Bytes payload;                   // of `open_round`
     int64_t last_token = 0;          // in `payload`
-    Round paced_until = 0;
+    int64_t first_entry_us = 0;      // in `payload`
+    Round gathers_until = 0;
     Round open_round = 1;
     Round durable_round = 0;
     uint64_t next_sector = 0;  // where `open_round` will start
