@@ -103,6 +103,13 @@ groups:
           summary: "Partitions on {{ $labels.instance }} with corrupt records that could not be repaired from another replica: {{ $value }}"
           runbook_url: https://moldau.example/docs/operations.md#records-are-corrupt
 
+      - alert: MoldauRecordsLost
+        expr: moldau_log_directory_lost_records > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} has lost records that no other replica has"
+          runbook_url: https://moldau.example/docs/operations.md#records-are-lost
+
       - alert: MoldauCompactionStopped
         expr: moldau_cleaner_uncleanable_partitions > 0
         for: 15m

@@ -93,6 +93,7 @@ ClusterModel build_model(const ClusterResponses& responses) {
     if (broker.state != Broker::State::running) continue;
     for (const client::LogDirectoryMetadata& directory : directories->second) {
       if (directory.is_hung) broker.hung_disks.push_back(directory.path);
+      if (directory.has_losses) broker.disks_with_losses.push_back(directory.path);
       if (directory.error == protocol::ErrorCode::none)
         add_disk(model, broker, directory);
       else

@@ -105,6 +105,8 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
     if (!unheard.empty())
       log_warning("{}-{}: cannot compare the log with nodes {} after a power loss; continuing at offset {}",
                   partition_->topic(), partition_->index(), unheard, log.log_end_offset());
+    if (log.log_end_offset() < log.corruption().lost_tail_end && !log.corruption().is_corrupt())
+      shard_->replicas.directories->report_loss(log, partition_->has_group_commit());
     storage::LogIntegrity::accept_lost_tail(log);
   }
 

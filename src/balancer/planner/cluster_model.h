@@ -39,6 +39,7 @@ struct Broker {
   std::vector<Disk> disks;                // empty unless running
   std::vector<std::string> failed_disks;  // the paths of its offline log directories
   std::vector<std::string> hung_disks;    // those of them that return when their disk responds
+  std::vector<std::string> disks_with_losses;
 
   [[nodiscard]] bool accepts_replicas() const { return !std::ranges::all_of(disks, &Disk::is_cordoned); }
 };

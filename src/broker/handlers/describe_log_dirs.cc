@@ -98,6 +98,7 @@ task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::descr
     auto& result = response.results.emplace_back();
     result.log_dir = directory->path();
     result.is_cordoned = context.version >= 5 && directory->is_cordoned;
+    result.has_losses = context.version >= 2 && !directory->files->losses().is_empty();
     if (directory->state() >= replicas::DirectoryState::hung) {
       result.error_code = ErrorCode::kafka_storage_error;
       result.is_hung = context.version >= 2 && !directory->is_offline();

@@ -29,7 +29,8 @@ static client_result<std::vector<LogDirectoryMetadata>> parse_log_dirs_response(
                                                                     dir_result.usable_bytes,
                                                                     dir_result.is_cordoned,
                                                                     {},
-                                                                    dir_result.is_hung});
+                                                                    dir_result.is_hung,
+                                                                    dir_result.has_losses});
     for (const auto& topic : dir_result.topics)
       for (const auto& partition : topic.partitions)
         directory.replicas.push_back({topic.name, partition.partition_index, partition.partition_size,

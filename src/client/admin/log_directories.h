@@ -26,7 +26,8 @@ struct LogDirectoryMetadata {
   int64_t usable_bytes = -1;
   bool is_cordoned = false;  // accepts no new partitions
   std::vector<LogDirReplicaInfo> replicas;
-  bool is_hung = false;  // the error ends when the disk responds
+  bool is_hung = false;     // the error ends when the disk responds
+  bool has_losses = false;  // its moldau.lost lists partitions that have lost records
 };
 
 task<client_result<std::vector<LogDirectoryMetadata>>> describe_log_dirs(Cluster& cluster);

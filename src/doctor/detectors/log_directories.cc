@@ -1,4 +1,4 @@
-// Detects log directories that are filling up, are full, or have failed.
+// Detects log directories that are filling up, are full, have failed, or have lost records.
 #include <fmt/format.h>
 
 #include "doctor/detectors/detectors.h"
@@ -23,6 +23,17 @@ void add_failed_disk(Findings& findings, const balancer::Broker& broker, const s
        .remedies = {fmt::format("{} broker {}: systemctl stop moldau, fix the cause or mount an empty disk for {}, "
                                 "and systemctl start moldau (docs/runbooks/disk.md)",
                                 is_hung ? "If it does not return, on" : "On", broker.id, path)}});
+}
+
+void add_lost_records(Findings& findings, const balancer::Broker& broker, const std::string& path) {
+  findings.push_back(
+      {.severity = Severity::critical,
+       .pitfall = "lost records",
+       .summary =
+           fmt::format("Log directory {} on broker {} has lost records that no other replica has", path, broker.id),
+       .evidence = {fmt::format("{}/moldau.lost lists the partitions. They accept new records", path)},
+       .remedies = {"Check the disk, and restore the records or send them again (docs/operations.md#records-are-lost)",
+                    fmt::format("Then, on broker {}: rm {}/moldau.lost", broker.id, path)}});
 }
 
 std::vector<std::string> disk_space_remedies(const BalanceSnapshot& snapshot, const balancer::Broker& broker,
@@ -74,6 +85,7 @@ Findings find_disk_problems(const ClusterSnapshot& snapshot) {
   Findings findings;
   for (const balancer::Broker& broker : snapshot.balance.model.brokers) {
     for (const std::string& path : broker.failed_disks) add_failed_disk(findings, broker, path);
+    for (const std::string& path : broker.disks_with_losses) add_lost_records(findings, broker, path);
     for (size_t index = 0; index < broker.disks.size(); ++index)
       add_disk_space(findings, snapshot.balance, broker, index);
   }

@@ -4,6 +4,7 @@
 #include "metadata/image.h"
 #include "replicas/directories/unless_hung.h"
 #include "runtime/slices.h"
+#include "storage/log/log_integrity.h"
 #include "storage/log/log_move.h"
 
 namespace moldau::replicas {
@@ -315,6 +316,13 @@ task<void> DirectorySet::update_free_space() {
   }
 }
 
+void DirectorySet::report_loss(const storage::Log& log, bool is_durable) const {
+  const std::string loss = storage::LogIntegrity::describe_loss(log, is_durable);
+  if (loss.empty()) return;
+  log_error("no other replica can supply lost records, so {}", loss);
+  find(log.health()->path())->files->losses().add(loss);
+}
+
 std::vector<std::string> DirectorySet::problems() const {
   std::vector<std::string> all;
   const auto check = [&all](const LogDir& directory) {
@@ -333,6 +341,11 @@ std::vector<std::string> DirectorySet::problems() const {
       all.push_back(
           fmt::format("log directory {} has no free inodes for new logs: delete topics, or add a log directory",
                       directory->path()));
+    if (!directory->files->losses().is_empty())
+      all.push_back(fmt::format(
+          "log directory {} has lost records that no other replica has: {} lists the partitions. Check the disk, and "
+          "delete that file once you have dealt with the loss",
+          directory->path(), directory->files->losses().path()));
   }
   if (dedicated_metadata_dir_) check(*dedicated_metadata_dir_);
   return all;

@@ -210,7 +210,9 @@ class DirectorySet {
   // Refreshes each directory's free space, which limits how much clients may still write. Without that limit, clients
   // could fill the disk completely.
   [[nodiscard]] runtime::task<void> update_free_space();
-  // One actionable message for each directory that is full, hung or failed. Thread-safe.
+  // Adds the log's findings to its directory's loss report. Call it before they are given up. Thread-safe.
+  void report_loss(const storage::Log& log, bool is_durable) const;
+  // One actionable message for each directory that is full, hung or failed, or has lost records. Thread-safe.
   [[nodiscard]] std::vector<std::string> problems() const;
   // Waits for the work that hung directories have held up. From then on, no directory is skipped as hung.
   [[nodiscard]] runtime::task<void> stop();

@@ -47,7 +47,10 @@ task<std::vector<MetricFamily>> ReplicaMover::collect_metrics() {
   MetricFamily& cordoned = families.gauge("moldau_log_directory_cordoned",
                                           "1 for a cordoned log directory, which accepts no new partitions.");
   MetricFamily& states = families.gauge("moldau_log_directory_state", "1 for the state that a log directory is in.");
+  MetricFamily& losses =
+      families.gauge("moldau_log_directory_lost_records", "1 from a loss of records until moldau.lost is deleted.");
   for (const auto& directory : replicas_.directories->directories()) {
+    losses.add(!directory->files->losses().is_empty(), {{"directory", directory->path()}});
     states.add(1, {{"directory", directory->path()}, {"state", std::string(name_of(directory->state()))}});
     offline.add(directory->is_offline(), {{"directory", directory->path()}});
     cordoned.add(directory->is_cordoned.load(), {{"directory", directory->path()}});

@@ -179,7 +179,10 @@ class HealthCheck {
     const metadata::Partition* registration = find(key);
     if (registration == nullptr || (registration->leader_epoch != partition.leader_epoch() && !is_hung))
       return;  // a metadata update is still being applied
-    if (registration->replicas.size() == 1) storage::LogIntegrity::accept_data_loss(log);
+    if (registration->replicas.size() == 1) {
+      shard_.replicas.directories->report_loss(log, partition.has_group_commit());
+      storage::LogIntegrity::accept_data_loss(log);
+    }
     if (log.corruption().is_corrupt() || log.has_corruption())
       corruption_messages.add([&] { return describe_corruption(partition, log, *registration); });
     else if (log.corruption().has_lost_tail() && registration->leader == metadata::no_leader)

@@ -14,10 +14,11 @@ struct DurableTopicWorld {
   }
 
   // Nothing survives that was not flushed.
-  void lose_power() {
+  void lose_power(const std::function<void(runtime::simulated::Disk&)>& damage = {}) {
     for (const int id : {1, 2, 3}) {
       for (const auto& file : cluster.machine(id).disk.all_files()) file->dirty.clear();
       cluster.world.crash(cluster.machine(id));
+      if (damage) damage(cluster.machine(id).disk);
     }
     for (const int id : {1, 2, 3}) cluster.start(id);
     ASSERT_TRUE(cluster.run_until_ready());
@@ -89,6 +90,54 @@ TEST(DurableTopic, committed_offsets_are_durable_only_while_a_topic_is) {
       const int64_t offset = co_await committed_order_offset(client);
       EXPECT_EQ(offset, then <= restarted ? 3 : 2);
     });
+  }
+}
+
+// The partition goes on without the records, so that only the report remembers them.
+TEST(DurableTopic, loss_that_no_replica_can_repair_is_reported_until_it_is_acknowledged) {
+  constexpr auto segment = "/data/orders-0/00000000000000000000.log";
+  constexpr auto report = "/data/moldau.lost";
+  enum Loss : uint8_t { none, journal, segment_contents, journals_of_all };
+  for (const Loss loss : {none, journal, segment_contents, journals_of_all}) {
+    SCOPED_TRACE(static_cast<int>(loss));
+    DurableTopicWorld world;
+    TestCluster& cluster = world.cluster;
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      const int16_t replicas = loss == journals_of_all ? 3 : 1;
+      co_await create_orders_topic(client, replicas, 1, {{"moldau.durable.acks", "true"}});
+      co_await produce(client, 0, 20, world.sent, 100);
+      co_await runtime::sleep_ms(10'000);  // for a seal with the high watermark
+    });
+    world.lose_power([&](runtime::simulated::Disk& disk) {
+      runtime::simulated::InodePtr file;
+      if (loss == none || disk.find(segment, file) != 0) return;
+      if (loss == segment_contents) {
+        file->cached = file->durable = {};
+        file->min_size_bytes = 0;
+      } else {
+        EXPECT_EQ(disk.remove("/data/moldau.journal"), 0);
+      }
+    });
+    const auto reporting_brokers = [&] {
+      cluster.world.run_for(40 * TestCluster::second_us);
+      std::vector<int> ids;
+      for (const int id : {1, 2, 3})
+        if (testing::Value(cluster.problems(id), testing::Contains(testing::HasSubstr(report)))) ids.push_back(id);
+      return ids;
+    };
+    const std::vector<int> brokers = reporting_brokers();
+    EXPECT_EQ(brokers.empty(), loss == none);
+    cluster.run_client([&](Cluster& client) { return produce(client, 20, 1, world.sent); });
+    EXPECT_EQ(world.sent.failures, 0);
+    world.lose_power();
+    EXPECT_EQ(reporting_brokers(), brokers);
+    for (const int id : brokers) {
+      runtime::simulated::InodePtr file;
+      ASSERT_EQ(cluster.machine(id).disk.find(report, file), 0);
+      EXPECT_THAT(std::string(as_text(file->durable)), testing::HasSubstr("orders-0 continues at offset "));
+      ASSERT_EQ(cluster.machine(id).disk.remove(report), 0);
+    }
+    EXPECT_THAT(reporting_brokers(), testing::IsEmpty());
   }
 }
 

@@ -90,6 +90,7 @@ task<log_result<>> LogDirectory::load() {
   was_empty_ = true;
   for (const runtime::DirectoryEntry& entry : entries) {
     if (entry.name != lock_file) was_empty_ = false;
+    if (entry.name == loss_report_file) losses_.mark_present();
     if (!entry.is_directory || entry.name == remote_index_cache) continue;
     auto partition = parse_partition_directory(entry.name);
     if (!partition) {
@@ -264,6 +265,7 @@ task<log_result<>> LogDirectory::announce_logs() {
 // addition at all.
 task<log_result<>> LogDirectory::write_seal_changes(bool is_final, bool may_prune) {
   if (is_offline()) co_return fail(health_->offline_error());
+  co_await losses_.update();  // before the seal forgets the finding
   const Ledger::SealChanges changes = ledger_.take_seal_changes();
   const bool may_append = seal_on_disk_ && seal_on_disk_->broker_epoch == broker_epoch_ && !is_final &&
                           !changes.has_findings && !(changes.has_erasures && may_prune);
@@ -505,6 +507,7 @@ task<void> LogDirectory::adjust_ballast(runtime::DiskSpace space) {
 
 task<void> LogDirectory::update_free_space() {
   co_await journal_.check_file();
+  co_await losses_.update();
   const auto space = co_await environment_.files().space(path());
   if (!space) co_return;
   const auto reserved_bytes = static_cast<int64_t>(std::min(space->total_bytes / 100, max_reserved_bytes));

@@ -18,6 +18,7 @@
 #include "runtime/signal.h"
 #include "storage/checkpoints.h"
 #include "storage/directory/ledger.h"
+#include "storage/directory/loss_report.h"
 #include "storage/journal/journal.h"
 #include "storage/journal/journal_replay.h"
 #include "storage/log/log_types.h"
@@ -96,6 +97,8 @@ class LogDirectory {
   // For use between begin_run() and mark_clean_shutdown().
   [[nodiscard]] Journal& journal() { return journal_; }
 
+  [[nodiscard]] LossReport& losses() { return losses_; }
+
   // Filled by begin_run(). Thread-safe.
   [[nodiscard]] Ledger& ledger() { return ledger_; }
 
@@ -137,7 +140,7 @@ class LogDirectory {
 
   // Measures the space available for client records: the free space minus a reserve of 1% of the disk, capped at 64
   // MiB. Also sets aside a ballast while there is room, and releases it when even the reserve is gone. Checks that the
-  // journal still exists.
+  // journal still exists, and updates the loss report.
   runtime::task<void> update_free_space();
   // New logs leave 1% of the inodes, at most 10,000, to the logs that exist. Thread-safe.
   [[nodiscard]] bool has_inodes_for_new_log() const { return new_logs_left_ > 0; }
@@ -195,6 +198,7 @@ class LogDirectory {
   Ledger ledger_;
   Journal journal_;
   JournalReplay replay_;
+  LossReport losses_{environment_, health_->path()};
   bool are_logs_loaded_ = false;          // update_seal() has been called
   std::array<int64_t, 5> replaced_ms_{};  // when each checkpoint, and then the seal, was last replaced
   runtime::Mutex seal_mutex_;

@@ -281,6 +281,15 @@ task<> LogIntegrity::dismiss_suspicion(Log& log) {
   co_await log.state_.write_manifest(lock);
 }
 
+std::string LogIntegrity::describe_loss(const Log& log, bool is_durable) {
+  const LogCorruption& found = log.corruption();
+  if (!found.is_incomplete && !(found.needs_truncation() && !found.is_suspected && !log.has_corruption()) &&
+      !(found.has_lost_tail() && is_durable))
+    return {};
+  return fmt::format("{}-{} continues at offset {}: {}", log.topic(), log.partition(), log.log_end_.offset,
+                     log.corruption_reason().empty() ? "a power loss has taken its tail" : log.corruption_reason());
+}
+
 void LogIntegrity::accept_lost_tail(Log& log) {
   const Offset committed_end = std::exchange(log.state_.corruption.lost_tail_end, no_offset);
   if (committed_end == no_offset) return;

@@ -29,6 +29,9 @@ class LogIntegrity {
   }
   // Call when no replica has more of the records that a power loss has taken. Logs how many are lost.
   static void accept_lost_tail(Log& log);
+  // What accept_data_loss() would give up, or empty if nothing. Excludes what stays quarantined, and a tail that was
+  // not promised to survive a power loss.
+  [[nodiscard]] static std::string describe_loss(const Log& log, bool is_durable);
   // Whether the shutdown before this log was opened may have taken unflushed records.
   [[nodiscard]] static bool had_power_loss(const Log& log) {
     return !log.state_.options.had_clean_shutdown && !log.state_.options.crashed_without_reboot;

@@ -1,5 +1,6 @@
 """The journal of moldau.durable.acks on ext4 that loses power, hangs or fails, and Apache Kafka on such a directory."""
 import json
+import re
 import subprocess
 
 import pytest
@@ -77,6 +78,25 @@ def test_power_loss(world):
         node.write(3)
         node.node.stop()
         equal([path for path in node.data.rglob("*") if "journal" in path.name or path.suffix == ".cleaned"], [], "files after a clean shutdown")
+
+
+@pytest.mark.moldau_only("the journal")
+def test_lost_journal_is_reported(world):
+    def doctor():
+        return subprocess.run([moldau_binary(), "doctor", "-b", node.node.bootstrap], capture_output=True, text=True).stdout
+
+    with Journaled(world, "lost") as node:
+        node.lose_power()
+        node.journal.unlink()
+        node.node.start()
+        report = node.data / "moldau.lost"
+        eventually(report.exists, "the loss report is written")
+        equal(sorted(re.findall(rf"{TOPIC}-\d", report.read_text())), [f"{TOPIC}-{n}" for n in range(PARTITIONS)], "the listed partitions")
+        equal(node.node.metric("moldau_log_directory_lost_records"), 1, "the metric")
+        check(f"rm {report}" in " ".join(doctor().split()), "the doctor does not report the loss")
+        report.unlink()
+        eventually(lambda: node.node.metric("moldau_log_directory_lost_records") == 0, "the loss is acknowledged")
+        check("moldau.lost" not in doctor(), "the doctor still reports the loss")
 
 
 @pytest.mark.moldau_only("the journal")
