@@ -384,7 +384,7 @@ task<runtime::io_result<size_t>> BrokerConnection::read_some(MutableByteView int
     unread_ = ByteView(input_).first(received);
   }
   const size_t size = std::min(into.size(), unread_.size());
-  std::ranges::copy(unread_.first(size), into.begin());
+  std::copy_n(unread_.data(), size, into.data());
   unread_ = unread_.subspan(size);
   co_return size;
 }

@@ -77,7 +77,7 @@ struct Exchange {
     const size_t size = std::min<uint64_t>(capacity, body.size_bytes - self.sent_bytes);
     const MutableByteView into(reinterpret_cast<std::byte*>(buffer), size);
     if (!body.file) {
-      std::ranges::copy(body.bytes.subspan(self.sent_bytes, size), into.begin());
+      std::copy_n(body.bytes.subspan(self.sent_bytes, size).data(), size, into.data());
     } else if (const auto read = body.file->read_blocking(self.sent_bytes, into); !read || *read < size) {
       self.failure = {FailureKind::body, read ? body.file->path() + " is too short" : read.error().message()};
       return CURL_READFUNC_ABORT;

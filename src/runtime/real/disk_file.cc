@@ -246,7 +246,7 @@ task<io_result<>> DiskFile::write_through_at(uint64_t position, ByteView bytes) 
     constexpr size_t alignment = 4096;
     const auto buffer = std::make_unique_for_overwrite<std::byte[]>(bytes.size() + alignment);
     std::byte* const aligned = buffer.get() + (alignment - reinterpret_cast<uintptr_t>(buffer.get()) % alignment);
-    std::ranges::copy(bytes, aligned);
+    std::copy_n(bytes.data(), bytes.size(), aligned);
     bool is_direct = fcntl(descriptor_.get(), F_SETFL, O_DIRECT) == 0;
     for (size_t bytes_done = 0; bytes_done < bytes.size();) {
       const iovec vector{aligned + bytes_done, bytes.size() - bytes_done};

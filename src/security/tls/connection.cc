@@ -182,7 +182,7 @@ task<io_result<>> Connection::write(std::span<const OutputPart> parts) {
       const size_t copy_bytes = std::min<uint64_t>(size - position, capacity - buffered_bytes);
       const MutableByteView into(chunk.get() + buffered_bytes, copy_bytes);
       if (part.file == nullptr) {
-        std::ranges::copy(part.bytes.subspan(position, copy_bytes), into.begin());
+        std::copy_n(part.bytes.subspan(position, copy_bytes).data(), copy_bytes, into.data());
       } else {
         MOLDAU_CO_TRY(const size_t read_bytes, co_await part.file->read_at(part.file_position + position, into));
         if (read_bytes < copy_bytes) co_return protocol_error("read the full file range to send to");

@@ -50,7 +50,7 @@ static void encode_sector(Header header, const Sector& sector, MutableByteView i
   store_be(&into[12], static_cast<uint32_t>(sector.number - sector.round_start));
   store_be(&into[16], static_cast<uint32_t>(sector.number - sector.first_needed));
   store_be(&into[20], static_cast<uint16_t>(sector.payload.size()));
-  std::ranges::copy(sector.payload, &into[sector_header_bytes]);
+  std::copy_n(sector.payload.data(), sector.payload.size(), &into[sector_header_bytes]);
   store_be(into.data(), crc32c(into.subspan(4, sector_bytes - 4), header.checksum_seed));
 }
 
