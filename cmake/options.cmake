@@ -8,6 +8,7 @@ option(CMAKE_UNITY_BUILD "Compile several sources as one translation unit (cmake
 option(MOLDAU_WERROR "Treat compiler warnings as errors" OFF)
 option(MOLDAU_LINE_TABLES "Emit line tables for debuggers and profilers; adds 10% to the build time" OFF)
 set(MOLDAU_BUILD_KIND "" CACHE STRING "The kind of build that --version names; by default, the build type")
+set(MOLDAU_PGO_PROFILE "" CACHE FILEPATH "A profile from packaging/train, for profile-guided optimization with Clang")
 set(MOLDAU_SANITIZE "" CACHE STRING "Sanitizers: empty, 'address,undefined' or 'thread'")
 
 set(CMAKE_CXX_STANDARD 23)
@@ -44,6 +45,14 @@ else()
   target_compile_options(moldau_options INTERFACE -foptimize-sibling-calls)
   target_compile_options(moldau_options INTERFACE -Wno-attributes=clang:: -Wno-subobject-linkage -Wno-dangling-else -Wno-dangling-reference
     -Wno-cpp)  # glibc warns that _FORTIFY_SOURCE has no effect on the unoptimized tests
+endif()
+
+if(MOLDAU_PGO_PROFILE)
+  # The copy is named after its contents, so that a new profile changes the command lines, and Ninja compiles again.
+  file(MD5 ${MOLDAU_PGO_PROFILE} profile_hash)
+  configure_file(${MOLDAU_PGO_PROFILE} ${profile_hash}.profdata COPYONLY)
+  # A function that has changed since the training is compiled without a profile, which needs no warning.
+  target_compile_options(moldau_options INTERFACE -fprofile-use=${CMAKE_BINARY_DIR}/${profile_hash}.profdata -Wno-backend-plugin)
 endif()
 
 if(MOLDAU_SANITIZE)

@@ -39,6 +39,7 @@ SLOW_CLIENTS = "ecosystem", "packages", "exactly_once"
 
 STAGES = {
     "build-dev": Stage("the tests' helper programs", [build("dev", "all")]),
+    "build-instrumented": Stage("the program that records the profile for the package build", [build("instrumented", "moldau")]),
     "build-package": Stage("the packages, and the optimized simulator and benchmarks", ["./dev package", build("package", "simulate sweep fuzz_node benchmarks")]),
     "build-sanitizers": Stage("the programs of the stage `sanitizers`", [build("fuzz", "unit_tests fuzz_node check_vectors moldau_node")]),
     "build-debug-1": Stage("the lower layers, for the stage `debug`", [build("debug", "moldau_coordinators")]),
