@@ -110,6 +110,22 @@ tests:
               summary: "A transaction has been open for 11m 0s, and holds up read_committed consumers"
               runbook_url: https://moldau.example/docs/doctor.md
 
+  - name: lost records alert at once, and until their report is deleted
+    interval: 1m
+    input_series:
+      - {series: 'moldau_log_directory_lost_records{job="moldau", instance="a", directory="/d"}', values: '0x4 1x20 0x5'}
+      - {series: 'moldau_log_directory_lost_records{job="moldau", instance="a", directory="/e"}', values: '0x31'}
+    alert_rule_test:
+      - {alertname: MoldauRecordsLost, eval_time: 4m, exp_alerts: []}
+      - alertname: MoldauRecordsLost
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: moldau, instance: a, directory: /d, severity: warning}
+            exp_annotations:
+              summary: "/d on a has lost records that no other replica has"
+              runbook_url: https://moldau.example/docs/operations.md#records-are-lost
+      - {alertname: MoldauRecordsLost, eval_time: 26m, exp_alerts: []}
+
   - name: a disk that is filling up alerts, but a nearly full disk with stable usage does not
     interval: 1m
     input_series:
