@@ -7,27 +7,57 @@
 namespace moldau::server {
 namespace {
 
+using runtime::simulated::Disk;
+
 struct DurableTopicWorld {
-  DurableTopicWorld() {
+  explicit DurableTopicWorld(const std::string& properties = {})
+      : cluster(3, 1, "transaction.state.log.num.partitions=2\nmoldau.journal.bytes=131072\n" + properties,
+                TestCluster::Controllers::every_broker) {
     for (const int id : {1, 2, 3}) cluster.machine(id).disk.max_preallocation_bytes = 4096;
     EXPECT_TRUE(cluster.run_until_ready());
   }
 
+  void produce_durably(int16_t replicas) {
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      co_await create_orders_topic(client, replicas, 1, {{"moldau.durable.acks", "true"}});
+      co_await produce(client, 0, 20, sent, 100);
+    });
+  }
+
   // Nothing survives that was not flushed.
-  void lose_power(const std::function<void(runtime::simulated::Disk&)>& damage = {}) {
+  using Damage = std::function<void(Disk&)>;
+  void begin_power_loss(const Damage& damage = {}) {
     for (const int id : {1, 2, 3}) {
       for (const auto& file : cluster.machine(id).disk.all_files()) file->dirty.clear();
       cluster.world.crash(cluster.machine(id));
       if (damage) damage(cluster.machine(id).disk);
     }
     for (const int id : {1, 2, 3}) cluster.start(id);
+  }
+  void lose_power(const Damage& damage = {}) {
+    begin_power_loss(damage);
     ASSERT_TRUE(cluster.run_until_ready());
   }
 
-  TestCluster cluster{3, 1, "transaction.state.log.num.partitions=2\nmoldau.journal.bytes=131072\n",
-                      TestCluster::Controllers::every_broker};
+  std::vector<int> brokers_that_report_a_loss() {
+    cluster.world.run_for(40 * TestCluster::second_us);
+    std::vector<int> ids;
+    for (const int id : {1, 2, 3})
+      if (testing::Value(cluster.problems(id), testing::Contains(testing::HasSubstr("/moldau.lost")))) ids.push_back(id);
+    return ids;
+  }
+
+  TestCluster cluster;
   ProduceResults sent;
 };
+
+bool has_journal_token(Disk& disk, const std::string& log_dir = "/data") {
+  runtime::simulated::InodePtr directory;
+  return disk.find(log_dir + "/orders-0", directory) == 0 &&
+         std::ranges::any_of(directory->entries, [](const auto& entry) { return entry.first.ends_with(".cleaned"); });
+}
+
+void remove_journal(Disk& disk) { (void)disk.remove("/data/moldau.journal"); }
 
 task<void> commit_order_offset(Cluster& client, int64_t offset) {
   EXPECT_TRUE(co_await client::commit_offsets(client, "billing", {{.partition = {topic, 0}, .offset = offset}}));
@@ -108,7 +138,7 @@ TEST(DurableTopic, loss_that_no_replica_can_repair_is_reported_until_it_is_ackno
       co_await produce(client, 0, 20, world.sent, 100);
       co_await runtime::sleep_ms(10'000);  // for a seal with the high watermark
     });
-    world.lose_power([&](runtime::simulated::Disk& disk) {
+    world.lose_power([&](Disk& disk) {
       runtime::simulated::InodePtr file;
       if (loss == none || disk.find(segment, file) != 0) return;
       if (loss == segment_contents) {
@@ -118,27 +148,34 @@ TEST(DurableTopic, loss_that_no_replica_can_repair_is_reported_until_it_is_ackno
         EXPECT_EQ(disk.remove("/data/moldau.journal"), 0);
       }
     });
-    const auto reporting_brokers = [&] {
-      cluster.world.run_for(40 * TestCluster::second_us);
-      std::vector<int> ids;
-      for (const int id : {1, 2, 3})
-        if (testing::Value(cluster.problems(id), testing::Contains(testing::HasSubstr(report)))) ids.push_back(id);
-      return ids;
-    };
-    const std::vector<int> brokers = reporting_brokers();
+    const std::vector<int> brokers = world.brokers_that_report_a_loss();
     EXPECT_EQ(brokers.empty(), loss == none);
     cluster.run_client([&](Cluster& client) { return produce(client, 20, 1, world.sent); });
     EXPECT_EQ(world.sent.failures, 0);
     world.lose_power();
-    EXPECT_EQ(reporting_brokers(), brokers);
+    EXPECT_EQ(world.brokers_that_report_a_loss(), brokers);
     for (const int id : brokers) {
       runtime::simulated::InodePtr file;
       ASSERT_EQ(cluster.machine(id).disk.find(report, file), 0);
       EXPECT_THAT(std::string(as_text(file->durable)), testing::HasSubstr("orders-0 continues at offset "));
       ASSERT_EQ(cluster.machine(id).disk.remove(report), 0);
     }
-    EXPECT_THAT(reporting_brokers(), testing::IsEmpty());
+    EXPECT_THAT(world.brokers_that_report_a_loss(), testing::IsEmpty());
   }
+}
+
+TEST(DurableTopic, a_crash_during_startup_does_not_hide_a_lost_journal) {
+  DurableTopicWorld world;
+  TestCluster& cluster = world.cluster;
+  world.produce_durably(1);
+  world.begin_power_loss(remove_journal);
+  int host = 1;
+  while (!has_journal_token(cluster.machine(host).disk)) ASSERT_LE(++host, 3);
+  Disk& disk = cluster.machine(host).disk;
+  ASSERT_TRUE(cluster.world.run_until([&] { return !has_journal_token(disk); }, 60 * TestCluster::second_us));
+  cluster.kill(host);
+  cluster.start(host);
+  EXPECT_EQ(world.brokers_that_report_a_loss(), std::vector{host});
 }
 
 }  // namespace

@@ -99,6 +99,7 @@ struct JournalWorld : SimulatedLogWorld {
 
   int log_count;
   uint64_t journal_bytes = 64 << 10;
+  bool writes_seal = true;
   JournalProcess* process = nullptr;
 
  private:
@@ -108,6 +109,7 @@ struct JournalWorld : SimulatedLogWorld {
     EXPECT_TRUE(co_await (*directory)->begin_run(1, 1, true));
     JournalProcess state(environment, **directory, journal_bytes);
     for (int i = 0; i < log_count; ++i) state.logs.push_back(co_await state.open(i));
+    if (writes_seal) EXPECT_TRUE(co_await (*directory)->update_seal(1));
     process = &state;
     co_await body(state);
     is_finished = true;
@@ -359,6 +361,20 @@ TEST(GroupCommit, an_earlier_replay_does_not_change_whether_records_may_be_missi
     });
     world.restart();
     EXPECT_EQ(world.log().corruption().has_lost_tail(), damage != none);
+  }
+}
+
+TEST(GroupCommit, a_lost_journal_is_found_again_until_the_seal_is_written) {
+  JournalWorld world(1);
+  world.run_process(write_five_rounds);
+  world.lose_page_cache();
+  world.node.disk.remove(journal_path);
+  for (const bool writes_seal : {false, false, true}) {
+    world.writes_seal = writes_seal;
+    world.run_process(write_five_rounds);
+    EXPECT_TRUE(world.log().corruption().has_lost_tail());
+    EXPECT_EQ(world.file(journal_path) != nullptr, writes_seal);
+    world.lose_page_cache();
   }
 }
 

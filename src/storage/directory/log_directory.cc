@@ -250,7 +250,10 @@ task<log_result<>> LogDirectory::update_seal(int64_t broker_epoch, bool is_final
   const runtime::Mutex::Guard lock = co_await seal_mutex_.lock();
   broker_epoch_ = broker_epoch;
   if (!std::exchange(are_logs_loaded_, true) && ledger_.size() != seal().entries.size()) seal_on_disk_.reset();
-  co_return co_await write_seal_changes(is_final, is_due(seal_file_index));
+  MOLDAU_CO_CHECK(co_await write_seal_changes(is_final, is_due(seal_file_index)));
+  const log_result<> ended = co_await journal_.end_recovery();
+  if (!ended) health_->handle_error(ended.error());
+  co_return ended;
 }
 
 // Without a seal of this run, the next startup trusts none. One that is written now would vouch for the manifests of
@@ -359,6 +362,7 @@ task<log_result<>> LogDirectory::replay() {
     replayed.error().message +=
         ". The journal holds records that must be written there: free up space and restart the node";
   MOLDAU_CO_TRY(replay_, std::move(replayed));
+  if (!replay_.is_complete) journal_.begin_recovery();
   if (!replay_.end_offsets.empty() || replay_.skipped_logs > 0)
     log_info("{}: replayed {} bytes of {} logs from the journal, and skipped {} that were closed or changed since",
              path(), replay_.bytes, replay_.end_offsets.size(), replay_.skipped_logs);
@@ -457,7 +461,7 @@ void LogDirectory::fill_log_options(LogOptions& options) const {
   options.had_failed_flush = last_run_.had_failed_flush;
   const auto journaled = replay_.end_offsets.find(partition_directory_name(options.topic, options.partition));
   if (journaled != replay_.end_offsets.end()) options.journaled_end = journaled->second;
-  options.may_lack_journal = !replay_.is_complete;
+  if (!replay_.is_complete) options.lost_journal = &journal_;
   const std::shared_ptr<const StartupFiles> startup = startup_.load();
   const auto offset = [&](Checkpoint checkpoint) {
     return startup->find(checkpoint, {options.topic, options.partition}).value_or(Offset(0));

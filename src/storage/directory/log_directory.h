@@ -196,7 +196,7 @@ class LogDirectory {
   bool has_clean_shutdown_marker_ = false;
   std::atomic<int64_t> new_logs_left_{INT64_MAX};
   Ledger ledger_;
-  Journal journal_;
+  mutable Journal journal_;
   JournalReplay replay_;
   LossReport losses_{environment_, health_->path()};
   bool are_logs_loaded_ = false;          // update_seal() has been called

@@ -75,7 +75,7 @@ Journal::Host::Host(MetricRegistry& metrics, const std::string& directory)
 bool Journal::prepare(Host& host, uint64_t max_bytes) {
   if (health_->is_offline()) return false;
   const auto [exists, is_due] = state_.with([](State& state) {
-    const bool may_allocate = state.next_allocation_us <= Shard::current().now_us();
+    const bool may_allocate = !state.is_recovering && state.next_allocation_us <= Shard::current().now_us();
     if (may_allocate) state.next_allocation_us = INT64_MAX;
     return std::pair(state.file != nullptr, may_allocate);
   });
@@ -119,6 +119,30 @@ task<log_result<>> Journal::create_file(std::string temporary_path, uint64_t max
     state.header = header;
     state.next_sector = state.first_needed_sector = header.sector_count;
   });
+  co_return log_result<>{};
+}
+
+void Journal::begin_recovery() {
+  state_.with([](State& state) { state.is_recovering = true; });
+}
+
+bool Journal::keep_token(std::string path) {
+  return state_.with([&](State& state) {
+    if (state.is_recovering) state.kept_tokens.push_back(std::move(path));
+    return state.is_recovering;
+  });
+}
+
+task<log_result<>> Journal::end_recovery() {
+  std::vector<std::string> tokens = state_.with([](State& state) {
+    state.is_recovering = false;
+    return std::exchange(state.kept_tokens, {});
+  });
+  for (const std::string& token : tokens) {
+    const auto removed = co_await environment_.files().remove(token);
+    if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
+  }
+  MOLDAU_CO_CHECK(co_await flush_segment_files(environment_.files(), std::move(tokens), write_back_concurrency));
   co_return log_result<>{};
 }
 

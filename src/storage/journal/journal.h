@@ -48,6 +48,13 @@ class Journal {
   [[nodiscard]] std::optional<Round> try_append(Host& host, const JournalEntry& entry, uint64_t& listing);
   // Waits until the round is durable, and writes it unless another shard does.
   runtime::task<log_result<>> commit(Host& host, Round round);
+  // Call if the last run's journal is missing or damaged. Its tokens are then the only evidence of a loss, so no new
+  // file, which would make them look replayed, is allocated until end_recovery().
+  void begin_recovery();
+  // Leaves the removal of a token to end_recovery(). Returns false if that has been called.
+  [[nodiscard]] bool keep_token(std::string path);
+  // Call when the seal has the findings of the logs.
+  runtime::task<log_result<>> end_recovery();
   // Takes the directory offline if somebody has deleted the file. Call it periodically.
   runtime::task<> check_file();
   // Removes the file. All segments must be flushed, and no host may have tasks.
@@ -74,6 +81,8 @@ class Journal {
     std::vector<std::string> dirty_segments;  // paths
     uint64_t listing = 1;                     // changes whenever a write-back takes them
     std::vector<Waiter> waiters;
+    std::vector<std::string> kept_tokens;  // paths
+    bool is_recovering = false;
     bool is_writing = false;
     bool is_writing_back = false;
     bool has_failed = false;

@@ -19,6 +19,7 @@
 
 namespace moldau::storage {
 
+class Journal;
 class OpenFiles;
 
 // Options and dependencies for opening a log. The log keeps using them while it is open.
@@ -50,7 +51,7 @@ struct LogOptions {
   bool had_failed_flush = false;
   // From the replay of the journal: all records below this offset were durable.
   Offset journaled_end{0};
-  bool may_lack_journal = false;  // the log directory has no journal, or a damaged one
+  Journal* lost_journal = nullptr;  // set if the log directory had no journal to replay, or a damaged one
   // Whether the log maintains a manifest (a checksummed list of its segments), and validates at startup the data that
   // Kafka's checksums do not cover. See seal.h.
   bool keeps_manifest = false;

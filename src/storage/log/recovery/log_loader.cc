@@ -78,7 +78,7 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
   if (options.seal) check_log_end_offset(end, shutdown);
-  if (options.may_lack_journal && had_journal_token_)
+  if (has_lost_journal_)
     judge({.finding = Finding::lost_journal, .shutdown = shutdown}, end,
           fmt::format("records from offset {} onward may be missing", end));
   // Records were lost. The seal will track that loss from now on, so `moldau.end` need not.

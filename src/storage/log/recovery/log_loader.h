@@ -118,7 +118,7 @@ class LogLoader {
   Offset cached_end_offset_ = no_offset;  // cached log end offset after a clean shutdown
   bool has_epoch_checkpoint_ = false;     // the leader epoch checkpoint was readable
   bool is_manifest_stale_ = false;
-  bool had_journal_token_ = false;
+  bool has_lost_journal_ = false;
 };
 
 }  // namespace moldau::storage

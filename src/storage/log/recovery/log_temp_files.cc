@@ -4,7 +4,7 @@
 #include <cerrno>
 
 #include "base/log.h"
-#include "storage/journal/journal_format.h"
+#include "storage/journal/journal.h"
 #include "storage/log/recovery/log_loader.h"
 
 namespace moldau::storage {
@@ -32,14 +32,16 @@ task<log_result<>> LogLoader::remove_temp_files() {
       other_files_.push_back(entry.name);
     }
   }
-  had_journal_token_ = std::ranges::any_of(
-      temporary, [](const SegmentFileName& name) { return name.base_offset >= Offset(min_journal_token); });
   // A .swap file at or after the first .cleaned file belongs to the same incomplete compaction, so it is discarded too,
   // and first: without the .cleaned files, it would look complete.
   std::ranges::partition(temporary, [](const SegmentFileName& name) { return name.stage != FileStage::cleaned; });
   std::vector<SegmentFileName> complete_swaps;
   for (const SegmentFileName& name : temporary) {
     MOLDAU_ASSERT(name.stage != FileStage::live);
+    if (log_.options.lost_journal != nullptr && name.base_offset >= Offset(min_journal_token)) {
+      has_lost_journal_ = true;
+      if (log_.options.lost_journal->keep_token(path(name))) continue;
+    }
     if (name.stage == FileStage::swap && name.base_offset < min_cleaned_offset)
       complete_swaps.push_back(name);
     else
