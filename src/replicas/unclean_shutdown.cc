@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include "base/log.h"
@@ -105,7 +106,11 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
     if (!unheard.empty())
       log_warning("{}-{}: cannot compare the log with nodes {} after a power loss; continuing at offset {}",
                   partition_->topic(), partition_->index(), unheard, log.log_end_offset());
-    if (log.log_end_offset() < log.corruption().lost_tail_end && !log.corruption().is_corrupt())
+    // The others may have lost their journals too, unless one is still fit to lead.
+    const auto is_fit_to_lead = std::bind_front(&LogComparison::is_electable, this);
+    const bool may_lack_records = log.log_end_offset() < log.corruption().lost_tail_end ||
+                                  (is_candidate() && std::ranges::none_of(compared_brokers_, is_fit_to_lead));
+    if (may_lack_records && !log.corruption().is_corrupt())
       shard_->replicas.directories->report_loss(log, partition_->has_group_commit());
     storage::LogIntegrity::accept_lost_tail(log);
   }
@@ -113,9 +118,7 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
   [[nodiscard]] bool should_keep_waiting(int64_t waited_us) const {
     if (has_lost_tail())
       return is_leaderless() && waited_us < any_replica_timeout_us && !log_->is_offline() && !partition_->lacks_space();
-    const auto is_eligible = [this](int32_t broker) {
-      return registration()->is_eligible(broker) && !registration()->is_lost(broker);
-    };
+    const auto is_eligible = std::bind_front(&LogComparison::is_electable, this);
     if (std::ranges::none_of(brokers_to_query(), is_eligible) || registration()->is_lost(self())) return false;
     if (waited_us < (compared_brokers_.empty() ? any_replica_timeout_us : eligible_replica_timeout_us)) return true;
     if (!log_->corruption().is_corrupt())
@@ -147,12 +150,15 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
     if (!outcome) partition_->on_append_error(outcome.error());
     if (!outcome) co_return outcome.error().code != ErrorCode::network_exception;
     compared_brokers_.insert(broker);
-    const metadata::Partition* state = registration();
-    is_complete_ = state == nullptr || (state->is_eligible(broker) && !state->is_lost(broker));
+    is_complete_ = registration() == nullptr || is_electable(broker);
     co_return true;
   }
 
   [[nodiscard]] int32_t self() const { return shard_->replicas.config.node_id.value(); }
+
+  [[nodiscard]] bool is_electable(int32_t broker) const {
+    return registration()->is_eligible(broker) && !registration()->is_lost(broker);
+  }
 
   [[nodiscard]] bool is_hosted() const {
     return shard_->find(partition_->topic_id(), partition_->index()) == partition_.get();

@@ -83,7 +83,7 @@ void append_seal_entry(std::string& payload, const SealEntry& entry) {
                    summary->size_bytes, summary->written_ms, summary->oldest_timestamp_ms,
                    summary->oldest_segment_bytes, summary->segment_count, summary->first_epoch.value(),
                    summary->dirty_permille, int{summary->is_plain});
-  payload.append(text.data(), text.size()) += '\n';
+  payload.append(text.data(), text.size()) += log.corruption.has_lost_journal ? " 1\n" : "\n";
 }
 
 static LogSummary read_log_summary(TokenReader& tokens) {
@@ -152,6 +152,7 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
     corruption.is_suspected = tokens.number_or(0) != 0;
     corruption.lost_tail_end = Offset(tokens.number_or(no_offset.value()));
     if (tokens.number_or(0) != 0) entry.summary = std::make_shared<const LogSummary>(read_log_summary(tokens));
+    corruption.has_lost_journal = tokens.number_or(0) != 0;
     seal.entries.push_back(std::move(entry));
   }
   if (tokens.failed()) return std::nullopt;

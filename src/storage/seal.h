@@ -70,6 +70,7 @@ struct LogCorruption {
   // Set if a power loss may have taken records from the end of the log, which is not corruption: the high watermark
   // that the log is known to have reached.
   Offset lost_tail_end = no_offset;
+  bool has_lost_journal = false;  // the lost tail may go on beyond that offset, with acknowledged records
 
   [[nodiscard]] bool needs_truncation() const { return truncation_offset != no_offset; }
   [[nodiscard]] bool is_corrupt() const { return needs_truncation() || is_incomplete; }

@@ -178,5 +178,27 @@ TEST(DurableTopic, a_crash_during_startup_does_not_hide_a_lost_journal) {
   EXPECT_EQ(world.brokers_that_report_a_loss(), std::vector{host});
 }
 
+// The first startup seals every log as one that may have lost its tail, which is only a precaution.
+TEST(DurableTopic, two_power_losses_in_a_row_are_no_loss) {
+  DurableTopicWorld world;
+  world.produce_durably(1);
+  world.lose_power();
+  world.lose_power();
+  EXPECT_THAT(world.brokers_that_report_a_loss(), testing::IsEmpty());
+}
+
+// No seal knows of the records yet, so nothing proves a loss.
+TEST(DurableTopic, lost_journals_are_reported_unless_an_eligible_replica_has_kept_its_own) {
+  for (const auto& [is_node_durable, lost_count] : {std::pair(true, 1), {true, 3}, {false, 3}}) {
+    SCOPED_TRACE(fmt::format("{} {}", is_node_durable, lost_count));
+    DurableTopicWorld world(fmt::format("moldau.durable.acks={}\nmin.insync.replicas=2\n", is_node_durable));
+    world.produce_durably(3);
+    world.lose_power([left = lost_count](Disk& disk) mutable {
+      if (left-- > 0) remove_journal(disk);
+    });
+    EXPECT_EQ(world.brokers_that_report_a_loss().empty(), lost_count == 1);
+  }
+}
+
 }  // namespace
 }  // namespace moldau::server

@@ -284,14 +284,16 @@ task<> LogIntegrity::dismiss_suspicion(Log& log) {
 std::string LogIntegrity::describe_loss(const Log& log, bool is_durable) {
   const LogCorruption& found = log.corruption();
   if (!found.is_incomplete && !(found.needs_truncation() && !found.is_suspected && !log.has_corruption()) &&
-      !(found.has_lost_tail() && is_durable))
+      !found.has_lost_journal && !(is_durable && log.log_end_.offset < found.lost_tail_end))
     return {};
-  return fmt::format("{}-{} continues at offset {}: {}", log.topic(), log.partition(), log.log_end_.offset,
-                     log.corruption_reason().empty() ? "a power loss has taken its tail" : log.corruption_reason());
+  return fmt::format(
+      "{}-{} continues at offset {}: {}", log.topic(), log.partition(), log.log_end_.offset,
+      log.corruption_reason().empty() ? "later records may be missing since a power loss" : log.corruption_reason());
 }
 
 void LogIntegrity::accept_lost_tail(Log& log) {
   const Offset committed_end = std::exchange(log.state_.corruption.lost_tail_end, no_offset);
+  log.state_.corruption.has_lost_journal = false;
   if (committed_end == no_offset) return;
   // Not the last stable offset: the high watermark is still behind, so that also counts transactions that have ended.
   Offset first_open(INT64_MAX);

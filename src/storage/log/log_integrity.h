@@ -39,7 +39,7 @@ class LogIntegrity {
   // Call when the replica has caught up with a leader or won an unclean leader election.
   static void mark_complete(Log& log) {
     log.state_.corruption.lost_tail_end = no_offset;
-    log.state_.corruption.is_incomplete = false;
+    log.state_.corruption.has_lost_journal = log.state_.corruption.is_incomplete = false;
   }
   // Clears the corruption state, accepting the data loss. Call when there is no other replica to repair from.
   static void accept_data_loss(Log& log) {

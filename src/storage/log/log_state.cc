@@ -125,6 +125,7 @@ void LogState::record_corruption(LogCorruption found, std::string reason) {
   }
   corruption.is_incomplete = corruption.is_incomplete || found.is_incomplete;
   corruption.lost_tail_end = std::max(corruption.lost_tail_end, found.lost_tail_end);
+  corruption.has_lost_journal = corruption.has_lost_journal || found.has_lost_journal;
   if (reason != corruption_reason) {
     if (found.is_suspected || (found.has_lost_tail() && !found.is_corrupt()))
       log_warning("{}: {}", directory(), reason);

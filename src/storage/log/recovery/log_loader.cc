@@ -37,7 +37,8 @@ Verdict LogLoader::judge(const Evidence& evidence, Offset offset, const std::str
   if (verdict == Verdict::truncate)
     log_warning("{}: {}; truncating", log_.directory(), message);
   else if (verdict == Verdict::lost_tail)
-    log_.record_corruption({.lost_tail_end = offset}, std::move(message));
+    log_.record_corruption({.lost_tail_end = offset, .has_lost_journal = evidence.finding == Finding::lost_journal},
+                           std::move(message));
   else if (verdict != Verdict::keep)
     report_corruption(
         std::move(message),

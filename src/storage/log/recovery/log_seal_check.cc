@@ -234,6 +234,7 @@ void LogLoader::check_log_end_offset(Offset end, Shutdown shutdown) {
   if (seal.corruption.is_corrupt())
     report_corruption("corruption detected before the restart has not been repaired yet", seal.corruption);
   log_.corruption.lost_tail_end = seal.corruption.lost_tail_end;
+  log_.corruption.has_lost_journal = seal.corruption.has_lost_journal;
   const LeaderEpoch epoch = log_.epochs.epoch_of(std::min(end, seal.high_watermark) - 1).value_or(no_leader_epoch);
   // A newer epoch means that an unclean leader election has replaced the committed records.
   const bool is_replaced = seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch;
