@@ -286,11 +286,20 @@ task<void> DirectorySet::remove_stale_run_files() {
 
 task<storage::log_result<>> DirectorySet::begin_run(int64_t previous_epoch, int64_t current_epoch,
                                                     bool trust_manifests) {
+  // An operator may have moved a log between the disks after the crash.
+  const storage::FindMovedLog find_log = [this](std::string_view name) {
+    for (const LogDir* directory : online_directories())
+      if (std::ranges::binary_search(directory->files->discovered_partitions(), name, std::less<>(),
+                                     &storage::DiscoveredPartition::name))
+        return fmt::format("{}/{}", directory->path(), name);
+    return std::string();
+  };
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    const auto begun = (co_await startup_step(directory->path(), directory->files->begin_run(
-                                                                     previous_epoch, current_epoch, trust_manifests)))
-                           .value_or(fail(directory->files->health()->offline_error()));
+    const auto begun =
+        (co_await startup_step(directory->path(),
+                               directory->files->begin_run(previous_epoch, current_epoch, trust_manifests, find_log)))
+            .value_or(fail(directory->files->health()->offline_error()));
     if (begun) continue;
     directory->files->health()->set_offline(begun.error().message);
     if (directory.get() == metadata_directory_ || all_offline()) co_return begun;

@@ -43,7 +43,8 @@ struct DurableTopicWorld {
     cluster.world.run_for(40 * TestCluster::second_us);
     std::vector<int> ids;
     for (const int id : {1, 2, 3})
-      if (testing::Value(cluster.problems(id), testing::Contains(testing::HasSubstr("/moldau.lost")))) ids.push_back(id);
+      if (testing::Value(cluster.problems(id), testing::Contains(testing::HasSubstr("/moldau.lost"))))
+        ids.push_back(id);
     return ids;
   }
 
@@ -198,6 +199,19 @@ TEST(DurableTopic, lost_journals_are_reported_unless_an_eligible_replica_has_kep
     });
     EXPECT_EQ(world.brokers_that_report_a_loss().empty(), lost_count == 1);
   }
+}
+
+TEST(DurableTopic, a_log_that_was_moved_to_another_disk_after_a_power_loss_is_replayed) {
+  DurableTopicWorld world("log.dirs=/a,/b\n");
+  world.produce_durably(1);
+  int moved_count = 0;
+  world.lose_power([&](Disk& disk) {
+    const auto [from, to] = has_journal_token(disk, "/a") ? std::pair("/a", "/b") : std::pair("/b", "/a");
+    moved_count += disk.rename(fmt::format("{}/orders-0", from), fmt::format("{}/orders-0", to)) == 0;
+  });
+  EXPECT_EQ(moved_count, 1);
+  world.cluster.run_client(
+      [&](Cluster& client) -> task<void> { EXPECT_EQ(co_await read_all(client, 20), world.sent.acknowledged); });
 }
 
 }  // namespace

@@ -356,8 +356,8 @@ task<log_result<>> LogDirectory::remove_stale_run_file() {
   co_return log_result<>{};
 }
 
-task<log_result<>> LogDirectory::replay() {
-  auto replayed = co_await replay_journal(environment_.files(), path());
+task<log_result<>> LogDirectory::replay(FindMovedLog find_moved) {
+  auto replayed = co_await replay_journal(environment_.files(), path(), std::move(find_moved));
   if (!replayed && replayed.error().is_disk_full())
     replayed.error().message +=
         ". The journal holds records that must be written there: free up space and restart the node";
@@ -372,11 +372,12 @@ task<log_result<>> LogDirectory::replay() {
   co_return log_result<>{};
 }
 
-task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests) {
+task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests,
+                                           FindMovedLog find_moved) {
   broker_epoch_ = current_epoch;
   crashed_without_reboot_ = crashed_without_reboot(previous_epoch);
   co_await prepare_run_file();
-  MOLDAU_CO_CHECK(co_await replay());
+  MOLDAU_CO_CHECK(co_await replay(std::move(find_moved)));
   MOLDAU_CO_CHECK(co_await renew_seal(previous_epoch));
   load_ledger();
   if (trust_manifests && seal_state_ == SealState::none) seal_state_ = SealState::corrupt;

@@ -71,7 +71,8 @@ class LogDirectory {
   // broker's epoch in the cluster metadata before startup (-1 if none), which identifies the directory's last writer.
   // `current_epoch` is the broker epoch of this run. `trust_manifests` means that no other program has written to this
   // directory, so a missing or stale seal is treated as corrupt.
-  runtime::task<log_result<>> begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests = false);
+  runtime::task<log_result<>> begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests = false,
+                                        FindMovedLog find_moved = {});
   // Call once all logs are opened and recovered. Writes the run file, from which the next startup determines how this
   // run ended.
   runtime::task<log_result<>> mark_running();
@@ -160,7 +161,7 @@ class LogDirectory {
   runtime::task<log_result<>> read_clean_shutdown_marker();
   runtime::task<log_result<>> read_seal();
   runtime::task<log_result<>> renew_seal(int64_t previous_epoch);
-  runtime::task<log_result<>> replay();
+  runtime::task<log_result<>> replay(FindMovedLog find_moved);
   void load_ledger();
   [[nodiscard]] bool is_due(size_t file) const;
   runtime::task<log_result<>> write_seal_changes(bool is_final, bool may_prune);

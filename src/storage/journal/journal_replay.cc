@@ -38,8 +38,11 @@ task<log_result<std::optional<Header>>> read_journal_header(runtime::File& file)
 
 class JournalReplayer {
  public:
-  JournalReplayer(runtime::FileSystem& files, std::string log_dir, FilePtr journal)
-      : open_files_(files, replay_open_files), log_dir_(std::move(log_dir)), journal_(std::move(journal)) {}
+  JournalReplayer(runtime::FileSystem& files, std::string log_dir, FindMovedLog find_moved, FilePtr journal)
+      : open_files_(files, replay_open_files),
+        log_dir_(std::move(log_dir)),
+        find_moved_(std::move(find_moved)),
+        journal_(std::move(journal)) {}
 
   task<log_result<JournalReplay>> run() {
     MOLDAU_CO_TRY(const std::optional<Header> header, co_await read_journal_header(*journal_));
@@ -107,36 +110,42 @@ class JournalReplayer {
 
   task<log_result<>> replay_entries(ByteView payload) {
     while (const std::optional<JournalEntry> entry = journal_format::take_entry(payload)) {
-      MOLDAU_CO_TRY(const bool applies, co_await has_token(*entry));
-      if (!applies) continue;
+      MOLDAU_CO_TRY(const std::string_view directory, co_await directory_of(*entry));
+      if (directory.empty()) continue;
       outcome_.end_offsets[std::string(entry->log_name)] = entry->end_offset;
-      MOLDAU_CO_CHECK(co_await write(*entry));
+      MOLDAU_CO_CHECK(co_await write(directory, *entry));
     }
     co_return log_result<>{};
   }
 
-  [[nodiscard]] std::string directory_of(const JournalEntry& entry) const {
-    return fmt::format("{}/{}", log_dir_, entry.log_name);
-  }
-
-  task<log_result<bool>> has_token(JournalEntry entry) {
+  // Returns the partition directory that has the entry's token, or empty.
+  task<log_result<std::string_view>> directory_of(JournalEntry entry) {
     if (entry.token < min_journal_token || entry.base_offset < Offset(0) || entry.log_name.contains('/') ||
         !parse_partition_directory(entry.log_name))
-      co_return false;
-    const auto [known, is_new] = tokens_.try_emplace({entry.token, std::string(entry.log_name)}, false);
-    if (!is_new) co_return known->second;
-    const auto status = co_await open_files_.files().status(journal_token_path(directory_of(entry), entry.token));
+      co_return std::string_view();
+    const auto [known, is_new] = directories_.try_emplace({entry.token, std::string(entry.log_name)});
+    std::string& directory = known->second;
+    if (!is_new) co_return std::string_view(directory);
+    directory = fmt::format("{}/{}", log_dir_, entry.log_name);
+    auto status = co_await open_files_.files().status(journal_token_path(directory, entry.token));
     if (!status && status.error().error_number != ENOENT) co_return fail(Error(status.error()));
-    if (!status) ++outcome_.skipped_logs;
-    co_return known->second = status.has_value();
+    if (!status && find_moved_) {
+      directory = find_moved_(entry.log_name);
+      if (!directory.empty()) status = co_await open_files_.files().status(journal_token_path(directory, entry.token));
+    }
+    if (!status) {
+      ++outcome_.skipped_logs;
+      directory.clear();
+    }
+    co_return std::string_view(directory);
   }
 
   // Also writes bytes that the file seems to have: after a failed flush, they may be only in the page cache.
-  task<log_result<>> write(JournalEntry entry) {
+  task<log_result<>> write(std::string_view directory, JournalEntry entry) {
     const auto [found, is_new] = segments_.try_emplace({entry.token, entry.base_offset}, open_files_);
     Target& segment = found->second;
     if (is_new) {
-      segment.path = file_path(directory_of(entry), entry.base_offset, FileKind::log);
+      segment.path = file_path(directory, entry.base_offset, FileKind::log);
       const auto status = co_await open_files_.files().status(segment.path);
       if (!status && status.error().error_number != ENOENT) co_return fail(Error(status.error()));
       if (status) segment.size_bytes = status->size_bytes;
@@ -159,24 +168,26 @@ class JournalReplayer {
 
   OpenFiles open_files_;
   std::string log_dir_;
+  FindMovedLog find_moved_;
   FilePtr journal_;
   Header header_;
   Bytes buffer_;
   uint64_t buffer_position_ = 0;
-  std::map<std::pair<int64_t, std::string>, bool> tokens_;  // whether the file exists
-  std::map<std::pair<int64_t, Offset>, Target> segments_;   // by token and base offset
+  std::map<std::pair<int64_t, std::string>, std::string> directories_;  // by token and name
+  std::map<std::pair<int64_t, Offset>, Target> segments_;               // by token and base offset
   JournalReplay outcome_;
 };
 
 }  // namespace
 
-task<log_result<JournalReplay>> replay_journal(runtime::FileSystem& files, std::string log_dir) {
+task<log_result<JournalReplay>> replay_journal(runtime::FileSystem& files, std::string log_dir,
+                                               FindMovedLog find_moved) {
   const std::string path = fmt::format("{}/{}", log_dir, journal_file);
   (void)co_await files.remove(path + ".tmp");
   const auto file = co_await files.open(path, runtime::OpenMode::read_write);
   if (!file && file.error().error_number == ENOENT) co_return JournalReplay{};
   if (!file) co_return fail(Error(file.error()));
-  JournalReplayer replayer(files, log_dir, *file);
+  JournalReplayer replayer(files, log_dir, std::move(find_moved), *file);
   MOLDAU_CO_TRY(JournalReplay replay, co_await replayer.run());
   replay.is_complete = replay.damage.empty();
   if (replay.is_complete) {

@@ -2,6 +2,7 @@
 // node and `moldau log replay` do the same. See docs/internals/journal.md.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -22,11 +23,15 @@ struct JournalReplay {
   std::string damage;       // why a journal could not be replayed completely
 };
 
+// Returns the path of a partition directory with this name in any log directory of the node, or empty.
+using FindMovedLog = std::function<std::string(std::string_view name)>;
+
 // Writes the entries to their segments, flushes those, and then empties the journal. After damage, it renames the file
 // to `moldau.journal.damaged` instead, so that a later replay is not complete either. It can be repeated after an error
 // or a crash. The caller must hold the directory's lock, and no log may be open. Fails with unsupported_version if a
 // newer release wrote the journal.
-runtime::task<log_result<JournalReplay>> replay_journal(runtime::FileSystem& files, std::string log_dir);
+runtime::task<log_result<JournalReplay>> replay_journal(runtime::FileSystem& files, std::string log_dir,
+                                                        FindMovedLog find_moved = {});
 
 // Whether the directory has a journal that is not empty.
 runtime::task<bool> needs_replay(runtime::FileSystem& files, std::string log_dir);
