@@ -92,6 +92,10 @@ ExitCode fail_with_storage_error(const Context& context, const storage::Error& e
     print_error(context, error.message, "First run moldau log replay on that directory");
     return ExitCode::failed;
   }
+  if (error.is_disk_full()) {
+    print_error(context, error.message, "Free up space on that disk, and run the command again");
+    return ExitCode::failed;
+  }
   const bool is_usage_error = error.code == protocol::ErrorCode::invalid_request;
   print_error(context, error.message,
               is_usage_error

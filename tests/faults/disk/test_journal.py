@@ -116,6 +116,18 @@ def test_replay_prepares_the_directory_for_kafka(world):
 
 
 @pytest.mark.moldau_only("the journal")
+def test_replay_on_a_full_disk_can_be_repeated(world):
+    with Journaled(world, "full") as node:
+        node.lose_power()
+        node.volume.fill()
+        check("Free up space" in log_command("replay", node.data).stderr, "the advice does not fit a full disk")
+        node.volume.free_up_space()
+        equal(log_command("replay", node.data).returncode, 0, "the exit code of the second replay")
+        node.node.start()
+        node.expect_all_records()
+
+
+@pytest.mark.moldau_only("the journal")
 def test_nothing_is_replayed_over_what_kafka_wrote(world):
     with Journaled(world, "foreign") as node:
         node.lose_power()
