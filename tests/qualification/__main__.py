@@ -24,7 +24,7 @@ def next_seed(row):
 
 def main():
     parser = argparse.ArgumentParser(prog="./dev qualify", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-                                     epilog="stages:\n" + "\n".join(f"  {name:18}{stage.summary}" for name, stage in STAGES.items()))
+                                     epilog="stages:\n" + "\n".join(f"  {name:20}{stage.summary}" for name, stage in STAGES.items()))
     parser.add_argument("stages", nargs="*", metavar="STAGE", help="a stage; NAME also stands for NAME-1, NAME-2, ...")
     parser.add_argument("--seed", type=int, help="repeat a row of the ledger (default: the seed that failed last time, or else a new one)")
     parser.add_argument("--status", action="store_true", help="only show each stage's last result; exits with 0 if all are green on this commit")
@@ -39,7 +39,7 @@ def main():
                if name not in latest or (latest[name].commit, latest[name].result) != (commit, "green") or commit.endswith("-modified")]
     if options.status:
         for name in names or STAGES:
-            print(f"{name:18}{describe(latest[name]) if name in latest else 'never run'}")
+            print(f"{name:20}{describe(latest[name]) if name in latest else 'never run'}")
         print(f"Stages that are not green on {commit}: {len(pending)}")
         return bool(pending)
 
