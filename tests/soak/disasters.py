@@ -137,6 +137,7 @@ def disaster(function):
         kill_all(soak.site)
         restore_cluster(soak, time_of_point)
         check_exact(soak, check_kept(soak, logs))
+        finish_counting(soak)  # or the doctor rightly warns of the job's lag
     DISASTERS[function.__name__] = with_restore
     return with_restore
 

@@ -228,7 +228,7 @@ class Soak:
             ends_with_blackout, postponed = False, []
         self.judge_history()
         with contextlib.suppress(Stuck):
-            for event in postponed and [disasters.open_accounts, *postponed, disasters.finish_counting]:
+            for event in postponed and [disasters.open_accounts, *postponed]:
                 self.perform(event)
             if ends_with_blackout:
                 self.perform(events.blackout)
