@@ -98,6 +98,13 @@ struct HungDiskWithoutSleep : HungDisk {
   HungDiskWithoutSleep() : HungDisk("moldau.partition.sleep.ms=-1\n") {}
 };
 
+// A log that sleeps on the hung disk is refused before any work reaches the disk, so open logs are another case.
+struct HungDiskWithAnySleep : HungDisk, testing::WithParamInterface<bool> {
+  HungDiskWithAnySleep() : HungDisk(GetParam() ? "" : "moldau.partition.sleep.ms=-1\n") {}
+};
+INSTANTIATE_TEST_SUITE_P(Logs, HungDiskWithAnySleep, testing::Bool(),
+                         [](const auto& test) { return test.param ? "asleep" : "awake"; });
+
 TEST_F(HungDisk, new_sleeping_replicas_go_to_the_other_disk) {
   hang();
   cluster.world.run_for(70 * second_us);  // until the node has noticed
@@ -148,7 +155,7 @@ TEST_F(HungDisk, a_topic_is_deleted_and_created_again) {
   expect_writable("other", 2);
 }
 
-TEST_F(HungDisk, a_replica_leaves_and_returns) {
+TEST_P(HungDiskWithAnySleep, a_replica_leaves_and_returns) {
   assign("other", {2});
   assign("other", {2, 1});
   ASSERT_TRUE(has_files("/b/other-0/"));
@@ -166,7 +173,7 @@ TEST_F(HungDisk, a_replica_leaves_and_returns) {
   EXPECT_THAT(cluster.problems(1), testing::IsEmpty());
 }
 
-TEST_F(HungDisk, a_topic_is_deleted_while_it_moves_there) {
+TEST_P(HungDiskWithAnySleep, a_topic_is_deleted_while_it_moves_there) {
   cluster.run_client([](Cluster& client) -> task<void> {
     co_await create_on_broker_1(client, "moving", "/a");
     EXPECT_TRUE(co_await write(client, "moving"));
@@ -248,7 +255,7 @@ TEST_F(HungDisk, a_follower_truncates_while_it_moves_there) {
 }
 
 // With a cold cache, the scrubbers of both shards reach the hung disk first. Otherwise the repairs do.
-TEST_F(HungDisk, logs_on_the_other_disk_are_scrubbed_and_repaired) {
+TEST_P(HungDiskWithAnySleep, logs_on_the_other_disk_are_scrubbed_and_repaired) {
   const std::vector<std::string> others{"other", "other1", "other2", "other3"};
   cluster.run_client([&](Cluster& client) -> task<void> {
     for (const std::string& name : others | std::views::drop(1)) co_await create_on_broker_1(client, name, "/b");
@@ -274,7 +281,7 @@ TEST_F(HungDisk, logs_on_the_other_disk_are_scrubbed_and_repaired) {
   }
 }
 
-TEST_F(HungDisk, logs_on_the_other_disk_are_compacted) {
+TEST_P(HungDiskWithAnySleep, logs_on_the_other_disk_are_compacted) {
   const auto dirty = [this](const std::string& name) {
     cluster.run_client([&](Cluster& client) -> task<void> {
       EXPECT_TRUE(co_await client::alter_topic_configs(client, name,
@@ -290,7 +297,7 @@ TEST_F(HungDisk, logs_on_the_other_disk_are_compacted) {
   cluster.run_client([](Cluster& client) -> task<void> { EXPECT_EQ((co_await read_all(client, 6)).size(), 2U); });
 }
 
-TEST_F(HungDisk, a_request_that_has_reached_it_does_not_hold_up_its_connection) {
+TEST_P(HungDiskWithAnySleep, a_request_that_has_reached_it_does_not_hold_up_its_connection) {
   hang();
   cluster.run_client([this](Cluster& client) -> task<void> {
     runtime::Scope stuck;
@@ -381,7 +388,7 @@ TEST_F(HungDisk, a_startup_outlasts_a_short_hang) {
   expect_writable("other");
 }
 
-TEST_F(HungDisk, the_node_stops_and_keeps_the_records_of_its_other_disk) {
+TEST_P(HungDiskWithAnySleep, the_node_stops_and_keeps_the_records_of_its_other_disk) {
   ProduceResults sent;
   cluster.run_client([&](Cluster& client) { return produce(client, 0, 10, sent); });
   cluster.kill(1);
