@@ -38,7 +38,7 @@ class TestCluster {
       : world(seed),
         bucket(world, seed),
         tiering_(std::move(tiering)),
-        properties_(std::move(properties)),
+        properties_(small_journal + std::move(properties)),
         controllers_(controllers) {
     if (controllers == Controllers::dedicated) {
       controller_ = std::make_unique<Member>(Member{&world.add_node(host_of(controller_id))});
@@ -118,6 +118,8 @@ class TestCluster {
   tls::Settings::Map client_tls;    // client TLS settings; empty for plaintext
 
  private:
+  static constexpr const char* small_journal = "moldau.journal.bytes=131072\n";  // a simulated disk is in memory
+
   struct Member {
     Machine* machine;
     std::shared_ptr<bool> stop_requested;
@@ -156,9 +158,7 @@ class TestCluster {
   }
 
   void boot(Member& member, const std::string& properties) {
-    const bool has_journal = properties.contains("moldau.durable.acks");  // which takes memory on a simulated disk
-    const std::string file = (has_journal ? "moldau.journal.bytes=131072\n" : "") + properties;
-    auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = file});
+    auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = properties});
     MOLDAU_ASSERT_MSG(loaded.has_value(), "the test's configuration is not valid");
     const auto config = std::make_shared<metadata::LoadedConfig>(std::move(*loaded));
     member.stop_requested = std::make_shared<bool>(false);

@@ -11,8 +11,7 @@ using runtime::simulated::Disk;
 
 struct DurableTopicWorld {
   explicit DurableTopicWorld(const std::string& properties = {})
-      : cluster(3, 1, "transaction.state.log.num.partitions=2\nmoldau.journal.bytes=131072\n" + properties,
-                TestCluster::Controllers::every_broker) {
+      : cluster(3, 1, "transaction.state.log.num.partitions=2\n" + properties, TestCluster::Controllers::every_broker) {
     for (const int id : {1, 2, 3}) cluster.machine(id).disk.max_preallocation_bytes = 4096;
     EXPECT_TRUE(cluster.run_until_ready());
   }

@@ -213,7 +213,10 @@ class LostCluster : public server::TestCluster {
     EXPECT_TRUE(world.run_until([&] { return !machine(id).is_running(); }, 60 * second_us));
   }
   void lose_all_disks() {
-    for (int id = 1; id <= brokers_; ++id) world.replace_disk(machine(id));
+    for (int id = 1; id <= brokers_; ++id) {
+      world.replace_disk(machine(id));
+      machine(id).disk.max_preallocation_bytes = 4096;  // simulated files are not sparse
+    }
   }
 
   // Starts the restore of node `id` on a machine, which stops when it is done.

@@ -86,7 +86,7 @@ TEST(LostLogs, stale_follower_continues_after_the_backup) {
   const auto written = write_and_back_up(cluster, 70);
   cluster.world.replace_disk(cluster.machine(2));
   cluster.start(3);
-  cluster.world.run_for(6 * second_us);
+  cluster.world.run_for(12 * second_us);  // until the session of broker 2 has expired
   for (const std::string& topic : topics) cluster.elect_unclean(topic);
   expect_continued(cluster, written);
   cluster.start(2);
