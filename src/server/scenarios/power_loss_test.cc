@@ -12,8 +12,9 @@ namespace {
 struct PowerLossWorld {
   static constexpr int64_t second_us = TestCluster::second_us;
 
-  PowerLossWorld(uint64_t seed, bool has_eligible_leader_replicas, TestCluster::Controllers controllers)
-      : cluster(3, seed, "", controllers) {
+  PowerLossWorld(uint64_t seed, bool has_eligible_leader_replicas, TestCluster::Controllers controllers,
+                 const std::string& properties = {})
+      : cluster(3, seed, properties, controllers) {
     for (const int id : {1, 2, 3}) cluster.machine(id).disk.max_preallocation_bytes = 4096;
     EXPECT_TRUE(cluster.run_until_ready());
     cluster.run_client([&](Cluster& client) -> task<void> {
@@ -89,9 +90,11 @@ TEST_P(PowerLoss, the_most_complete_replica_prevails) {
 }
 
 TEST_P(PowerLoss, the_most_complete_replica_prevails_if_only_it_was_compacted) {
-  for (const int compacted : {1, 2, 3}) {
-    SCOPED_TRACE(compacted);
-    PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+  for (const auto& [compacted, may_sleep] :
+       {std::pair(1, true), {2, true}, {3, true}, {1, false}, {2, false}, {3, false}}) {
+    SCOPED_TRACE(fmt::format("{} {}", compacted, may_sleep));
+    PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated,
+                         may_sleep ? "" : "moldau.partition.sleep.ms=-1\n");
     world.cluster.run_client([&](Cluster& client) -> task<void> {
       EXPECT_TRUE(co_await client::alter_broker_configs(client, compacted, {{"log.roll.ms", "100"}}, false));
       co_await produce(client, 100, 5, world.sent, 500);
@@ -104,7 +107,7 @@ TEST_P(PowerLoss, the_most_complete_replica_prevails_if_only_it_was_compacted) {
     world.cut_power(kept);
     for (const int id : {1, 2, 3}) world.cluster.start(id);
     ASSERT_TRUE(world.cluster.run_until_ready());
-    // The replicas were asleep, and notice their loss only when they are read.
+    // Replicas that were asleep notice their loss only when they are read.
     world.cluster.run_client([](Cluster& client) -> task<void> { (void)co_await read_all(client, 1); });
     world.cluster.world.run_for(20 * world.second_us);
     world.cluster.run_client([](Cluster& client) -> task<void> {
