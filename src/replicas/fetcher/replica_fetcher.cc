@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <random>
 
-#include "base/log.h"
 #include "protocol/messages/list_offsets_response.h"
-#include "replicas/peer_connections.h"
 
 namespace moldau::replicas {
 
@@ -17,16 +15,6 @@ using runtime::task;
 
 namespace {
 
-// The connect timeout is short because a leader that was down when the connection attempt started may already be back,
-// and its acks=all producers are then waiting for this follower.
-constexpr int64_t leader_connect_timeout_ms = 2000;
-
-// Returns the leader's broker registration, or null. This shard may have no metadata image yet, because another shard
-// can start following the leader first.
-const metadata::Broker* find_leader(const ReplicaShard& shard, int32_t leader) {
-  return shard.image == nullptr ? nullptr : shard.image->find_broker(leader);
-}
-
 bool is_session_error(ErrorCode error) {
   return error == ErrorCode::fetch_session_id_not_found || error == ErrorCode::invalid_fetch_session_epoch ||
          error == ErrorCode::fetch_session_topic_id_error;
@@ -34,19 +22,23 @@ bool is_session_error(ErrorCode error) {
 
 // Returns a topic's entry in a request, creating it if needed.
 template <class Topics>
-auto& entry_of(Topics& topics, std::map<Uuid, size_t>& indexes, const Uuid& topic_id) {
+auto& entry_of(Topics& topics, std::map<Uuid, size_t>& indexes, const Uuid& topic_id, const FetchEndpoint& endpoint) {
   const auto [entry, is_new] = indexes.emplace(topic_id, topics.size());
-  if (is_new) topics.emplace_back().topic_id = topic_id;
+  if (is_new) {
+    FetchEndpoint::Topic remote = endpoint.remote_topic(topic_id);
+    topics.push_back({.topic = std::move(remote.name), .topic_id = remote.id});
+  }
   return topics[entry->second];
 }
 
 }  // namespace
 
-ReplicaFetcher::ReplicaFetcher(ReplicaShard& shard, int32_t leader) : shard_(shard), leader_(leader) {
+ReplicaFetcher::ReplicaFetcher(ReplicaShard& shard, std::unique_ptr<FetchEndpoint> endpoint)
+    : shard_(shard), endpoint_(std::move(endpoint)) {
   background_.spawn(run());
 }
 
-void ReplicaFetcher::request_exchange(Shard& owner, FollowedPartitions& partitions) {
+void ReplicaFetcher::request_exchange(Shard& owner, FetchedPartitions& partitions) {
   const auto [entry, is_new] =
       shard_entries_.try_emplace(owner.index(), ShardEntry{.owner = &owner, .partitions = &partitions});
   if (is_new)
@@ -70,6 +62,7 @@ task<void> ReplicaFetcher::stop() {
 task<void> ReplicaFetcher::run() {
   while (!background_.is_stopping()) {
     co_await exchange();
+    if (paused_until_us_ > Shard::current().now_us()) (void)co_await background_.sleep_until(paused_until_us_);
     if (background_.is_stopping()) break;
     if (wrong_peer_detector_.should_reconnect()) {
       disconnect({.message = "the node at its address keeps responding that it is not the leader"});
@@ -117,7 +110,9 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
   expect_response();
   may_interrupt_ = !is_exchange_requested() && !has_backlog();
   if (may_interrupt_) request.max_wait_ms = config.fetch_wait_max_ms;
-  auto response = co_await connection_->call<FetchResponse>(std::move(request), config.fetch_wait_max_ms);
+  const int64_t sent_us = Shard::current().now_us();
+  auto response = co_await connection_->call<FetchResponse>(std::move(request), config.fetch_wait_max_ms,
+                                                            endpoint_->limits().max_version);
   may_interrupt_ = false;
   if (background_.is_stopping()) co_return;
   if (!response) {
@@ -131,6 +126,7 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
     if (!is_session_error(error)) co_await wait_for_work(config.fetch_backoff_ms);
     co_return;
   }
+  paused_until_us_ = endpoint_->on_response(response->frame.size(), Shard::current().now_us() - sent_us);
   response_ = std::move(*response);
   dispatch_response(response_->message);
 }
@@ -140,7 +136,8 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
 // simply responds to both requests in order.
 task<void> ReplicaFetcher::interrupt_delayed_fetch() {
   const auto connection = connection_;
-  (void)co_await connection->call<FetchResponse>(empty_request(), shard_.replicas.config.replication.fetch_wait_max_ms);
+  (void)co_await connection->call<FetchResponse>(endpoint_->empty_request(),
+                                                 shard_.replicas.config.replication.fetch_wait_max_ms);
 }
 
 task<void> ReplicaFetcher::wait_for_work(int64_t timeout_ms) {
@@ -166,13 +163,12 @@ size_t ReplicaFetcher::sum_over_shards(size_t FetchExchange::* count) const {
 // --- the connection ---
 
 bool ReplicaFetcher::awaits_response() const {
-  const metadata::Broker* broker = find_leader(shard_, leader_);
-  return pending_response_ && broker != nullptr && broker->epoch == pending_response_->broker_epoch;
+  return pending_response_ && endpoint_->broker_epoch() == pending_response_->broker_epoch;
 }
 
 void ReplicaFetcher::expect_response() {
-  const metadata::Broker* broker = find_leader(shard_, leader_);
-  if (broker != nullptr && !awaits_response()) pending_response_ = {Shard::current().now_ms(), broker->epoch};
+  const std::optional<int64_t> epoch = endpoint_->broker_epoch();
+  if (epoch && !awaits_response()) pending_response_ = {Shard::current().now_ms(), *epoch};
 }
 
 int64_t ReplicaFetcher::unresponsive_ms() const {
@@ -188,14 +184,10 @@ task<void> ReplicaFetcher::connect() {
     co_return co_await wait_for_work(INT32_MAX);
   }
   expect_response();
-  const metadata::NodeConfig& config = shard_.replicas.config;
-  Peers peers = Peers::of(shard_.replicas, config.replication.socket_timeout_ms);
-  peers.options.client_id = fmt::format("broker-{}-fetcher-{}", config.node_id, shard_.shard.index());  // as in Kafka
-  peers.options.connect_timeout_ms = leader_connect_timeout_ms;
-  const auto opened = co_await peers.open(background_, leader_);
+  const auto opened = co_await endpoint_->connect(background_);
   if (!opened) {
     disconnect(opened.error());
-    co_return co_await wait_for_work(config.replication.fetch_backoff_ms / 4);
+    co_return co_await wait_for_work(shard_.replicas.config.replication.fetch_backoff_ms / 4);
   }
   connection_ = *opened;
   wrong_peer_detector_ = {};
@@ -207,42 +199,35 @@ void ReplicaFetcher::disconnect(const client::Error& error) {
   if (connection_ != nullptr) std::exchange(connection_, nullptr)->close();
   session_epoch_ = 0;
   wrong_peer_detector_ = {};
-  const size_t count = sum_over_shards(&FetchExchange::followed_count);
-  if (std::exchange(last_error_, error.message) != error.message && !background_.is_stopping() && count > 0)
-    log_warning("cannot replicate {} partitions from broker {}; retrying: {}", count, leader_, error.message);
+  const bool is_repeated = std::exchange(last_error_, error.message) == error.message;
+  if (!background_.is_stopping())
+    endpoint_->on_error(error, is_repeated, sum_over_shards(&FetchExchange::followed_count));
 }
 
 // --- requests and responses ---
 
-FetchRequest ReplicaFetcher::empty_request() const {
-  FetchRequest request;
-  request.replica_id = shard_.replicas.config.node_id.value();
-  request.replica_state.replica_id = request.replica_id;
-  request.replica_state.replica_epoch = shard_.replicas.broker_epoch;
-  return request;
-}
-
 FetchRequest ReplicaFetcher::next_request() const {
-  const metadata::ReplicationConfig& config = shard_.replicas.config.replication;
-  FetchRequest request = empty_request();
-  request.min_bytes = config.fetch_min_bytes;
-  request.max_bytes = config.fetch_response_max_bytes;
+  const FetchEndpoint::Limits limits = endpoint_->limits();
+  FetchRequest request = endpoint_->empty_request();
+  request.min_bytes = limits.min_bytes;
+  request.max_bytes = limits.max_bytes;
   request.session_id = session_id_;
   request.session_epoch = session_epoch_;
   std::map<Uuid, size_t> topics;
   std::map<Uuid, size_t> forgotten_topics;
   for (const auto& [index, shard_entry] : shard_entries_) {
     for (const auto& [key, position] : shard_entry.exchange.positions) {
-      auto& partition_request = entry_of(request.topics, topics, key.topic_id).partitions.emplace_back();
+      auto& partition_request = entry_of(request.topics, topics, key.topic_id, *endpoint_).partitions.emplace_back();
       partition_request.partition = key.partition;
       partition_request.current_leader_epoch = position.leader_epoch.value();
       partition_request.fetch_offset = position.offset.value();
       partition_request.last_fetched_epoch = position.last_fetched_epoch.value();
       partition_request.log_start_offset = position.log_start.value();
-      partition_request.partition_max_bytes = config.fetch_max_bytes;
+      partition_request.partition_max_bytes = limits.partition_max_bytes;
     }
     for (const PartitionKey& key : shard_entry.exchange.forgotten)
-      entry_of(request.forgotten_topics_data, forgotten_topics, key.topic_id).partitions.push_back(key.partition);
+      entry_of(request.forgotten_topics_data, forgotten_topics, key.topic_id, *endpoint_)
+          .partitions.push_back(key.partition);
   }
   // A fetch session rotates its partitions for fairness, but the leader creates no session if its session cache is
   // full. Shuffle each full fetch, so that a partition with a backlog cannot starve the others.
@@ -259,9 +244,10 @@ void ReplicaFetcher::dispatch_response(const FetchResponse& response) {
   if (sum_over_shards(&FetchExchange::in_session_count) > 0) has_session_ = session_id_ != 0;
   session_epoch_ = session_id_ == 0 ? 0 : session_epoch_ % INT32_MAX + 1;
   for (const auto& topic : response.responses) {
+    const Uuid topic_id = endpoint_->local_topic(topic);
     for (const auto& partition : topic.partitions) {
       wrong_peer_detector_.record(partition.error_code, Shard::current().now_ms());
-      const PartitionKey key{topic.topic_id, partition.partition_index};
+      const PartitionKey key{topic_id, partition.partition_index};
       const auto shard_entry = shard_entries_.find(shard_.replicas.shard_of(key.topic_id, key.partition).shard.index());
       if (shard_entry != shard_entries_.end()) shard_entry->second.exchange.responses.emplace_back(key, &partition);
     }

@@ -1,9 +1,9 @@
-// ReplicaFetcher: fetches from one other broker for the FollowedPartitions of one or more shards.
+// ReplicaFetcher: fetches from one other broker for the FetchedPartitions of one or more shards.
 //
 // It keeps one connection, one fetch session (KIP-227), and one fetch in flight, because a fetch offset acknowledges
 // all earlier records to the leader. The shards apply a response in parallel. Kafka: ReplicaFetcherThread.
 //
-// Owned by ReplicaFetchers, and used on the shard that owns its connection.
+// Owned by ReplicaFetchers or by a mirror, and used on the shard that owns its connection.
 #pragma once
 
 #include <map>
@@ -14,17 +14,18 @@
 #include "client/connection.h"
 #include "client/wrong_peer_detector.h"
 #include "protocol/messages/fetch_request.h"
-#include "replicas/fetcher/followed_partitions.h"
+#include "replicas/fetcher/fetch_endpoint.h"
+#include "replicas/fetcher/fetched_partitions.h"
 
 namespace moldau::replicas {
 
 class ReplicaFetcher {
  public:
-  ReplicaFetcher(ReplicaShard& shard, int32_t leader);
+  ReplicaFetcher(ReplicaShard& shard, std::unique_ptr<FetchEndpoint> endpoint);
 
   // Schedules partitions.exchange() on `owner`, and fetches for these partitions from then on. `partitions` must stay
   // alive until stop() has returned.
-  void request_exchange(runtime::Shard& owner, FollowedPartitions& partitions);
+  void request_exchange(runtime::Shard& owner, FetchedPartitions& partitions);
   [[nodiscard]] runtime::task<void> stop();
   // How long the fetcher has been waiting for a response from the leader's current incarnation, excluding local disk
   // I/O.
@@ -37,7 +38,7 @@ class ReplicaFetcher {
   };
   struct ShardEntry {
     runtime::Shard* owner = nullptr;
-    FollowedPartitions* partitions = nullptr;
+    FetchedPartitions* partitions = nullptr;
     bool needs_exchange = false;
     FetchExchange exchange;
   };
@@ -54,22 +55,22 @@ class ReplicaFetcher {
   [[nodiscard]] bool awaits_response() const;
   void expect_response();
   void disconnect(const client::Error& error);
-  [[nodiscard]] protocol::FetchRequest empty_request() const;
   [[nodiscard]] protocol::FetchRequest next_request() const;
   void dispatch_response(const protocol::FetchResponse& response);
   [[nodiscard]] runtime::task<std::optional<Offset>> list_offset(protocol::ListOffsetsRequest request);
 
   ReplicaShard& shard_;
-  int32_t leader_;
+  std::unique_ptr<FetchEndpoint> endpoint_;
   std::map<int, ShardEntry> shard_entries_;  // keyed by shard index
   std::shared_ptr<client::BrokerConnection> connection_;
   std::optional<client::DecodedResponse<protocol::FetchResponse>> response_;  // kept until all shards have applied it
   std::optional<PendingResponse> pending_response_;
   client::WrongPeerDetector wrong_peer_detector_;
   int32_t session_id_ = 0;
-  int32_t session_epoch_ = 0;  // for the next request; 0 means a full fetch, which starts a new session
-  bool has_session_ = true;    // see FetchExchange
-  std::string last_error_;     // empty while connected
+  int32_t session_epoch_ = 0;    // for the next request; 0 means a full fetch, which starts a new session
+  bool has_session_ = true;      // see FetchExchange
+  int64_t paused_until_us_ = 0;  // see FetchEndpoint::on_response()
+  std::string last_error_;       // empty while connected
   runtime::Signal changed_;
   bool may_interrupt_ = false;  // a fetch is in flight, and may be waiting at the leader
   runtime::Scope background_;

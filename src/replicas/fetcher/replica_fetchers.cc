@@ -24,12 +24,12 @@ ReplicaShard& ReplicaFetchers::fetching_shard(const runtime::Shard& owner, int32
   return replicas_.shards.at(group + groups * (static_cast<size_t>(leader) % (shards / groups)));
 }
 
-void ReplicaFetchers::request_exchange(runtime::Shard& owner, FetcherKey fetcher_key, FollowedPartitions& partitions) {
+void ReplicaFetchers::request_exchange(runtime::Shard& owner, FetcherKey fetcher_key, FetchedPartitions& partitions) {
   ReplicaShard& shard = fetching_shard(owner, fetcher_key.leader);
   shard.shard.post([&shard, &state = shards_.of(shard.shard), &owner, fetcher_key, &partitions] {
     if (state.is_stopped) return;
     auto& fetcher = state.fetchers[fetcher_key];
-    if (!fetcher) fetcher = std::make_unique<ReplicaFetcher>(shard, fetcher_key.leader);
+    if (!fetcher) fetcher = std::make_unique<ReplicaFetcher>(shard, make_leader_endpoint(shard, fetcher_key.leader));
     fetcher->request_exchange(owner, partitions);
   });
 }
@@ -60,7 +60,7 @@ task<void> ReplicaFetchers::became_follower(ReplicaShard& shard, Partition& part
   auto& followed = state.followed[fetcher_key];
   if (!followed)
     followed = std::make_unique<FollowedPartitions>(shard, fetcher_key.leader, fetcher_key.is_durable,
-                                                    [this, &shard, fetcher_key](FollowedPartitions& partitions) {
+                                                    [this, &shard, fetcher_key](FetchedPartitions& partitions) {
                                                       request_exchange(shard.shard, fetcher_key, partitions);
                                                     });
   followed->add(partition);

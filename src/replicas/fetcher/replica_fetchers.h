@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "replicas/component.h"
+#include "replicas/fetcher/followed_partitions.h"
 #include "replicas/fetcher/replica_fetcher.h"
 #include "replicas/replicas.h"
 
@@ -44,7 +45,7 @@ class ReplicaFetchers final : public Component {
   };
   static FollowedPartitions* remove_follower(ShardState& state, const PartitionKey& key);
   [[nodiscard]] ReplicaShard& fetching_shard(const runtime::Shard& owner, int32_t leader) const;
-  void request_exchange(runtime::Shard& owner, FetcherKey fetcher_key, FollowedPartitions& partitions);
+  void request_exchange(runtime::Shard& owner, FetcherKey fetcher_key, FetchedPartitions& partitions);
 
   Replicas& replicas_;
   runtime::PerShard<ShardState> shards_;
