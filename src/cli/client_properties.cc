@@ -13,8 +13,7 @@
 #include "cli/config_providers.h"
 #include "client/make_credentials.h"
 #include "metadata/config/properties.h"
-#include "security/sasl/jaas.h"
-#include "security/tls/context.h"
+#include "metadata/config/security_protocol.h"
 
 namespace moldau::cli {
 
@@ -67,42 +66,17 @@ client_result<ClientProperties> ClientProperties::read(const std::string& file,
     parsed.warnings_.push_back(fmt::format("{}: {}", path, warning.message));
   parsed.values_ = std::move(resolved.values);
   if (const std::string* name = parsed.find("security.protocol")) {
-    const auto protocol = metadata::find_security_protocol(upper_case(*name));
-    if (!protocol)
+    if (!metadata::find_security_protocol(upper_case(*name)))
       return fail(invalid_config_error(fmt::format(
           "{}: security.protocol: {} is not one of PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", path, *name)));
-    parsed.protocol_ = *protocol;
   }
   return parsed;
 }
 
-result<client::Credentials, std::string> ClientProperties::load_credentials() const {
-  const std::string* mechanism = find("sasl.mechanism");
-  const std::string* jaas_config = find("sasl.jaas.config");
-  if (mechanism == nullptr)
-    return fail(
-        std::string("sasl.mechanism: not set; specify the mechanism that the broker expects, such as SCRAM-SHA-512"));
-  if (jaas_config == nullptr)
-    return fail(std::string("sasl.jaas.config: not set; it must provide the username and password"));
-  const auto login = sasl::parse_jaas_config(*jaas_config);
-  if (!login) return fail("sasl.jaas.config: " + login.error());
-  return client::make_credentials(*mechanism, *login, values_);
-}
-
 task<client_result<client::SecurityPtr>> ClientProperties::load_security(runtime::Environment& environment) const {
-  if (protocol_ == metadata::SecurityProtocol::plaintext) co_return client::SecurityPtr();
-  client::Security security;
-  if (uses_tls(protocol_)) {
-    security.tls = std::make_shared<tls::Context>(tls::Side::client);
-    if (const auto loaded = co_await security.tls->load(environment, tls::Settings(values_)); !loaded)
-      co_return fail(invalid_config_error(fmt::format("{}: {}", path_, loaded.error())));
-  }
-  if (uses_sasl(protocol_)) {
-    auto credentials = load_credentials();
-    if (!credentials) co_return fail(invalid_config_error(fmt::format("{}: {}", path_, credentials.error())));
-    security.credentials = std::make_shared<client::Credentials>(std::move(*credentials));
-  }
-  co_return std::make_shared<const client::Security>(std::move(security));
+  auto security = co_await client::load_security(environment, values_);
+  if (!security) co_return fail(invalid_config_error(fmt::format("{}: {}", path_, security.error())));
+  co_return std::move(*security);
 }
 
 }  // namespace moldau::cli

@@ -8,7 +8,6 @@
 #include "client/error.h"
 #include "client/security.h"
 #include "metadata/config/config_map.h"
-#include "metadata/config/security_protocol.h"
 #include "runtime/environment.h"
 
 namespace moldau::cli {
@@ -24,6 +23,7 @@ class ClientProperties {
 
   // Null if the key is not set.
   [[nodiscard]] const std::string* find(std::string_view key) const { return metadata::find_raw_value(values_, key); }
+  [[nodiscard]] const metadata::ConfigMap& values() const { return values_; }
 
   // One warning for each unknown key.
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
@@ -33,12 +33,9 @@ class ClientProperties {
       runtime::Environment& environment) const;
 
  private:
-  [[nodiscard]] result<client::Credentials, std::string> load_credentials() const;
-
   std::string path_;
   metadata::ConfigMap values_;
   std::vector<std::string> warnings_;
-  metadata::SecurityProtocol protocol_ = metadata::SecurityProtocol::plaintext;
 };
 
 // Reads a properties file without resolving its ${provider:...} variables, which may stand for secrets.

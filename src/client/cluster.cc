@@ -167,8 +167,10 @@ task<client_result<BrokerPtr>> Cluster::coordinator(CoordinatorKey key) {
   }
 }
 
-task<client_result<MetadataResponse>> Cluster::metadata(std::optional<std::vector<std::string>> topics) {
+task<client_result<MetadataResponse>> Cluster::metadata(std::optional<std::vector<std::string>> topics,
+                                                        bool with_authorized_operations) {
   MetadataRequest request;
+  request.include_topic_authorized_operations = with_authorized_operations;
   request.allow_auto_topic_creation = false;
   if (topics) {
     request.topics.emplace();
@@ -194,7 +196,7 @@ void Cluster::update_brokers(const MetadataResponse& response) {
   }
 }
 
-static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse::MetadataResponseTopic raw) {
+client_result<TopicMetadata> topic_of(std::string name, MetadataResponse::MetadataResponseTopic raw) {
   // Apache Kafka does not flag Moldau's own internal topics as internal, and no broker flags __remote_log_metadata.
   const bool is_internal =
       raw.is_internal || protocol::is_internal_topic(name) || name == protocol::remote_log_metadata_topic;

@@ -58,6 +58,9 @@ using BrokerPtr = std::shared_ptr<BrokerConnection>;
 // topic once per partition.
 using TopicPtr = std::shared_ptr<const TopicMetadata>;
 
+[[nodiscard]] client_result<TopicMetadata> topic_of(std::string name,
+                                                    protocol::MetadataResponse::MetadataResponseTopic raw);
+
 // A request about more topics would delay the broker's other clients, or exceed its limits.
 inline constexpr size_t topics_per_request = 1'000;
 
@@ -80,7 +83,8 @@ class Cluster {
   // some partitions are leaderless.
   task<client_result<TopicPtr>> topic(std::string name, bool allow_auto_create = false, bool wait_for_leaders = true);
   // Fetches current metadata for the given topics, or for all topics if `topics` is nullopt.
-  task<client_result<protocol::MetadataResponse>> metadata(std::optional<std::vector<std::string>> topics);
+  task<client_result<protocol::MetadataResponse>> metadata(std::optional<std::vector<std::string>> topics,
+                                                           bool with_authorized_operations = false);
   // Current metadata for all topics, sorted by name. Partitions may be leaderless.
   task<client_result<std::vector<TopicMetadata>>> all_topics();
   // Likewise for those of `names` that exist and may be described.

@@ -4,9 +4,11 @@
 
 #include <optional>
 
+#include "base/text.h"
 #include "security/oauth/access_token_retriever.h"
 #include "security/sasl/gssapi.h"
 #include "security/sasl/oauthbearer.h"
+#include "security/tls/context.h"
 
 namespace moldau::client {
 
@@ -80,6 +82,35 @@ result<Credentials, std::string> make_credentials(const std::string& mechanism, 
   if (mechanism == sasl::oauthbearer_mechanism) return make_oauthbearer_credentials(login, settings);
   if (mechanism == sasl::gssapi_mechanism) return make_gssapi_credentials(login, settings);
   return make_credentials(mechanism, login);
+}
+
+static result<Credentials, std::string> load_credentials(const oauth::Settings::Map& properties) {
+  const auto mechanism = properties.find("sasl.mechanism");
+  const auto jaas_config = properties.find("sasl.jaas.config");
+  if (mechanism == properties.end())
+    return fail(
+        std::string("sasl.mechanism: not set; specify the mechanism that the broker expects, such as SCRAM-SHA-512"));
+  if (jaas_config == properties.end())
+    return fail(std::string("sasl.jaas.config: not set; it must provide the username and password"));
+  const auto login = sasl::parse_jaas_config(jaas_config->second);
+  if (!login) return fail("sasl.jaas.config: " + login.error());
+  return make_credentials(mechanism->second, *login, properties);
+}
+
+task<result<SecurityPtr, std::string>> load_security(runtime::Environment& environment,
+                                                     oauth::Settings::Map properties) {
+  const std::string protocol = upper_case(oauth::Settings(properties).get_string_or("security.protocol", "PLAINTEXT"));
+  if (protocol == "PLAINTEXT") co_return SecurityPtr();
+  Security security;
+  if (protocol.ends_with("SSL")) {
+    security.tls = std::make_shared<tls::Context>(tls::Side::client);
+    MOLDAU_CO_CHECK(co_await security.tls->load(environment, tls::Settings(properties)));
+  }
+  if (protocol.starts_with("SASL")) {
+    MOLDAU_CO_TRY(Credentials credentials, load_credentials(properties));
+    security.credentials = std::make_shared<Credentials>(std::move(credentials));
+  }
+  co_return std::make_shared<const Security>(std::move(security));
 }
 
 }  // namespace moldau::client

@@ -1,6 +1,7 @@
 #include "security/tls/load_stores.h"
 
 #include <fmt/format.h>
+#include <openssl/pem.h>
 
 #include "base/text.h"
 #include "security/tls/store.h"
@@ -100,6 +101,37 @@ task<result<Certificates, std::string>> load_truststore(runtime::Environment& en
     co_return fail(
         fmt::format("{}: the truststore contains no trusted certificates", store_location(settings, truststore)));
   co_return *std::move(trusted);
+}
+
+static std::string pem_of(auto write) {
+  const BioPtr text(BIO_new(BIO_s_mem()));
+  write(text.get());
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(text.get(), &data);
+  return {data, static_cast<size_t>(size)};
+}
+
+static std::string pem_of_certificates(const Certificates& certificates) {
+  return pem_of([&](BIO* text) {
+    for (const CertificatePtr& certificate : certificates) PEM_write_bio_X509(text, certificate.get());
+  });
+}
+
+task<result<void, std::string>> inline_stores(runtime::Environment& environment, Settings::Map& configs) {
+  const Settings settings(configs);
+  MOLDAU_CO_TRY(std::optional<Identity> identity, co_await load_identity(environment, settings));
+  MOLDAU_CO_TRY(const Certificates trusted, co_await load_truststore(environment, settings));
+  std::erase_if(configs, [](const auto& config) {
+    return config.first.starts_with("ssl.key") || config.first.starts_with("ssl.trust");
+  });
+  if (!trusted.empty()) configs["ssl.truststore.certificates"] = pem_of_certificates(trusted);
+  if (identity) {
+    identity->issuers.insert(identity->issuers.begin(), std::move(identity->certificate));
+    configs["ssl.keystore.certificate.chain"] = pem_of_certificates(identity->issuers);
+    configs["ssl.keystore.key"] = pem_of(
+        [&](BIO* text) { PEM_write_bio_PrivateKey(text, identity->key.get(), nullptr, nullptr, 0, nullptr, nullptr); });
+  }
+  co_return result<void, std::string>{};
 }
 
 }  // namespace moldau::tls

@@ -20,4 +20,9 @@ constexpr uint64_t max_store_bytes = 16 << 20;
 [[nodiscard]] runtime::task<result<Certificates, std::string>> load_truststore(runtime::Environment& environment,
                                                                                const Settings& settings);
 
+// Replaces the configs of both stores in `configs` with inline PEM, so that they work on a machine without the files.
+// The key is not encrypted.
+[[nodiscard]] runtime::task<result<void, std::string>> inline_stores(runtime::Environment& environment,
+                                                                     Settings::Map& configs);
+
 }  // namespace moldau::tls
