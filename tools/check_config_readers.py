@@ -17,7 +17,7 @@ from generate_configs import WITH_UPDATE, read_table
 CHECKED_TABLES = ("topic", "group", "client_metrics", *WITH_UPDATE)
 CLIENTS = ("cli/", "console/", "doctor/", "tooling/")  # these refer to the configs of other nodes
 HTTP_PORT = ("console/api/access.cc", "console/api/record_json.cc", "cli/server/start_http.cc", "cli/server/server_command.cc")  # under cli/, but run by the node
-VALIDATION = re.compile(r"metadata/config/(?!(dynamic_listeners|fill_node_config|listeners|node_config_rules|storage_plugin|tiering_config|topic_defaults)\.cc)")
+VALIDATION = re.compile(r"metadata/config/(?!(dynamic_listeners|fill_node_config|listeners|mirror_settings|node_config_rules|storage_plugin|tiering_config|topic_defaults)\.cc)")
 FILLS = "metadata/config/fill_node_config.cc"
 TOPIC_FIELDS = "metadata/config/topic_defaults.cc"
 LISTENER_RULES = "metadata/config/dynamic_listeners.cc"  # only validates and forwards the EffectiveConfig

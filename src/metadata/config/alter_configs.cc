@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "metadata/config/config_checks.h"
 #include "metadata/config/config_tables.h"
+#include "metadata/config/mirror_settings.h"
 #include "metadata/config/schedule_rules.h"
 #include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
@@ -117,6 +118,9 @@ class ConfigAlterer {
     const auto& current = image_.find_configs(resource);
     ConfigMap next = replace_all ? ConfigMap{} : current;
     if (replace_all && resource.type == ResourceType::topic) next = settings_kept_if_omitted(current);
+    if (replace_all && resource.type == ResourceType::broker)
+      for (const auto& [name, text] : current)
+        if (name.starts_with(mirror_prefix)) next[name] = text;
     // Exclude unknown stored keys from validation; otherwise an obsolete key written by an earlier release would block
     // all further changes.
     if (resource.type == ResourceType::topic || resource.type == ResourceType::group)
@@ -136,6 +140,8 @@ class ConfigAlterer {
         return invalid_config(
             fmt::format("The value of {} exceeds the maximum of {} bytes", entry.name, max_value_bytes));
       if (auto error = check_elr_min_isr_rule(resource, entry); !error.is_none()) return error;
+      if (old_value == nullptr || value != *old_value)
+        if (auto error = check_not_mirror_key(entry.name); !error.is_none()) return error;
       const bool sets_cordoned_log_dirs =
           resource.type == ResourceType::broker && !resource.name.empty() && entry.name == "cordoned.log.dirs";
       if (sets_cordoned_log_dirs && !image_.metadata_version().has_cordoned_log_dirs())
@@ -190,6 +196,9 @@ class ConfigAlterer {
   // replaces any record for the same key in `records`.
   ApiError apply_schedule_rules(const ConfigResource& topic, const ConfigMap& requested, MetadataRecords& records) {
     const size_t partitions = image_.find_topic(topic.name)->partitions.size();
+    if (is_schedule_topic(requested) || requested.contains("moldau.restore.point"))
+      if (auto error = check_not_mirrored(image_, topic.name, "be a schedule topic or be restored"); !error.is_none())
+        return error;
     ConfigMap completed = requested;
     if (auto error = schedules_.validate_and_complete(topic.name, partitions, completed); !error.is_none())
       return error;

@@ -29,6 +29,30 @@ struct ScheduleConfig {
 // Kafka preserves. See docs/internals/schedules.md.
 inline constexpr int64_t schedule_topic_marker = INT64_MAX - 1;
 
+enum class MirrorState : uint8_t { none, mirroring, paused, stopped };
+
+// Every replica of the partition truncates to `offset` when `leader_epoch` begins.
+struct MirrorTruncation {
+  int32_t partition = 0;
+  int32_t leader_epoch = 0;
+  int64_t offset = 0;
+  friend bool operator==(const MirrorTruncation&, const MirrorTruncation&) = default;
+};
+
+// The moldau.mirror.* configs of a mirror topic; see docs/internals/mirroring.md.
+struct MirrorConfig {
+  std::string name;
+  std::string source_cluster_id;
+  MirrorState state = MirrorState::none;
+  bool is_failover = false;
+  int32_t epoch = -1;    // above the leader epochs of all mirrored records, and at most that of any other
+  int64_t since_ms = 0;  // when mirroring last started or stopped
+  std::vector<MirrorTruncation> truncations;
+
+  [[nodiscard]] bool is_read_only() const { return state == MirrorState::mirroring || state == MirrorState::paused; }
+  friend bool operator==(const MirrorConfig&, const MirrorConfig&) = default;
+};
+
 using protocol::TimestampType;
 
 struct TopicConfig {
@@ -72,6 +96,7 @@ struct TopicConfig {
   bool backup_enable = true;  // moldau.backup.enable
   std::string restore_point;  // moldau.restore.point
   ScheduleConfig schedule;
+  MirrorConfig mirror;
   std::vector<std::string> leader_replication_throttled_replicas;
   std::vector<std::string> follower_replication_throttled_replicas;
 

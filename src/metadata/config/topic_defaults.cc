@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "metadata/config/config_tables.h"
+#include "metadata/config/mirror_settings.h"
 
 namespace moldau::metadata {
 namespace {
@@ -119,10 +120,12 @@ TopicConfig topic_defaults(const ConfigMap& broker) {
 
 TopicConfig topic_config(const TopicConfig& defaults, const Config& overrides) {
   if (overrides.unparsed().empty()) return defaults;
-  return with_values(defaults, [&overrides](std::string_view name) {
+  TopicConfig config = with_values(defaults, [&overrides](std::string_view name) {
     const ConfigValue* value = overrides.find(name);
     return value == nullptr ? ConfigValue() : *value;
   });
+  config.mirror = mirror_config(overrides);
+  return config;
 }
 
 }  // namespace moldau::metadata
