@@ -31,6 +31,7 @@ class ProducerIds {
   quorum::ControllerChannel& controller_;
   transactions::ProducerIds ids_;
   int64_t min_id_ = 0;
+  int64_t range_start_ = 0;  // ids of an earlier range may be those of a mirror's producers
   runtime::Mutex mutex_;
 };
 

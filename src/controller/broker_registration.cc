@@ -7,6 +7,7 @@
 
 #include "controller/controller.h"
 #include "controller/partition_updater.h"
+#include "metadata/config/mirror_settings.h"
 #include "metadata/snapshot_records.h"
 
 namespace moldau::controller {
@@ -49,6 +50,8 @@ ErrorCode check_features(const MetadataImage& image, const BrokerRegistrationReq
   for (const auto& [name, level] : image.features)
     if (!supports(name, level)) return ErrorCode::unsupported_version;
   if (!supports(metadata::kraft_version_feature, image.kraft_version)) return ErrorCode::unsupported_version;
+  if (!supports(metadata::mirroring_feature, 1) && metadata::find_active_mirror(image))
+    return ErrorCode::unsupported_version;
   return ErrorCode::none;
 }
 

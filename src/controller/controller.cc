@@ -105,8 +105,9 @@ ControllerResult<protocol::AllocateProducerIdsResponse> Controller::handle(
     outcome.response.error_code = ErrorCode::stale_broker_epoch;
     return outcome;
   }
-  const int64_t first = std::max<int64_t>(image()->next_producer_id, 0);
-  if (first > std::numeric_limits<int64_t>::max() - producer_id_block_size) {
+  const int64_t first = std::max<int64_t>({image()->next_producer_id, request.min_producer_id, 0});
+  if (first > std::numeric_limits<int64_t>::max() - producer_id_block_size ||
+      request.min_producer_id > std::numeric_limits<int64_t>::max() / 4) {
     outcome.response.error_code = ErrorCode::unknown_server_error;
     return outcome;
   }

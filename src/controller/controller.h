@@ -34,6 +34,8 @@
 #include "protocol/messages/alter_client_quotas_response.h"
 #include "protocol/messages/alter_configs_request.h"
 #include "protocol/messages/alter_configs_response.h"
+#include "protocol/messages/alter_mirror_request.h"
+#include "protocol/messages/alter_mirror_response.h"
 #include "protocol/messages/alter_partition_reassignments_request.h"
 #include "protocol/messages/alter_partition_reassignments_response.h"
 #include "protocol/messages/alter_partition_request.h"
@@ -176,6 +178,8 @@ class Controller {
       const protocol::UnregisterControllerRequest&, const RequestContext&);
   [[nodiscard]] ControllerResult<protocol::AlterUserScramCredentialsResponse> handle(
       const protocol::AlterUserScramCredentialsRequest&, const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::AlterMirrorResponse> handle(const protocol::AlterMirrorRequest&,
+                                                                       const RequestContext&);
 
   // Requests from brokers. The broker of a combined node also sends these requests to the local controller: the broker
   // registers at startup, sends heartbeats until it is unfenced, and on shutdown sends heartbeats with want_shut_down

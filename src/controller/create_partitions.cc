@@ -6,6 +6,7 @@
 
 #include "controller/controller.h"
 #include "controller/partition_assignment.h"
+#include "metadata/config/mirror_settings.h"
 #include "metadata/config/schedule_rules.h"
 #include "metadata/snapshot_records.h"
 #include "protocol/topic_name.h"
@@ -78,6 +79,8 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
                          fmt::format("The partition count of {} cannot change: groups and transactions would move to "
                                      "coordinators that do not have their state.",
                                      request.name)});
+  if (ApiError error = metadata::check_not_mirrored(image, request.name, "get partitions"); !error.is_none())
+    return fail(std::move(error));
   if (auto error = check_target_partition_count(image, request, new_counts)) return fail(std::move(*error));
   const int32_t additional = request.count - current_count;
   if (request.assignments && request.assignments->size() != static_cast<size_t>(additional))
@@ -94,9 +97,14 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
   if (auto error = quota.charge(static_cast<size_t>(additional))) return fail(std::move(*error));
   const size_t replication_factor = topic->partitions.empty() ? 1 : topic->partitions.front().replicas.size();
   const bool is_schedule = metadata::is_schedule_topic(image.find_configs(metadata::ResourceType::topic, request.name));
-  if (request.assignments) return assigned_partitions(image, request, current_count, replication_factor, is_schedule);
-  return placed_partitions(image, current_count, additional, static_cast<int16_t>(replication_factor), is_schedule,
-                           random);
+  auto added = request.assignments ? assigned_partitions(image, request, current_count, replication_factor, is_schedule)
+                                   : placed_partitions(image, current_count, additional,
+                                                       static_cast<int16_t>(replication_factor), is_schedule, random);
+  // In a former mirror topic, a lower epoch would mark records as the source's.
+  const int32_t first_epoch = std::max(metadata::mirror_config(image, request.name).epoch, 0);
+  if (added)
+    for (metadata::Partition& partition : *added) partition.leader_epoch = first_epoch;
+  return added;
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "controller/partition_assignment.h"
 #include "metadata/config/broker_layers.h"
 #include "metadata/config/config_checks.h"
+#include "metadata/config/mirror_settings.h"
 #include "metadata/config/schedule_rules.h"
 #include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
@@ -56,6 +57,7 @@ result<metadata::ConfigMap, ApiError> requested_configs(const CreatableTopic& to
   metadata::ConfigMap configs;
   std::string null_config_names;
   for (const auto& config : topic.configs) {
+    if (ApiError error = metadata::check_not_mirror_key(config.name); !error.is_none()) return fail(std::move(error));
     if (config.value) {
       configs.insert_or_assign(config.name, *config.value);
     } else {

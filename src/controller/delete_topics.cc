@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -5,6 +6,7 @@
 #include <utility>
 
 #include "controller/controller.h"
+#include "metadata/config/mirror_settings.h"
 
 namespace moldau::controller {
 
@@ -100,9 +102,14 @@ ControllerResult<DeleteTopicsResponse> Controller::handle(const DeleteTopicsRequ
     }
   }
   MutationQuota quota = mutation_quota(context, 5);
+  int32_t unused_epoch = metadata::unused_mirror_epoch(current);
   for (const auto& [id, name] : to_delete) {
     if (outcome.records.size() == max_records_per_request) {
       respond(name, id, {ErrorCode::policy_violation, "Unable to perform excessively large batch operation."});
+      continue;
+    }
+    if (const ApiError error = metadata::check_not_mirrored(current, name, "be deleted"); !error.is_none()) {
+      respond(name, id, error);
       continue;
     }
     if (const auto error = quota.charge(current.find_topic(id)->partitions.size())) {
@@ -113,7 +120,16 @@ ControllerResult<DeleteTopicsResponse> Controller::handle(const DeleteTopicsRequ
     record.topic_id = id;
     outcome.records.push_back({std::move(record), 0});
     respond(name, id, {});
+    if (metadata::mirror_config(current, name).state != metadata::MirrorState::none)
+      for (const metadata::Partition& partition : current.find_topic(id)->partitions)
+        unused_epoch = std::max(unused_epoch, partition.leader_epoch + 1);
   }
+  if (unused_epoch > metadata::unused_mirror_epoch(current))
+    outcome.records.push_back(
+        {protocol::ConfigRecord{.resource_type = std::to_underlying(metadata::ResourceType::broker),
+                                .name = std::string(metadata::unused_mirror_epoch_key),
+                                .value = std::to_string(unused_epoch)},
+         0});
   outcome.response.throttle_time_ms = quota.throttle_time_ms();
   return outcome;
 }

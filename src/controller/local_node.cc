@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "metadata/config/mirror_settings.h"
 #include "metadata/config/schedule_rules.h"
 #include "metadata/new_cluster.h"
 
@@ -19,6 +20,7 @@ protocol::BrokerRegistrationRequest broker_registration(const LocalNode& node, i
   for (const metadata::Feature& feature : metadata::supported_features())
     request.features.push_back({std::string(feature.name), feature.supported.min, feature.supported.max, {}});
   request.features.push_back({std::string(metadata::schedules_feature), 0, 1, {}});
+  request.features.push_back({std::string(metadata::mirroring_feature), 0, 1, {}});
   request.rack = node.rack;
   request.log_dirs = node.log_dirs;
   std::ranges::sort(request.log_dirs);

@@ -16,13 +16,21 @@ static bool creates_internal_topic(const metadata::MetadataRecord& record) {
   return topic != nullptr && protocol::is_internal_topic(topic->name);
 }
 
+// Null for any other record, and for one that only gives a mirror partition a new leader epoch.
+static const protocol::PartitionRecord* new_partition_of(const metadata::MetadataRecord& record,
+                                                         const metadata::MetadataImage& image) {
+  const auto* partition = std::get_if<protocol::PartitionRecord>(&record.message);
+  const metadata::Topic* topic = partition == nullptr ? nullptr : image.find_topic(partition->topic_id);
+  return topic != nullptr && topic->find(partition->partition_id) != nullptr ? nullptr : partition;
+}
+
 // Whether the records would assign more than `max_replicas` replicas to this node. Request size limits do not prevent
 // that: a 40-byte request can create 10,000 partitions.
 static bool exceeds_local_replica_limit(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
                                         int32_t node_id, size_t max_replicas) {
   size_t replicas = 0;
   for (const metadata::MetadataRecord& record : records)
-    if (const auto* partition = std::get_if<protocol::PartitionRecord>(&record.message))
+    if (const auto* partition = new_partition_of(record, image))
       replicas += static_cast<size_t>(std::ranges::count(partition->replicas, node_id));
   if (replicas == 0) return false;
   if (const auto existing = image.totals.replicas.find(node_id); existing != image.totals.replicas.end())
@@ -56,7 +64,7 @@ static bool exceeds_tiered_replica_limit(const metadata::MetadataRecords& record
   for (const metadata::MetadataRecord& record : records) {
     if (const auto* topic = std::get_if<protocol::TopicRecord>(&record.message); topic && enabled.contains(topic->name))
       created.insert(topic->topic_id);
-    const auto* partition = std::get_if<protocol::PartitionRecord>(&record.message);
+    const auto* partition = new_partition_of(record, image);
     if (partition == nullptr) continue;
     const metadata::Topic* topic = image.find_topic(partition->topic_id);
     if (topic != nullptr ? is_tiered(topic->name) : created.contains(partition->topic_id))
