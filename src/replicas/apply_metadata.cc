@@ -5,6 +5,7 @@
 #include <list>
 
 #include "base/log.h"
+#include "metadata/config/mirror_settings.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/directories/unless_hung.h"
 #include "replicas/partition.h"
@@ -28,6 +29,7 @@ void apply_replication_config(ReplicaShard& shard, Partition& partition, const m
   partition.set_min_insync_replicas(config.min_insync_replicas);
   partition.set_backed_up(config.backup_enable);
   partition.set_restoring(!config.restore_point.empty());
+  partition.set_mirror(config.mirror);
   const PartitionKey key = partition.key();
   const bool throttles_leader =
       is_throttled_replica(config.leader_replication_throttled_replicas, key.partition, broker);
@@ -57,10 +59,24 @@ void mark_failed_followers(const ReplicaShard& shard, metadata::Partition& regis
   }
 }
 
+task<void> truncate_as_ordered(ReplicaShard& shard, Partition& partition, const metadata::Partition& registration) {
+  const std::optional<Offset> offset = partition.ordered_truncation(registration);
+  if (!offset || *offset >= partition.log_end_offset() || partition.is_offline()) co_return;
+  log_warning("{}-{}: discarding offsets {} to {}, as moldau mirror recover has ordered", partition.topic(),
+              partition.index(), *offset, partition.log_end_offset() - 1);
+  const std::shared_ptr<Partition> awake = partition.shared_from_this();
+  storage::log_result<> truncated = fail(storage::Error(co_await wake(shard, awake), "its log cannot be opened"));
+  if (!partition.is_asleep())
+    truncated = co_await partition.truncate_mirrored(*offset, LeaderEpoch(registration.leader_epoch));
+  if (!truncated)
+    log_error("cannot truncate {}-{}: {}", partition.topic(), partition.index(), truncated.error().message);
+}
+
 task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, metadata::Partition registration) {
   if (registration.leader == shard.replicas.config.node_id.value()) mark_failed_followers(shard, registration);
   co_await partition.fence_earlier_epochs(registration);
   const bool was_leader = partition.is_leader();
+  if (partition.is_mirrored()) co_await truncate_as_ordered(shard, partition, registration);
   const Partition::RoleChange change = partition.apply_state(registration);
   if (change != Partition::RoleChange::none) shard.fetch_stalls.erase(partition.key());
   if (was_leader && (change != Partition::RoleChange::none || partition.is_offline()))
@@ -343,6 +359,21 @@ task<void> apply_changed_configs(ReplicaShard& shard, const MetadataImage& image
   }
 }
 
+// What a new leader epoch means for a mirror partition depends on the configs that came with it.
+task<void> apply_mirror_configs(ReplicaShard& shard, const MetadataImage& image, const MetadataChanges& changes) {
+  runtime::Slices slices;
+  for (const metadata::ConfigResource& resource : changes.configs) {
+    if (resource.type != metadata::ResourceType::topic) continue;
+    const metadata::MirrorConfig mirror = metadata::mirror_config(image, resource.name);
+    const metadata::Topic* topic = image.find_topic(resource.name);
+    if (mirror.state == metadata::MirrorState::none || topic == nullptr) continue;
+    for (const metadata::Partition& registration : topic->partitions) {
+      if (Partition* partition = shard.find(topic->id, registration.index)) partition->set_mirror(mirror);
+      co_await slices.next();
+    }
+  }
+}
+
 task<void> drop_topics(ReplicaShard& shard, const std::vector<metadata::TopicPtr>& topics) {
   std::vector<PartitionKey> keys;
   for (const metadata::TopicPtr& topic : topics)
@@ -393,6 +424,7 @@ task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata
   }
   {
     const auto lock = co_await shard.open_mutex.lock();
+    if (!is_first_image) co_await apply_mirror_configs(shard, image, changes);
     co_await apply_topics(shard, image, changes, is_first_image);
   }
   if (broker_settings_changed && !is_first_image)

@@ -50,6 +50,8 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
   partition_epoch_ = registration.partition_epoch;
   leader_epoch_ = registration.leader_epoch;
   leader_id_ = registration.leader;
+  if (mirror_ && mirror_->state == metadata::MirrorState::stopped && LeaderEpoch(leader_epoch_) >= mirror_->epoch)
+    mirror_->is_read_only = false;
   is_in_isr_ = std::ranges::find(registration.isr, context_.options.broker) != registration.isr.end();
   has_directory_ = !registration.directory_of(context_.options.broker).is_reserved_directory();
   // With three or more in-sync replicas the log end offset need not be persisted: any two of them that restart after a
@@ -101,7 +103,7 @@ void Partition::become_leader(const replication::PartitionState& state) {
   awaits_remote_history_ = may_lack_remote_history(state.is_recovering);
   if (log_) {
     log_->begin_leader_epoch(state.leader_epoch);
-    log_->assign_epoch_start_in_memory(state.leader_epoch);
+    enter_epoch();
     storage::LogIntegrity::accept_lost_tail(*log_);
     if (state.is_recovering)
       storage::LogIntegrity::mark_complete(*log_);         // an unclean leader election has accepted the data loss
@@ -267,7 +269,7 @@ void Partition::replace_log(std::shared_ptr<storage::Log> log, storage::GroupCom
   fire_watches();
   log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
   // The copy has its epochs from the batches, so it lacks the current one if that has no records yet.
-  if (leader_state_) log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
+  if (leader_state_) enter_epoch();
   group_commit_ = group_commit;
   open_->completed_end_offset = log_->log_end_offset();
   maybe_advance_high_watermark();
@@ -334,6 +336,13 @@ task<AppendResult> Partition::append(MutableByteView records, AppendOptions opti
     outcome.message = "moldau restore --topic has not finished with this topic; if it was interrupted, run it again";
     co_return outcome;
   }
+  if (is_mirrored()) {
+    // Producers retry this, so they can be moved here before the mirror stops.
+    outcome.error = ErrorCode::not_enough_replicas;
+    outcome.message =
+        fmt::format("the topic is read-only until its mirror is stopped: moldau mirror stop {}", mirror_->name);
+    co_return outcome;
+  }
   if (options.acks == -1 && is_under_min_isr()) {
     outcome.error = ErrorCode::not_enough_replicas;
     outcome.message =
@@ -350,10 +359,14 @@ task<AppendResult> Partition::append(MutableByteView records, AppendOptions opti
   }
   const protocol::RecordsCheck check = open_->make_records_check ? open_->make_records_check() : nullptr;
   const protocol::RecordsCheck* const records_check = check ? &check : nullptr;
+  const LeaderEpoch first_own_epoch = mirror_ ? mirror_->epoch : no_leader_epoch;
+  const bool follows_failover = mirror_ && mirror_->is_failover;
   auto appended_info = co_await append_to_log({.records = records.first(batch->size()),
                                                .leader_epoch = LeaderEpoch(leader_epoch_),
                                                .verification_guard = options.verification_guard,
                                                .needs_known_producer = options.needs_known_producer,
+                                               .first_own_epoch = first_own_epoch,
+                                               .follows_failover = follows_failover,
                                                .records_check = records_check});
   if (!appended_info) {
     outcome.error = appended_info.error().code;
@@ -413,6 +426,7 @@ task<result<Offset, ErrorCode>> Partition::append_internal(MutableByteView batch
                                                            InternalAppendOptions options) {
   const auto self = shared_from_this();
   if (!is_leader_in(epoch) || serves_nobody()) co_return fail(unavailable_error());
+  if (is_mirrored()) co_return fail(ErrorCode::not_enough_replicas);
   const auto info = co_await append_to_log({.records = batch,
                                             .leader_epoch = epoch,
                                             .origin = storage::AppendOrigin::coordinator,
@@ -482,6 +496,12 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   // A read that waits for a hung disk would hold up the client's other partitions. Followers may still copy what they
   // can.
   if (!options.follower && health()->is_hung()) co_return ReadResult{.error = ErrorCode::kafka_storage_error};
+  // A consumer that comes from a mirror's source may be ahead of the copy. It waits for the records.
+  if (!options.follower && is_mirrored() && options.last_fetched_epoch < 0 && offset > log_end_offset())
+    co_return ReadResult{.high_watermark = high_watermark().value(),
+                         .last_stable_offset = last_stable_offset().value(),
+                         .log_start_offset = log_start_offset().value(),
+                         .is_idle = true};
   // A consumer that is ahead of this log may have read from a new leader that this broker does not know about yet.
   // OFFSET_OUT_OF_RANGE would make the consumer reset its position, so confirm leadership first.
   if (!options.follower && leader_state_ && offset > log_end_offset() && !co_await confirm_leadership())
@@ -508,6 +528,9 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
       outcome.diverging_epoch = DivergingEpoch{end->epoch.value(), end->end_offset.value()};
       co_return outcome;
     }
+  } else if (mirror_ && leader_state_ && options.follower) {
+    outcome.diverging_epoch = divergence_without_epoch(offset, options.follower->log_start);
+    if (outcome.diverging_epoch) co_return outcome;
   }
   const auto isolation = options.follower         ? storage::ReadIsolation::log_end
                          : options.read_committed ? storage::ReadIsolation::committed

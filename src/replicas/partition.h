@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "metadata/config/topic_config.h"
 #include "metadata/image.h"
 #include "protocol/batch_validation.h"
 #include "protocol/error_code.h"
@@ -355,6 +356,39 @@ class Partition final : public storage::CommitMember,
   // Ends all open transactions, for which no coordinator will write a marker again. Commits only those of `committing`.
   runtime::task<storage::log_result<>> end_restored_transactions(std::vector<ProducerId> committing, LeaderEpoch epoch);
 
+  // --- mirroring (partition_mirror.cc, docs/internals/mirroring.md) ---
+  struct Mirror {
+    std::string name;
+    metadata::MirrorState state = metadata::MirrorState::none;
+    LeaderEpoch epoch;  // see metadata::MirrorConfig
+    int64_t since_ms = 0;
+    std::optional<metadata::MirrorTruncation> truncation;
+    Offset source_end = no_offset;  // as far as the source is known to continue this log
+    bool is_failover = false;
+    bool is_read_only = false;
+  };
+  // Call before applying the state that came with the same metadata change.
+  void set_mirror(const metadata::MirrorConfig& config);
+  // Null unless the topic is or was mirrored.
+  [[nodiscard]] const Mirror* mirror() const { return mirror_.get(); }
+  [[nodiscard]] bool is_mirrored() const { return mirror_ && mirror_->is_read_only; }
+  void set_source_end(Offset end) {
+    if (mirror_) mirror_->source_end = end;
+  }
+  // no_leader_epoch if there is no record, or it has no epoch.
+  [[nodiscard]] LeaderEpoch last_record_epoch() const;
+
+  // These two need lock_appends(), and fail with NOT_LEADER_OR_FOLLOWER unless this broker leads in `epoch`.
+  // Appends the source's batches as they are, and skips those that the log has.
+  runtime::task<storage::log_result<>> append_mirrored(ByteView batches, LeaderEpoch epoch);
+  // Moves an empty log.
+  runtime::task<storage::log_result<>> restart_mirrored_at(Offset offset, LeaderEpoch epoch);
+
+  // Where `moldau mirror recover` has this replica truncate before it applies `registration`.
+  [[nodiscard]] std::optional<Offset> ordered_truncation(const metadata::Partition& registration) const;
+  // Gives up its role for the new `epoch`, and does that.
+  runtime::task<storage::log_result<>> truncate_mirrored(Offset offset, LeaderEpoch epoch);
+
   // --- as follower ---
   // Advances the high watermark after a fetch response. `high_watermark` must not exceed the local log end offset.
   void update_follower_high_watermark(Offset high_watermark);
@@ -414,7 +448,9 @@ class Partition final : public storage::CommitMember,
 
   void become_leader(const replication::PartitionState& state);
   [[nodiscard]] bool may_lack_remote_history(bool is_recovering) const;
+  void enter_epoch();
   void restart_epoch();
+  [[nodiscard]] std::optional<DivergingEpoch> divergence_without_epoch(Offset offset, Offset follower_start) const;
   void end_leadership();
   [[nodiscard]] bool is_confirmed_by_isr(int64_t since_ms) const;
   [[nodiscard]] bool awaits_confirmation_from(int32_t follower) const;
@@ -444,6 +480,7 @@ class Partition final : public storage::CommitMember,
   std::unique_ptr<Open> open_ = log_ ? std::make_unique<Open>() : nullptr;  // likewise
   SleepingLog sleeping_;                                                    // empty while awake
   const LeadershipContext& context_;
+  std::unique_ptr<Mirror> mirror_;
   std::optional<replication::LeaderReplica> leader_state_;
   int64_t leader_since_ms_ = 0;
   int64_t confirmation_since_ms_ = replication::Follower::never;  // followers must confirm the leadership as of then

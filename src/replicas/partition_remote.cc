@@ -59,7 +59,8 @@ task<log_result<std::optional<storage::OffsetLookupResult>>> Partition::offset_f
     if (timestamp_ms != storage::earliest_timestamp && timestamp_ms != storage::earliest_local_timestamp)
       co_return std::nullopt;
     const bool is_empty = summary().start == summary().end;
-    const LeaderEpoch epoch = is_empty && is_leader() ? LeaderEpoch(leader_epoch_) : summary().first_epoch;
+    const LeaderEpoch epoch =
+        is_empty && is_leader() && !is_mirrored() ? LeaderEpoch(leader_epoch_) : summary().first_epoch;
     co_return storage::OffsetLookupResult{.offset = summary().start, .leader_epoch = epoch};
   }
   const std::shared_ptr<storage::Log> log = log_;

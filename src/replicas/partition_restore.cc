@@ -25,8 +25,8 @@ bool Partition::may_lack_remote_history(bool is_recovering) const {
 }
 
 void Partition::restart_epoch() {
-  log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
-  leader_state_->restart_epoch_at(log_->leader_epochs().latest()->start_offset);
+  enter_epoch();
+  leader_state_->restart_epoch_at(is_mirrored() ? log_end_offset() : log_->leader_epochs().latest()->start_offset);
   leader_state_->on_append(log_->log_end_offset(), runtime::Shard::current().now_ms());
   open_->completed_end_offset = log_->recovery_point();
   maybe_advance_high_watermark();

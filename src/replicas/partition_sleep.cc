@@ -14,13 +14,16 @@ LeaderEpochs Partition::last_epochs() const {
   LeaderEpochs epochs;
   if (const EpochEntry last = summary().last_epoch; last.epoch != no_leader_epoch)
     (void)epochs.assign(last.epoch, last.start_offset);
-  if (leader_state_) (void)epochs.assign(leader_state_->leader_epoch(), summary().end);
+  if (leader_state_ && !is_mirrored()) (void)epochs.assign(leader_state_->leader_epoch(), summary().end);
   return epochs;
 }
 
 std::optional<EpochEnd> Partition::end_offset_for_epoch(LeaderEpoch epoch) const {
   MOLDAU_ASSERT(knows_epoch(epoch));
-  return log_ ? log_->end_offset_for_epoch(epoch) : last_epochs().end_offset_for(epoch, summary().end);
+  const auto end = log_ ? log_->end_offset_for_epoch(epoch) : last_epochs().end_offset_for(epoch, summary().end);
+  if (end || !leader_state_ || !is_mirrored() || epoch == no_leader_epoch) return end;
+  // The leader of a mirror partition has no epoch of its own, which would end all earlier ones.
+  return EpochEnd{last_record_epoch() == no_leader_epoch ? epoch : last_record_epoch(), log_end_offset()};
 }
 
 bool Partition::knows_epoch(LeaderEpoch epoch) const {
@@ -65,7 +68,7 @@ void Partition::on_woken(std::shared_ptr<storage::Log> log) {
   storage::LogIntegrity::set_persist_end_offset(*log_, persists_end_offset_);
   opened_end_offset_ = log_->log_end_offset();
   open_->completed_end_offset = log_->recovery_point();
-  if (leader_state_) log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
+  if (leader_state_) enter_epoch();
   open_->published = {expected_start, expected_end, expected_end, expected_end};
   observe_log();
   if (leader_state_ && log_->log_end_offset() != expected_end) restart_epoch();

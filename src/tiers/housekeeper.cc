@@ -162,11 +162,15 @@ task<log_result<>> Housekeeper::remove_partition(PartitionId partition, std::str
                 to_log_result(co_await context_.store->list(prefix, objects::ListDepth::recursive)));
   std::ranges::partition(listing.objects,
                          [](const objects::ObjectInfo& object) { return is_manifest_key(object.key); });
+  // A mirror can bring a topic back with the same id. Its leader checks each object before it relies on it.
+  const auto is_back = [&] { return context_.image()->find_topic(partition.topic_id) != nullptr; };
   for (const objects::ObjectInfo& object : listing.objects) {
     MOLDAU_CO_CHECK(co_await ownership_.check_for_deleting());
+    if (is_back()) co_return log_result<>{};
     MOLDAU_CO_CHECK(to_log_result(co_await context_.store->remove(object.key)));
   }
   while (true) {
+    if (is_back()) co_return log_result<>{};
     MOLDAU_CO_TRY(const RemoteLog* log, metadata_.log_of(partition));
     std::vector<MetadataTopic::Change> changes;
     for (auto it = log->entries().begin(); it != log->entries().end() && changes.size() < max_records_per_batch; ++it)

@@ -41,6 +41,7 @@ static task<void> delete_before(Partition& partition, const schedules::Schedule*
   if (!log.config().has_delete_policy)
     // As in Kafka, compact-only topics do not allow DeleteRecords.
     co_return reject(partition_result, ErrorCode::policy_violation);
+  if (partition.is_mirrored()) co_return reject(partition_result, ErrorCode::policy_violation);
   Offset new_start_offset = offset == -1 ? log.high_watermark() : Offset(offset);
   if (new_start_offset.value() < 0) co_return reject(partition_result, ErrorCode::offset_out_of_range);
   if (schedule != nullptr && new_start_offset <= log.high_watermark())

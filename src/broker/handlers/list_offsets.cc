@@ -84,7 +84,9 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
   if (requested.timestamp == storage::latest_timestamp) {
     if (!is_end_offset_known) co_return reject(partition_result, not_available_error);
     partition_result.offset = end.value();
-    partition_result.leader_epoch = partition.leader_epoch();
+    // The next records of a mirror partition have the source's epoch, which a consumer must not take for a truncation.
+    partition_result.leader_epoch =
+        partition.is_mirrored() ? partition.last_record_epoch().value() : partition.leader_epoch();
     for (const replicas::CountedRange& range : requested.counted_ranges) {
       const replicas::RecordCount count = co_await replicas::count_records(partition, range, budget);
       partition_result.record_counts.push_back(count);

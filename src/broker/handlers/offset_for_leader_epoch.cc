@@ -18,13 +18,18 @@ using security::ResourceType;
 
 static task<void> find_epoch_end_offset(Partition& partition,
                                         const OffsetForLeaderEpochRequest::OffsetForLeaderPartition& requested,
-                                        OffsetForLeaderEpochResponse::EpochEndOffset& partition_result) {
+                                        bool is_node, OffsetForLeaderEpochResponse::EpochEndOffset& partition_result) {
   if (const ErrorCode epoch_error = partition.check_leader_epoch(requested.current_leader_epoch);
       epoch_error != ErrorCode::none) {
     partition_result.error_code = epoch_error;
     co_return;
   }
-  const auto end = partition.end_offset_for_epoch(LeaderEpoch(requested.leader_epoch));
+  const LeaderEpoch epoch(requested.leader_epoch);
+  auto end = partition.end_offset_for_epoch(epoch);
+  // A consumer that comes from a mirror's source may have read records that are still to be copied.
+  if (end && !is_node && partition.is_mirrored() && end->end_offset == partition.log_end_offset() &&
+      partition.mirror()->source_end > end->end_offset)
+    end = {epoch, partition.mirror()->source_end};
   if (!end) co_return;  // unknown epoch: return -1
   partition_result.leader_epoch = end->epoch.value();
   partition_result.end_offset = end->end_offset.value();
@@ -56,17 +61,18 @@ task<Reply> handle_offset_for_leader_epoch(RequestContext& context, Gate<ApiKey:
         partition_result.error_code = ErrorCode::unknown_topic_or_partition;
         continue;
       }
-      calls.push_back(
-          {.access = *access,
-           .key = {topic->id, requested.partition},
-           .current_leader_epoch = requested.current_leader_epoch,
-           .run = [&requested, &partition_result](
-                      Partition& partition) { return find_epoch_end_offset(partition, requested, partition_result); },
-           .reject = [&partition_result](ErrorCode error) { partition_result.error_code = error; },
-           .can_run_asleep =
-               [&requested](const Partition& partition) {
-                 return partition.knows_epoch(LeaderEpoch(requested.leader_epoch));
-               }});
+      calls.push_back({.access = *access,
+                       .key = {topic->id, requested.partition},
+                       .current_leader_epoch = requested.current_leader_epoch,
+                       .run =
+                           [&requested, &partition_result, is_node = context.connection.is_node](Partition& partition) {
+                             return find_epoch_end_offset(partition, requested, is_node, partition_result);
+                           },
+                       .reject = [&partition_result](ErrorCode error) { partition_result.error_code = error; },
+                       .can_run_asleep =
+                           [&requested](const Partition& partition) {
+                             return partition.knows_epoch(LeaderEpoch(requested.leader_epoch));
+                           }});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -50,6 +50,8 @@ ErrorCode to_marker_error(ErrorCode error) {
 task<ErrorCode> write_marker(Partition& partition, TransactionMarker marker, int64_t deadline_us) {
   const auto keep_alive = partition.shared_from_this();
   const LeaderEpoch epoch(partition.leader_epoch());
+  // A transaction may have added a mirror partition, but cannot have written to it.
+  if (partition.is_mirrored()) co_return ErrorCode::none;
   if (partition.is_under_min_isr()) co_return ErrorCode::not_enough_replicas;
   Bytes batch = protocol::marker_batch(marker, partition.log().environment().wall_clock_ms());
   const auto end =

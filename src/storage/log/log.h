@@ -118,6 +118,10 @@ class Log {
   void assign_epoch_start_in_memory(LeaderEpoch epoch) {
     if (state_.epochs.assign(epoch, log_end_.offset)) state_.epochs_changed = true;
   }
+  // Undoes that, for a log that continues with records of earlier epochs.
+  void drop_empty_epoch_in_memory() {
+    if (state_.epochs.truncate_from_end(log_end_.offset)) state_.epochs_changed = true;
+  }
 
   // --- rolling, truncation and retention ---
   // Rolls a new segment and returns its base offset.

@@ -85,6 +85,10 @@ struct LeaderAppend {
   // Set if an earlier batch from this producer may have been rejected. If the log has no state for the producer, the
   // append then fails with out_of_order_sequence_number, so that this batch cannot overtake the earlier batch.
   bool needs_known_producer = false;
+  // In a former mirror topic, the records below this epoch are the source's. With `follows_failover`, the source may
+  // have had more.
+  LeaderEpoch first_own_epoch = no_leader_epoch;
+  bool follows_failover = false;
   const protocol::RecordsCheck* records_check = nullptr;
 };
 

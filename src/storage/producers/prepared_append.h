@@ -27,6 +27,9 @@ struct PreparedAppend {
   int64_t max_timestamp_ms = -1;
   int64_t log_append_time_ms = -1;
 
+  LeaderEpoch first_own_epoch = no_leader_epoch;  // see LeaderAppend
+  bool accepts_gap_after_mirrored = false;
+
   // Set by producer state validation.
   std::vector<ProducerAppend> producers;
   std::vector<CompletedTransaction> completed_transactions;

@@ -82,6 +82,7 @@ log_result<> ProducerAppend::check_sequence(ProducerEpoch epoch, int32_t first_s
       return out_of_order(
           fmt::format("the batch with sequence {} must be appended first", verification->lowest_sequence));
   }
+  if (accepts_gap && (epoch != updated.epoch || first_sequence > current.last_sequence())) return {};
   if (epoch != updated.epoch) {
     if (first_sequence != 0 && updated.epoch != no_producer_epoch)
       return out_of_order(fmt::format("an epoch above {} must start at 0", updated.epoch));

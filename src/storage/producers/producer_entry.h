@@ -91,6 +91,7 @@ struct ProducerAppend {
   ProducerEntry current;  // before the append
   ProducerEntry updated;  // after the append, but caches only this append's batches
   std::optional<VerificationState> verification;
+  bool accepts_gap = false;  // the producer's latest batches may have been lost in a failover
   std::vector<Offset> started_transactions;
 
   // Validates and applies one data batch. Fails with out_of_order_sequence_number, invalid_producer_epoch or

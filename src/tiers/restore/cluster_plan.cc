@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "base/human_readable.h"
+#include "metadata/config/mirror_settings.h"
 #include "metadata/config/tiering_config.h"
 #include "metadata/config/topic_defaults.h"
 #include "metadata/finalized_levels.h"
@@ -79,6 +80,15 @@ class ClusterPlanner {
     }
     if (type != ResourceType::broker) return true;
     if (config.resource_name == static_config_resource) return false;
+    if (config.name.starts_with(metadata::mirror_prefix)) {
+      if (constexpr std::string_view last = ".source.cluster.id"; config.name.ends_with(last))
+        report_.differences.push_back(fmt::format(
+            "The backup holds no secrets, so the mirror {} is gone and its topics are writable. To go on mirroring, "
+            "run moldau mirror create and moldau mirror start.",
+            config.name.substr(metadata::mirror_prefix.size(),
+                               config.name.size() - metadata::mirror_prefix.size() - last.size())));
+      return false;
+    }
     const bool is_secret = is_secret_config(type, config.name);
     if (!config.resource_name.empty())
       report_.differences.push_back(fmt::format("Broker {} had the setting {}{}. Set it again if the new one needs it.",
@@ -230,6 +240,17 @@ class ClusterPlanner {
   std::set<Uuid> skipped_;
 };
 
+// The restored log goes on in `epoch`, with markers of its own, and the backup lacks the mirror's login.
+ConfigMap with_mirror_stopped(ConfigMap configs, LeaderEpoch epoch) {
+  const metadata::MirrorConfig mirror = metadata::topic_config({}, configs).mirror;
+  if (mirror.state == metadata::MirrorState::none) return configs;
+  configs["moldau.mirror.state"] = name_of(metadata::MirrorState::stopped);
+  configs["moldau.mirror.failover"] = "true";
+  configs["moldau.mirror.epoch"] =
+      std::to_string(mirror.is_read_only() ? epoch.value() : std::min(mirror.epoch, epoch.value()));
+  return configs;
+}
+
 metadata::TopicConfig planned_config(const ClusterPlan& plan, const PlannedTopic& topic) {
   return metadata::topic_config(metadata::topic_defaults(plan.broker_config), topic.configs);
 }
@@ -269,7 +290,7 @@ metadata::MetadataRecords snapshot_records(const ClusterPlan& plan, const Counte
       std::ranges::sort(partition.eligible_leader_replicas);
       records.push_back(metadata::partition_record(topic.id, partition, image.metadata_version()));
     }
-    for (const auto& [key, value] : topic.configs)
+    for (const auto& [key, value] : with_mirror_stopped(topic.configs, counters.leader_epoch))
       records.emplace_back(protocol::ConfigRecord{.resource_type = static_cast<int8_t>(ResourceType::topic),
                                                   .resource_name = name,
                                                   .name = key,

@@ -5,6 +5,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/nodes.h"
 #include "client/groups/groups.h"
+#include "metadata/config/mirror_settings.h"
 #include "metadata/config/topic_defaults.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/messages/restore_records_request.h"
@@ -162,6 +163,7 @@ task<client_result<>> TopicRestore::create_topic() {
     report_.notes.push_back(
         fmt::format("The topic had {} replicas, but now has {}.", former_.replication_factor, replicas));
   metadata::ConfigMap configs = former_.configs;
+  std::erase_if(configs, [](const auto& config) { return config.first.starts_with(metadata::mirror_prefix); });
   // Which records were delivered belongs to the former topic id.
   if (std::erase_if(configs, [](const auto& config) { return config.first.starts_with("moldau.schedule."); }) > 0) {
     configs.erase("max.compaction.lag.ms");
