@@ -288,6 +288,11 @@ task<GroupResult> GroupCoordinators::fetch_offsets(groups::OffsetFetchGroup requ
   co_return co_await hosts_.submit(group, {.version = 10}, std::move(request));
 }
 
+task<GroupResult> GroupCoordinators::mirror(groups::MirroredOffsets request) {
+  const std::string group = request.group;
+  co_return co_await hosts_.submit(group, {.memory_alarm = replicas_.environment.memory_alarm()}, std::move(request));
+}
+
 task<GroupResult> GroupCoordinators::verify_and_submit(int32_t partition, groups::Call call,
                                                        groups::TransactionalCommit commit) {
   Hosts::Host* const host = hosts_.find(partition);

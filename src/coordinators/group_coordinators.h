@@ -45,6 +45,12 @@ class GroupCoordinators final : public replicas::Component {
   // Like submit(), for internal offset fetches, which need no authorization.
   [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> fetch_offsets(
       groups::OffsetFetchGroup request);
+  // Likewise, for what a mirror takes over from its source.
+  [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> mirror(groups::MirroredOffsets request);
+  [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> mirror(
+      groups::ShareGroupTopicsRequest request) {
+    return add_share_topics({.memory_alarm = replicas_.environment.memory_alarm()}, std::move(request));
+  }
   // Like submit(), for TxnOffsetCommit. Verifies the transaction first (KIP-890).
   [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> commit_in_transaction(
       security::Authorized access, groups::Call call, protocol::TxnOffsetCommitRequest request);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/token_reader.h"
 #include "coordinators/record_batches.h"
+#include "metadata/config/mirror_settings.h"
 #include "protocol/topic_name.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
@@ -132,6 +133,7 @@ task<TransactionResponse> TransactionCoordinators::route(std::string transaction
   while (true) {
     const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
     const int32_t index = coordinator_partition_of(*image, protocol::transaction_state_topic, transactional_id);
+    call.min_producer_id = ProducerId(metadata::first_current_producer_id(*image));
     TransactionResponse response =
         co_await hosts_.on_owning_shard(*image, index, [&] { return submit_local(index, call, request); });
     const auto* outcome = response ? std::get_if<transactions::TransactionResult>(&*response) : nullptr;

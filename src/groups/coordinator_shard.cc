@@ -60,6 +60,7 @@ void dispatch(EventContext& context, const Call& call, const Request& request) {
     void operator()(const protocol::ShareGroupDescribeRequest& typed_request) const {
       describe_share_groups(context, call, typed_request);
     }
+    void operator()(const MirroredOffsets& typed_request) const { mirror_offsets(context, call, typed_request); }
     void operator()(const ShareGroupTopicsRequest& typed_request) const {
       share_group_topics(context, call, typed_request);
     }

@@ -154,6 +154,24 @@ struct ShareGroupTopicsResponse {
   ShareGroupTopicMap topics;
 };
 
+// A group's offsets at the source of a mirror.
+struct MirroredOffsets {
+  struct Entry {
+    std::string topic;
+    Uuid topic_id;
+    int32_t partition = 0;
+    int64_t offset = 0;
+    std::string metadata;
+    int64_t since_ms = 0;  // when mirroring of the topic began; what the group has committed here since then is kept
+  };
+  std::string group;
+  std::vector<Entry> offsets;
+};
+struct MirroredOffsetsResult {
+  ErrorCode error_code = ErrorCode::none;
+  bool has_own_commits = false;
+};
+
 // The broker validates requests and forwards only the valid parts to the coordinator. DescribeGroups and DeleteGroups
 // contain only groups of this __consumer_offsets partition. OffsetCommit (with topic names and, if known, ids),
 // TransactionalCommit and OffsetDelete contain only existing partitions. A TransactionMarker ends a transaction in this
@@ -165,7 +183,7 @@ using Request =
                  protocol::OffsetDeleteRequest, TransactionalCommit, protocol::TransactionMarker, ConsumerHeartbeat,
                  protocol::ConsumerGroupDescribeRequest, protocol::ShareGroupHeartbeatRequest,
                  protocol::ShareGroupDescribeRequest, ShareGroupTopicsRequest, protocol::StreamsGroupHeartbeatRequest,
-                 protocol::StreamsGroupDescribeRequest>;
+                 protocol::StreamsGroupDescribeRequest, MirroredOffsets>;
 struct WriteMarkerResult {
   ErrorCode error_code = ErrorCode::none;
 };
@@ -183,7 +201,7 @@ using Response =
                  protocol::TxnOffsetCommitResponse, WriteMarkerResult, protocol::ConsumerGroupHeartbeatResponse,
                  protocol::ConsumerGroupDescribeResponse, protocol::ShareGroupHeartbeatResponse,
                  protocol::ShareGroupDescribeResponse, ShareGroupTopicsResponse, StreamsHeartbeatResult,
-                 protocol::StreamsGroupDescribeResponse, UnresolvedRegex>;
+                 protocol::StreamsGroupDescribeResponse, MirroredOffsetsResult, UnresolvedRegex>;
 
 struct Reply {
   ReplyToken token = 0;
@@ -249,6 +267,7 @@ struct CommittedOffset {
   int64_t commit_timestamp_ms = -1;
   int64_t expire_timestamp_ms = -1;  // -1: none; set by clients in OffsetCommit v2 to v4
   Uuid topic_id;                     // zero: committed before topic ids existed
+  bool is_mirrored = false;          // taken over from the source of a mirror
   uint64_t sequence = 0;             // orders commits: the number of records replayed up to this commit
   friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
 };

@@ -120,6 +120,9 @@ Response error_response_for(const StreamsGroupDescribeRequest& request, int16_t,
 Response error_response_for(const ShareGroupTopicsRequest&, int16_t, ErrorCode code) {
   return ShareGroupTopicsResponse{.error_code = code, .topics = {}};
 }
+Response error_response_for(const MirroredOffsets&, int16_t, ErrorCode code) {
+  return MirroredOffsetsResult{.error_code = code};
+}
 Response error_response_for(const TransactionMarker&, int16_t, ErrorCode code) {
   return WriteMarkerResult{.error_code = code};
 }

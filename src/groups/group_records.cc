@@ -44,6 +44,7 @@ result<ParsedRecord, std::string> parse_offset(protocol::Reader& key, std::optio
         .commit_timestamp_ms = decoded.commit_timestamp,
         .expire_timestamp_ms = decoded.expire_timestamp,
         .topic_id = decoded.topic_id,
+        .is_mirrored = decoded.is_mirrored,
     };
   }
   return record;
@@ -70,6 +71,7 @@ CoordinatorRecord offset_record(const OffsetKey& key, const CommittedOffset& off
   value.commit_timestamp = offset.commit_timestamp_ms;
   value.expire_timestamp = offset.expire_timestamp_ms;
   value.topic_id = offset.topic_id;
+  value.is_mirrored = offset.is_mirrored;
   const int16_t version = offset.expire_timestamp_ms == -1 ? offset_value_version : offset_value_version_with_expiry;
   return {offset_key_bytes(key), with_prefix(version, value, version)};
 }

@@ -101,6 +101,7 @@ const std::string* group_that_may_grow(const Request& request) {
   if (const auto* share = std::get_if<protocol::ShareGroupHeartbeatRequest>(&request)) return unless_leaving(*share);
   if (const auto* streams = std::get_if<protocol::StreamsGroupHeartbeatRequest>(&request))
     return unless_leaving(*streams);
+  if (const auto* mirrored = std::get_if<MirroredOffsets>(&request)) return &mirrored->group;
   const auto* topics_request = std::get_if<ShareGroupTopicsRequest>(&request);
   return topics_request == nullptr || topics_request->add.empty() ? nullptr : &topics_request->group;
 }

@@ -28,6 +28,7 @@ void streams_heartbeat(EventContext& context, const Call& call, const protocol::
 void describe_streams_groups(EventContext& context, const Call& call,
                              const protocol::StreamsGroupDescribeRequest& request);
 void share_group_topics(EventContext& context, const Call& call, const ShareGroupTopicsRequest& request);
+void mirror_offsets(EventContext& context, const Call& call, const MirroredOffsets& request);
 void end_transaction(EventContext& context, const Call& call, const protocol::TransactionMarker& marker);
 
 void restart_share_sessions(EventContext& context, const std::string& group_id, const ShareGroup& group);
@@ -48,6 +49,11 @@ void revert_appends(EventContext& context, AppendId first, ErrorCode error);  //
 void time_out_append(EventContext& context, AppendId id);
 // Called when the append that persists a static member's new id commits or fails.
 void finish_static_replacement(EventContext& context, StaticMemberReplacement& replacement, ErrorCode error);
+
+// Whether a member that has not joined here may come from a mirror's source, where its group is. It gets
+// UNKNOWN_MEMBER_ID and joins again; Kafka's GROUP_ID_NOT_FOUND would end Java's and librdkafka's consumers. `group`
+// may be null.
+[[nodiscard]] bool may_have_moved_here(const ShardState& shard, const Group* group);
 
 // Whether the group's creation is committed, so that readers may see it.
 [[nodiscard]] inline bool is_visible(const Group& group) { return group.creating_append_id == 0; }

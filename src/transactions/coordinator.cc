@@ -165,6 +165,8 @@ void Coordinator::handle(StepContext& context, const InitProducer& request) {
                              abort_and_fence(entry->current, version(), context.now_ms),
                              ErrorCode::concurrent_transactions);
   }
+  if (entry != nullptr && entry->current.producer.id < context.call.min_producer_id)
+    entry->current.may_be_outdated = true;
   const ProducerId new_producer_id = context.call.new_producer_id;
   if (new_producer_id == no_producer_id && (entry == nullptr || entry->current.needs_new_producer_id()))
     return context.respond(TransactionResult{.needs_producer_id = true});
@@ -234,13 +236,17 @@ void Coordinator::handle(StepContext& context, const VerifyPartitions& request) 
 
 void Coordinator::handle(StepContext& context, const EndTransaction& request) {
   Entry* entry = find(request.transactional_id);
-  if (entry == nullptr) return context.reject(ErrorCode::invalid_producer_id_mapping);
+  // A producer of a mirror's source must not abort and repeat a transaction that may have been committed there. Flink
+  // repeats the commits in its checkpoint, and goes on after this error.
+  const bool is_unknown_commit = request.params.is_commit && context.call.min_producer_id > ProducerId(0);
+  const ErrorCode unknown = is_unknown_commit ? ErrorCode::producer_fenced : ErrorCode::invalid_producer_id_mapping;
+  if (entry == nullptr) return context.reject(unknown);
   if (entry->is_busy()) return context.reject(ErrorCode::concurrent_transactions);
   const bool may_need_id = request.params.version >= version_with_epoch_bump && entry->current.is_epoch_exhausted();
   if (may_need_id && context.call.new_producer_id == no_producer_id)
     return context.respond(TransactionResult{.needs_producer_id = true});
   auto next = end_transaction(entry->current, request.params, context.call.new_producer_id, context.now_ms);
-  if (!next) return context.reject(next.error());
+  if (!next) return context.reject(next.error() == ErrorCode::invalid_producer_id_mapping ? unknown : next.error());
   if (!*next) return context.respond(TransactionResult{.producer = entry->current.producer});
   append_transition(context, request.transactional_id, *entry, std::move(**next));
 }

@@ -38,6 +38,7 @@ struct TransactionsConfig {
 struct Call {
   ReplyToken token = 0;
   ProducerId new_producer_id = no_producer_id;
+  ProducerId min_producer_id{0};  // InitProducer replaces a lower id, which a mirror's source may also have issued
 };
 
 // --- requests: already validated, for transactional ids of this partition ---

@@ -24,6 +24,7 @@ struct World {
   std::vector<Markers> markers;
   int64_t now_ms = 1'000'000;
   ReplyToken last_token = 0;
+  ProducerId min_producer_id{0};
 
   void restart(bool may_have_lost_tail = false) {
     in_flight.clear();
@@ -40,7 +41,9 @@ struct World {
     for (Markers& requested_markers : output.markers) markers.push_back(std::move(requested_markers));
   }
   ReplyToken send(const Request& request, ProducerId new_producer_id = no_producer_id) {
-    process_output(coordinator->step({.token = ++last_token, .new_producer_id = new_producer_id}, request, now_ms));
+    process_output(coordinator->step(
+        {.token = ++last_token, .new_producer_id = new_producer_id, .min_producer_id = min_producer_id}, request,
+        now_ms));
     return last_token;
   }
   void commit() {
@@ -209,6 +212,19 @@ TEST(Coordinator, add_partitions_waits_for_the_previous_transaction_to_complete)
   EXPECT_FALSE(world.responses.contains(late));
   world.advance_ms(1);
   EXPECT_EQ(world.result_of(late).error, ErrorCode::concurrent_transactions);
+}
+
+TEST(Coordinator, fences_the_commit_of_a_producer_from_a_mirrors_source) {
+  World world;
+  world.init();
+  const auto end = [&](const std::string& id, bool is_commit) {
+    return world.submit(EndTransaction{id, {{ProducerId(99), ProducerEpoch(0)}, is_commit, v2}}).error;
+  };
+  EXPECT_EQ(end("unknown", true), ErrorCode::invalid_producer_id_mapping);
+  world.min_producer_id = ProducerId(int64_t{1} << 32);
+  EXPECT_EQ(end("unknown", true), ErrorCode::producer_fenced);
+  EXPECT_EQ(end("id", true), ErrorCode::producer_fenced);
+  EXPECT_EQ(end("unknown", false), ErrorCode::invalid_producer_id_mapping);
 }
 
 TEST(Coordinator, verifies_partitions) {

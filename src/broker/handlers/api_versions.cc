@@ -6,6 +6,7 @@
 #include "metadata/features.h"
 #include "protocol/messages/api_versions_request.h"
 #include "protocol/messages/api_versions_response.h"
+#include "protocol/node_identity.h"
 
 namespace moldau::broker {
 
@@ -35,13 +36,20 @@ static bool is_telemetry_api(ApiKey key) {
   return key == ApiKey::get_telemetry_subscriptions || key == ApiKey::push_telemetry;
 }
 
+static bool advertises_own_api(ApiKey key, const RequestContext& context) {
+  if (key == ApiKey::alter_mirror || key == ApiKey::describe_mirrors)
+    return context.connection.software_name == "moldau" ||
+           context.connection.software_name == protocol::node_software_name;
+  return context.broker.backup.has_store();
+}
+
 static void add_served_apis(ApiVersionsResponse& response, RequestContext& context) {
   const ListenerRole role = context.connection.role;
   const bool has_telemetry = telemetry::has_subscriptions(*context.image());
   for (const protocol::ApiInfo& api : protocol::api_table()) {
     if (find_handler(static_cast<int16_t>(api.key), role).handle == nullptr) continue;
     if (is_telemetry_api(api.key) && !has_telemetry) continue;
-    if (static_cast<int16_t>(api.key) >= protocol::first_own_api_key && !context.broker.backup.has_store()) continue;
+    if (static_cast<int16_t>(api.key) >= protocol::first_own_api_key && !advertises_own_api(api.key, context)) continue;
     auto& entry = response.api_keys.emplace_back();
     entry.api_key = static_cast<int16_t>(api.key);
     entry.min_version = advertised_versions(api, role).min;
@@ -95,7 +103,9 @@ task<Reply> handle_api_versions(RequestContext& context, Gate<ApiKey::api_versio
   }
   if (context.connection.role == ListenerRole::broker && is_misrouted(request, context.broker)) {
     response.error_code = ErrorCode::rebootstrap_required;
-    co_return make_reply(context, response);
+    Reply reply = make_reply(context, response);
+    reply.close_connection = true;  // a Java client would go on using it, and never bootstrap again
+    co_return reply;
   }
   add_served_apis(response, context);
   if (context.version >= 3) add_features(response, *context.image(), context.version);

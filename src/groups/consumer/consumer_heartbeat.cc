@@ -62,12 +62,18 @@ std::optional<Partitions> reported_partitions(const ConsumerGroupHeartbeatReques
   return owned;
 }
 
+std::unexpected<GroupError> unknown_member(const std::string& group_id, const std::string& member_id) {
+  return reject(ErrorCode::unknown_member_id,
+                fmt::format("Member {} is not a member of group {}.", member_id, group_id));
+}
+
 // Starts a change to the request's group. A joining member may create the group or convert it from a classic group.
 result<ConsumerGroupChange, GroupError> begin_group_change(EventContext& context,
                                                            const ConsumerGroupHeartbeatRequest& request) {
   const std::string& id = request.group_id;
   const bool is_joining = request.member_epoch == 0;
   Group* group = find_group(context.shard, id);
+  if (!is_joining && may_have_moved_here(context.shard, group)) return unknown_member(id, request.member_id);
   if (group == nullptr) {
     if (is_joining) return ConsumerGroupChange(id, {});
     return reject(ErrorCode::group_id_not_found, fmt::format("Consumer group {} not found.", id));
@@ -134,11 +140,6 @@ result<ConsumerMember, GroupError> find_or_create_static(ConsumerGroupChange& ch
                               "owned by member {}.",
                               member_id, instance_id, existing->id));
   return replace_static_consumer(change, *existing, member_id);
-}
-
-std::unexpected<GroupError> unknown_member(const std::string& group_id, const std::string& member_id) {
-  return reject(ErrorCode::unknown_member_id,
-                fmt::format("Member {} is not a member of group {}.", member_id, group_id));
 }
 
 result<ConsumerMember, GroupError> find_or_create_member(ConsumerGroupChange& change,

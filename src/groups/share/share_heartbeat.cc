@@ -58,6 +58,9 @@ result<ShareGroup, GroupError> find_or_create_share_group(EventContext& context,
   if (group == nullptr && request.member_epoch == 0) return ShareGroup{};
   const auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind);
   if (share != nullptr) return *share;
+  if (group == nullptr && may_have_moved_here(context.shard, group))
+    return reject_member(ErrorCode::unknown_member_id,
+                         fmt::format("Member {} is not a member of group {}.", request.member_id, request.group_id));
   return reject_member(ErrorCode::group_id_not_found,
                        group == nullptr ? fmt::format("Share group {} not found.", request.group_id)
                                         : fmt::format("Group {} is not a share group.", request.group_id));

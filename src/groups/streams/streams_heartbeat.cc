@@ -74,12 +74,18 @@ std::optional<Tasks> reported_tasks(const StreamsGroupHeartbeatRequest& request)
   return Tasks{tasks_in(*request.active_tasks), tasks_in(*request.standby_tasks), tasks_in(*request.warmup_tasks)};
 }
 
+std::unexpected<GroupError> unknown_member(const StreamsGroupHeartbeatRequest& request) {
+  return reject(ErrorCode::unknown_member_id,
+                fmt::format("Member {} is not a member of group {}.", request.member_id, request.group_id));
+}
+
 // Starts a change to the request's group. A joining member may create the group or convert an empty classic group.
 result<StreamsGroupChange, GroupError> begin_group_change(EventContext& context,
                                                           const StreamsGroupHeartbeatRequest& request) {
   const std::string& id = request.group_id;
   const Group* group = find_group(context.shard, id);
   const bool is_joining = request.member_epoch == 0;
+  if (!is_joining && may_have_moved_here(context.shard, group)) return unknown_member(request);
   if (group == nullptr) {
     if (is_joining) return StreamsGroupChange(id, {});
     return reject(ErrorCode::group_id_not_found, fmt::format("Streams group {} not found.", id));
@@ -111,11 +117,6 @@ result<void, GroupError> check_epoch(const StreamsMember& member, const StreamsG
                 fmt::format("The streams group member has a {} member epoch ({}) than the one known by the group "
                             "coordinator ({}). The member must abandon all its partitions and rejoin.",
                             epoch > member.epoch ? "greater" : "smaller", epoch, member.epoch));
-}
-
-std::unexpected<GroupError> unknown_member(const StreamsGroupHeartbeatRequest& request) {
-  return reject(ErrorCode::unknown_member_id,
-                fmt::format("Member {} is not a member of group {}.", request.member_id, request.group_id));
 }
 
 result<StreamsMemberPtr, GroupError> find_static(const StreamsGroup& group,
