@@ -1,0 +1,171 @@
+#include "mirrors/sync_plan.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "base/text.h"
+#include "metadata/acl_codes.h"
+#include "metadata/config/config_tables.h"
+#include "metadata/config/topic_defaults.h"
+#include "security/access.h"
+
+namespace moldau::mirrors {
+
+using metadata::MirrorState;
+
+namespace {
+
+// The others depend on this cluster's brokers, disks and store, not on what the topic's users expect.
+bool is_mirrored_config(std::string_view key) {
+  constexpr std::string_view prefixes[] = {"moldau.", "remote.",     "local.",   "flush.",     "internal.",
+                                           "file.",   "min.insync.", "unclean.", "preallocate"};
+  return !key.contains(".replication.throttled.") &&
+         std::ranges::none_of(prefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
+}
+
+std::string value_in(const client::ConfigEntries& configs, const std::string& key) {
+  const auto found = configs.find(key);
+  return found == configs.end() ? "" : found->second.value.value_or("");
+}
+
+bool is_read_only_mirror(const client::ConfigEntries& configs) {
+  return metadata::MirrorConfig{.state = metadata::parse_mirror_state(value_in(configs, "moldau.mirror.state"))}
+      .is_read_only();
+}
+
+TopicChange change_of(const std::string& name, const SourceTopic& source) {
+  return {.name = name,
+          .topic_id = source.metadata->id,
+          .partition_count = static_cast<int32_t>(source.metadata->partitions.size()),
+          .leader_epoch = source.highest_leader_epoch()};
+}
+
+template <class Acl>
+auto acl_content(const Acl& acl, int8_t pattern_type) {
+  return std::tuple(acl.resource_type, acl.resource_name, pattern_type, acl.principal, acl.host, acl.operation,
+                    acl.permission_type);
+}
+
+}  // namespace
+
+bool SyncPlan::selects(const std::string& topic) const {
+  return metadata::mirror_config(image, topic).name == mirror.name ||
+         (!topic.starts_with("__") && mirror.topics.matches(topic));
+}
+
+bool SyncPlan::is_outdated(const std::string& name, const SourceTopic& source) const {
+  const metadata::Topic* topic = image.find_topic(name);
+  if (topic == nullptr || source.metadata == nullptr) return topic == nullptr;
+  const metadata::MirrorConfig config = metadata::mirror_config(image, name);
+  return config.name == mirror.name && config.state == MirrorState::mirroring &&
+         (topic->partitions.size() < source.metadata->partitions.size() ||
+          int64_t{config.epoch} - source.highest_leader_epoch() < metadata::mirror_epoch_gap / 2);
+}
+
+std::optional<std::string> SyncPlan::obstacle(const SourceTopic& source, const client::ConfigEntries* configs) {
+  if (source.metadata == nullptr)
+    return fmt::format("Its metadata at the source is {}.", protocol::error_name(source.error));
+  if (!source.may_read) return "The mirror's login lacks the right to Read it at the source.";
+  // With this cluster's defaults, records that the source keeps could expire.
+  if (configs == nullptr) return "The mirror's login lacks the right to DescribeConfigs of it at the source.";
+  if (value_in(*configs, "max.compaction.lag.ms") == std::to_string(metadata::schedule_topic_marker))
+    return "A schedule topic is not mirrored, because both clusters would deliver its records.";
+  return std::nullopt;
+}
+
+void SyncPlan::add_topic(const std::string& name, const SourceTopic& source, const client::ConfigEntries* configs) {
+  const auto skip = [&](std::string_view reason) { notes.push_back(fmt::format("topic {}: {}", name, reason)); };
+  if (configs != nullptr && is_read_only_mirror(*configs) && value_in(*configs, "moldau.mirror.source") == cluster_id) {
+    is_mutual = true;
+    return;
+  }
+  const metadata::Topic* topic = image.find_topic(name);
+  const metadata::MirrorConfig config = metadata::mirror_config(image, name);
+  if (config.name == mirror.name && config.state != MirrorState::mirroring) return;
+  if (const auto reason = obstacle(source, configs)) {
+    skip(*reason);
+    // It may be copied already.
+    if (topic != nullptr && is_outdated(name, source)) topics.push_back(change_of(name, source));
+    return;
+  }
+  if (topic != nullptr && config.name != mirror.name) {
+    if (config.is_read_only()) return skip(fmt::format("It belongs to the mirror {}.", config.name));
+    if (topic->id != source.metadata->id)
+      return skip(
+          "Another topic of this name exists here, and is left alone. Delete it, or exclude it from the mirror.");
+    return skip(
+        fmt::format("It exists here, and is writable. To make it read-only and mirror it, run: moldau mirror start {}",
+                    mirror.name));
+  }
+  if (topic != nullptr && !is_same_topic(mirror, topic->id, source.metadata->id)) return;  // its partitions are FAILED
+  TopicChange change = change_of(name, source);
+  add_configs(change, *configs);
+  if (!change.configs.empty() || is_outdated(name, source)) topics.push_back(std::move(change));
+}
+
+void SyncPlan::add_existing_topic(const std::string& name, const SourceTopic& source,
+                                  const client::ConfigEntries* configs) {
+  if (image.find_topic(name) == nullptr || metadata::mirror_config(image, name).is_read_only()) return;
+  std::optional<std::string> reason = obstacle(source, configs);
+  if (!reason && is_read_only_mirror(*configs))
+    reason = "It is mirrored at the source, so nobody could write to it. Stop that mirror first.";
+  if (reason) return notes.push_back(fmt::format("topic {}: {}", name, *reason));
+  TopicChange& change = topics.emplace_back(change_of(name, source));
+  change.first_own_epoch = parse_number<int32_t>(value_in(*configs, "moldau.mirror.epoch")).value_or(-1);
+}
+
+// Compares effective values: a source reports even what its brokers' files set as a mere default.
+void SyncPlan::add_configs(TopicChange& change, const client::ConfigEntries& source) {
+  metadata::ConfigMap wanted = mirror.topic_configs;
+  for (const auto& [key, entry] : source)
+    if (entry.value && is_mirrored_config(key)) wanted.try_emplace(key, *entry.value);
+  // Before Kafka 3.6, one config did for both.
+  if (const std::string limit = value_in(source, "message.timestamp.difference.max.ms"); !limit.empty())
+    for (const char* key : {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"})
+      wanted.try_emplace(key, limit);
+  if (value_in(source, "cleanup.policy").contains("compact")) wanted["remote.storage.enable"] = "false";
+  const metadata::Config& overrides = image.config_of(metadata::ResourceType::topic, change.name);
+  for (auto& [name, text] : wanted) {
+    const metadata::ConfigKey* key = metadata::find_config_key(metadata::ConfigTable::topic, name);
+    if (key == nullptr) continue;
+    const auto value = metadata::parse_config_value(*key, text);
+    const metadata::ConfigValue* own = overrides.find(name);
+    if (!value)
+      notes.push_back(fmt::format("config {} of topic {}: {:.500}", name, change.name, value.error().message));
+    else if (*value != (own != nullptr ? *own : metadata::topic_default_value(*key, broker_config.unparsed())))
+      change.configs.push_back({name, std::move(text)});
+  }
+}
+
+// Rights on the cluster itself stay this cluster's own business.
+bool SyncPlan::selects(const client::Acl& acl) const {
+  const auto type = static_cast<security::ResourceType>(acl.resource_type);
+  const bool is_name = acl.resource_pattern_type == std::to_underlying(metadata::AclPattern::literal) &&
+                       acl.resource_name != metadata::acl_wildcard;
+  if (type == security::ResourceType::group) return !is_name || mirror.groups.matches(acl.resource_name);
+  if (type != security::ResourceType::topic) return type == security::ResourceType::transactional_id;
+  if (!is_name) return true;
+  if (image.find_topic(acl.resource_name) == nullptr) return selects(acl.resource_name);
+  return metadata::mirror_config(image, acl.resource_name).name == mirror.name;
+}
+
+bool SyncPlan::add_acls(const std::vector<client::Acl>& source, protocol::AlterMirrorRequest& request) const {
+  constexpr size_t max_changes = 2'000;
+  std::set<decltype(acl_content(metadata::Acl{}, 0))> missing;
+  for (const client::Acl& acl : source)
+    if (selects(acl)) missing.insert(acl_content(acl, acl.resource_pattern_type));
+  for (const auto& [id, acl] : image.acls) {
+    const bool is_wanted = missing.erase(acl_content(acl, acl.pattern_type)) > 0;
+    if (!is_wanted && id.most_significant == mirror.id_tag() && request.removed_acl_ids.size() < max_changes)
+      request.removed_acl_ids.push_back(id);
+  }
+  // A DENY must not arrive after the ALLOW that it restricts.
+  for (const metadata::AclPermission permission : {metadata::AclPermission::deny, metadata::AclPermission::allow})
+    for (const auto& [type, name, pattern, principal, host, operation, code] : missing)
+      if (code == std::to_underlying(permission) && request.added_acls.size() < max_changes)
+        request.added_acls.push_back({type, name, pattern, principal, host, operation, code});
+  return request.added_acls.size() == max_changes || request.removed_acl_ids.size() == max_changes;
+}
+
+}  // namespace moldau::mirrors
