@@ -5,11 +5,11 @@ option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 # Regular expressions for paths below src/ or generated/, without `.cc`. A source is cold if it matches the first list and not the second.
 set(moldau_cold_sources
   http/.* cli/.* client/.* console/.* tooling/.* controller/.* doctor/.* serde/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
-  "balancer/[^/]*" tiers/.* metadata/config/.* protocol/messages/cold
+  "balancer/[^/]*" tiers/.* mirrors/.* metadata/config/.* protocol/messages/cold
   "objects/(credential_.*|directory_store|open_store|s3_.*|signature|time_formats)"
   "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
   "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"
-  "broker/handlers/(offset_delete|raft_voters|controller_requests|share_groups|streams_groups)"
+  "broker/handlers/(mirrors|offset_delete|raft_voters|controller_requests|share_groups|streams_groups)"
   "broker/handlers/(update_features|user_scram_credentials)" broker/validate_broker_configs
   groups/.*/describe_.* groups/streams/.* "groups/(delete_groups|group_migration|list_groups|offsets/offset_delete)"
   "server/[^/]*" server/startup/.* "server/network/(listener_security|node_listeners|node_security|node_sessions)")

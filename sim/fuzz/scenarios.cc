@@ -223,6 +223,10 @@ scenario backup plain
   ManageBackup
   RestoreRecords
 
+scenario mirrors plain
+  AlterMirror
+  DescribeMirrors
+
 scenario quorum __cluster_metadata
   DescribeQuorum
   Fetch listener=CONTROLLER topicId=AAAAAAAAAAAAAAAAAAAAAQ replicaState.replicaId=2 currentLeaderEpoch=1

@@ -13,7 +13,8 @@ Broker::Broker(replicas::Replicas& local_replicas, replicas::ReplicaMover& repli
                quorum::ControllerChannel& controller_channel, coordinators::GroupCoordinators& group_coordinators,
                coordinators::TransactionCoordinators& transaction_coordinators,
                coordinators::ShareCoordinators& share_coordinators, share::ShareReaders& readers,
-               schedules::Schedules& local_schedules, replicas::BackupService& backup_service)
+               schedules::Schedules& local_schedules, replicas::BackupService& backup_service,
+               mirrors::Mirrors& local_mirrors)
     : replicas(local_replicas),
       mover(replica_mover),
       controller(controller_channel),
@@ -23,6 +24,7 @@ Broker::Broker(replicas::Replicas& local_replicas, replicas::ReplicaMover& repli
       share_readers(readers),
       schedules(local_schedules),
       backup(backup_service),
+      mirrors(local_mirrors),
       config(local_replicas.config),
       shards(local_replicas.environment.shards(),
              [this, &local_replicas](const runtime::Shard& shard) {

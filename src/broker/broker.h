@@ -16,6 +16,7 @@
 #include "broker/request.h"
 #include "coordinators/group_coordinators.h"
 #include "coordinators/transaction_coordinators.h"
+#include "mirrors/mirrors.h"
 #include "quorum/controller_channel.h"
 #include "replicas/backup_service.h"
 #include "replicas/component.h"
@@ -33,7 +34,7 @@ class Broker final : public replicas::Component {
   Broker(replicas::Replicas& replicas, replicas::ReplicaMover& mover, quorum::ControllerChannel& controller,
          coordinators::GroupCoordinators& groups, coordinators::TransactionCoordinators& transactions,
          coordinators::ShareCoordinators& shares, share::ShareReaders& share_readers, schedules::Schedules& schedules,
-         replicas::BackupService& backup);
+         replicas::BackupService& backup, mirrors::Mirrors& mirrors);
 
   replicas::Replicas& replicas;
   replicas::ReplicaMover& mover;
@@ -44,6 +45,7 @@ class Broker final : public replicas::Component {
   share::ShareReaders& share_readers;
   schedules::Schedules& schedules;
   replicas::BackupService& backup;
+  mirrors::Mirrors& mirrors;
   const metadata::NodeConfig& config;
   SharedQuotaBuckets quota_buckets;
   runtime::PerShard<ApiShard> shards;

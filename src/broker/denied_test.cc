@@ -262,6 +262,19 @@ TEST(DeniedCaller, cannot_use_the_backup) {
   });
 }
 
+TEST(DeniedCaller, cannot_use_mirrors) {
+  with_broker([](TestBroker& broker) -> task<void> {
+    constexpr auto denied = protocol::ErrorCode::cluster_authorization_failed;
+    deny_everything(broker.broker());
+    EXPECT_EQ((co_await broker.send<protocol::AlterMirrorResponse>(protocol::AlterMirrorRequest{})).error_code, denied);
+    for (const bool syncs_first : {false, true})
+      EXPECT_EQ((co_await broker.send<protocol::DescribeMirrorsResponse>(
+                     protocol::DescribeMirrorsRequest{.syncs_first = syncs_first}))
+                    .error_code,
+                denied);
+  });
+}
+
 TEST(DeniedCaller, every_served_api_has_a_recorded_case) {
   std::set<std::string> covered;
   for (const Case& test_case : cases()) covered.insert(test_case.api);

@@ -59,10 +59,11 @@ Node::Parts::Parts(Node& node, tiers::TieringOptions tiering) {
   directory_failures =
       &all.add<replicas::DirectoryFailures>(background, local, mover, assignments, node.lifecycle_, on_fatal_error);
   tiers = &all.add<tiers::TieredStorage>(background, local, transactions, create_topic, std::move(tiering));
+  auto& mirrors = all.add<mirrors::Mirrors>(background, local, node.controller_, groups, shares);
 
   balancer = &all.add<NodeBalancer>(last, local, node.controller_, node.security_);
   broker = &all.add<broker::Broker>(serving, local, mover, node.controller_, groups, transactions, shares,
-                                    share_readers, schedules, *tiers);
+                                    share_readers, schedules, *tiers, mirrors);
 }
 
 }  // namespace moldau::server

@@ -6,6 +6,7 @@
 #include "broker/reply.h"
 #include "groups/error_responses.h"
 #include "groups/offsets/offset_fetch_versions.h"
+#include "metadata/config/mirror_settings.h"
 
 namespace moldau::broker {
 
@@ -59,6 +60,18 @@ void set_topic_ids(GroupResponse& group, const metadata::MetadataImage& image) {
   });
 }
 
+// A consumer names its topics. Tools that ask for all offsets do not wait for the source.
+task<void> refresh_mirrored_offsets(RequestContext& context, const metadata::MetadataImage& image,
+                                    const groups::OffsetFetchGroup& requested) {
+  if (!requested.group.topics) co_return;
+  std::set<std::string> mirrors;
+  for (const auto& topic : *requested.group.topics)
+    if (metadata::MirrorConfig mirror = metadata::mirror_config(image, topic.name);
+        mirror.state == metadata::MirrorState::mirroring)
+      mirrors.insert(std::move(mirror.name));
+  for (const std::string& mirror : mirrors) co_await context.broker.mirrors.refresh_offsets(mirror);
+}
+
 }  // namespace
 
 task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fetch> gate) {
@@ -77,6 +90,8 @@ task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fet
     }
     GroupResponse error_response;
     resolve_requested_topics(requested, gate, *image, by_id, error_response);
+    if (group_responses.empty() && metadata::has_mirrors(*image))
+      co_await refresh_mirrored_offsets(context, *image, requested);
     auto outcome = co_await context.broker.groups.submit(*access, make_group_call(context, &budget), requested);
     GroupResponse& group = group_responses.emplace_back(
         outcome ? std::get<GroupResponse>(std::move(*outcome))

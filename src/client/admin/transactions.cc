@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "client/admin/mirrors.h"
 #include "client/query_brokers.h"
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
@@ -107,6 +108,10 @@ static task<client_result<std::vector<OpenTransaction>>> list_open_transactions_
                                       .producer_epoch = producer.producer_epoch,
                                       .coordinator_epoch = producer.coordinator_epoch});
     }
+  if (transactions.empty()) co_return transactions;
+  const auto mirrors = co_await describe_mirrors(cluster);
+  const std::set<std::string> mirrored = read_only_topics(mirrors.value_or(std::vector<MirrorStatus>()));
+  std::erase_if(transactions, [&](const OpenTransaction& open) { return mirrored.contains(open.partition.topic); });
   std::ranges::sort(transactions, {}, &OpenTransaction::partition);
   co_return transactions;
 }

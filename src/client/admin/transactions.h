@@ -40,7 +40,8 @@ struct OpenTransaction {
 task<client_result<std::vector<TransactionListing>>> list_transactions(Cluster& cluster);
 // Fails with TRANSACTIONAL_ID_NOT_FOUND if no coordinator knows the transactional id.
 task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id);
-// Lists the open transactions in these topics, or else in all, sorted by partition.
+// Lists the open transactions in these topics, or else in all, sorted by partition. Leaves out mirror topics,
+// whose transactions have their coordinators at the source.
 task<client_result<std::vector<OpenTransaction>>> list_open_transactions(
     Cluster& cluster, std::optional<std::vector<std::string>> topics = std::nullopt);
 // Aborts a hanging transaction by writing an abort marker directly to its partition, bypassing the coordinator. Other
