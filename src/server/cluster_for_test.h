@@ -35,7 +35,19 @@ class TestCluster {
   // Boots all nodes. `properties` is appended to the brokers' server.properties.
   explicit TestCluster(int brokers, uint64_t seed = 1, std::string properties = {},
                        Controllers controllers = Controllers::dedicated, tiers::TieringOptions tiering = {})
-      : world(seed),
+      : TestCluster(std::make_shared<runtime::simulated::World>(seed), 0, brokers, seed, std::move(properties),
+                    controllers, std::move(tiering)) {}
+  // A second cluster in the world of `other`.
+  TestCluster(const TestCluster& other, int brokers, std::string properties = {})
+      : TestCluster(other.shared_world_, other.subnet_ + 1, brokers, 1, std::move(properties), other.controllers_,
+                    other.tiering_) {}
+
+ private:
+  TestCluster(std::shared_ptr<runtime::simulated::World> shared_world, int subnet, int brokers, uint64_t seed,
+              std::string properties, Controllers controllers, tiers::TieringOptions tiering)
+      : shared_world_(std::move(shared_world)),
+        subnet_(subnet),
+        world(*shared_world_),
         bucket(world, seed),
         tiering_(std::move(tiering)),
         properties_(small_journal + std::move(properties)),
@@ -48,6 +60,12 @@ class TestCluster {
       brokers_.push_back(std::make_unique<Member>(Member{&world.add_node(host_of(id), 2)}));
     for (int id = 1; id <= brokers; ++id) start(id);
   }
+
+  const std::shared_ptr<runtime::simulated::World> shared_world_;
+  const int subnet_;
+
+ public:
+  [[nodiscard]] std::string host_of(int id) const { return fmt::format("10.{}.0.{}", subnet_, id); }
 
   void start_controller() { boot(*controller_, controller_properties()); }
   void start(int id) { boot(member(id), broker_properties(id)); }
@@ -81,7 +99,7 @@ class TestCluster {
     EXPECT_TRUE(world.run_until([&] { return done; }, limit_us)) << "the client did not finish";
   }
   void spawn_client(Scenario scenario) {
-    Machine& machine = world.add_node(fmt::format("10.0.9.{}", ++clients_));
+    Machine& machine = world.add_node(fmt::format("10.{}.9.{}", subnet_, ++clients_));
     const auto shared_scenario = std::make_shared<Scenario>(std::move(scenario));
     retained_.push_back(shared_scenario);
     world.boot(machine, [this, &shared_scenario = *shared_scenario](runtime::Environment& environment) {
@@ -113,7 +131,7 @@ class TestCluster {
         id, host_of(id), host_of(controller_id), properties_);
   }
 
-  runtime::simulated::World world;
+  runtime::simulated::World& world;
   objects::SimulatedBucket bucket;  // the store of nodes that set moldau.remote.store, whatever its value
   tls::Settings::Map client_tls;    // client TLS settings; empty for plaintext
 
@@ -128,7 +146,6 @@ class TestCluster {
     std::shared_ptr<Node*> starting;
   };
 
-  static std::string host_of(int id) { return fmt::format("10.0.0.{}", id); }
   Member& member(int id) { return id == controller_id ? *controller_ : *brokers_.at(static_cast<size_t>(id - 1)); }
 
   static runtime::task<void> run_scenario(client::Cluster& cluster, const Scenario& scenario, bool& done) {
@@ -150,7 +167,7 @@ class TestCluster {
     co_await cluster.close();
   }
 
-  static std::string controller_properties() {
+  [[nodiscard]] std::string controller_properties() const {
     return fmt::format(
         "process.roles=controller\nnode.id={0}\nlisteners=CONTROLLER://{1}:9093\n"
         "controller.listener.names=CONTROLLER\nlog.dirs=/data\nremote.log.storage.system.enable=true\n",
