@@ -98,6 +98,7 @@ std::unique_ptr<CommandLine> make_command_line(Context& context) {
   add_tiers(app, context);
   add_backup(app, context);
   add_restore(app, context);
+  add_mirror(app, context);
   add_api_versions(app, context);
   add_version(app, context);
   command_line->on_parsed([=, &context] {

@@ -75,6 +75,7 @@ void add_storage_random_uuid(Command storage);
 void add_tiers(Command app, Context& context);
 void add_backup(Command app, Context& context);
 void add_restore(Command app, Context& context);
+void add_mirror(Command app, Context& context);
 void add_api_versions(Command app, Context& context);
 
 }  // namespace moldau::cli

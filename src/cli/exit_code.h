@@ -10,7 +10,7 @@ enum class ExitCode : int {
   failed = 1,          // the operation was rejected or failed
   usage = 2,           // the command line is invalid; nothing was done
   cannot_connect = 3,  // no broker could be reached
-  corrupt = 4,         // a `log` or `tiers` command or `restore` found corruption
+  corrupt = 4,         // a `log` or `tiers` command, `mirror verify` or `restore` found corruption
   timed_out = 5,       // a request timed out, or --idle ended `consume -n` early
   unhealthy = 10,      // `doctor` found problems
   not_examined = 11,   // a check found no problem, but could not examine everything

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "groups/group_records.h"
+#include "metadata/config/mirror_settings.h"
 #include "protocol/json/message_types.h"
 #include "protocol/reader.h"
 
@@ -33,6 +34,15 @@ boost::json::value json_of(const MessageType& type, protocol::Reader& reader, in
   return std::move(*json);
 }
 
+// Dumps end up in bug reports, and this is the login to another cluster.
+void hide_mirror_secret(boost::json::object& config) {
+  if (!config.contains("name") || !config["value"].is_string()) return;
+  const std::string_view name = config["name"].as_string();
+  if (!name.starts_with(metadata::mirror_prefix)) return;
+  if (metadata::is_secret_setting(name.substr(name.find('.', metadata::mirror_prefix.size()) + 1)))
+    config["value"] = "(hidden)";
+}
+
 boost::json::object metadata_record(std::string_view group, const std::optional<ByteView>& value) {
   if (!value) return decode_error_json("no value");
   protocol::Reader reader(*value);
@@ -43,7 +53,9 @@ boost::json::object metadata_record(std::string_view group, const std::optional<
   if (frame_version > 1) return decode_error_json(fmt::format("unknown frame version {}", frame_version));
   const MessageType* type = find_type(group, MessageKind::metadata, key);
   if (type == nullptr) return decode_error_json(fmt::format("unknown metadata record type {}", key));
-  return {{"type", type->name}, {"version", version}, {"data", json_of(*type, reader, version)}};
+  boost::json::value data = json_of(*type, reader, version);
+  if (type->name == "ConfigRecord") hide_mirror_secret(data.as_object());
+  return {{"type", type->name}, {"version", version}, {"data", std::move(data)}};
 }
 
 boost::json::object coordinator_record(std::string_view group, const std::optional<ByteView>& key,
