@@ -200,6 +200,39 @@ tests:
               summary: "No complete restore point was made for 30m 0s"
               runbook_url: https://moldau.example/docs/operations.md#the-backup-is-outdated
 
+  - name: a mirror loses its source, and a partition fails later
+    interval: 1m
+    input_series:
+      - {series: 'moldau_mirror_lag_seconds{job="moldau", instance="a", mirror="m"}', values: '0x9 60+60x30'}
+      - {series: 'moldau_mirror_sync_failing_seconds{job="moldau", instance="a", mirror="m"}', values: '0x9 60+60x30'}
+      - {series: 'moldau_mirror_partitions{job="moldau", instance="a", mirror="m", state="FAILED"}', values: '0x24 2x15'}
+      - {series: 'moldau_mirror_partitions{job="moldau", instance="a", mirror="m", state="MIRRORING"}', values: '5x40'}
+    alert_rule_test:
+      - {alertname: MoldauMirrorBehind, eval_time: 13m, exp_alerts: []}
+      - {alertname: MoldauMirrorNotSyncing, eval_time: 13m, exp_alerts: []}
+      - {alertname: MoldauMirrorFailed, eval_time: 19m, exp_alerts: []}
+      - alertname: MoldauMirrorBehind
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {job: moldau, mirror: m, severity: warning}
+            exp_annotations:
+              summary: "Mirror m is 10m 0s behind its source"
+              runbook_url: https://moldau.example/docs/mirroring.md#states
+      - alertname: MoldauMirrorNotSyncing
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {job: moldau, mirror: m, severity: warning}
+            exp_annotations:
+              summary: "Mirror m cannot sync topics, ACLs or group offsets"
+              runbook_url: https://moldau.example/docs/mirroring.md#states
+      - alertname: MoldauMirrorFailed
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {job: moldau, mirror: m, severity: critical}
+            exp_annotations:
+              summary: "Mirror m has FAILED partitions: 2"
+              runbook_url: https://moldau.example/docs/mirroring.md#states
+
   - name: uploads work, but are slower than the producers
     interval: 1m
     input_series:

@@ -144,6 +144,29 @@ groups:
           summary: "No complete restore point was made for {{ $value | humanizeDuration }}"
           runbook_url: https://moldau.example/docs/operations.md#the-backup-is-outdated
 
+      - alert: MoldauMirrorFailed
+        expr: sum by (job, mirror) (moldau_mirror_partitions{state="FAILED"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} has FAILED partitions: {{ $value }}"
+          runbook_url: https://moldau.example/docs/mirroring.md#states
+
+      - alert: MoldauMirrorBehind
+        expr: max by (job, mirror) (moldau_mirror_lag_seconds) > 120
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source"
+          runbook_url: https://moldau.example/docs/mirroring.md#states
+
+      - alert: MoldauMirrorNotSyncing
+        expr: max by (job, mirror) (moldau_mirror_sync_failing_seconds) > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} cannot sync topics, ACLs or group offsets"
+          runbook_url: https://moldau.example/docs/mirroring.md#states
+
       - alert: MoldauStoreErrors
         expr: moldau_remote_problems > 0
         for: 10m

@@ -17,6 +17,7 @@
 #include "base/bytes.h"
 #include "client/admin/backup.h"
 #include "client/admin/configs.h"
+#include "client/admin/mirrors.h"
 #include "client/admin/nodes.h"
 #include "client/admin/schedules.h"
 #include "client/admin/transactions.h"
@@ -197,7 +198,8 @@ struct ClusterSnapshot {
   client::QuorumDescription quorum;  // has no voters if DescribeQuorum failed
   std::vector<LaggingReplica> lagging_replicas;
   std::vector<TieredDisk> tiered_disks;
-  std::optional<client::BackupStatus> backup;                   // null without a store
+  std::optional<client::BackupStatus> backup;  // null without a store
+  std::vector<client::MirrorStatus> mirrors;
   std::vector<client::OpenTransaction> untracked_transactions;  // open, but not in progress at a coordinator
   std::vector<BlockingTransaction> blocking_transactions;
   BalanceSnapshot balance;  // empty without a controller, or if a broker is unresponsive

@@ -26,6 +26,12 @@ static task<void> collect_backup(CollectorContext& context) {
     context.record_skipped(status.error().message, "the backup");
 }
 
+static task<void> collect_mirrors(CollectorContext& context) {
+  auto mirrors = co_await client::describe_mirrors(context.cluster);
+  if (!mirrors) co_return context.record_skipped(mirrors.error().message, "mirrors");
+  context.snapshot.mirrors = std::move(*mirrors);
+}
+
 // Brokers forward DescribeQuorum to the active controller, and wait if there is none. A waiting request blocks later
 // requests on the same connection, so this step runs after all that need no controller.
 static task<void> collect_quorum(CollectorContext& context) {
@@ -79,6 +85,7 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
   co_await sample_records(context);
   co_await add_named_topics(context);
   co_await collect_backup(context);
+  co_await collect_mirrors(context);
   co_await collect_quorum(context);
   if (context.has_all_topics && snapshot.quorum.leader_id >= 0 && snapshot.unresponsive_brokers.empty()) {
     auto balance = co_await collect_balance(cluster);

@@ -8,7 +8,7 @@ import pytest
 
 from tests.faults.cluster.test_balance import start_stalled, with_empty_broker
 from tests.faults.cluster.test_commands import cluster_command
-from tests.harness import crowd, tiering
+from tests.harness import command, crowd, tiering
 from tests.harness.browser import Browser
 from tests.harness.checks import check, equal, eventually
 from tests.harness.clients import Librdkafka, Record
@@ -465,3 +465,19 @@ def test_tiered_storage(world):
     browser.wait(f"document.body.innerText.includes({store['moldau.remote.store']!r})", "the location is shown")
     browser.wait("document.querySelector('[aria-label=\"Tiered topics\"] a')?.textContent === 'events'", "the topic is listed")
     browser.wait("/The newest complete restore point is .* old/.test(document.body.innerText)", "the age of the backup is shown")
+
+
+def test_mirrors(world):
+    """The console shows a mirror's state and lag, and what it leaves out."""
+    source = world.start_node()
+    for topic in ("orders", "payments"):
+        command.run(f"-b {source.bootstrap} produce {topic}", "one\n")
+    expect_accessible(world, "mirrors")
+    check("moldau mirror create" in world.browser.text(), "the page does not say how to create a mirror")
+    command.moldau(world, f"mirror create old --from {source.bootstrap}")
+    browser = world.browser
+    browser.wait(r"/payments\s+Mirroring\s+1\s+100%/.test(document.body.innerText)", "the topic is copied")
+    browser.wait("document.body.innerText.includes('topic orders: Another topic of this name')", "the other is left out")
+    source.kill()
+    browser.wait(r"/payments\s+Waiting/.test(document.body.innerText)", "the topic waits")
+    expect_accessible(world, "mirrors")

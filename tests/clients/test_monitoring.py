@@ -10,7 +10,7 @@ import urllib.request
 
 import pytest
 
-from tests.harness import tiering
+from tests.harness import command, tiering
 from tests.harness.certificates import Authority
 from tests.harness.checks import TIMEOUT, check, equal, eventually, settle
 from tests.harness.node import ROOT, Node, moldau_binary
@@ -48,6 +48,7 @@ class MonitoredWorld(World):
                             (("consume", "orders", "-g", "billing", "--from-beginning", "-e"), ""), (("produce", "orders", "-K", ":"), unread)):
             subprocess.run([moldau_binary(), *args, "-b", first.bootstrap], input=stdin, stdout=subprocess.DEVNULL, text=True, check=True,
                            timeout=TIMEOUT)
+        command.run(f"-b {first.bootstrap} mirror create empty --from {self.start_node().bootstrap}")
         return first, second
 
     @functools.cached_property

@@ -50,6 +50,7 @@ struct Route {
 [[nodiscard]] task<ApiResult> list_quotas(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> alter_quotas(client::Cluster& cluster, const ApiRequest& request);
 
+[[nodiscard]] task<ApiResult> list_mirrors(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] bool has_store(server::Node& node);
 [[nodiscard]] task<ApiResult> show_store(client::Cluster& cluster, const ApiRequest& request);
 [[nodiscard]] task<ApiResult> show_store_problems(client::Cluster& cluster, const ApiRequest& request);

@@ -21,6 +21,7 @@ const Route routes[] = {
     {"GET", {"doctor"}, run_doctor, large_route_bytes},
     {"GET", {"store"}, show_store, read_route_bytes},
     {"GET", {"store", "problems"}, show_store_problems, small_route_bytes},
+    {"GET", {"mirrors"}, list_mirrors, large_route_bytes},
     {"GET", {"summary"}, show_summary, small_route_bytes},
     {"GET", {"list", "topics"}, list_topic_page, read_route_bytes},
     {"GET", {"list", "groups"}, list_group_page, read_route_bytes},

@@ -10,6 +10,7 @@ import { Topics } from "./topics.js";
 import { Topic } from "./topic.js";
 import { Group, Groups } from "./groups.js";
 import { Broker, Brokers } from "./brokers.js";
+import { Mirrors } from "./mirrors.js";
 import { Store } from "./store.js";
 import { Acls } from "./acls.js";
 import { Users } from "./users.js";
@@ -20,6 +21,7 @@ const views = {
   groups: [Groups, Group],
   brokers: [Brokers, Broker],
   store: [Store],
+  mirrors: [Mirrors],
   acls: [Acls],
   users: [Users],
   quotas: [Quotas],

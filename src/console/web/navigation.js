@@ -42,6 +42,7 @@ export function Navigation({ section, theme, onLogOut }) {
           ${link("groups", "users", "Groups", badge(findings.filter((f) => f.group)))}
           ${link("brokers", "server", "Brokers", outage)}
           ${session.has_store && link("store", "cloud", "Store")}
+          ${link("mirrors", "arrow-right", "Mirrors", badge(findings.filter((f) => f.pitfall === "mirror")))}
           <p class="extra">Security</p>
           ${link("acls", "shield-check", "ACLs")}
           ${link("users", "key-round", "Users")}

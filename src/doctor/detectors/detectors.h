@@ -17,6 +17,7 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings find_disk_problems(const ClusterSnapshot& snapshot);  // reads only `balance`
 [[nodiscard]] Findings find_imbalance(const ClusterSnapshot& snapshot);      // reads only `balance`
 [[nodiscard]] Findings find_backup_problems(const ClusterSnapshot& snapshot);
+[[nodiscard]] Findings find_mirror_problems(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_stalled_uploads(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_remote_metadata_problems(const ClusterSnapshot& snapshot);
 [[nodiscard]] Findings find_missing_local_retention(const ClusterSnapshot& snapshot);
