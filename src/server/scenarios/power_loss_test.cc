@@ -107,8 +107,12 @@ TEST_P(PowerLoss, the_most_complete_replica_prevails_if_only_it_was_compacted) {
     world.cut_power(kept);
     for (const int id : {1, 2, 3}) world.cluster.start(id);
     ASSERT_TRUE(world.cluster.run_until_ready());
-    // Replicas that were asleep notice their loss only when they are read.
-    world.cluster.run_client([](Cluster& client) -> task<void> { (void)co_await read_all(client, 1); });
+    // Replicas that were asleep notice their loss only when they are read. A leader that does so before the others are
+    // back in the ISR is the last eligible replica, and waits for an unclean election (docs/limits.md).
+    world.cluster.run_client([](Cluster& client) -> task<void> {
+      co_await wait_for_isr(client, 3);
+      (void)co_await read_all(client, 1);
+    });
     world.cluster.world.run_for(20 * world.second_us);
     world.cluster.run_client([](Cluster& client) -> task<void> {
       co_await wait_for_isr(client, 3);

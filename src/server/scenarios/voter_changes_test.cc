@@ -198,6 +198,7 @@ TEST(VoterChanges, controllers_auto_join_when_enabled) {
   cluster.kill(1);
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await create_named_topic(client, "later");
+    co_await runtime::sleep_ms(100);  // another broker may answer
     EXPECT_EQ((co_await client.all_topics())->size(), 2U);
   });
 }
