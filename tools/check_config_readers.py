@@ -67,7 +67,8 @@ class Code:
     def __init__(self, sources):
         self.all = read_definitions(sources)
         self.node = [d for d in self.all if (d.path in HTTP_PORT or not d.path.startswith(CLIENTS)) and not VALIDATION.match(d.path)
-                     and not (d.path.endswith("node_config_rules.cc") and not d.name.endswith("_log_dirs"))]
+                     and not (d.path.endswith("node_config_rules.cc") and not d.name.endswith("_log_dirs"))
+                     and not (d.path.endswith("mirror_settings.cc") and d.name != "mirror_config")]  # the rest are a client's keys
         self.used_fields = {field for d in self.all if not d.path.startswith("metadata/config/")
                             for field in re.findall(r"(?:\.|->)(\w+)\b(?! = )", d.text)}
         for d in self.all:  # fields used by methods of the config structs

@@ -192,8 +192,8 @@ task<client_result<>> OffsetSync::round(const metadata::MirrorSettings& mirror, 
       outcome = fail(client::Error(is_own.error()));
     else if (*is_own)
       notes.push_back(
-          fmt::format("group {0}: It has consumed here, and keeps its own offsets. If that was only a trial, run: "
-                      "moldau group delete {0}",
+          fmt::format("group {0}: It has consumed here, and keeps its own offsets. That is right if it has moved. If "
+                      "it was only a trial, run: moldau group delete {0}",
                       id));
   }
   status_.notes = std::move(notes);
