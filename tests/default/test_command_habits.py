@@ -26,6 +26,7 @@ def test_examples_get_as_far_as_connecting(world):
     (world.directory / "moldau").symlink_to(moldau_binary().resolve())
     for name in ("orders.jsonl", "saved.jsonl", "order.bin", "password.txt"):
         (world.directory / name).write_text("x\n")
+    (world.directory / "old.properties").write_text("security.protocol=SSL\n")
     environment = {**os.environ, "PATH": f"{world.directory}:{os.environ['PATH']}", "MOLDAU_BOOTSTRAP_SERVER": f"127.0.0.1:{world.port}"}
     lines = [line for line in examples("") if not re.search(" -b |--watch|http://", line)]
     check(len(lines) > 50, f"too few examples: {lines}")

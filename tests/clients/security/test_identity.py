@@ -9,6 +9,7 @@ import urllib.request
 import pytest
 from kafka.net.sasl.oauth import AbstractTokenProvider
 
+from tests.harness import command
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import BUILT, KafkaPython, Librdkafka, Program, Record, Security
 from tests.harness.node import PROGRAMS, Node, moldau_binary
@@ -200,3 +201,12 @@ def test_delegation_token(identities):
     check(row[0] in description, description)
     identities.java("kafka-delegation-tokens", "--expire", "--expiry-time-period", "-1", "--hmac", row[1], listener="OAUTH", settings=identities.oauth("alice")).ok()
     check(identities.moldau("topic", "list", listener="OAUTH", settings=token).returncode != 0, "an expired token was accepted")
+
+
+@pytest.mark.moldau_only
+def test_mirror_logs_in_with_oauth(world, identities):
+    copy, settings = world.start_node(), identities.oauth("alice")
+    equal(identities.moldau("topic", "create", "by-mirror", listener="OAUTH", settings=settings).returncode, 0, "the exit code")
+    command.run(f"-b {copy.bootstrap} mirror create m --from {identities.at('OAUTH')} --source-config {identities.properties(settings)}")
+    described = command.run(f"-b {copy.bootstrap} mirror describe m --wait").stdout
+    check("by-mirror  MIRRORING" in described and "alice-secret" not in described + copy.log_file.read_text(), described)

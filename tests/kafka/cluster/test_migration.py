@@ -1,4 +1,4 @@
-"""Runs every command in docs/migrate-from-kafka.md in order, on three Apache Kafka brokers under client load, until
+"""Runs the commands of docs/migrate-from-kafka.md that replace brokers, on three Apache Kafka brokers under client load, until
 the brokers and their controller have all been replaced.
 """
 import re
@@ -78,7 +78,7 @@ def test_page(world):
     cluster.run([cluster.controller, *cluster.peers])
     cluster.create_topic("orders", replicas_on(cluster.peers, 3))
     with Traffic(cluster, "orders", JAVA, LIBRDKAFKA) as traffic:
-        for command, expected in commands(PAGE.read_text()):
+        for command, expected in commands(PAGE.read_text().partition("## Replace brokers in place")[2]):
             check_command(shell, command, expected)
         cluster.brokers_under_test.clear()  # its registration was removed
         traffic.finish()
