@@ -5,11 +5,18 @@ import socket
 import struct
 import threading
 
+PRODUCE = 0
+
+
+def shut_down(channel):
+    with contextlib.suppress(OSError):  # it may be closed already
+        channel.shutdown(socket.SHUT_RDWR)
+
 
 class Connection:
-    def __init__(self):
-        self.sent = bytearray()
-        self.is_closed_by_broker = False
+    def __init__(self, client):
+        self.client, self.sent = client, bytearray()
+        self.is_closed_by_broker = self.is_muted = False
 
     def api_keys(self):
         """Returns the API key of each request."""
@@ -22,13 +29,25 @@ class Connection:
 
 
 class Forwarder:
-    """Forwards connections from `port` to `target_port`, which may change at any time, until the world ends."""
+    """Forwards connections from `port` to `target_port`, which may change at any time, until the world ends.
+
+    While `withholds_acks` is set, a Produce request arrives, and its connection gets no more responses.
+    """
 
     def __init__(self, world, port, target_port=None):
-        self.target_port, self.connections = target_port, []
+        self.target_port, self.connections, self.withholds_acks = target_port, [], False
         self.listener = world.enter_context(socket.create_server(("127.0.0.1", port)))
-        world.callback(self.listener.shutdown, socket.SHUT_RDWR)
+        world.callback(shut_down, self.listener)
         threading.Thread(target=self.accept, daemon=True).start()
+
+    def disconnect(self):
+        for connection in list(self.connections):
+            shut_down(connection.client)
+
+    def refuse(self):
+        """Closes the port and all connections."""
+        shut_down(self.listener)
+        self.disconnect()
 
     def accept(self):
         with contextlib.suppress(OSError):
@@ -36,7 +55,7 @@ class Forwarder:
                 threading.Thread(target=self.forward, args=[self.listener.accept()[0]], daemon=True).start()
 
     def forward(self, client):
-        connection = Connection()
+        connection = Connection(client)
         self.connections.append(connection)
         with contextlib.suppress(OSError), client, socket.create_connection(("127.0.0.1", self.target_port)) as broker:
             while True:
@@ -46,4 +65,7 @@ class Forwarder:
                     return
                 if source is client:
                     connection.sent += data
-                (broker if source is client else client).sendall(data)
+                    connection.is_muted |= self.withholds_acks and connection.api_keys()[-1:] == [PRODUCE]
+                    broker.sendall(data)
+                elif not connection.is_muted:
+                    client.sendall(data)

@@ -23,14 +23,15 @@ COMMANDS = {
 class Library:
     """A client process. `topic` is its name in a form that is also valid as a topic, a user and a client id."""
 
-    def __init__(self, world, name):
+    def __init__(self, world, name, command=None):
         self.name, self.topic, self.world, self.process = name, re.sub(r"\W+", "-", name).strip("-"), world, None
+        self.command = command or COMMANDS[name]
 
     def request(self, verb, value="", **settings):
         """Sends a command without waiting for its response."""
         if self.process is None:
             log = self.world.enter_context(open(self.world.directory / f"{self.topic}.log", "ab"))
-            self.process = subprocess.Popen([*COMMANDS[self.name], self.name], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
+            self.process = subprocess.Popen([*self.command, self.name], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
                                             text=True, env=os.environ | {"PYTHONPATH": str(INSTALLED / "python")})
             self.world.callback(self.stop)
         settings = {"bootstrap": self.world.bootstrap, "topic": self.topic} | settings

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"log"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -61,7 +62,10 @@ func franzConsume(s settings, deliver func([]byte) bool, opts ...kgo.Opt) error 
 	defer client.Close()
 	for {
 		fetches := client.PollRecords(context.Background(), 1)
-		if err := fetches.Err(); err != nil {
+		var lostSession *kgo.ErrGroupSession
+		if err := fetches.Err(); errors.As(err, &lostSession) {
+			log.Print(err) // the client joins again by itself
+		} else if err != nil {
 			return err
 		}
 		for _, record := range fetches.Records() {

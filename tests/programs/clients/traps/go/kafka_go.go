@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"log"
 	"reflect"
 	"slices"
 	"strings"
@@ -49,7 +50,13 @@ func kafkaGoConsume(s settings, deliver func([]byte) bool, config kafka.ReaderCo
 	reader := kafka.NewReader(config)
 	defer reader.Close()
 	for {
-		message, err := reader.ReadMessage(context.Background())
+		// Not ReadMessage, which drops the record if its commit fails.
+		message, err := reader.FetchMessage(context.Background())
+		if err == nil && config.GroupID != "" {
+			if err := reader.CommitMessages(context.Background(), message); err != nil {
+				log.Print(err)
+			}
+		}
 		if err != nil || !deliver(message.Value) {
 			return err
 		}

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -12,11 +13,11 @@ import (
 
 // settings are comparable, so that they can identify a producer.
 type settings struct {
-	Bootstrap, Topic, User, Password, Codec, Acks string
-	ClientID                                      string `json:"client_id"`
-	TransactionalID                               string `json:"transactional_id"`
-	TimeoutMs                                     int    `json:"timeout_ms"`
-	Workaround                                    bool
+	Bootstrap, Topic, User, Password, Codec, Acks, Journal string
+	ClientID                                               string `json:"client_id"`
+	TransactionalID                                        string `json:"transactional_id"`
+	TimeoutMs                                              int    `json:"timeout_ms"`
+	Idempotent, Workaround                                 bool
 }
 
 func (s settings) timeout() time.Duration { return time.Duration(s.TimeoutMs) * time.Millisecond }
@@ -46,7 +47,13 @@ func run(l library, c command) (values []string, err error) {
 		if c.Verb == "follow" {
 			consume = l.follow
 		}
+		journal, err := os.OpenFile(cmp.Or(c.Settings.Journal, os.DevNull), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+		if err != nil {
+			return nil, err
+		}
+		defer journal.Close()
 		err = consume(c.Settings, func(value []byte) bool {
+			journal.WriteString(string(value) + "\n")
 			values = append(values, string(value))
 			return string(value) != c.Value
 		})

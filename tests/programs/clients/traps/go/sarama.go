@@ -50,7 +50,10 @@ func saramaSender(s settings) (sender, error) {
 	}
 	if s.TransactionalID != "" {
 		config.Version = sarama.MaxVersion // the default would rule out transaction version 2
-		config.Producer.Transaction.ID, config.Producer.Idempotent = s.TransactionalID, true
+		config.Producer.Transaction.ID = s.TransactionalID
+	}
+	if s.Idempotent || s.TransactionalID != "" {
+		config.Producer.Idempotent = true
 		config.Producer.RequiredAcks, config.Net.MaxOpenRequests = sarama.WaitForAll, 1
 	}
 	producer, err := sarama.NewSyncProducer([]string{s.Bootstrap}, config)

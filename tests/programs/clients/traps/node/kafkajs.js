@@ -12,7 +12,7 @@ function newClient(s) {
 
 export async function newSender(s) {
   if (s.codec) throw new Error("unsupported"); // lz4 needs a plugin
-  const producer = newClient(s).producer({ transactionalId: s.transactional_id, idempotent: !!s.transactional_id });
+  const producer = newClient(s).producer({ transactionalId: s.transactional_id, idempotent: !!(s.idempotent || s.transactional_id) });
   await producer.connect();
   return async (value) => {
     const transaction = s.transactional_id && (await producer.transaction());

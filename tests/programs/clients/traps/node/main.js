@@ -1,4 +1,5 @@
 // Runs the commands of the trap tests with KafkaJS or @platformatic/kafka: see ../README.md.
+import { appendFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 
 const library = await import(process.argv[2] === "KafkaJS" ? "./kafkajs.js" : "./platformatic.js");
@@ -10,6 +11,7 @@ async function run({ verb, value, settings }) {
   if (verb === "read" || verb === "follow") {
     const values = [];
     await library[verb](settings, (bytes) => {
+      if (settings.journal) appendFileSync(settings.journal, `${bytes}\n`);
       values.push(bytes.toString());
       return values.at(-1) !== value;
     });

@@ -16,8 +16,9 @@ def run(verb, value, settings):
         return library.share(settings)
     if verb in ("read", "follow"):
         values = []
-        with contextlib.closing(getattr(library, verb)(settings)) as records:
+        with contextlib.closing(getattr(library, verb)(settings)) as records, open(settings.get("journal", os.devnull), "ab", 0) as journal:
             for received in records:
+                journal.write(received + b"\n")
                 values.append(received.decode())
                 if values[-1] == value:
                     return values

@@ -21,7 +21,8 @@ async def start(kind, *topics, **arguments):
 
 
 def new_sender(s):
-    producer = wait(start(aiokafka.AIOKafkaProducer, **options(s), compression_type=s.get("codec"), transactional_id=s.get("transactional_id")))
+    producer = wait(start(aiokafka.AIOKafkaProducer, **options(s), compression_type=s.get("codec"), transactional_id=s.get("transactional_id"),
+                          enable_idempotence=s.get("idempotent", False)))
 
     def send(value):
         if "transactional_id" in s:
