@@ -19,6 +19,12 @@ def last_checkpoint(directory):
     return max(complete, key=lambda file: file.stat().st_mtime_ns).parent if complete else None
 
 
+def check_output(node, count):
+    actual = collections.Counter(int(value) for _, value in committed(node, "to"))
+    expected = collections.Counter(range(count))
+    check(actual == expected, f"{(actual - expected).total()} extra records, {(expected - actual).total()} missing")
+
+
 def run_copy(directory, node, kills, strategy="INCREMENTING"):
     """Fails if the output topic has duplicate or missing records. Kills the node `kills` times, and the job every
     other time.
@@ -36,7 +42,5 @@ def run_copy(directory, node, kills, strategy="INCREMENTING"):
             kill_under_load(node, "to", kills, restart)
             count = numbers.finish()
         eventually(lambda: len(committed(node, "to")) >= count, f"{count} records are copied")
-        actual = collections.Counter(int(value) for _, value in committed(node, "to"))
-        expected = collections.Counter(range(count))
-        check(actual == expected, f"{(actual - expected).total()} extra records, {(expected - actual).total()} missing")
+        check_output(node, count)
         print(f"    {count} records")

@@ -36,6 +36,18 @@ def first_difference(actual, expected):
                 f"unexpected keys: {actual.keys() - expected.keys()}")
 
 
+def has_output(node, numbers):
+    return len(committed(node, "counts")) >= 3 * numbers and len(committed(node, "paid")) >= numbers
+
+
+def check_output(node, numbers):
+    actual, expected = counts(node), expected_counts(numbers)
+    check(actual == expected, f"the counts differ: {first_difference(actual, expected)}")
+    paid = collections.Counter(committed(node, "paid"))
+    expected = collections.Counter((f"{n}", f"order-{n} payment-{n}") for n in range(numbers))
+    check(paid == expected, f"the join differs: {(paid - expected).total()} extra, {(expected - paid).total()} missing")
+
+
 def run_shop(directory, node, disturb, guarantee="exactly_once_v2", protocol="classic", replicas=1, create=create_topics):
     """Fails if the output differs from that of a fault-free run. `disturb` receives a function that kills and
     restarts an instance. With the "streams" protocol (KIP-1071), two instances share the work. `create` receives
@@ -59,13 +71,8 @@ def run_shop(directory, node, disturb, guarantee="exactly_once_v2", protocol="cl
         with Input(node, records_of) as lines:
             disturb(restart)
             numbers = lines.finish()
-        eventually(lambda: len(committed(node, "counts")) >= 3 * numbers and len(committed(node, "paid")) >= numbers,
-                   f"{numbers} lines are counted and {numbers} orders are paid")
+        eventually(lambda: has_output(node, numbers), f"{numbers} lines are counted and {numbers} orders are paid")
         for shop in shops:
             shop.stop()
-        actual, expected = counts(node), expected_counts(numbers)
-        check(actual == expected, f"the counts differ: {first_difference(actual, expected)}")
-        paid = collections.Counter(committed(node, "paid"))
-        expected = collections.Counter((f"{n}", f"order-{n} payment-{n}") for n in range(numbers))
-        check(paid == expected, f"the join differs: {(paid - expected).total()} extra, {(expected - paid).total()} missing")
+        check_output(node, numbers)
         print(f"    {numbers} lines, orders and payments; {sum(shop.output().count('a thread is replaced') for shop in shops)} threads were replaced")
