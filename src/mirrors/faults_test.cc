@@ -17,7 +17,7 @@ class MirrorFaults : public ::testing::TestWithParam<uint64_t>, public TwoCluste
   // One transaction in three is aborted. Now and then it pauses, so that the partition falls asleep.
   task<void> write(Cluster& client, Site& site) {
     client::Producer plain(client, {.linger_ms = 0});
-    client::TransactionalProducer transactional(client, {.transactional_id = "t", .timeout_ms = 10'000});
+    std::optional<client::TransactionalProducer> transactional;
     const auto pause_ms = [this] { return below(30) == 0 ? 5000 : 100; };
     for (bool is_ready = false; is_writing_; co_await runtime::sleep_ms(pause_ms())) {
       const std::string value = fmt::format("{}-{:-<{}}", site.host_of(0), ++count_, below(300));
@@ -26,16 +26,20 @@ class MirrorFaults : public ::testing::TestWithParam<uint64_t>, public TwoCluste
       };
       (void)co_await plain.send({.topic = topic, .partition = 0, .value = to_bytes(value)}, on_delivery);
       if (below(4) > 0) continue;
-      if (!is_ready) is_ready = (co_await transactional.init()).has_value();
+      if (!is_ready) {
+        if (transactional) co_await transactional->close();
+        transactional.emplace(client, client::TransactionOptions{.transactional_id = "t", .timeout_ms = 10'000});
+        is_ready = (co_await transactional->init()).has_value();
+      }
       if (!is_ready) continue;
-      transactional.begin();
+      transactional->begin();
       const bool is_sent =
-          (co_await transactional.send({.topic = topic, .partition = 0, .value = to_bytes(value)})).has_value();
-      auto ending = is_sent && below(3) > 0 ? transactional.commit() : transactional.abort();
+          (co_await transactional->send({.topic = topic, .partition = 0, .value = to_bytes(value)})).has_value();
+      auto ending = is_sent && below(3) > 0 ? transactional->commit() : transactional->abort();
       is_ready = (co_await std::move(ending)).has_value();
     }
     co_await plain.close();
-    co_await transactional.close();
+    if (transactional) co_await transactional->close();
     has_writer_ = false;
   }
   void start_writer(Site& site) {
