@@ -334,10 +334,7 @@ bool Copier::find_leader(Probe& probe, Copy& copy, const SourceTopic& topic) {
       return wait(copy, "the source does not know the partition"), false;
     return fail(copy, "the source no longer has the partition. " + advice, no_offset), false;
   }
-  if (topic.error == ErrorCode::topic_authorization_failed)
-    return wait(copy,
-                "the mirror's login lacks the right to Read the topic at the source (TOPIC_AUTHORIZATION_FAILED)"),
-           false;
+  if (topic.error == ErrorCode::topic_authorization_failed) return wait(copy, missing_right_reason), false;
   if (topic.metadata == nullptr)
     return wait(copy, fmt::format("the source's metadata of the topic is {}", protocol::error_name(topic.error))),
            false;

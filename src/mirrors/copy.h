@@ -12,6 +12,9 @@ namespace moldau::mirrors {
 
 class Link;
 
+inline constexpr const char* missing_right_reason =
+    "the mirror's login lacks the right to Read the topic at the source (TOPIC_AUTHORIZATION_FAILED)";
+
 struct Copy {
   static constexpr int64_t never = INT64_MIN / 2;
 

@@ -162,6 +162,7 @@ std::optional<replication::FetchPosition> Link::next_position(Follower& follower
 task<void> Link::apply(Follower& follower, std::shared_ptr<Partition> partition, const Response& response) {
   Copy* copy = copies_.at(partition->key());
   const LeaderEpoch epoch = copy->leader_epoch;
+  if (response.error_code == ErrorCode::topic_authorization_failed) co_return copier_.wait(*copy, missing_right_reason);
   if (response.error_code != ErrorCode::none)
     co_return copier_.wait(
         *copy, fmt::format("the source responds to a fetch with {}", protocol::error_name(response.error_code)));

@@ -30,7 +30,8 @@ def mirror_and_verify(world, copy, name, address, settings):
 def test_logins(world):
     """PLAIN, SCRAM, sessions that expire, and a client certificate whose files only the command can read."""
     store = world.directory / "store"
-    copy = world.start_node({**tiering.settings("moldau", tiering.directory_store(store))})
+    with_backup = tiering.settings("moldau", tiering.directory_store(store))
+    copy = world.start_node(with_backup)
     client = world.certificates.issue("mirror")
     keystore = world.directory / "mirror.p12"
     openssl("pkcs12", "-export", "-in", client.both, "-out", keystore, "-passout", "pass:keystore-secret")
@@ -63,9 +64,9 @@ def test_logins(world):
         check(secret not in shown, f"{secret} is shown")
         check(not any(secret.encode() in file.read_bytes() for file in store.rglob("*") if file.is_file()), f"{secret} is backed up")
     copy.stop()
-    successor = world.new_node(tiering.settings("moldau", tiering.directory_store(store)))
+    successor = world.new_node(with_backup)
     successor.command()
-    restored = command.run(f"restore -c {successor.properties_file} --dry-run")
+    restored = command.run(f"restore -c {successor.properties_file} --dry-run", code=1)
     check("mirror plain is gone" in restored.stdout + restored.stderr, f"a restore does not name the mirror: {restored}")
 
 
