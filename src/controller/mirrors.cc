@@ -272,7 +272,7 @@ class MirrorChange {
     if (!is_source_above && !is_source_below)
       return refusal(
           "Both clusters may have used the same leader epochs for different records. Delete the topic here, "
-          "and it is copied anew.");
+          "and it is copied again.");
     mark_as_mirrored(source.name);
     raise_epochs(*topic, source.leader_epoch + metadata::mirror_epoch_gap);
     return {};

@@ -327,7 +327,7 @@ bool Copier::find_leader(Probe& probe, Copy& copy, const SourceTopic& topic) {
       mirror, probe.name.topic);
   const auto index = static_cast<size_t>(probe.name.partition);
   if (topic.metadata != nullptr && !is_same_topic(linked_mirror_->settings, probe.key.topic_id, topic.metadata->id))
-    return fail(copy, "the topic has been created anew at the source. " + advice, no_offset), false;
+    return fail(copy, "the topic has been recreated at the source. " + advice, no_offset), false;
   if (topic.error == ErrorCode::unknown_topic_or_partition ||
       (topic.metadata != nullptr && index >= topic.metadata->partitions.size())) {
     if (copy.reason.empty() || shard_.shard.now_ms() - copy.trouble_since_ms < missing_patience_ms)

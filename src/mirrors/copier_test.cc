@@ -198,7 +198,7 @@ TEST_F(MirrorCopy, keeps_what_the_source_lost_until_it_is_told_to_recover) {
   EXPECT_THAT(b.problems(b.leader()), IsEmpty());
 }
 
-TEST_F(MirrorCopy, copies_a_diverged_compacted_log_anew) {
+TEST_F(MirrorCopy, copies_a_diverged_compacted_log_again) {
   a.create({{"cleanup.policy", "compact"}});
   write_keys({{"a", "1"}, {"b", "1"}});
   b.mirror(a);
@@ -283,7 +283,7 @@ TEST_F(MirrorCopy, fails_if_it_may_have_missed_a_tombstone) {
   for (const int id : {1, 2, 3}) EXPECT_FALSE(b.stored(id).contains(0));
 }
 
-TEST_F(MirrorCopy, never_splices_a_topic_that_was_created_anew) {
+TEST_F(MirrorCopy, never_splices_a_topic_that_was_recreated) {
   const Records first = begin(5);
   a.commit("g", 4);
   run_for(6);
@@ -293,7 +293,7 @@ TEST_F(MirrorCopy, never_splices_a_topic_that_was_created_anew) {
   a.write(10);
   a.commit("g", 1);
   const auto failed =
-      b.await([](const client::MirrorPartition& partition) { return partition.reason.contains("created anew"); });
+      b.await([](const client::MirrorPartition& partition) { return partition.reason.contains("recreated"); });
   EXPECT_EQ(failed.recovery_offset, -1);
   run_for(40);
   EXPECT_EQ(b.read(), first);

@@ -71,7 +71,7 @@ class Link::Endpoint final : public replicas::FetchEndpoint {
     else if (duration_us < 1'000'000 && duration_us > 10'000 && std::cmp_greater(size_bytes, response_bytes_ / 2))
       response_bytes_ = std::min(response_bytes_ * 2, max_response_bytes);
     link_.responded_before_ms_ = std::exchange(link_.responded_ms_, link_.shard_.shard.now_ms());
-    // A topic without an id may have been created anew while no fetch was waiting at the source.
+    // A topic without an id may have been recreated while no fetch was waiting at the source.
     if (!link_.uses_topic_ids_ && link_.responded_ms_ - link_.responded_before_ms_ >
                                       link_.shard_.replicas.config.replication.fetch_wait_max_ms + max_pause_ms)
       ++link_.connection_count_;
@@ -281,7 +281,7 @@ void Link::on_appended(const Partition& partition, Copy& copy, const CheckedBatc
   copy.last_batch = checked.last;
   copy.source_end = std::max(copy.source_end, partition.log_end_offset());
   if (copy.started_empty) copy.tombstones_safe_ms = shard_.shard.now_ms();
-  // Known only by its name, the topic could be created anew between two fetches. A fetch that waits would notice.
+  // Known only by its name, the topic could be recreated between two fetches. A fetch that waits would notice.
   if (!uses_topic_ids_ && partition.log_end_offset() < copy.source_end) copy.compared_connection = 0;
   if ((copy.stride_bytes += checked.batches.size()) < stride_bytes) return;
   copy.awaited_offset = std::exchange(copy.stride_offset, partition.log_end_offset());

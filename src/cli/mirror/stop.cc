@@ -77,7 +77,8 @@ void add_mirror_stop(Command mirror, Context& context) {
   Command stop = mirror.add_command("stop", "Wait until everything is copied, then make the topics writable");
   arguments->selection.add_to(stop);
   stop.add_flag("--force", arguments->is_forced, "Do not wait, and do without what is not copied: a failover");
-  stop.add_option("--wait DURATION", arguments->wait, "How long to wait for the source to stand still").show_default();
+  stop.add_option("--wait DURATION", arguments->wait, "How long to wait for writes to the source to end")
+      .show_default();
   stop.add_flag("-y,--yes", arguments->assume_yes, "Do not ask for confirmation");
   stop.set_handler([arguments, &context] {
     const std::optional<int64_t> wait_ms = parse_duration_ms(arguments->wait);

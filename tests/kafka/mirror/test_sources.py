@@ -232,7 +232,7 @@ def test_zookeeper(world):
 
 @pytest.mark.parametrize("count", [50, 100, 200], ids=["shorter", "as-long", "longer"])
 @pytest.mark.parametrize("meanwhile", ["running", "paused", "frozen"])
-def test_topic_created_anew(world, count, meanwhile):
+def test_topic_recreated(world, count, meanwhile):
     """Without topic ids, only the records tell the new topic from the old one. Both have the leader epoch 0.
 
     A frozen node keeps its connections, and never sees that the topic is missing.
