@@ -136,7 +136,7 @@ class Applications:
             if done.returncode == 0 or "authoriz" not in done.stderr.lower():
                 yield f"`{command}` as orders-reader exited with {done.returncode}: {done.stderr}"
 
-    def read(self, topic, is_busy=False):
+    def read(self, topic, is_busy=False, cluster=None):
         """Replays a topic from its first record, which for a tiered one is in the store."""
-        settings = {"bootstrap.servers": self.site.bootstrap, "check.crcs": True, **self.site.security("admin").for_librdkafka()}
+        settings = {"bootstrap.servers": (cluster or self.site).bootstrap, "check.crcs": True, **self.site.security("admin").for_librdkafka()}
         return read_partitions(settings, topic, range(self.partitions[topic]), is_busy)

@@ -144,9 +144,9 @@ class Site:
         count = BROKERS + CONTROLLERS * layout.has_dedicated_controllers
         enter_mount_namespace()
         subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "namespaces", "/run/netns"], check=True)  # lets soaks run side by side
-        self.network = world.enter_context(contextlib.closing(Network(world.port, count + 1)))
+        self.network = world.enter_context(contextlib.closing(Network(world.port, count + 2)))  # with the spare and the standby
         names = {"127.0.0.1": f"localhost {os.uname().nodename}", self.network.address(0): "store",
-                 **{self.network.address(number): f"host{number}" for number in range(1, count + 2)}}
+                 **{self.network.address(number): f"host{number}" for number in range(1, count + 3)}}
         (self.directory / "hosts").write_text("".join(f"{address} {name}\n" for address, name in names.items()))
         subprocess.run(["mount", "--bind", self.directory / "hosts", "/etc/hosts"], check=True)
         self.authority = Authority(self.directory / "authority", days=3650)

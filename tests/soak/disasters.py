@@ -28,8 +28,9 @@ DAMAGE = 4  # an exit code
 class Bank:
     """Writes each amount to both accounts in one transaction, and an order for the job."""
 
-    def __init__(self, soak):
-        self.settings = {"bootstrap.servers": soak.site.bootstrap, "log_level": 0, "linger.ms": 0, "enable.idempotence": True,
+    def __init__(self, soak, accounts=ACCOUNTS, cluster=None):
+        self.accounts = accounts
+        self.settings = {"bootstrap.servers": (cluster or soak.site).bootstrap, "log_level": 0, "linger.ms": 0, "enable.idempotence": True,
                          **soak.site.security("admin").for_librdkafka()}
         self.name, self.transfers, self.stopping = f"bank-{len(soak.steps)}-{len(soak.steps[-1].notes)}", 0, threading.Event()
         threading.Thread(target=self.run, daemon=True).start()
@@ -45,7 +46,7 @@ class Bank:
             money.init_transactions(2)
             for amount in itertools.takewhile(lambda _: not self.stopping.is_set(), itertools.count(self.transfers * 1000)):
                 money.begin_transaction()
-                for shift, topic in enumerate(ACCOUNTS):
+                for shift, topic in enumerate(self.accounts):
                     money.produce(topic, f"{self.name}:{amount}:", partition=(amount + shift) % workload.PARTITIONS)
                 orders.produce("orders", f"{self.name}:{amount}:", partition=amount % workload.PARTITIONS)
                 money.commit_transaction(2)
@@ -104,7 +105,7 @@ def kill_all(site):
 def restore_cluster(soak, time_of_point):
     """As in docs/backup-and-restore.md. Erases every disk first."""
     site = soak.site
-    users = sorted({"admin", "totals", *(client.user for client in soak.applications.clients.values())})
+    users = sorted({"admin", "mirror", "totals", *(client.user for client in soak.applications.clients.values())})
     options = [f"--at {time_of_point}" if time_of_point else "", "--quiet-time 1s --accept-differences",
                *(f"--add-scram SCRAM-SHA-512=[name={user},password={PASSWORD}]" for user in users)]
 
@@ -154,6 +155,61 @@ def finish_counting(soak):
     settle(lambda: size_of(soak, "totals") < size_of(soak, "orders"))
     soak.applications.job.kill()
     check_exact(soak, read_all(soak), is_job_finished=True)
+
+
+def fail_over_and_back(soak):
+    """As in docs/disaster-recovery.md. A failover may tear transactions, so the money moves between other topics than in the
+    disasters that follow, and nothing is restored.
+    """
+    site, standby, accounts = soak.site, soak.standby, ("payments", "devices")
+    login = f"--source-config {site.admin_file}"
+
+    def do_business(cluster, then=lambda: None):
+        soak.note(f"business at {cluster.bootstrap}")
+        bank = Bank(soak, accounts, cluster)
+        try:
+            eventually(lambda: bank.transfers > 50, "the bank works")
+            then()
+        finally:
+            bank.stopping.set()
+
+    def read(cluster):
+        return {topic: soak.applications.read(topic, cluster=cluster) for topic in (*accounts, "orders", "totals")}
+
+    def lose_site():
+        for machine in site.machines:
+            site.network.block(machine.number, standby.number)
+        time.sleep(1)  # these transfers never reach the standby
+        kill_all(site)
+
+    do_business(site, then=lose_site)
+    site.network.heal()
+    standby.run("moldau mirror stop from-site --force --yes")
+    do_business(standby)
+    site.start(site.machines)
+    soak.expect_replicas()
+    site.run(f"moldau mirror create from-standby --from {standby.bootstrap} {login} && moldau mirror start from-standby --yes")
+    eventually(lambda: site.query("mirror describe from-standby")["state"] == "FAILED", "the site has records that the standby lacks")
+    saved = site.directory / "never-copied"
+    eventually(lambda: site.attempt(f"moldau mirror recover from-standby --yes --save-to {saved}-{time.monotonic_ns()}")
+               and site.attempt("moldau mirror describe from-standby --wait").returncode == 0, "the site has caught up")
+    site.run(f"moldau mirror verify from-standby {login}")
+    logs = read(standby)
+    site.run("moldau mirror stop from-standby")
+    if read(site) != logs or any(logs[topic][partition][:len(records)] != records for topic in logs for partition, records in soak.logs[topic].items()):
+        soak.report(Anomaly.LOST_WRITE, "after the failback, the site lacks records that the standby had")
+    standby.run("moldau mirror start from-site --yes")
+    do_business(site)
+    standby.run(f"moldau mirror describe from-site --wait && moldau mirror verify from-site {login}")
+    site.run("moldau mirror delete from-standby")
+    standby.stop()
+    site.run("moldau backup now")
+    soak.monitor.accepted |= eventually(lambda: {finding["summary"] for finding in site.query("doctor")["findings"] if "this cluster has lost" in finding["summary"]},
+                                        "the doctor names the restore point that has the discarded records")
+    finish_counting(soak)
+
+
+DISASTERS[fail_over_and_back.__name__] = fail_over_and_back
 
 
 @disaster

@@ -350,3 +350,21 @@ def added_and_drained_broker(soak):
         site.run(f"moldau cluster config --unset {key}")
     for disk in machine.disks:
         disk.replace()
+
+
+# ---- the standby
+
+
+@event
+@without_outage
+def standby_away(soak):
+    """It must catch up by itself, from the store if the brokers have deleted their segments meanwhile."""
+    standby, fault = soak.standby, soak.choose(["killed", "cut off"])
+    if fault == "killed":
+        standby.kill()
+    else:
+        cut(soak, standby, nodes(soak))
+    time.sleep(4 * FAULT_SECONDS)
+    if fault == "killed":
+        standby.start()
+    soak.site.network.heal()

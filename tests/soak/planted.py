@@ -80,6 +80,11 @@ def plant_open_access(soak):
 
 
 @planted
+def plant_stale_standby(soak):
+    soak.standby.run("moldau mirror pause from-site")
+
+
+@planted
 def plant_incomplete_backup(soak):
     soak.site.run("moldau topic alter orders --set moldau.backup.enable=false")
 

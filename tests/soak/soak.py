@@ -10,9 +10,11 @@ from tests.harness.node import NodeFailed
 from tests.soak import anomalies, disasters, events, growth, workload
 from tests.soak.known import FAILED_PROCEDURE, KNOWN_FAILURES, NO_RECOVERY, NO_SERVICE, SILENT_STALL
 from tests.soak.monitor import Monitor
+from tests.soak.standby import Standby
 
 CRASH, LASTING_ALARM, IDLE_CHECK = "crash", "lasting alarm", "idle check"
 UNAUTHORIZED_ACCESS, INCOMPLETE_BACKUP, WRONG_COUNT = "unauthorized access", "incomplete backup", "wrong count"
+STALE_STANDBY = "stale standby"
 
 # The manual's longest failover takes 30 s. The rest is for the clients' timeouts and backoffs.
 WRITE_SECONDS = 60
@@ -47,6 +49,7 @@ class Soak:
     def __init__(self, site, applications, seed):
         self.site, self.applications, self.random = site, applications, random.Random(seed)
         self.monitor = site.world.enter_context(contextlib.closing(Monitor(site)))
+        self.standby = site.world.enter_context(Standby(site))
         self.started, self.steps, self.findings, self.occasions = time.monotonic(), [], [], {}
         self.logs, self.silent_stalls = {}, set()
 
@@ -185,9 +188,11 @@ class Soak:
             raise Stuck
         since = time.monotonic()
         self.expect(LASTING_ALARM, lambda: self.monitor.alarms(since), ALARM_SECONDS)
+        if not self.logs:  # afterward, events take records that the standby has
+            self.expect(STALE_STANDBY, self.standby.problem)
 
     def restart_crashed_nodes(self):
-        for machine in self.site.machines:
+        for machine in (*self.site.machines, self.standby):
             if machine.process and not machine.running():
                 self.report(CRASH, f"{machine} exited with code {machine.process.returncode}: {machine.output(3)}")
                 machine.process = None
@@ -198,6 +203,7 @@ class Soak:
         def start(_):
             self.site.set_up()
             self.applications.create()
+            self.standby.set_up()
             self.applications.start()
             self.applications.start_job()
             self.expect(NO_RECOVERY, lambda: self.site.status_problem() or self.applications.starting_programs())
@@ -262,10 +268,18 @@ class Soak:
         applications.kill()
         self.expect(WRONG_COUNT, lambda: self.miscounted_partitions("totals"))
         self.report_all(anomalies.violations(applications.clients, applications.events, self.logs))
+        self.expect(STALE_STANDBY, self.standby_differences)
         self.expect(INCOMPLETE_BACKUP, lambda: self.site.missing_from_backup(workload.TOPICS))
         self.occasions = anomalies.occasions(self.site.layout, applications.events, self.logs) | self.site.verify_store()
         self.occasions["wakeups of sleeping partitions"] = self.site.count_wakeups()
         self.report_all((IDLE_CHECK, f"there were no {name}") for name, count in self.occasions.items() if count <= 0)
+
+    def standby_differences(self):
+        """Compares what a consumer gets, and then the bytes. Each side compacts by itself."""
+        topics = [topic for topic in self.logs.keys() - {"profiles", "reminders.scheduled"}
+                  if self.applications.read(topic, cluster=self.standby) != self.logs[topic]]
+        done = self.site.attempt(f"moldau mirror verify from-site --source-config {self.site.admin_file}", MOLDAU_BOOTSTRAP_SERVER=self.standby.bootstrap)
+        return f"{topics} differ: {done.stdout}{done.stderr}" if topics or done.returncode else ""
 
     def miscounted_partitions(self, topic):
         """Compares the count of `topic describe` with what a consumer gets."""

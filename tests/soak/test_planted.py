@@ -27,6 +27,7 @@ RUNS = {
         "plant_stray_file": ["stray files"],
     },
     "stall": {"plant_silent_stall": ["no service", "silent stall: archive-reader", "unseen write: archive"]},
+    "standby": {"plant_stale_standby": ["stale standby"]},
     "health": {"plant_late_delivery": ["late delivery: reminders"], "plant_lasting_alarm": ["lasting alarm"], "plant_no_recovery": ["no recovery"]},
 }
 
