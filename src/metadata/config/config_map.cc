@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "metadata/config/config_tables.h"
+#include "metadata/config/mirror_settings.h"
 
 namespace moldau::metadata {
 namespace {
@@ -24,7 +25,8 @@ void apply_overlay(ConfigMap& config, const ConfigMap& dynamic) {
   }
   for (const auto& [name, text] : dynamic) {
     const auto* key = find_node_key(name);
-    if (!key || parse_config_value(*key, text)) config[name] = text;
+    // A mirror's settings are those of a client, although they end like a listener's.
+    if (!name.starts_with(mirror_prefix) && (!key || parse_config_value(*key, text))) config[name] = text;
   }
 }
 

@@ -70,6 +70,18 @@ def test_logins(world):
     check("mirror plain is gone" in restored.stdout + restored.stderr, f"a restore does not name the mirror: {restored}")
 
 
+def test_login_is_no_setting_of_a_listener(world):
+    """Its keys end like those that a listener between brokers cannot change."""
+    copy = world.new_node()
+    copy.properties |= world.server_properties(copy.port)
+    key = "listener.name.sasl.plain.sasl.jaas.config"
+    copy.properties |= {"inter.broker.listener.name": "SASL", "sasl.mechanism.inter.broker.protocol": "PLAIN",
+                        key: copy.properties[key].replace("required", f'required username="bob" password="{world.passwords["bob"]}"')}
+    copy.start()
+    mirror_and_verify(world, copy, "plain", world.at("SASL"), world.security("SASL_PLAINTEXT", "PLAIN", "bob").for_java())
+    equal(copy.metric("moldau_listener_problems"), 0, "the problems of listeners")
+
+
 def test_missing_rights(world):
     """Each missing right is named, and granting it is enough."""
     source = world.new_node(authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer", super_users="User:ANONYMOUS")
