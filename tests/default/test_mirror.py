@@ -81,6 +81,13 @@ def test_disaster_recovery_guide(world):
         equal(values(node), ["one", "two", "three", "four", "five"], "the records")
 
 
+def test_verify_names_topics_that_are_left_out(world):
+    source, copy = two_nodes(world)
+    at(copy, "topic create orders")
+    at(copy, f"mirror create m --from {source.bootstrap}")
+    check("NOT COMPARED topic orders" in at(copy, "mirror verify m", code=11).stdout, "the topic is not named")
+
+
 def test_verify_finds_other_records(world):
     source, copy = two_nodes(world)
     at(copy, f"mirror create m --from {source.bootstrap}")

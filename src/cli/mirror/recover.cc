@@ -72,10 +72,9 @@ task<client_result<>> save_discarded(client::Cluster& cluster, const std::string
   co_return client_result<>{};
 }
 
-task<client_result<>> recover_partition(const RecoverMirrorArguments& arguments, client::Cluster& cluster,
-                                        const std::string& directory, Discard& discard) {
-  if (!arguments.saves_nothing) MOLDAU_CO_CHECK(co_await save_discarded(cluster, directory, discard));
-  protocol::AlterMirrorRequest request{.name = arguments.selection.name};
+task<client_result<>> order_truncation(const RecoverMirrorArguments& arguments, client::Cluster& cluster,
+                                       const Discard& discard, bool validate_only) {
+  protocol::AlterMirrorRequest request{.name = arguments.selection.name, .validate_only = validate_only};
   request.topics.push_back(
       {.name = discard.name.topic,
        .truncations = {{discard.name.partition, discard.status.leader_epoch, discard.status.recovery_offset}}});
@@ -84,6 +83,13 @@ task<client_result<>> recover_partition(const RecoverMirrorArguments& arguments,
   if (!response.notes.empty())
     co_return fail(client::Error{.kind = client::Error::Kind::server, .message = response.notes.front()});
   co_return client_result<>{};
+}
+
+task<client_result<>> recover_partition(const RecoverMirrorArguments& arguments, client::Cluster& cluster,
+                                        const std::string& directory, Discard& discard) {
+  MOLDAU_CO_CHECK(co_await order_truncation(arguments, cluster, discard, true));  // a refusal must leave no files
+  if (!arguments.saves_nothing) MOLDAU_CO_CHECK(co_await save_discarded(cluster, directory, discard));
+  co_return co_await order_truncation(arguments, cluster, discard, false);
 }
 
 void print_discards(const Context& context, const std::vector<Discard>& discards, bool is_done) {

@@ -57,6 +57,7 @@ class MirrorComparison {
   uint64_t size_bytes = 0;
   int64_t compacted_count = 0;  // batches that a cleaner has changed or removed on one side
   int64_t lag_records = 0;
+  int64_t deleted_offsets = 0;  // at the start of a log, and only here
 
  private:
   struct Range {
@@ -77,6 +78,7 @@ class MirrorComparison {
     MOLDAU_CO_TRY(const Range here, co_await range_of(copy_, name));
     MOLDAU_CO_TRY(const Range there, co_await range_of(source_, name));
     const int64_t from = std::max(here.start, there.start);
+    deleted_offsets += std::max<int64_t>(std::min(here.start, there.end) - there.start, 0);
     BatchReader copy_reader(copy_, name, from, here.end);
     BatchReader source_reader(source_, name, from, std::min(here.end, there.end));
     MOLDAU_CO_TRY(auto copied, co_await copy_reader.next());
@@ -137,6 +139,7 @@ void print_comparison(const Context& context, const MirrorComparison& comparison
                                           {"equal_bytes", comparison.size_bytes},
                                           {"compacted_batches", comparison.compacted_count},
                                           {"records_not_copied", comparison.lag_records},
+                                          {"records_deleted_here", comparison.deleted_offsets},
                                           {"differences", array_of(comparison.differences)},
                                           {"not_compared", array_of(comparison.unexamined)}});
   print(fmt::format("{} batches ({}) in {} are the same, byte for byte.\n", format_count(comparison.batch_count),
@@ -147,6 +150,9 @@ void print_comparison(const Context& context, const MirrorComparison& comparison
                       format_count(comparison.compacted_count)));
   if (comparison.lag_records > 0)
     print(fmt::format("Not copied: {}.\n", pluralize(static_cast<size_t>(comparison.lag_records), "record")));
+  if (comparison.deleted_offsets > 0)
+    print(fmt::format("Retention has deleted {} here that the source still has.\n",
+                      pluralize(static_cast<size_t>(comparison.deleted_offsets), "record")));
   for (const std::string& difference : comparison.differences)
     print(fmt::format("DIFFERENT {}\n", printable(difference)));
   for (const std::string& reason : comparison.unexamined) print(fmt::format("NOT COMPARED {}\n", printable(reason)));
@@ -166,6 +172,8 @@ task<client_result<ExitCode>> compare_mirror(const Context& context, const clien
                                  .advice = "Give the source's own with --from"});
   MirrorComparison comparison(copy, source, !context.is_json);
   for (const client::MirrorTopic& topic : mirror.topics) MOLDAU_CO_CHECK(co_await comparison.compare(topic));
+  for (const std::string& note : mirror.notes)
+    if (note.starts_with("topic ")) comparison.unexamined.push_back(note);
   print_comparison(context, comparison);
   co_return !comparison.differences.empty() ? ExitCode::corrupt
   : comparison.unexamined.empty()           ? ExitCode::ok
@@ -174,7 +182,10 @@ task<client_result<ExitCode>> compare_mirror(const Context& context, const clien
 
 task<client_result<ExitCode>> connect_and_compare(const Context& context, const VerifyMirrorArguments& arguments,
                                                   client::Cluster& cluster) {
-  MOLDAU_CO_TRY(const client::MirrorStatus mirror, co_await arguments.selection.describe(cluster));
+  // So that the source's newest topics and partitions are compared too.
+  MOLDAU_CO_CHECK(co_await client::describe_mirror(cluster, arguments.selection.name, true));
+  MOLDAU_CO_TRY(client::MirrorStatus mirror, co_await arguments.selection.describe(cluster));
+  if (!arguments.selection.topics.empty()) mirror.notes.clear();
   MOLDAU_CO_TRY(const ClientProperties properties, arguments.source.read(context));
   const Context for_source{
       .bootstrap = arguments.from.empty() ? client::setting_of(mirror, "bootstrap.servers") : arguments.from,
