@@ -12,6 +12,7 @@
 #include "metadata/config/broker_layers.h"
 #include "metadata/config/config_checks.h"
 #include "metadata/config/mirror_settings.h"
+#include "metadata/config/mirrored_configs.h"
 #include "metadata/config/schedule_rules.h"
 #include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
@@ -246,8 +247,9 @@ class MirrorChange {
     if (ApiError error = check_brokers(); !error.is_none()) return error;
     if (mirror_.state == MirrorState::paused)
       return refusal("The mirror is paused. First run: moldau mirror resume {}", mirror_.name);
-    set_mirror_state(MirrorState::mirroring);
     for_each_topic(&MirrorChange::start_topic);
+    if (!outcome.response.changed_topics.empty() || outcome.response.notes.empty())
+      set_mirror_state(MirrorState::mirroring);
     return {};
   }
 
@@ -363,7 +365,7 @@ class MirrorChange {
     resource.resource_type = std::to_underlying(metadata::ResourceType::topic);
     resource.resource_name = source.name;
     for (const auto& config : source.configs) resource.configs.push_back({.name = config.name, .value = config.value});
-    auto altered = metadata::incremental_alter_configs(request, options_.config, image_);
+    auto altered = metadata::alter_configs_as_mirror(request, options_.config, image_);
     std::ranges::move(altered.records, std::back_inserter(outcome.records));
     const auto& response = altered.response.responses.front();
     return {response.error_code, response.error_message.value_or("")};

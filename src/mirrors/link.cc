@@ -163,6 +163,8 @@ task<void> Link::apply(Follower& follower, std::shared_ptr<Partition> partition,
   Copy* copy = copies_.at(partition->key());
   const LeaderEpoch epoch = copy->leader_epoch;
   if (response.error_code == ErrorCode::topic_authorization_failed) co_return copier_.wait(*copy, missing_right_reason);
+  if (response.error_code == ErrorCode::corrupt_message)
+    co_return copier_.wait(*copy, "the source's log is corrupt. Repair it, or elect another of its replicas there");
   if (response.error_code != ErrorCode::none)
     co_return copier_.wait(
         *copy, fmt::format("the source responds to a fetch with {}", protocol::error_name(response.error_code)));

@@ -43,6 +43,22 @@ TEST_F(MirrorSync, adds_topics_and_partitions_and_follows_configs) {
   EXPECT_THAT(status.notes, IsEmpty());
 }
 
+TEST_F(MirrorSync, no_config_of_this_cluster_deletes_what_the_source_keeps) {
+  const Records records = begin(5);
+  b.run_client([](Cluster& client) -> task<void> {
+    for (const auto& [key, value] : Configs{{"retention.ms", "1"}, {"cleanup.policy", "compact"}}) {
+      const std::vector<client::ConfigChange> change{{key, value}};
+      const auto altered = co_await client::alter_topic_configs(client, topic, change, false);
+      EXPECT_THAT(altered ? "" : altered.error().message, HasSubstr("follows its source"));
+    }
+    const std::vector<client::ConfigChange> defaults{{"log.retention.ms", "1"}};
+    EXPECT_TRUE(co_await client::alter_broker_configs(client, std::nullopt, defaults));
+  });
+  run_for(60);
+  EXPECT_EQ(b.start_offset(), 0);
+  EXPECT_EQ(b.read(), records);
+}
+
 TEST_F(MirrorSync, leaves_a_topic_of_the_same_name_alone) {
   a.create({{"retention.ms", "1000000"}});
   a.write(5);
@@ -179,6 +195,7 @@ TEST(MirrorAcls, follow_the_source_and_leave_the_others_alone) {
   EXPECT_TRUE(world.a.ask([&](Cluster& client) { return client::delete_acls(client, filters); }));
   world.run_for(35);
   EXPECT_THAT(principals(), UnorderedElementsAre("User:both", "User:own"));
+  EXPECT_THAT(world.b.status().notes, Contains(HasSubstr("2 rights are granted here but not at the source")));
 }
 
 struct MirrorStop : ::testing::Test, TwoClusters {

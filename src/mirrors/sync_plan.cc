@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "metadata/acl_codes.h"
 #include "metadata/config/config_tables.h"
+#include "metadata/config/mirrored_configs.h"
 #include "metadata/config/topic_defaults.h"
 #include "security/access.h"
 
@@ -133,7 +134,9 @@ void SyncPlan::add_configs(TopicChange& change, const client::ConfigEntries& sou
     const metadata::ConfigValue* own = overrides.find(name);
     if (!value)
       notes.push_back(fmt::format("config {} of topic {}: {:.500}", name, change.name, value.error().message));
-    else if (*value != (own != nullptr ? *own : metadata::topic_default_value(*key, broker_config.unparsed())))
+    else if (own != nullptr ? *value != *own
+                            : std::ranges::count(metadata::record_deleting_configs, name) > 0 ||
+                                  *value != metadata::topic_default_value(*key, broker_config.unparsed()))
       change.configs.push_back({name, std::move(text)});
   }
 }
@@ -150,16 +153,29 @@ bool SyncPlan::selects(const client::Acl& acl) const {
   return metadata::mirror_config(image, acl.resource_name).name == mirror.name;
 }
 
-bool SyncPlan::add_acls(const std::vector<client::Acl>& source, protocol::AlterMirrorRequest& request) const {
+bool SyncPlan::add_acls(const std::vector<client::Acl>& source, protocol::AlterMirrorRequest& request) {
   constexpr size_t max_changes = 2'000;
   std::set<decltype(acl_content(metadata::Acl{}, 0))> missing;
   for (const client::Acl& acl : source)
     if (selects(acl)) missing.insert(acl_content(acl, acl.resource_pattern_type));
+  std::vector<const metadata::Acl*> only_here;
   for (const auto& [id, acl] : image.acls) {
     const bool is_wanted = missing.erase(acl_content(acl, acl.pattern_type)) > 0;
+    if (!is_wanted && id.most_significant != mirror.id_tag() &&
+        acl.permission_type == std::to_underlying(metadata::AclPermission::allow) &&
+        selects(client::Acl{acl.resource_type, acl.resource_name, acl.pattern_type}))
+      only_here.push_back(&acl);
     if (!is_wanted && id.most_significant == mirror.id_tag() && request.removed_acl_ids.size() < max_changes)
       request.removed_acl_ids.push_back(id);
   }
+  // After a failback, these are the rights that were revoked at the standby.
+  if (!only_here.empty())
+    notes.push_back(fmt::format(
+        "ACLs: {} here but not at the source, such as one for {:.200} on {:.249}. The mirror removes only those that "
+        "it "
+        "has created. Remove them here with moldau acl remove, or add them at the source.",
+        only_here.size() == 1 ? "1 right is granted" : fmt::format("{} rights are granted", only_here.size()),
+        only_here.front()->principal, only_here.front()->resource_name));
   // A DENY must not arrive after the ALLOW that it restricts.
   for (const metadata::AclPermission permission : {metadata::AclPermission::deny, metadata::AclPermission::allow})
     for (const auto& [type, name, pattern, principal, host, operation, code] : missing)

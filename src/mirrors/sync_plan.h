@@ -33,8 +33,9 @@ class SyncPlan {
   void add_topic(const std::string& name, const SourceTopic& source, const client::ConfigEntries* configs);
   // Like add_topic(), for `moldau mirror start`, which takes over topics that exist here.
   void add_existing_topic(const std::string& name, const SourceTopic& source, const client::ConfigEntries* configs);
-  // Fills in the ACLs of `request`, up to a limit; returns whether there are more.
-  bool add_acls(const std::vector<client::Acl>& source, protocol::AlterMirrorRequest& request) const;
+  // Fills in the ACLs of `request`, up to a limit; returns whether there are more. Notes those that only this cluster
+  // has.
+  bool add_acls(const std::vector<client::Acl>& source, protocol::AlterMirrorRequest& request);
 
  private:
   [[nodiscard]] std::optional<std::string> obstacle(const SourceTopic& source, const client::ConfigEntries* configs);

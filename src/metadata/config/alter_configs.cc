@@ -12,6 +12,7 @@
 #include "metadata/config/config_checks.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/mirror_settings.h"
+#include "metadata/config/mirrored_configs.h"
 #include "metadata/config/schedule_rules.h"
 #include "metadata/config/tiering_rules.h"
 #include "metadata/config/topic_defaults.h"
@@ -101,8 +102,9 @@ MetadataRecord config_record(const ConfigResource& resource, std::string name, s
 // defaults are computed once per request.
 class ConfigAlterer {
  public:
-  ConfigAlterer(const ConfigContext& context, const MetadataImage& image)
-      : context_(context),
+  ConfigAlterer(const ConfigContext& context, const MetadataImage& image, bool is_mirror)
+      : is_mirror_(is_mirror),
+        context_(context),
         image_(image),
         layers_(broker_layers(*context.static_config, image, context.node_id)),
         topic_defaults_(topic_defaults(layers_.effective)),
@@ -160,6 +162,8 @@ class ConfigAlterer {
       for (const auto& [name, text] : current)
         if (!next.contains(name)) resource_records.push_back(config_record(resource, name, std::nullopt));
     if (auto error = check(resource, next); !error.is_none()) return error;
+    if (resource.type == ResourceType::topic && !is_mirror_)
+      if (auto error = check_mirrored_configs(resource.name, resource_records); !error.is_none()) return error;
     if (resource.type == ResourceType::topic)
       if (auto error = apply_schedule_rules(resource, next, resource_records); !error.is_none()) return error;
     std::ranges::move(resource_records, std::back_inserter(records));
@@ -210,6 +214,19 @@ class ConfigAlterer {
       });
       records.push_back(config_record(topic, setting.first, setting.second));
     }
+    return {};
+  }
+
+  [[nodiscard]] ApiError check_mirrored_configs(const std::string& topic, const MetadataRecords& changes) const {
+    const MirrorConfig mirror = mirror_config(image_, topic);
+    if (!mirror.is_read_only()) return {};
+    for (const MetadataRecord& change : changes)
+      if (const std::string& key = std::get<protocol::ConfigRecord>(change.message).name;
+          std::ranges::count(record_deleting_configs, key) > 0)
+        return {ErrorCode::policy_violation,
+                fmt::format("The topic {0} is mirrored, so {1} follows its source. Change it there, or for all topics "
+                            "of the mirror: moldau mirror alter {2} --topic-config {1}=VALUE",
+                            topic, key, mirror.name)};
     return {};
   }
 
@@ -279,6 +296,7 @@ class ConfigAlterer {
     MOLDAU_UNREACHABLE("unexpected resource type");
   }
 
+  bool is_mirror_;
   const ConfigContext& context_;
   const MetadataImage& image_;
   BrokerLayers layers_;
@@ -315,9 +333,9 @@ result<std::vector<Change>, ApiError> read_changes(const Configs& configs) {
 
 template <class Response, class Request>
 AlterConfigsResult<Response> alter(const Request& request, bool replace_all, const ConfigContext& context,
-                                   const MetadataImage& image) {
+                                   const MetadataImage& image, bool is_mirror = false) {
   AlterConfigsResult<Response> altered;
-  ConfigAlterer alterer(context, image);
+  ConfigAlterer alterer(context, image, is_mirror);
   std::map<std::pair<int8_t, std::string_view>, int> occurrences;
   for (const auto& resource : request.resources) ++occurrences[{resource.resource_type, resource.resource_name}];
   for (const auto& resource : request.resources) {
@@ -361,6 +379,11 @@ AlterConfigsResult<Response> alter(const Request& request, bool replace_all, con
 AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> incremental_alter_configs(
     const protocol::IncrementalAlterConfigsRequest& request, const ConfigContext& context, const MetadataImage& image) {
   return alter<protocol::IncrementalAlterConfigsResponse>(request, false, context, image);
+}
+
+AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> alter_configs_as_mirror(
+    const protocol::IncrementalAlterConfigsRequest& request, const ConfigContext& context, const MetadataImage& image) {
+  return alter<protocol::IncrementalAlterConfigsResponse>(request, false, context, image, true);
 }
 
 AlterConfigsResult<protocol::AlterConfigsResponse> alter_configs(const protocol::AlterConfigsRequest& request,
