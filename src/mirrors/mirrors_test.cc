@@ -206,15 +206,18 @@ struct MirrorStop : ::testing::Test, TwoClusters {
   };
   // Sends the batches on one connection, without waiting in between.
   static std::vector<Outcome> send(Site& site, int64_t producer_id, const std::vector<int32_t>& sequences,
-                                   int64_t timestamp_ms = 1'000) {
+                                   int64_t timestamp_ms = 1'000, std::string_view value = "v",
+                                   protocol::Codec codec = protocol::Codec::none) {
     const int leader = site.leader();
     return site.ask([&](Cluster& client) -> task<std::vector<Outcome>> {
       std::vector<Outcome> outcomes;
       const client::BrokerPtr broker = (co_await client.broker(leader)).value();
       for (const int32_t sequence : sequences) {
-        protocol::BatchBuilder builder(
-            {.producer_id = ProducerId(producer_id), .producer_epoch = ProducerEpoch(0), .base_sequence = sequence});
-        builder.append(timestamp_ms, std::nullopt, as_bytes("v"));
+        protocol::BatchBuilder builder({.codec = codec,
+                                        .producer_id = ProducerId(producer_id),
+                                        .producer_epoch = ProducerEpoch(0),
+                                        .base_sequence = sequence});
+        builder.append(timestamp_ms, std::nullopt, as_bytes(value));
         const Bytes batch = builder.finish();
         protocol::ProduceRequest request{.acks = -1, .timeout_ms = 5000};
         request.topic_data.push_back({.name = topic, .partition_data = {{.index = 0, .records = {batch}}}});
@@ -255,9 +258,17 @@ TEST_F(MirrorStop, a_retry_across_the_cut_over_is_a_duplicate) {
   EXPECT_EQ(send(b, 7, {1}).at(0).error, ErrorCode::not_enough_replicas);
   b.cut_over();
   EXPECT_EQ(send(b, 7, {3}), (Outcomes{out_of_order}));
-  // Another producer with the same id must not be told that its record is stored.
-  EXPECT_EQ(send(b, 7, {0}, 3'600'000), (Outcomes{out_of_order}));
-  EXPECT_EQ(send(b, 7, {0, 1, 2}, 60'000), (Outcomes{at(0), at(1), at(2)}));
+  // Some clients encode a batch again.
+  EXPECT_EQ(send(b, 7, {0, 1, 2}, 60'000, "v", protocol::Codec::lz4), (Outcomes{at(0), at(1), at(2)}));
+}
+
+TEST_F(MirrorStop, another_producer_with_the_same_id_is_never_told_that_its_record_is_stored) {
+  begin(0, {{"retention.ms", "-1"}});
+  send(a, 7, {0});
+  b.cut_over();
+  EXPECT_EQ(send(b, 7, {0}, 1'000, "other"), (Outcomes{out_of_order}));
+  EXPECT_EQ(send(b, 8, {0}), (Outcomes{at(1)}));
+  EXPECT_EQ(send(b, 8, {0}, 1'000, "other"), (Outcomes{out_of_order}));
 }
 
 TEST_F(MirrorStop, a_producer_goes_on_after_records_that_a_failover_lost) {

@@ -285,6 +285,8 @@ class Log {
   // log_producer_reload.cc
   [[nodiscard]] bool may_duplicate_evicted_batch(const protocol::RecordBatchHeader& batch) const;
   runtime::task<log_result<>> reload_producer_batches(const LockGuard& lock, ProducerId id);
+  // Fails unless a batch that has the sequence numbers of a stored one also has its records.
+  runtime::task<log_result<>> check_same_records(const LockGuard& lock, const PreparedAppend& prepared);
 
   runtime::task<log_result<>> update_leader_epochs(const LockGuard& lock, const PreparedAppend& prepared);
 

@@ -224,6 +224,8 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
   if (origin == AppendOrigin::client && may_duplicate_evicted_batch(prepared.batches.front()))
     MOLDAU_CO_CHECK(co_await reload_producer_batches(lock, prepared.batches.front().producer_id));
   MOLDAU_CO_CHECK(check_producers(prepared, origin, guard, transaction_version));
+  if (prepared.duplicate_of && prepared.first_own_epoch != no_leader_epoch)
+    MOLDAU_CO_CHECK(co_await check_same_records(lock, prepared));
 
   AppendInfo info;
   info.first_offset = prepared.first_offset;
@@ -292,19 +294,11 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
     rest = rest.subspan(batch.size_bytes());
     if (!batch.has_producer_id()) continue;
     const ProducerEntry* entry = state_.producers.find(batch.producer_id);
-    const bool was_mirrored = prepared.first_own_epoch != no_leader_epoch && entry != nullptr &&
-                              state_.epochs.epoch_of(entry->last_data_offset()) < prepared.first_own_epoch;
     // KIP-98: a retry of a recent batch is not appended again; the producer receives the original offsets.
     if (origin == AppendOrigin::client && entry != nullptr) {
       const BatchMetadata* duplicate =
           entry->find_duplicate(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
-      // A producer from before the mirror may have the id of one at the source, and would begin at sequence 0. The
-      // timestamp of a retry need not be the same, because some clients encode the batch again.
-      constexpr double max_retry_ms = 600'000;
-      const bool is_other_producer = duplicate != nullptr && was_mirrored && batch.base_sequence == 0 &&
-                                     std::abs(static_cast<double>(duplicate->timestamp_ms) -
-                                              static_cast<double>(batch.max_timestamp_ms)) > max_retry_ms;
-      if (duplicate != nullptr && !is_other_producer) {
+      if (duplicate != nullptr) {
         prepared.duplicate_of = *duplicate;
         return {};
       }
@@ -327,7 +321,8 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
       if (candidate.producer_id == batch.producer_id) producer = &candidate;
     if (producer == nullptr)
       producer = &prepared.producers.emplace_back(state_.producers.prepare(batch.producer_id, origin));
-    producer->accepts_gap = was_mirrored && prepared.accepts_gap_after_mirrored;
+    producer->accepts_gap = prepared.accepts_gap_after_mirrored && entry != nullptr &&
+                            state_.epochs.epoch_of(entry->last_data_offset()) < prepared.first_own_epoch;
     MOLDAU_TRY(const auto completed, apply_producer_batch(*producer, batch, bytes, transaction_version));
     if (completed) prepared.completed_transactions.push_back(*completed);
     if (batch.is_transactional()) state_.producers.clear_verification(batch.producer_id);

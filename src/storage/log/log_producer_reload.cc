@@ -85,4 +85,49 @@ task<log_result<>> Log::reload_producer_batches(const LockGuard&, ProducerId id)
   co_return log_result<>{};
 }
 
+// Ignores timestamps, because some clients encode a batch again to retry it. Compaction may have thinned `stored`.
+static bool has_same_records(ByteView stored, ByteView sent, size_t memory_bytes) {
+  const auto open = [memory_bytes](ByteView batch) {
+    return protocol::RecordIterator(batch,
+                                    protocol::max_decompressed_bytes(protocol::read_batch_header(batch), memory_bytes));
+  };
+  const auto is_same = [](std::optional<ByteView> a, std::optional<ByteView> b) {
+    return a && b ? std::ranges::equal(*a, *b) : !a && !b;
+  };
+  protocol::RecordIterator originals = open(stored);
+  protocol::RecordIterator retries = open(sent);
+  for (auto original = originals.next(); original && *original != nullptr; original = originals.next()) {
+    auto retry = retries.next();
+    while (retry && *retry != nullptr && (*retry)->offset_delta < (*original)->offset_delta) retry = retries.next();
+    if (!retry || *retry == nullptr || !is_same((*retry)->key, (*original)->key) ||
+        !is_same((*retry)->value, (*original)->value) ||
+        !is_same((*retry)->headers.encoded(), (*original)->headers.encoded()))
+      return false;
+  }
+  return true;
+}
+
+// A mirror's source and this cluster may each have issued the same producer id. Told that its batch is a duplicate, the
+// second producer would lose it.
+task<log_result<>> Log::check_same_records(const LockGuard&, const PreparedAppend& prepared) {
+  const Offset last_offset = prepared.duplicate_of->last_offset;
+  if (last_offset < local_start_offset()) co_return log_result<>{};
+  MOLDAU_CO_TRY(const ReadInfo found, co_await read(last_offset, 1, true, ReadIsolation::log_end));
+  if (found.file == nullptr || found.first_batch_offset != prepared.duplicate_of->first_offset())
+    co_return log_result<>{};
+  Bytes stored(found.size_bytes);
+  MOLDAU_CO_TRY(const size_t size_bytes, co_await found.file->read_at(found.position, stored));
+  runtime::Environment& environment = *state_.options.environment;
+  bool is_retry = size_bytes == stored.size();
+  if (is_retry)
+    co_await environment.run_off_shard(
+        [&] { is_retry = has_same_records(stored, prepared.bytes, environment.memory_plan().max_batch_bytes); });
+  if (is_retry) co_return log_result<>{};
+  const protocol::RecordBatchHeader& batch = prepared.batches.front();
+  co_return fail(Error(protocol::ErrorCode::out_of_order_sequence_number,
+                       fmt::format("sequence {} of producer {} holds other records. If this producer has run since "
+                                   "before the topic was mirrored, restart it",
+                                   batch.base_sequence, batch.producer_id)));
+}
+
 }  // namespace moldau::storage
