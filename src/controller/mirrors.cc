@@ -290,11 +290,14 @@ class MirrorChange {
     if (topic == nullptr || config.name != mirror_.name || !config.is_read_only())
       return refusal("It is not mirrored.");
     if (requested.truncations.size() > max_truncations) return refusal("Too many partitions at once.");
-    std::map<int32_t, std::string> entries;
+    std::vector<metadata::MirrorTruncation> pending;
+    const auto is_pending = [&](int32_t index) {
+      return std::ranges::count(pending, index, &metadata::MirrorTruncation::partition) > 0;
+    };
     for (const auto& truncation : requested.truncations) {
       const metadata::Partition* found = topic->find(truncation.partition_index);
       if (found == nullptr || found->leader_epoch != truncation.leader_epoch || found->leader == metadata::no_leader ||
-          truncation.offset < 0 || entries.contains(found->index))
+          truncation.offset < 0 || is_pending(found->index))
         return refusal("Partition {} has changed meanwhile. Try again.", truncation.partition_index);
       if (found->isr.size() < found->replicas.size())
         return refusal("Not all replicas of partition {} are in sync. Bring them back, or reassign it.", found->index);
@@ -305,14 +308,20 @@ class MirrorChange {
       ++partition.leader_epoch;
       ++partition.partition_epoch;
       add_partition(topic->id, partition);
-      entries[partition.index] = fmt::format("{}:{}:{}", partition.index, partition.leader_epoch, truncation.offset);
+      pending.push_back({partition.index, partition.leader_epoch, truncation.offset});
     }
     for (const metadata::MirrorTruncation& earlier : config.truncations)
-      if (entries.size() < max_truncations)
-        entries.try_emplace(earlier.partition,
-                            fmt::format("{}:{}:{}", earlier.partition, earlier.leader_epoch, earlier.offset));
-    set_marker(topic->name, "truncations", fmt::format("{}", fmt::join(entries | std::views::values, ",")));
+      if (!is_pending(earlier.partition) && !is_complete(earlier, *topic)) pending.push_back(earlier);
+    if (pending.size() > max_truncations) return refusal("Too many of its partitions are being recovered. Try again.");
+    set_truncations(topic->name, pending);
     return {};
+  }
+
+  void set_truncations(const std::string& topic, const std::vector<metadata::MirrorTruncation>& truncations) {
+    std::vector<std::string> entries;
+    for (const auto& [partition, leader_epoch, offset] : truncations)
+      entries.push_back(fmt::format("{}:{}:{}", partition, leader_epoch, offset));
+    set_marker(topic, "truncations", fmt::format("{}", fmt::join(entries, ",")));
   }
 
   // --- sync ---
@@ -348,6 +357,9 @@ class MirrorChange {
     if (topic == nullptr) return create_topic(source);
     const metadata::MirrorConfig config = metadata::mirror_config(image_, source.name);
     if (config.name != mirror_.name || config.state != MirrorState::mirroring) return {};
+    std::vector<metadata::MirrorTruncation> pending = config.truncations;
+    if (std::erase_if(pending, [&](const auto& truncation) { return is_complete(truncation, *topic); }) > 0)
+      set_truncations(topic->name, pending);
     int32_t epoch = config.epoch;
     if (epoch - source.leader_epoch < metadata::mirror_epoch_gap / 2)
       epoch = raise_epochs(*topic, source.leader_epoch + metadata::mirror_epoch_gap);

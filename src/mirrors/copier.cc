@@ -55,6 +55,15 @@ Offset mirrored_end_of(const Partition& partition) {
   return partition.shared_log()->end_offset_for_epoch(LeaderEpoch(first_own.value() - 1))->end_offset;
 }
 
+// Once the leader has copied other records in the same leader epochs, it could no longer tell that a follower has
+// missed the truncation.
+bool awaits_followers_after_recovery(const metadata::MetadataImage& image, const Partition& partition) {
+  const std::optional<metadata::MirrorTruncation>& truncation = partition.mirror()->truncation;
+  const metadata::Topic* topic = image.find_topic(partition.topic_id());
+  return truncation && topic != nullptr && partition.log_end_offset().value() <= truncation->offset &&
+         !metadata::is_complete(*truncation, *topic);
+}
+
 struct EpochQuery {
   client::TopicPartition name;
   LeaderEpoch current_epoch;
@@ -398,6 +407,8 @@ task<void> Copier::decide(Probe& probe) {
   if (copy == nullptr) co_return;
   const std::shared_ptr<Partition> partition = shard_.find(probe.key.topic_id, probe.key.partition)->shared_from_this();
   if (partition->log_end_offset() != probe.end) co_return detach(*copy, 0);
+  if (awaits_followers_after_recovery(*shard_.image, *partition))
+    co_return wait(*copy, "a replica has not been in sync since moldau mirror recover. Bring it back, or reassign it");
   const bool is_empty = partition->log_start_offset() == probe.end;
   const bool is_expired = probe.source_start > probe.end && !is_empty;
   const bool has_unknown_epoch = probe.leader_epoch != no_leader_epoch && probe.last_epoch > probe.leader_epoch;

@@ -1,5 +1,6 @@
 // A mirror copies bytes, never discards by itself, and says why it cannot go on.
 #include "client/admin/delete_records.h"
+#include "client/admin/nodes.h"
 #include "client/admin/reassignments.h"
 #include "mirrors/two_clusters_for_test.h"
 #include "storage/seal.h"
@@ -34,6 +35,19 @@ struct MirrorCopy : ::testing::Test, TwoClusters {
   void reassign(const std::vector<int32_t>& replicas) {
     EXPECT_TRUE(a.ask([&](Cluster& client) { return client::reassign(client, {{{topic, 0}, replicas}}); }));
     a.await_isr(replicas.size());
+  }
+  // As if the source had been restored from a snapshot, and had written another record since.
+  void rewrite_last_batch_at_source() {
+    for (const int id : {1, 2, 3}) {
+      runtime::simulated::InodePtr file;
+      ASSERT_EQ(a.machine(id).disk.find("/data/orders-0/00000000000000000000.log", file), 0);
+      const MutableByteView batch = std::span(file->cached).last(a.stored(id).rbegin()->second.size());
+      batch[batch.size() - 2] ^= std::byte{1};
+      protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
+      header.crc = protocol::batch_crc(batch);
+      protocol::write_batch_header(batch, header);
+      file->durable = file->cached;
+    }
   }
   // The source loses `count` records that the mirror has.
   Records lose_in_unclean_election(int count) {
@@ -217,17 +231,7 @@ TEST_F(MirrorCopy, copies_a_diverged_compacted_log_again) {
 TEST_F(MirrorCopy, notices_other_bytes_in_the_same_leader_epoch) {
   begin(5, {{"internal.segment.bytes", "100000"}});
   b.change(MirrorAction::pause);
-  // As if the source had been restored from a snapshot, and had written another record since.
-  for (const int id : {1, 2, 3}) {
-    runtime::simulated::InodePtr file;
-    ASSERT_EQ(a.machine(id).disk.find("/data/orders-0/00000000000000000000.log", file), 0);
-    const MutableByteView batch = std::span(file->cached).last(a.stored(id).at(4).size());
-    batch[batch.size() - 2] ^= std::byte{1};
-    protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
-    header.crc = protocol::batch_crc(batch);
-    protocol::write_batch_header(batch, header);
-    file->durable = file->cached;
-  }
+  rewrite_last_batch_at_source();
   run_for(100);
   a.write(3);
   b.change(MirrorAction::resume);
@@ -237,6 +241,82 @@ TEST_F(MirrorCopy, notices_other_bytes_in_the_same_leader_epoch) {
   b.recover();
   b.await_copy_of(a);
   b.expect_same_files(a);
+}
+
+TEST_F(MirrorCopy, a_follower_that_misses_a_recovery_drops_its_old_log) {
+  begin(5, {{"internal.segment.bytes", "100000"}});
+  b.change(MirrorAction::pause);
+  rewrite_last_batch_at_source();
+  run_for(100);
+  a.write(3);
+  b.change(MirrorAction::resume);
+  const client::MirrorPartition failed = b.await_state("FAILED");
+  const int leader = b.leader();
+  const int controller = b.ask(client::describe_quorum).value().leader_id;
+  const int follower = leader % 3 + 1 != controller ? leader % 3 + 1 : controller % 3 + 1;
+  // It is still in the ISR, but hears nothing.
+  for (const int id : {1, 2, 3})
+    if (id != follower) a.world.wire().block_both(b.host_of(follower), b.host_of(id));
+  b.run_client([&](Cluster& client) -> task<void> {
+    const protocol::AlterMirrorRequest request{
+        .name = "m",
+        .action = std::to_underlying(MirrorAction::recover),
+        .topics = {{.name = topic, .truncations = {{0, failed.leader_epoch, 0}}}}};
+    const client::BrokerPtr broker = (co_await client.broker(leader)).value();
+    EXPECT_THAT((co_await broker->call<protocol::AlterMirrorResponse>(request))->message.changed_topics,
+                Contains(topic));
+  });
+  b.kill(follower);
+  a.world.wire().heal();
+  run_for(20);
+  EXPECT_THAT(b.partition().reason, HasSubstr("Bring it back"));
+  b.shut_down(leader);
+  b.start(leader);
+  run_for(20);
+  b.start(follower);
+  b.await_copy_of(a);
+  b.expect_same_files(a);
+}
+
+TEST_F(MirrorCopy, does_not_wait_for_a_follower_that_has_seen_the_recovery) {
+  begin(5);
+  b.change(MirrorAction::fail_over);
+  b.write(2);
+  b.change(MirrorAction::start);
+  b.recover();
+  run_for(20);
+  b.shut_down(b.leader());
+  a.write(2);
+  b.await_copy_of(a);
+}
+
+TEST_F(MirrorCopy, waits_while_its_disk_is_full) {
+  begin(5);
+  for (const int id : {1, 2, 3}) b.machine(id).disk.capacity_bytes = b.machine(id).disk.used_bytes() + 20'000;
+  run_for(20);
+  a.write(400);
+  EXPECT_THAT(b.await_state("WAITING").reason, HasSubstr("full"));
+  run_for(70);
+  EXPECT_THAT(b.problems(b.leader()), Contains(HasSubstr("is full")));
+  EXPECT_FALSE(b.await_cut_over(5 * second_us));
+  for (const int id : {1, 2, 3}) b.machine(id).disk.capacity_bytes = UINT64_MAX;
+  b.await_copy_of(a);
+  b.expect_same_files(a);
+}
+
+TEST_F(MirrorCopy, says_what_to_do_about_a_corrupt_source) {
+  begin(5, {{"internal.segment.bytes", "100000"}});
+  b.change(MirrorAction::pause);
+  a.write(3);
+  run_for(100);  // until it is no longer cached
+  for (const int id : {1, 2, 3}) {
+    runtime::simulated::InodePtr file;
+    ASSERT_EQ(a.machine(id).disk.find("/data/orders-0/00000000000000000000.log", file), 0);
+    a.machine(id).disk.flip_bit("/data/orders-0/00000000000000000000.log", file->cached.size() - 2, 0);
+  }
+  b.change(MirrorAction::resume);
+  b.await([](const client::MirrorPartition& partition) { return partition.reason.contains("Repair"); });
+  EXPECT_LE(b.end_offset(), 7);
 }
 
 TEST_F(MirrorCopy, fails_if_the_source_has_deleted_what_it_lacks) {

@@ -60,7 +60,7 @@ bool SyncPlan::is_outdated(const std::string& name, const SourceTopic& source) c
   if (topic == nullptr || source.metadata == nullptr) return topic == nullptr;
   const metadata::MirrorConfig config = metadata::mirror_config(image, name);
   return config.name == mirror.name && config.state == MirrorState::mirroring &&
-         (topic->partitions.size() < source.metadata->partitions.size() ||
+         (topic->partitions.size() < source.metadata->partitions.size() || !config.truncations.empty() ||
           int64_t{config.epoch} - source.highest_leader_epoch() < metadata::mirror_epoch_gap / 2);
 }
 

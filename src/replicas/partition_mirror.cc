@@ -76,10 +76,8 @@ task<log_result<>> Partition::restart_mirrored_at(Offset offset, LeaderEpoch epo
 std::optional<Offset> Partition::ordered_truncation(const metadata::Partition& registration) const {
   if (!is_mirrored() || !mirror_->truncation) return std::nullopt;
   const int32_t epoch = mirror_->truncation->leader_epoch;
-  // After a restart it is unknown whether this has been done. Doing it again is safe for a replica that cannot lead.
-  const bool is_due = leader_epoch_ >= 0
-                          ? leader_epoch_ < epoch && epoch <= registration.leader_epoch
-                          : epoch == registration.leader_epoch && !registration.may_be_elected(context_.options.broker);
+  // A follower that restarts instead is truncated by its leader, which copies nothing until then.
+  const bool is_due = leader_epoch_ >= 0 && leader_epoch_ < epoch && epoch <= registration.leader_epoch;
   return is_due ? std::optional(Offset(mirror_->truncation->offset)) : std::nullopt;
 }
 

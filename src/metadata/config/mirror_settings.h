@@ -87,6 +87,13 @@ struct MirrorSettings {
 // The topics that belong to the mirror, stopped ones included, sorted by name.
 [[nodiscard]] std::vector<const Topic*> topics_of_mirror(const MetadataImage& image, std::string_view mirror);
 
+// Whether all replicas are in sync again, and so have truncated.
+[[nodiscard]] inline bool is_complete(const MirrorTruncation& truncation, const Topic& topic) {
+  const Partition* partition = topic.find(truncation.partition);
+  return partition == nullptr ||
+         (partition->leader_epoch >= truncation.leader_epoch && partition->isr.size() == partition->replicas.size());
+}
+
 // Refuses a config that only AlterMirror may set.
 [[nodiscard]] ApiError check_not_mirror_key(std::string_view key);
 // Refuses `operation`, as in "be deleted", while the topic is mirrored.
