@@ -9,6 +9,7 @@
 #include "controller/controller.h"
 #include "controller/min_insync_rules.h"
 #include "controller/partition_assignment.h"
+#include "metadata/acl_codes.h"
 #include "metadata/config/broker_layers.h"
 #include "metadata/config/config_checks.h"
 #include "metadata/config/mirror_settings.h"
@@ -250,7 +251,29 @@ class MirrorChange {
     for_each_topic(&MirrorChange::start_topic);
     if (!outcome.response.changed_topics.empty() || outcome.response.notes.empty())
       set_mirror_state(MirrorState::mirroring);
+    if (mirror_.syncs_acls) adopt_acls();
     return {};
+  }
+
+  // The rights that this cluster granted while it was the primary must be revoked when the source revokes them. Those
+  // that may also be for a topic outside the mirror stay its own.
+  void adopt_acls() {
+    std::set<std::string_view> mirrored(outcome.response.changed_topics.begin(), outcome.response.changed_topics.end());
+    for (const metadata::Topic* topic : metadata::topics_of_mirror(image_, mirror_.name))
+      if (metadata::mirror_config(image_, topic->name).is_read_only()) mirrored.insert(topic->name);
+    bool is_standby = !mirrored.empty();
+    for (const auto& [name, id] : image_.topic_ids) is_standby &= mirrored.contains(name) || name.starts_with("__");
+    for (const auto& [id, acl] : image_.acls) {
+      const bool is_mirrored = (metadata::names_one_topic(acl) && mirrored.contains(acl.resource_name)) ||
+                               (is_standby && mirror_.selects(acl));
+      if (!is_mirrored || id.most_significant == mirror_.id_prefix() ||
+          acl.permission_type != std::to_underlying(metadata::AclPermission::allow))
+        continue;
+      if (is_full()) return;
+      outcome.records.push_back({protocol::RemoveAccessControlEntryRecord{.id = id}, 0});
+      outcome.records.push_back(
+          metadata::acl_record({mirror_.id_prefix(), options_.random_uuid().least_significant}, acl));
+    }
   }
 
   ApiError start_topic(const RequestedTopic& source) {
@@ -259,7 +282,7 @@ class MirrorChange {
     const metadata::MirrorConfig config = metadata::mirror_config(image_, source.name);
     if (config.is_read_only() && config.name == mirror_.name) return {};
     if (config.is_read_only()) return refusal("It belongs to the mirror {}.", config.name);
-    if (topic->id != source.topic_id && topic->id.most_significant != mirror_.id_tag())
+    if (topic->id != source.topic_id && topic->id.most_significant != mirror_.id_prefix())
       return refusal("It has another id here, so it is no copy of the source's topic.");
     if (std::cmp_greater(topic->partitions.size(), source.partition_count))
       return refusal("It has {} partitions here, but {} at the source. Add partitions there.", topic->partitions.size(),
@@ -344,9 +367,9 @@ class MirrorChange {
       if (result.error_message) outcome.response.notes.push_back("an ACL: " + *result.error_message);
     outcome.records = std::move(created.records);
     for (metadata::MetadataRecord& record : outcome.records)
-      std::get<protocol::AccessControlEntryRecord>(record.message).id.most_significant = mirror_.id_tag();
+      std::get<protocol::AccessControlEntryRecord>(record.message).id.most_significant = mirror_.id_prefix();
     for (const Uuid& id : std::set(request_.removed_acl_ids.begin(), request_.removed_acl_ids.end()))
-      if (id.most_significant == mirror_.id_tag() && image_.acls.contains(id))
+      if (id.most_significant == mirror_.id_prefix() && image_.acls.contains(id))
         outcome.records.push_back({protocol::RemoveAccessControlEntryRecord{.id = id}, 0});
   }
 
@@ -399,8 +422,8 @@ class MirrorChange {
 
   // Creates the topic as CreateTopics would, but with the source's id and a higher leader epoch.
   ApiError create_topic(const RequestedTopic& source) {
-    const Uuid id =
-        source.topic_id.is_zero() ? Uuid{mirror_.id_tag(), options_.random_uuid().least_significant} : source.topic_id;
+    const Uuid id = source.topic_id.is_zero() ? Uuid{mirror_.id_prefix(), options_.random_uuid().least_significant}
+                                              : source.topic_id;
     if (id == metadata_topic_id || image_.find_topic(id) != nullptr || created_ids_.contains(id))
       return refusal("Another topic here has its id, {}.", id);
     protocol::CreateTopicsRequest request;

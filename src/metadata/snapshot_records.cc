@@ -44,6 +44,18 @@ MetadataRecord broker_record(const Broker& broker, const MetadataVersion& versio
   return {std::move(record), version.register_broker_record_version};
 }
 
+MetadataRecord acl_record(const Uuid& id, const Acl& acl) {
+  return {protocol::AccessControlEntryRecord{.id = id,
+                                             .resource_type = acl.resource_type,
+                                             .resource_name = acl.resource_name,
+                                             .pattern_type = acl.pattern_type,
+                                             .principal = acl.principal,
+                                             .host = acl.host,
+                                             .operation = acl.operation,
+                                             .permission_type = acl.permission_type},
+          0};
+}
+
 MetadataRecord controller_record(const RegisteredController& controller) {
   protocol::RegisterControllerRecord record;
   record.controller_id = controller.id;
@@ -123,18 +135,7 @@ void for_each_snapshot_record(const MetadataImage& image, const std::function<vo
     add({std::move(record), 0});
   }
 
-  for (const auto& [id, acl] : image.acls) {
-    protocol::AccessControlEntryRecord record;
-    record.id = id;
-    record.resource_type = acl.resource_type;
-    record.resource_name = acl.resource_name;
-    record.pattern_type = acl.pattern_type;
-    record.principal = acl.principal;
-    record.host = acl.host;
-    record.operation = acl.operation;
-    record.permission_type = acl.permission_type;
-    add({std::move(record), 0});
-  }
+  for (const auto& [id, acl] : image.acls) add(acl_record(id, acl));
 
   for (const auto& [key, credential] : image.scram_credentials) {
     protocol::UserScramCredentialRecord record;

@@ -17,6 +17,7 @@ void for_each_snapshot_record(const MetadataImage& image, const std::function<vo
 [[nodiscard]] MetadataRecord partition_record(const Uuid& topic_id, const Partition& partition,
                                               const MetadataVersion& version);
 [[nodiscard]] MetadataRecord broker_record(const Broker& broker, const MetadataVersion& version);
+[[nodiscard]] MetadataRecord acl_record(const Uuid& id, const Acl& acl);
 [[nodiscard]] MetadataRecord controller_record(const RegisteredController& controller);
 
 }  // namespace moldau::metadata

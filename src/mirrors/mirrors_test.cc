@@ -3,6 +3,8 @@
 #include "client/groups/share_groups.h"
 #include "mirrors/two_clusters_for_test.h"
 #include "protocol/batch_builder.h"
+#include "protocol/messages/consumer_group_heartbeat_request.h"
+#include "protocol/messages/consumer_group_heartbeat_response.h"
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
 #include "protocol/messages/offset_fetch_request.h"
@@ -67,7 +69,10 @@ TEST_F(MirrorSync, leaves_a_topic_of_the_same_name_alone) {
   EXPECT_THAT(b.alter(MirrorAction::create, Site::from(a))->notes, Contains(HasSubstr("Another topic of this name")));
   run_for(10);
   EXPECT_THAT(b.status().notes, Contains(HasSubstr("Another topic of this name")));
+  b.change(MirrorAction::stop);
   EXPECT_THAT(b.alter(MirrorAction::start)->notes, Contains(HasSubstr("another id")));
+  run_for(1);
+  EXPECT_EQ(b.status().state, "STOPPED");
   EXPECT_EQ(b.read(), own);
   EXPECT_NE(b.config("retention.ms"), "1000000");
 }
@@ -160,6 +165,19 @@ TEST_F(MirrorSync, a_consumer_gets_what_it_has_just_committed_at_the_source) {
   });
 }
 
+TEST_F(MirrorSync, a_member_that_moves_here_is_told_to_join_again) {
+  begin(10);
+  a.commit("g", 2);
+  b.cut_over();
+  b.run_client([](Cluster& client) -> task<void> {
+    using Response = protocol::ConsumerGroupHeartbeatResponse;
+    const protocol::ConsumerGroupHeartbeatRequest request{.group_id = "g", .member_id = "m", .member_epoch = 3};
+    const auto code_of = [](const Response& response) { return response.error_code; };
+    const auto response = co_await client.call_coordinator<Response>(std::string("g"), request, code_of);
+    EXPECT_EQ(response ? response->message.error_code : response.error().code, ErrorCode::unknown_member_id);
+  });
+}
+
 TEST_F(MirrorSync, a_share_group_keeps_its_start_offset) {
   begin(10);
   EXPECT_TRUE(a.ask([](Cluster& client) { return client::set_share_group_offsets(client, "s", {{{topic, 0}, 6}}); }));
@@ -167,35 +185,81 @@ TEST_F(MirrorSync, a_share_group_keeps_its_start_offset) {
   EXPECT_EQ(b.ask([](Cluster& client) { return client::share_group_offsets(client, "s"); }).value().at(0).offset, 6);
 }
 
-TEST(MirrorAcls, follow_the_source_and_leave_the_others_alone) {
-  TwoClusters world(
-      1, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n");
-  constexpr int8_t on_topic = 2, on_cluster = 4, literal = 3, read = 3, alter = 7, deny = 2, allow = 3;
-  const auto add = [](Site& site, const std::vector<client::Acl>& acls) {
+struct MirrorAcls : ::testing::Test, TwoClusters {
+  static constexpr int8_t on_topic = 2, on_group = 3, on_cluster = 4, literal = 3;
+  static constexpr int8_t read = 3, alter = 7, deny = 2, allow = 3;
+
+  MirrorAcls()
+      : TwoClusters(1,
+                    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:"
+                    "ANONYMOUS\n") {}
+
+  static void add(Site& site, const std::vector<client::Acl>& acls) {
     EXPECT_TRUE(site.ask([&](Cluster& client) { return client::create_acls(client, acls); }));
-  };
-  const std::vector filters{client::any_acl_filter()};
-  const auto& any = filters.front();
-  const auto principals = [&] {
+  }
+  static void remove_all(Site& site) {
+    const std::vector filters{client::any_acl_filter()};
+    EXPECT_TRUE(site.ask([&](Cluster& client) { return client::delete_acls(client, filters); }));
+  }
+  static std::vector<std::string> principals(Site& site) {
     std::vector<std::string> names;
-    for (const auto acls = world.b.ask([&](Cluster& client) { return client::describe_acls(client, any); });
+    const auto any = client::any_acl_filter();
+    for (const auto acls = site.ask([&](Cluster& client) { return client::describe_acls(client, any); });
          const client::Acl& acl : acls.value())
       names.push_back(acl.principal);
     return names;
-  };
+  }
+  // `b` then is the primary, and has revoked all rights.
+  void fail_over_and_revoke() {
+    add(a, {{on_topic, topic, literal, "User:reader", "*", read, allow},
+            {on_topic, "*", literal, "User:everywhere", "*", read, allow},
+            {on_group, "g", literal, "User:member", "*", read, allow},
+            {on_topic, topic, literal, "User:denied", "*", read, deny},
+            {on_cluster, "kafka-cluster", literal, "User:admin", "*", alter, allow}});
+    begin(1);
+    b.change(MirrorAction::fail_over);
+    remove_all(b);
+  }
+  void fail_back() {
+    a.mirror(b);
+    a.change(MirrorAction::start);
+    run_for(35);
+  }
+};
+
+TEST_F(MirrorAcls, follow_the_source_and_leave_the_others_alone) {
   const client::Acl both{on_topic, topic, literal, "User:both", "*", read, allow};
-  add(world.b, {both, {on_topic, topic, literal, "User:own", "*", read, allow}});
-  add(world.a, {both,
-                {on_topic, "*", literal, "User:allowed", "*", read, allow},
-                {on_topic, topic, literal, "User:denied", "*", read, deny},
-                {on_topic, "excluded", literal, "User:elsewhere", "*", read, allow},
-                {on_cluster, "kafka-cluster", literal, "User:admin", "*", alter, allow}});
-  world.begin(1, {}, {{"topics.include", topic}});
-  EXPECT_THAT(principals(), UnorderedElementsAre("User:both", "User:own", "User:allowed", "User:denied"));
-  EXPECT_TRUE(world.a.ask([&](Cluster& client) { return client::delete_acls(client, filters); }));
-  world.run_for(35);
-  EXPECT_THAT(principals(), UnorderedElementsAre("User:both", "User:own"));
-  EXPECT_THAT(world.b.status().notes, Contains(HasSubstr("2 rights are granted here but not at the source")));
+  add(b, {both, {on_topic, topic, literal, "User:own", "*", read, allow}});
+  add(a, {both,
+          {on_topic, "*", literal, "User:allowed", "*", read, allow},
+          {on_topic, topic, literal, "User:denied", "*", read, deny},
+          {on_topic, "excluded", literal, "User:elsewhere", "*", read, allow},
+          {on_cluster, "kafka-cluster", literal, "User:admin", "*", alter, allow}});
+  begin(1, {}, {{"topics.include", topic}});
+  EXPECT_THAT(principals(b), UnorderedElementsAre("User:both", "User:own", "User:allowed", "User:denied"));
+  remove_all(a);
+  run_for(35);
+  EXPECT_THAT(principals(b), UnorderedElementsAre("User:both", "User:own"));
+  EXPECT_THAT(b.status().notes, Contains(HasSubstr("2 rights are granted here but not at the source")));
+}
+
+TEST_F(MirrorAcls, the_old_primary_loses_the_rights_that_the_new_one_revokes) {
+  fail_over_and_revoke();
+  add(b, {{on_group, "g", literal, "User:member", "*", read, allow}});
+  fail_back();
+  EXPECT_THAT(principals(a), UnorderedElementsAre("User:member", "User:denied", "User:admin"));
+  remove_all(b);
+  run_for(35);
+  EXPECT_THAT(principals(a), UnorderedElementsAre("User:denied", "User:admin"));
+  EXPECT_THAT(a.status().notes, IsEmpty());
+}
+
+TEST_F(MirrorAcls, a_failback_keeps_the_rights_that_other_topics_may_need) {
+  fail_over_and_revoke();
+  EXPECT_TRUE(a.ask([](Cluster& client) { return client::create_topic(client, {.name = "local"}); }));
+  fail_back();
+  EXPECT_THAT(principals(a), UnorderedElementsAre("User:everywhere", "User:member", "User:denied", "User:admin"));
+  EXPECT_THAT(a.status().notes, Contains(HasSubstr("2 rights are granted here but not at the source")));
 }
 
 struct MirrorStop : ::testing::Test, TwoClusters {

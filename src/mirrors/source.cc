@@ -16,7 +16,7 @@ int32_t SourceTopic::highest_leader_epoch() const {
 }
 
 bool is_same_topic(const metadata::MirrorSettings& mirror, const Uuid& own_id, const Uuid& source_id) {
-  return own_id == source_id || source_id.is_zero() || own_id.most_significant == mirror.id_tag();
+  return own_id == source_id || source_id.is_zero() || own_id.most_significant == mirror.id_prefix();
 }
 
 client_result<> check_cluster_id(const metadata::MirrorSettings& mirror, const protocol::MetadataResponse& response) {

@@ -9,7 +9,6 @@
 #include "metadata/config/config_tables.h"
 #include "metadata/config/mirrored_configs.h"
 #include "metadata/config/topic_defaults.h"
-#include "security/access.h"
 
 namespace moldau::mirrors {
 
@@ -51,8 +50,7 @@ auto acl_content(const Acl& acl, int8_t pattern_type) {
 }  // namespace
 
 bool SyncPlan::selects(const std::string& topic) const {
-  return metadata::mirror_config(image, topic).name == mirror.name ||
-         (!topic.starts_with("__") && mirror.topics.matches(topic));
+  return metadata::mirror_config(image, topic).name == mirror.name || mirror.selects(topic);
 }
 
 bool SyncPlan::is_outdated(const std::string& name, const SourceTopic& source) const {
@@ -141,15 +139,8 @@ void SyncPlan::add_configs(TopicChange& change, const client::ConfigEntries& sou
   }
 }
 
-// Rights on the cluster itself stay this cluster's own business.
-bool SyncPlan::selects(const client::Acl& acl) const {
-  const auto type = static_cast<security::ResourceType>(acl.resource_type);
-  const bool is_name = acl.resource_pattern_type == std::to_underlying(metadata::AclPattern::literal) &&
-                       acl.resource_name != metadata::acl_wildcard;
-  if (type == security::ResourceType::group) return !is_name || mirror.groups.matches(acl.resource_name);
-  if (type != security::ResourceType::topic) return type == security::ResourceType::transactional_id;
-  if (!is_name) return true;
-  if (image.find_topic(acl.resource_name) == nullptr) return selects(acl.resource_name);
+bool SyncPlan::selects(const metadata::Acl& acl) const {
+  if (!metadata::names_one_topic(acl) || image.find_topic(acl.resource_name) == nullptr) return mirror.selects(acl);
   return metadata::mirror_config(image, acl.resource_name).name == mirror.name;
 }
 
@@ -157,23 +148,21 @@ bool SyncPlan::add_acls(const std::vector<client::Acl>& source, protocol::AlterM
   constexpr size_t max_changes = 2'000;
   std::set<decltype(acl_content(metadata::Acl{}, 0))> missing;
   for (const client::Acl& acl : source)
-    if (selects(acl)) missing.insert(acl_content(acl, acl.resource_pattern_type));
+    if (selects(metadata::Acl{{}, acl.resource_type, acl.resource_name, acl.resource_pattern_type}))
+      missing.insert(acl_content(acl, acl.resource_pattern_type));
   std::vector<const metadata::Acl*> only_here;
   for (const auto& [id, acl] : image.acls) {
     const bool is_wanted = missing.erase(acl_content(acl, acl.pattern_type)) > 0;
-    if (!is_wanted && id.most_significant != mirror.id_tag() &&
-        acl.permission_type == std::to_underlying(metadata::AclPermission::allow) &&
-        selects(client::Acl{acl.resource_type, acl.resource_name, acl.pattern_type}))
+    if (!is_wanted && id.most_significant != mirror.id_prefix() &&
+        acl.permission_type == std::to_underlying(metadata::AclPermission::allow) && selects(acl))
       only_here.push_back(&acl);
-    if (!is_wanted && id.most_significant == mirror.id_tag() && request.removed_acl_ids.size() < max_changes)
+    if (!is_wanted && id.most_significant == mirror.id_prefix() && request.removed_acl_ids.size() < max_changes)
       request.removed_acl_ids.push_back(id);
   }
-  // After a failback, these are the rights that were revoked at the standby.
   if (!only_here.empty())
     notes.push_back(fmt::format(
-        "ACLs: {} here but not at the source, such as one for {:.200} on {:.249}. The mirror removes only those that "
-        "it "
-        "has created. Remove them here with moldau acl remove, or add them at the source.",
+        "ACLs: {} here but not at the source, such as one for {:.200} on {:.249}. The mirror removes only its own. "
+        "Remove them here with moldau acl remove, or add them at the source.",
         only_here.size() == 1 ? "1 right is granted" : fmt::format("{} rights are granted", only_here.size()),
         only_here.front()->principal, only_here.front()->resource_name));
   // A DENY must not arrive after the ALLOW that it restricts.

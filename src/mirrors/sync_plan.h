@@ -40,7 +40,7 @@ class SyncPlan {
  private:
   [[nodiscard]] std::optional<std::string> obstacle(const SourceTopic& source, const client::ConfigEntries* configs);
   void add_configs(TopicChange& change, const client::ConfigEntries& source);
-  [[nodiscard]] bool selects(const client::Acl& acl) const;
+  [[nodiscard]] bool selects(const metadata::Acl& acl) const;
 };
 
 }  // namespace moldau::mirrors

@@ -83,7 +83,8 @@ void add_mirror_change(Command command, Context& context, MirrorAction action, s
     selection->add_to(command);
   if (action == MirrorAction::start) command.add_flag("-y,--yes", *assume_yes, "Do not ask for confirmation");
   command.set_handler([=, &context] {
-    if (!confirm(context, *assume_yes, "Make the topics read-only here, and mirror them from the source?"))
+    if (!confirm(context, *assume_yes,
+                 "Make the topics read-only here, and mirror them and their ACLs from the source?"))
       return ExitCode::failed;
     return run_with_cluster(
         context, [&](client::Cluster& cluster) { return change_mirror(context, *selection, action, verb, cluster); });

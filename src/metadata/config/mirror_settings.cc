@@ -7,6 +7,7 @@
 
 #include "base/crc32c.h"
 #include "base/text.h"
+#include "metadata/acl_codes.h"
 #include "metadata/client_regex.h"
 #include "metadata/config/config.h"
 #include "metadata/config/config_checks.h"
@@ -125,7 +126,22 @@ bool NameFilter::matches(std::string_view name) const {
   return (!include || re2::RE2::FullMatch(name, *include)) && !(exclude && re2::RE2::FullMatch(name, *exclude));
 }
 
-int64_t MirrorSettings::id_tag() const {
+static bool names_one_resource(const Acl& acl) {
+  return acl.pattern_type == std::to_underlying(AclPattern::literal) && acl.resource_name != acl_wildcard;
+}
+
+bool names_one_topic(const Acl& acl) {
+  return names_one_resource(acl) && acl_code_name(acl_resource_types(), acl.resource_type) == "Topic";
+}
+
+bool MirrorSettings::selects(const Acl& acl) const {
+  const std::string type = acl_code_name(acl_resource_types(), acl.resource_type);
+  if (type == "Group") return !names_one_resource(acl) || groups.matches(acl.resource_name);
+  if (type == "Topic") return !names_one_resource(acl) || selects(acl.resource_name);
+  return type == "TransactionalId";
+}
+
+int64_t MirrorSettings::id_prefix() const {
   const auto checksum = [](const std::string& text) { return uint64_t{crc32c(as_bytes(text))}; };
   // The top bits keep the id from being reserved, or from starting with a dash.
   return static_cast<int64_t>(uint64_t{1} << 62 | checksum(name) << 30 | checksum(source_cluster_id) >> 2);

@@ -65,8 +65,13 @@ struct MirrorSettings {
   ConfigMap topic_configs;  // for its topics, instead of the source's values
 
   // The upper half of the ids of the ACLs that the mirror creates, and of topics that have no id at the source.
-  [[nodiscard]] int64_t id_tag() const;
+  [[nodiscard]] int64_t id_prefix() const;
+  // Rights on the cluster itself stay each cluster's own business.
+  [[nodiscard]] bool selects(const Acl& acl) const;
+  [[nodiscard]] bool selects(std::string_view topic) const { return !topic.starts_with("__") && topics.matches(topic); }
 };
+
+[[nodiscard]] bool names_one_topic(const Acl& acl);
 
 // Fails with a message that names the key, and never quotes a secret.
 [[nodiscard]] result<MirrorSettings, std::string> parse_mirror_settings(std::string name, ConfigMap raw);
