@@ -1,5 +1,7 @@
 #include "mirrors/offset_sync.h"
 
+#include <ranges>
+
 #include "client/groups/listed_groups.h"
 #include "coordinators/coordinator_lookup.h"
 #include "protocol/messages/offset_fetch_request.h"
@@ -12,6 +14,7 @@ using protocol::ErrorCode;
 
 static constexpr size_t max_mirrored_group_id_bytes = 1000;  // as for a commit
 static constexpr size_t offsets_per_write = 200;             // with the longest metadata, they still fit into a batch
+static constexpr size_t max_unlisted_groups_per_round = 100;
 static constexpr int16_t first_offset_fetch_version_with_groups = 8;
 
 void OffsetSync::cancel() {
@@ -23,6 +26,37 @@ task<void> OffsetSync::close() {
   if (own_cluster_) co_await own_cluster_->close();
   own_cluster_.reset();
   earlier_ends_.clear();
+  unlisted_.clear();
+}
+
+client_result<> OffsetSync::connect_to_own_cluster() {
+  const replicas::Peers peers = replicas::Peers::of(replicas_, 5'000);
+  const std::optional<runtime::Address> address = peers.address_of(replicas_.config.node_id.value());
+  if (!address || is_cancelled_) return fail(client::Error{.message = "this broker is not registered"});
+  if (!own_cluster_)
+    own_cluster_.emplace(
+        replicas_.environment,
+        client::ClusterOptions{.bootstrap = {*address}, .connection = peers.options, .retry_timeout_ms = 300});
+  return {};
+}
+
+task<client_result<>> OffsetSync::find_hidden_groups(const metadata::MirrorSettings& mirror, const Groups& listed) {
+  MOLDAU_CO_CHECK(connect_to_own_cluster());
+  MOLDAU_CO_TRY(const client::BrokerPtr self, co_await own_cluster_->broker(replicas_.config.node_id.value()));
+  MOLDAU_CO_TRY(const std::vector<client::GroupListing> own, co_await client::list_groups_at(self));
+  std::set<std::string> only_here;
+  for (const client::GroupListing& group : own) {
+    const bool has_had_no_member = group.protocol_type.empty() || group.type == client::share_group_type;
+    if (has_had_no_member && group.state == "Empty" && mirror.groups.matches(group.id)) only_here.insert(group.id);
+  }
+  for (const client::GroupWithOffsets& group : listed) only_here.erase(group.description.id);
+  std::erase_if(unlisted_, [&](const auto& entry) { return only_here.erase(entry.first) == 0; });
+  for (const std::string& id : only_here | std::views::take(max_unlisted_groups_per_round)) {
+    const auto offsets = co_await client::committed_offsets(source_.cluster(), id);
+    if (!offsets && offsets.error().kind != client::Error::Kind::server) co_return fail(client::Error(offsets.error()));
+    unlisted_[id] = !offsets && offsets.error().code == ErrorCode::group_authorization_failed;
+  }
+  co_return client_result<>{};
 }
 
 task<client_result<>> OffsetSync::read_groups(const metadata::MirrorSettings& mirror, int32_t broker_id,
@@ -86,13 +120,7 @@ task<client_result<int32_t>> OffsetSync::fit_offsets(const metadata::MirrorSetti
     if (const metadata::Partition* own = image.find_topic(partition.topic)->find(partition.partition);
         own && own->leader >= 0)
       queries.push_back({partition});
-  const replicas::Peers peers = replicas::Peers::of(replicas_, 5'000);
-  const std::optional<runtime::Address> address = peers.address_of(replicas_.config.node_id.value());
-  if (!address || is_cancelled_) co_return fail(client::Error{.message = "this broker is not registered"});
-  if (!own_cluster_)
-    own_cluster_.emplace(
-        replicas_.environment,
-        client::ClusterOptions{.bootstrap = {*address}, .connection = peers.options, .retry_timeout_ms = 300});
+  MOLDAU_CO_CHECK(connect_to_own_cluster());
   MOLDAU_CO_TRY(const auto own_topics, co_await own_cluster_->existing_topics(std::vector(names.begin(), names.end())));
   own_cluster_->cache_topics(own_topics);
   MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(*own_cluster_, std::move(queries)));
@@ -166,22 +194,28 @@ task<client_result<bool>> OffsetSync::write_share_offsets(const metadata::Metada
 }
 
 // One group's error does not hold up the others.
-task<client_result<>> OffsetSync::round(const metadata::MirrorSettings& mirror, bool) {
+task<client_result<>> OffsetSync::round(const metadata::MirrorSettings& mirror, bool is_thorough) {
   client_result<> outcome;
   Groups groups;
   MOLDAU_CO_CHECK(co_await source_.topics(std::vector<std::string>()));
   for (const auto brokers = source_.brokers(); const auto& [id, address] : brokers)
     if (auto read = co_await read_groups(mirror, id, groups); !read) outcome = std::move(read);
+  if (is_thorough && outcome) outcome = co_await find_hidden_groups(mirror, groups);
   const metadata::MetadataImagePtr image = replicas_.first_shard().image;
   int32_t pending = 0;
   if (!groups.empty()) {
     MOLDAU_CO_TRY(pending, co_await fit_offsets(mirror, *image, groups));
   }
   std::vector<std::string> notes;
+  const auto note_hidden = [&notes](const std::string& id) {
+    notes.push_back(fmt::format("group {}: The mirror's login lacks the right to Describe it at the source.", id));
+  };
+  for (const auto& [id, is_hidden] : unlisted_)
+    if (is_hidden) note_hidden(id);
   for (const client::GroupWithOffsets& group : groups) {
     const std::string& id = group.description.id;
     if (group.error && group.error->code == ErrorCode::group_authorization_failed)
-      notes.push_back(fmt::format("group {}: The mirror's login lacks the right to Describe it at the source.", id));
+      note_hidden(id);
     else if (group.error && group.error->code != ErrorCode::group_id_not_found)
       outcome = fail(client::Error(*group.error));
     if (group.offsets.empty()) continue;

@@ -24,6 +24,9 @@ class OffsetSync final : public Sync {
   // Adds the groups of one broker of the source. After an error, it may have added some.
   [[nodiscard]] task<client_result<>> read_groups(const metadata::MirrorSettings& mirror, int32_t broker,
                                                   Groups& groups);
+  [[nodiscard]] client_result<> connect_to_own_cluster();
+  // A source does not list a group that the login may not describe. This asks it for the groups that only we list.
+  [[nodiscard]] task<client_result<>> find_hidden_groups(const metadata::MirrorSettings& mirror, const Groups& listed);
   // Removes the offsets of partitions that are not mirrored, lowers the others, and returns how many had to be left out
   // because their partitions are unavailable here.
   [[nodiscard]] task<client_result<int32_t>> fit_offsets(const metadata::MirrorSettings& mirror,
@@ -39,6 +42,7 @@ class OffsetSync final : public Sync {
   coordinators::ShareCoordinators& shares_;
   std::optional<client::Cluster> own_cluster_;
   std::map<client::TopicPartition, int64_t> earlier_ends_;  // the high watermarks here in the previous round
+  std::map<std::string, bool> unlisted_;                    // whether the source hides the group, rather than lacks it
   bool is_cancelled_ = false;
 };
 

@@ -110,3 +110,10 @@ def test_missing_rights(world):
     await_text("orders-0 is WAITING: the mirror's login lacks the right to Read")
     grant("read", "--topic orders")
     eventually(lambda: "two" in command.run(f"-b {copy.bootstrap} consume orders --from-beginning --until-end").stdout, "it goes on")
+
+    # The source does not list a group that the login may not describe.
+    grant("describe", "--group billing")
+    command.moldau(world, "consume orders -g billing --from-beginning -n 1")
+    eventually(lambda: "billing" in command.run(f"-b {copy.bootstrap} group list").stdout, "the group is mirrored")
+    grant("describe", "--group billing", "remove")
+    await_text("group billing: The mirror's login lacks the right to Describe")
