@@ -99,6 +99,7 @@ def test_verify_finds_other_records(world):
     at(copy, "mirror start m")
     at(copy, "mirror describe m --wait", code=1)
     check("orders-0: the batches at offset 3 differ" in at(copy, "mirror verify m", code=4).stdout, "the partition is not named")
+    check("may skip records from offset 3 on" in at(copy, "mirror stop m --force --yes").stdout, "a failover does not warn of it")
 
 
 def test_a_failed_partition_is_loud_and_the_others_go_on(world):

@@ -36,6 +36,13 @@ void print_failover_losses(const client::MirrorStatus& before) {
                  partition.has_open_transaction ? "aborted" : ""});
     }
   if (!table.is_empty()) print("\n" + table.to_string());
+  for (const client::MirrorTopic& topic : before.topics)
+    for (const client::MirrorPartition& partition : topic.partitions)
+      if (partition.state == "FAILED" && partition.recovery_offset >= 0)
+        print(fmt::format(
+            "{}-{} was FAILED. Its groups may skip records from offset {} on, which the source lacks. See: moldau "
+            "group seek\n",
+            topic.name, partition.partition_index, std::max(partition.recovery_offset, partition.start_offset)));
   print(
       "\nWhat the source has received since is not here. A transaction may be committed in one partition and missing\n"
       "in another. Kafka Streams applications must delete their local state before they start here.\n");
