@@ -20,6 +20,9 @@ constexpr int32_t max_response_bytes = 8 << 20;
 constexpr size_t stride_bytes = 16 << 20;
 constexpr int64_t followers_poll_ms = 5;
 constexpr int64_t max_pause_ms = 100;
+// While little arrives, fetches are this far apart. A fetch for each of the source's appends would cost both sides more
+// than the records do.
+constexpr int64_t fetch_interval_us = 20'000;
 
 }  // namespace
 
@@ -75,7 +78,10 @@ class Link::Endpoint final : public replicas::FetchEndpoint {
     if (!link_.uses_topic_ids_ && link_.responded_ms_ - link_.responded_before_ms_ >
                                       link_.shard_.replicas.config.replication.fetch_wait_max_ms + max_pause_ms)
       ++link_.connection_count_;
-    return link_.mirror_->throttle.acquire(size_bytes, link_.shard_.shard.now_us());
+    const int64_t now_us = link_.shard_.shard.now_us();
+    const bool is_small = size_bytes < min_response_bytes / 2;
+    return std::max(link_.mirror_->throttle.acquire(size_bytes, now_us),
+                    is_small ? now_us - duration_us + fetch_interval_us : 0);
   }
 
   void on_error(const client::Error& error, bool, size_t) override {
