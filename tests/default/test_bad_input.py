@@ -135,8 +135,10 @@ def test_wrong_cluster_or_node_id_requires_rebootstrap(world):
         connection = raw.Connection(world.node.port)
         connection.send(raw.request(raw.API_VERSIONS, 5, b"\0" + compact("test") + compact("1") + compact(cluster_id) + struct.pack(">i", node_id) + b"\0"))
         response = connection.receive()
+        error_code = struct.unpack(">h", response[4:6])[0]
+        check(error_code != rebootstrap_required or connection.receive() is None, "a client could keep the connection")
         connection.close()
-        return struct.unpack(">h", response[4:6])[0]
+        return error_code
     rebootstrap_required = 129
     for cluster_id, node_id, error in ((None, -1, 0), (None, 7, 0), (cluster, 1, 0), (cluster, 7, rebootstrap_required),
                                        ("other", 1, rebootstrap_required)):

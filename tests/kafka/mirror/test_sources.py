@@ -8,6 +8,7 @@ from confluent_kafka import Consumer, TopicPartition
 
 from tests.harness import share_groups
 from tests.harness.captures import capture, differences
+from tests.harness.certificates import Authority
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import ALL_CODECS, Librdkafka, Record, Security
 from tests.harness.cluster import replicas_on
@@ -189,6 +190,45 @@ def test_three_brokers(world):
     equal(share_groups.deliveries(node, "jobs", "done", 1), ["1 next"], "the next record of the share group")
     write_transactions(node, "transactions")
     equal([value for _, value in committed(node, "transactions")], ["first", "second", "third"] * 2, "the committed records")
+
+
+def test_failover_over_tls(world):
+    """The source is killed in a transaction. When it is back, the copy discards its own records and follows it again."""
+    authority = Authority(world.directory / "certificates")
+    source = world.new_node(target="kafka", offsets_topic_num_partitions=1, transaction_state_log_num_partitions=1)
+    secured = types.SimpleNamespace(bootstrap=f"127.0.0.1:{source.port + 3}")
+    for key in ("listeners", "advertised.listeners"):
+        source.properties[key] += f",SECURE://{secured.bootstrap}"
+    source.properties["listener.security.protocol.map"] += ",SECURE:SASL_SSL"
+    source.properties |= {"ssl.keystore.type": "PEM", "ssl.keystore.location": authority.issue("localhost").both,
+                          "sasl.enabled.mechanisms": "SCRAM-SHA-512", "listener.name.secure.scram-sha-512.sasl.jaas.config":
+                          "org.apache.kafka.common.security.scram.ScramLoginModule required;"}
+    source.start()
+    tool(world, source, "kafka-configs", "--alter --user mirror --add-config SCRAM-SHA-512=[password=secret]")
+    login = world.directory / "source.properties"
+    login.write_text(f"security.protocol=SASL_SSL\nssl.truststore.type=PEM\nssl.truststore.location={authority.certificate}\n"
+                     "sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule "
+                     'required username="mirror" password="secret";\n')
+    tool(world, source, "kafka-topics", "--create --topic orders")
+    write(source, "orders", ["read", "unread"])
+    read_as_member(source, "billing", "orders", 1)
+    transactions = Transactions(source.bootstrap, "shop")
+    transactions.begin("orders", "open")
+    mirror = Mirror(world, secured, f"--source-config {login}")
+    mirror.run("describe", "--wait")
+    source.kill()
+
+    mirror.run("stop", "--force --yes")
+    write(world.node, "orders", ["here"])
+    equal(read_as_member(world.node, "billing", "orders", 2), [b"unread", b"here"], "what the group reads after the failover")
+
+    source.start()
+    transactions.producer.commit_transaction(TIMEOUT)
+    mirror.run("start", "--yes")
+    eventually(lambda: mirror.partitions("orders")[0]["state"] == "FAILED", "the copy has diverged")
+    mirror.run("recover", "--yes --no-save")
+    eventually(lambda: [value for _, value in committed(world.node, "orders")] == ["read", "unread", "open"], "the copy is the source's again")
+    equal(mirror.run("verify", f"--source-config {login}")["records_not_copied"], 0, "the records that are not copied")
 
 
 # ---- Kafka 2.6
