@@ -240,7 +240,7 @@ TEST_F(MirrorAcls, follow_the_source_and_leave_the_others_alone) {
   remove_all(a);
   run_for(35);
   EXPECT_THAT(principals(b), UnorderedElementsAre("User:both", "User:own"));
-  EXPECT_THAT(b.status().notes, Contains(HasSubstr("2 rights are granted here but not at the source")));
+  EXPECT_THAT(b.status().notes, Contains(HasSubstr("2 are here but not at the source")));
 }
 
 TEST_F(MirrorAcls, the_old_primary_loses_the_rights_that_the_new_one_revokes) {
@@ -259,7 +259,33 @@ TEST_F(MirrorAcls, a_failback_keeps_the_rights_that_other_topics_may_need) {
   EXPECT_TRUE(a.ask([](Cluster& client) { return client::create_topic(client, {.name = "local"}); }));
   fail_back();
   EXPECT_THAT(principals(a), UnorderedElementsAre("User:everywhere", "User:member", "User:denied", "User:admin"));
-  EXPECT_THAT(a.status().notes, Contains(HasSubstr("2 rights are granted here but not at the source")));
+  EXPECT_THAT(a.status().notes, Contains(HasSubstr("2 are here but not at the source")));
+}
+
+TEST_F(MirrorAcls, an_application_that_has_moved_keeps_its_rights) {
+  EXPECT_TRUE(a.ask([](Cluster& client) { return client::create_topic(client, {.name = "other"}); }));
+  add(a, {{on_topic, topic, literal, "User:moved", "*", read, allow},
+          {on_group, "g", literal, "User:member", "*", read, allow},
+          {on_topic, "other", literal, "User:staying", "*", read, allow}});
+  begin(1);
+  b.change(MirrorAction::stop, {.topics = {{topic}}});
+  remove_all(a);
+  add(a, {{on_topic, topic, literal, "User:locked-out", "*", read, deny}});
+  run_for(35);
+  EXPECT_THAT(principals(b), UnorderedElementsAre("User:moved", "User:member"));
+  EXPECT_THAT(b.status().notes, Contains(HasSubstr("1 is here but not at the source")));
+}
+
+TEST_F(MirrorAcls, a_deny_rule_stays_while_another_source_may_have_it) {
+  add(a, {{on_topic, "*", literal, "User:denied", "*", read, deny},
+          {on_topic, "*", literal, "User:allowed", "*", read, allow}});
+  begin(1);
+  protocol::AlterMirrorRequest second = Site::from(a, {{"topics.include", "none"}});
+  second.name = "second";
+  EXPECT_TRUE(b.ask([&](Cluster& client) { return client::alter_mirror(client, MirrorAction::create, second); }));
+  remove_all(a);
+  run_for(35);
+  EXPECT_THAT(principals(b), UnorderedElementsAre("User:denied"));
 }
 
 struct MirrorStop : ::testing::Test, TwoClusters {

@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
 #include <set>
 
+#include "base/log.h"
 #include "base/text.h"
 #include "metadata/acl_codes.h"
 #include "metadata/config/config_tables.h"
@@ -141,7 +143,8 @@ void SyncPlan::add_configs(TopicChange& change, const client::ConfigEntries& sou
 
 bool SyncPlan::selects(const metadata::Acl& acl) const {
   if (!metadata::names_one_topic(acl) || image.find_topic(acl.resource_name) == nullptr) return mirror.selects(acl);
-  return metadata::mirror_config(image, acl.resource_name).name == mirror.name;
+  const metadata::MirrorConfig config = metadata::mirror_config(image, acl.resource_name);
+  return config.name == mirror.name && config.is_read_only();
 }
 
 bool SyncPlan::add_acls(const std::vector<client::Acl>& source, protocol::AlterMirrorRequest& request) {
@@ -150,21 +153,35 @@ bool SyncPlan::add_acls(const std::vector<client::Acl>& source, protocol::AlterM
   for (const client::Acl& acl : source)
     if (selects(metadata::Acl{{}, acl.resource_type, acl.resource_name, acl.resource_pattern_type}))
       missing.insert(acl_content(acl, acl.resource_pattern_type));
+  // An ACL that names no single topic may also serve applications that have moved here, or another source's topics.
+  const auto mirrors = metadata::mirrors_of(image);
+  const bool serves_applications = std::ranges::any_of(mirrors | std::views::keys, [this](const std::string& name) {
+    return std::ranges::any_of(metadata::topics_of_mirror(image, name), [this](const metadata::Topic* topic) {
+      return !metadata::mirror_config(image, topic->name).is_read_only();
+    });
+  });
   std::vector<const metadata::Acl*> only_here;
   for (const auto& [id, acl] : image.acls) {
-    const bool is_wanted = missing.erase(acl_content(acl, acl.pattern_type)) > 0;
-    if (!is_wanted && id.most_significant != mirror.id_prefix() &&
-        acl.permission_type == std::to_underlying(metadata::AclPermission::allow) && selects(acl))
-      only_here.push_back(&acl);
-    if (!is_wanted && id.most_significant == mirror.id_prefix() && request.removed_acl_ids.size() < max_changes)
+    if (missing.erase(acl_content(acl, acl.pattern_type)) > 0) continue;
+    const bool is_ours = id.most_significant == mirror.id_prefix();
+    const bool is_grant = acl.permission_type == std::to_underlying(metadata::AclPermission::allow);
+    const bool may_be_needed = metadata::names_one_topic(acl)
+                                   ? !selects(acl) && image.find_topic(acl.resource_name) != nullptr
+                                   : serves_applications || (!is_grant && mirrors.size() > 1);
+    if (is_ours && !may_be_needed && request.removed_acl_ids.size() < max_changes) {
+      log_info("mirror {} removes an ACL that its source does not have: {}", mirror.name, metadata::describe_acl(acl));
       request.removed_acl_ids.push_back(id);
+    } else if ((is_ours ? may_be_needed : is_grant) && selects(acl)) {
+      only_here.push_back(&acl);
+    }
   }
   if (!only_here.empty())
-    notes.push_back(fmt::format(
-        "ACLs: {} here but not at the source, such as one for {:.200} on {:.249}. The mirror removes only its own. "
-        "Remove them here with moldau acl remove, or add them at the source.",
-        only_here.size() == 1 ? "1 right is granted" : fmt::format("{} rights are granted", only_here.size()),
-        only_here.front()->principal, only_here.front()->resource_name));
+    notes.push_back(
+        fmt::format("ACLs: {} here but not at the source, such as: {:.600}. The mirror keeps what this cluster may "
+                    "need. If it does "
+                    "not, run moldau acl remove.",
+                    only_here.size() == 1 ? "1 is" : fmt::format("{} are", only_here.size()),
+                    metadata::describe_acl(*only_here.front())));
   // A DENY must not arrive after the ALLOW that it restricts.
   for (const metadata::AclPermission permission : {metadata::AclPermission::deny, metadata::AclPermission::allow})
     for (const auto& [type, name, pattern, principal, host, operation, code] : missing)
