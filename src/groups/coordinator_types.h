@@ -166,6 +166,7 @@ struct MirroredOffsets {
   };
   std::string group;
   std::vector<Entry> offsets;
+  bool is_rewind = false;  // only lowers the group's offsets to these, whoever has committed them
 };
 struct MirroredOffsetsResult {
   ErrorCode error_code = ErrorCode::none;

@@ -1,5 +1,6 @@
 // AlterMirror on a broker. The source is contacted from here rather than by the command, because it is the brokers that
 // must be able to reach it.
+#include "mirrors/group_rewind.h"
 #include "mirrors/mirrors_state.h"
 #include "protocol/mirror_action.h"
 #include "replicas/directories/directory_set.h"
@@ -21,6 +22,12 @@ task<AlterMirrorResponse> Mirrors::alter([[maybe_unused]] security::Authorized a
 }
 
 task<AlterMirrorResponse> Mirrors::Alteration::run() {
+  if (request_.action == std::to_underlying(MirrorAction::rewind_groups)) {
+    auto moved = co_await rewind_groups(owner_.replicas_, owner_.groups_, owner_.shares_, request_);
+    if (moved) co_return AlterMirrorResponse{.notes = std::move(*moved)};
+    co_return AlterMirrorResponse{.error_code = ErrorCode::coordinator_not_available,
+                                  .error_message = "The groups cannot be moved back: " + reason_of(moved.error())};
+  }
   owner_.alterations_.insert(this);
   if (owner_.background_.is_stopping()) cancel();
   const client_result<> completed = co_await complete();

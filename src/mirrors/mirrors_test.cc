@@ -481,6 +481,23 @@ TEST_F(MirrorStop, fails_over_and_back_twice) {
   }
 }
 
+TEST_F(MirrorStop, groups_that_the_source_lacks_are_moved_back_to_a_truncation) {
+  begin(5);
+  b.change(MirrorAction::fail_over);
+  b.write(5);
+  b.commit("early", 3);
+  b.commit("late", 8, "note");
+  EXPECT_TRUE(b.ask([](Cluster& client) { return client::set_share_group_offsets(client, "s", {{{topic, 0}, 9}}); }));
+  b.change(MirrorAction::start);
+  const protocol::AlterMirrorRequest request{.name = "m", .topics = {{.name = topic, .truncations = {{0, 0, 5}}}}};
+  EXPECT_THAT(b.ask([&](Cluster& client) { return client::rewind_mirror_groups(client, request); }).value(),
+              UnorderedElementsAre("late", "s"));
+  EXPECT_EQ(b.committed("early").offset, 3);
+  EXPECT_EQ(b.committed("late").offset, 5);
+  EXPECT_EQ(b.committed("late").metadata, "note");
+  EXPECT_EQ(b.ask([](Cluster& client) { return client::share_group_offsets(client, "s"); }).value().at(0).offset, 5);
+}
+
 TEST(MirrorTiers, a_tiered_copy_uploads_and_recovers) {
   TwoClusters world(
       1,

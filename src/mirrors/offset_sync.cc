@@ -29,14 +29,17 @@ task<void> OffsetSync::close() {
   unlisted_.clear();
 }
 
+client_result<client::ClusterOptions> options_for_own_cluster(replicas::Replicas& replicas) {
+  const replicas::Peers peers = replicas::Peers::of(replicas, 5'000);
+  const std::optional<runtime::Address> address = peers.address_of(replicas.config.node_id.value());
+  if (!address) return fail(client::Error{.message = "this broker is not registered"});
+  return client::ClusterOptions{.bootstrap = {*address}, .connection = peers.options, .retry_timeout_ms = 300};
+}
+
 client_result<> OffsetSync::connect_to_own_cluster() {
-  const replicas::Peers peers = replicas::Peers::of(replicas_, 5'000);
-  const std::optional<runtime::Address> address = peers.address_of(replicas_.config.node_id.value());
-  if (!address || is_cancelled_) return fail(client::Error{.message = "this broker is not registered"});
-  if (!own_cluster_)
-    own_cluster_.emplace(
-        replicas_.environment,
-        client::ClusterOptions{.bootstrap = {*address}, .connection = peers.options, .retry_timeout_ms = 300});
+  if (is_cancelled_) return fail(client::Error{.message = "this broker is shutting down"});
+  MOLDAU_TRY(client::ClusterOptions options, options_for_own_cluster(replicas_));
+  if (!own_cluster_) own_cluster_.emplace(replicas_.environment, std::move(options));
   return {};
 }
 

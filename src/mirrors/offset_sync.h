@@ -9,6 +9,9 @@
 
 namespace moldau::mirrors {
 
+// For a client that begins at this broker, and logs in as a node.
+[[nodiscard]] client_result<client::ClusterOptions> options_for_own_cluster(replicas::Replicas& replicas);
+
 class OffsetSync final : public Sync {
  public:
   OffsetSync(replicas::Replicas& replicas, coordinators::GroupCoordinators& groups,

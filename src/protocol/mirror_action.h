@@ -15,7 +15,8 @@ enum class MirrorAction : int8_t {
   start = 6,      // makes existing topics read-only, and mirrors them
   recover = 7,
   remove = 8,
-  sync = 9,  // from brokers only
+  sync = 9,            // from brokers only
+  rewind_groups = 10,  // to each broker, with the truncations of `recover`; the moved groups are in the notes
 };
 
 }  // namespace moldau::protocol

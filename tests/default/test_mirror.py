@@ -70,11 +70,13 @@ def test_disaster_recovery_guide(world):
     run("Disaster recovery")
     at(west, "mirror pause from-east")
     at(east, "produce orders", "stranded\n")
+    at(east, "consume orders -g unmirrored --from-beginning --until-end")
     east.kill()
     check("orders-0" in run("Fail over"), "the failover does not name the partition that was behind")
     at(west, "produce orders", "four\n")
     east.start()
     check("stranded" in run("Fail back"), "the record that was never copied is not saved")
+    equal(at(east, "consume orders -g unmirrored --until-end").stdout.split(), ["four"], "what a group that never reached west reads")
     at(east, "produce orders", "five\n")
     run("Practice")
     for node in (east, west):

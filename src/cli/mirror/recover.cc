@@ -1,5 +1,6 @@
 // `moldau mirror recover`: the only way in which a mirror discards records.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -72,12 +73,20 @@ task<client_result<>> save_discarded(client::Cluster& cluster, const std::string
   co_return client_result<>{};
 }
 
+protocol::AlterMirrorRequest truncations_of(const RecoverMirrorArguments& arguments,
+                                            std::span<const Discard> discards) {
+  protocol::AlterMirrorRequest request{.name = arguments.selection.name};
+  for (const Discard& discard : discards)
+    request.topics.push_back(
+        {.name = discard.name.topic,
+         .truncations = {{discard.name.partition, discard.status.leader_epoch, discard.status.recovery_offset}}});
+  return request;
+}
+
 task<client_result<>> order_truncation(const RecoverMirrorArguments& arguments, client::Cluster& cluster,
                                        const Discard& discard, bool validate_only) {
-  protocol::AlterMirrorRequest request{.name = arguments.selection.name, .validate_only = validate_only};
-  request.topics.push_back(
-      {.name = discard.name.topic,
-       .truncations = {{discard.name.partition, discard.status.leader_epoch, discard.status.recovery_offset}}});
+  protocol::AlterMirrorRequest request = truncations_of(arguments, std::span(&discard, 1));
+  request.validate_only = validate_only;
   MOLDAU_CO_TRY(const auto response,
                 co_await client::alter_mirror(cluster, protocol::MirrorAction::recover, std::move(request)));
   if (!response.notes.empty())
@@ -87,7 +96,6 @@ task<client_result<>> order_truncation(const RecoverMirrorArguments& arguments, 
 
 task<client_result<>> recover_partition(const RecoverMirrorArguments& arguments, client::Cluster& cluster,
                                         const std::string& directory, Discard& discard) {
-  MOLDAU_CO_CHECK(co_await order_truncation(arguments, cluster, discard, true));  // a refusal must leave no files
   if (!arguments.saves_nothing) MOLDAU_CO_CHECK(co_await save_discarded(cluster, directory, discard));
   co_return co_await order_truncation(arguments, cluster, discard, false);
 }
@@ -148,14 +156,29 @@ task<ExitCode> recover_mirror(const Context& context, const RecoverMirrorArgumen
       !arguments.directory.empty()
           ? arguments.directory
           : fmt::format("{}-discarded-{}", arguments.selection.name, cluster.environment().wall_clock_ms() / 1000);
-  std::vector<Discard> done;
+  std::vector<Discard> allowed;  // a refusal must leave no files
   for (Discard& discard : discards) {
+    if (const auto checked = co_await order_truncation(arguments, cluster, discard, true); checked)
+      allowed.push_back(std::move(discard));
+    else
+      code = fail_with(context, checked.error());
+  }
+  // Before, in case this command is interrupted. And after, for the consumers that have read on meanwhile.
+  const auto moved = co_await client::rewind_mirror_groups(cluster, truncations_of(arguments, allowed));
+  if (!moved) co_return fail_with(context, moved.error());
+  std::vector<Discard> done;
+  for (Discard& discard : allowed) {
     if (const auto recovered = co_await recover_partition(arguments, cluster, directory, discard); recovered)
       done.push_back(std::move(discard));
     else
       code = fail_with(context, recovered.error());
   }
+  if (const auto again = co_await client::rewind_mirror_groups(cluster, truncations_of(arguments, done)); !again)
+    code = fail_with(context, again.error());
   print_discards(context, done, true);
+  if (!context.is_json && !moved->empty())
+    print(fmt::format("\nMoved back, so that they skip nothing: {}. Restart their consumers if they run here.\n",
+                      printable(fmt::format("{}", fmt::join(*moved, ", ")))));
   co_return code;
 }
 

@@ -153,6 +153,22 @@ task<client_result<protocol::AlterMirrorResponse>> alter_mirror(Cluster& cluster
   }
 }
 
+task<client_result<std::set<std::string>>> rewind_mirror_groups(Cluster& cluster,
+                                                                protocol::AlterMirrorRequest request) {
+  request.action = std::to_underlying(protocol::MirrorAction::rewind_groups);
+  std::set<std::string> moved;
+  MOLDAU_CO_TRY(const auto metadata, co_await cluster.metadata(std::vector<std::string>()));
+  for (const auto& listed : metadata.brokers) {
+    MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(listed.node_id));
+    MOLDAU_CO_TRY(const auto response,
+                  co_await broker->call<protocol::AlterMirrorResponse>(request, source_timeout_ms));
+    if (response.message.error_code != ErrorCode::none)
+      co_return fail(mirror_error(response.message.error_code, response.message.error_message));
+    moved.insert(response.message.notes.begin(), response.message.notes.end());
+  }
+  co_return moved;
+}
+
 task<client_result<std::vector<MirrorStatus>>> describe_mirrors(Cluster& cluster) {
   BrokerView any = co_await ask_for_mirrors(cluster.any_broker(), {});
   if (!any && any.error().kind == Error::Kind::unsupported) co_return std::vector<MirrorStatus>();

@@ -21,6 +21,9 @@ using MirrorPartition = protocol::DescribeMirrorsResponse::Partition;
 task<client_result<protocol::AlterMirrorResponse>> alter_mirror(Cluster& cluster, protocol::MirrorAction action,
                                                                 protocol::AlterMirrorRequest request);
 
+// Moves all groups back to the truncations of `request`, and returns the ids of those that were beyond them.
+task<client_result<std::set<std::string>>> rewind_mirror_groups(Cluster& cluster, protocol::AlterMirrorRequest request);
+
 // Merges what all brokers say. A partition whose leader did not respond is WAITING. Empty on Apache Kafka.
 task<client_result<std::vector<MirrorStatus>>> describe_mirrors(Cluster& cluster);
 // Fails with RESOURCE_NOT_FOUND if there is no such mirror. With `syncs_first`, the brokers sync before they respond.

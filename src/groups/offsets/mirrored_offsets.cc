@@ -26,6 +26,14 @@ void mirror_offsets(EventContext& context, const Call& call, const MirroredOffse
   for (const MirroredOffsets::Entry& entry : request.offsets) {
     const OffsetEntry* found = context.shard.offsets.find(request.group, entry.topic, entry.partition);
     const CommittedOffset* current = found != nullptr && found->latest ? &*found->latest : nullptr;
+    if (request.is_rewind) {
+      if (current == nullptr || current->offset <= entry.offset) continue;
+      CommittedOffset rewound = *current;
+      rewound.offset = entry.offset;
+      rewound.leader_epoch = -1;
+      records.push_back(offset_record({request.group, entry.topic, entry.partition}, rewound));
+      continue;
+    }
     const bool is_own = current != nullptr && !current->is_mirrored && current->commit_timestamp_ms >= entry.since_ms;
     if (is_own || context.shard.offsets.has_pending(request.group, entry.topic, entry.partition)) {
       outcome.has_own_commits = true;
