@@ -5,6 +5,7 @@ from tests.harness.node import Node
 from tests.soak.cluster import PASSWORD
 
 CLUSTER_ID = "U3RhbmRieVN0YW5kYnlTdA"
+EXCLUDED = ".*[.]scheduled|passing"  # an event deletes the topic `passing`, which would rightly leave its copy FAILED
 RIGHTS = ("read describe-configs --topic '*'", "describe --group '*'", "describe --cluster")  # those in docs/mirroring.md
 
 
@@ -43,7 +44,7 @@ class Standby(Node):
         self.start()
         self.site.run(" && ".join(["moldau user add mirror <<<$PASSWORD", *(f"moldau acl add mirror {right}" for right in RIGHTS)]))
         login = self.site.write_client_file("mirror", self.site.security("mirror").for_java())
-        self.run(f"moldau mirror create from-site --from {self.site.bootstrap} --source-config {login} --exclude-topic '.*[.]scheduled'")
+        self.run(f"moldau mirror create from-site --from {self.site.bootstrap} --source-config {login} --exclude-topic '{EXCLUDED}'")
 
     def problem(self):
         """Describes the mirror, unless it copies every partition."""
