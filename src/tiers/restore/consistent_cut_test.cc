@@ -320,8 +320,8 @@ void BusyCluster::lose_and_restore() {
 }
 
 TEST(ConsistentCut, holds_after_restores_and_a_failback) {
-  uint64_t first = 17;  // these catch the mutants in tests/mutants/backup.toml
-  uint64_t last = 28;
+  uint64_t first = 1;  // these catch the mutants in tests/mutants/backup.toml
+  uint64_t last = 14;
   if (const char* range = std::getenv("MOLDAU_CUT_SEEDS")) {  // NOLINT(concurrency-mt-unsafe)
     char* end = nullptr;
     first = std::strtoull(range, &end, 10);
