@@ -119,7 +119,8 @@ public final class Traffic {
     private record RecordId(int partition, int number, long sentMs) { }
 
     private RecordId next(KafkaProducer<String, String> producer) {
-        return new RecordId(random.nextInt(producer.partitionsFor(topic).size()), nextNumber++, nowMs());
+        // In turns: by chance, a slow writer would leave out a partition for so long that it looks like an outage.
+        return new RecordId(nextNumber % producer.partitionsFor(topic).size(), nextNumber++, nowMs());
     }
 
     private ProducerRecord<String, String> recordOf(RecordId id) {
