@@ -1,6 +1,7 @@
 """Mirrors of Apache Kafka 4.4, and of Apache Kafka 2.6 with ZooKeeper."""
 import contextlib
 import random
+import time
 import types
 
 import pytest
@@ -216,6 +217,8 @@ def test_failover_over_tls(world):
     transactions.begin("orders", "open")
     mirror = Mirror(world, secured, f"--source-config {login}")
     mirror.run("describe", "--wait")
+    eventually(lambda: "billing" in str(as_json(world, "group list"))
+               and [partition["committed"] for partition in as_json(world, "group describe billing")["partitions"]] == [1], "the group is mirrored")
     source.kill()
 
     mirror.run("stop", "--force --yes")
@@ -286,11 +289,15 @@ def test_topic_recreated(world, count, meanwhile):
     leave, come_back = {"running": (lambda: None, lambda: None), "paused": (lambda: mirror.run("pause"), lambda: mirror.run("resume")),
                         "frozen": (world.node.freeze, world.node.thaw)}[meanwhile]
     leave()
+    if meanwhile == "frozen":
+        time.sleep(1)  # its last fetch no longer waits at the source
     source.delete("orders")
     source.create("orders")
     for _ in range(count // 50):  # a batch begins where the copy ends
         write(source, "orders", ["new"] * 50)
     come_back()
+    if (meanwhile, count) == ("frozen", 100):
+        write(source, "orders", ["new"])  # until then, the source's responses are those for the old topic
 
     def await_failure():
         eventually(lambda: log_of(world.node, "orders") != original or mirror.partitions("orders")[0]["state"] == "FAILED", "the copy has failed")
