@@ -40,7 +40,6 @@ constexpr size_t max_probes = 5'000;    // in one request
 constexpr int64_t round_delay_ms = 20;  // lets the partitions of one event share a round
 constexpr BackoffPolicy waiting_backoff{50, 2'000};
 constexpr int64_t failed_interval_ms = 10'000;
-constexpr int64_t idle_interval_ms = 30'000;     // for partitions that are paused or stopped
 constexpr int64_t missing_patience_ms = 30'000;  // a broker that is starting may know no topics
 constexpr int64_t quiet_ms = 5'000;              // a shorter wait, as for an election, is not logged
 

@@ -18,9 +18,6 @@ namespace moldau::mirrors {
 
 using PartitionStatus = protocol::DescribeMirrorsResponse::Partition;
 
-// For so long after a stop, records that still arrive at the source are reported.
-inline constexpr int64_t late_records_watch_ms = 86'400'000;
-
 class Copier {
  public:
   explicit Copier(replicas::ReplicaShard& shard);

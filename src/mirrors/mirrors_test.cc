@@ -16,6 +16,7 @@ namespace moldau::mirrors::test {
 namespace {
 
 using ::testing::Contains;
+using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::UnorderedElementsAre;
@@ -436,6 +437,21 @@ TEST_F(MirrorStop, its_topics_are_ordinary_afterward) {
   b.mirror(a);
   b.await_copy_of(a);
   b.expect_same_files(a);
+}
+
+TEST_F(MirrorStop, reports_what_the_source_adds_afterward_but_not_that_it_is_gone) {
+  begin(2);
+  b.cut_over();
+  EXPECT_TRUE(a.ask([](Cluster& client) { return client::set_partition_count(client, topic, 2, false); }));
+  run_for(35);
+  EXPECT_THAT(b.status().notes, ElementsAre(HasSubstr("with 1 partition, and the source now has 2")));
+  EXPECT_TRUE(a.ask([](Cluster& client) { return client::delete_topic(client, topic); }));
+  a.create();
+  run_for(35);
+  EXPECT_THAT(b.status().notes, ElementsAre(HasSubstr("recreated")));
+  b.cut_off_from(a);
+  run_for(120);
+  EXPECT_EQ(b.status().sync_error, "");
 }
 
 TEST_F(MirrorStop, a_broker_that_missed_the_deletion_of_a_trial_drops_its_records) {

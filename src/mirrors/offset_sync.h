@@ -21,6 +21,9 @@ class OffsetSync final : public Sync {
  private:
   using Groups = std::vector<client::GroupWithOffsets>;
 
+  [[nodiscard]] bool has_work(const metadata::MirrorSettings& mirror, bool) const override {
+    return mirror.state == metadata::MirrorState::mirroring;
+  }
   [[nodiscard]] task<client_result<>> round(const metadata::MirrorSettings& mirror, bool is_thorough) override;
   void cancel() override;
   [[nodiscard]] task<void> close() override;

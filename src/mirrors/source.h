@@ -18,6 +18,11 @@ namespace moldau::mirrors {
 using client::client_result;
 using runtime::task;
 
+// For so long after a stop, records, partitions and topics that still appear at the source are reported.
+inline constexpr int64_t late_records_watch_ms = 86'400'000;
+// How often a mirror that is paused or stopped looks at the source.
+inline constexpr int64_t idle_interval_ms = 30'000;
+
 // A mirror with one set of settings, as all shards share it.
 struct Mirror {
   metadata::MirrorSettings settings;

@@ -22,6 +22,7 @@ void Sync::repeat() {
 
 task<bool> Sync::run_now(int64_t deadline_us) {
   rounds_until_thorough_ = 0;
+  is_requested_ = true;
   return rounds_.request_and_wait(deadline_us);
 }
 
@@ -36,12 +37,18 @@ task<void> Sync::run() {
   for (int64_t deadline_us = 0; co_await rounds_.begin(deadline_us);) {
     const MirrorPtr mirror = mirror_;
     const bool is_active = mirror != nullptr && mirror->settings.state == metadata::MirrorState::mirroring;
-    if (is_active && is_responsible()) {
-      const bool is_thorough = rounds_until_thorough_ == 0 || !status_.error.empty();
+    if (const bool is_requested = std::exchange(is_requested_, false);
+        mirror != nullptr && has_work(mirror->settings, is_requested)) {
+      const bool is_thorough = rounds_until_thorough_ == 0 || !status_.error.empty() || !is_active;
       rounds_until_thorough_ = is_thorough ? 5 : rounds_until_thorough_ - 1;
       const std::vector<std::string> earlier_notes = status_.notes;
       client_result<> outcome = co_await source_.use(mirror);
       if (outcome) outcome = co_await round(mirror->settings, is_thorough);
+      // The source of a mirror that does not copy may well be gone.
+      if (!is_active && !outcome) {
+        status_ = {};
+        outcome = {};
+      }
       if (!background_.is_stopping()) record(mirror->settings.name, outcome, earlier_notes);
     } else {
       status_ = {};
@@ -50,7 +57,8 @@ task<void> Sync::run() {
       co_await close();
     }
     rounds_.end();
-    deadline_us = is_active ? Shard::current().now_us() + mirror->settings.sync_interval_ms * 1000 : INT64_MAX;
+    const int64_t interval_ms = is_active ? mirror->settings.sync_interval_ms : idle_interval_ms;
+    deadline_us = mirror != nullptr ? Shard::current().now_us() + interval_ms * 1000 : INT64_MAX;
     (void)co_await background_.sleep_ms(min_sync_pause_ms);
   }
   co_await source_.close();

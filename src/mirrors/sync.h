@@ -31,8 +31,8 @@ class Sync {
   [[nodiscard]] task<void> stop();
 
  protected:
-  // Whether this broker has anything to do.
-  [[nodiscard]] virtual bool is_responsible() const { return true; }
+  // Whether this broker has anything to do. `is_requested`: by run_now().
+  [[nodiscard]] virtual bool has_work(const metadata::MirrorSettings& mirror, bool is_requested) const = 0;
   // Every sixth round is thorough. It replaces the notes, and may do what is too costly for the others.
   [[nodiscard]] virtual task<client_result<>> round(const metadata::MirrorSettings& mirror, bool is_thorough) = 0;
   virtual void cancel() {}
@@ -49,6 +49,7 @@ class Sync {
   const std::string subject_;
   MirrorPtr mirror_;
   int rounds_until_thorough_ = 0;
+  bool is_requested_ = false;
   Rounds rounds_;
   runtime::Scope background_;
 };

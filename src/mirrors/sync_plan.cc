@@ -5,6 +5,7 @@
 #include <ranges>
 #include <set>
 
+#include "base/human_readable.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "metadata/acl_codes.h"
@@ -83,7 +84,15 @@ void SyncPlan::add_topic(const std::string& name, const SourceTopic& source, con
   }
   const metadata::Topic* topic = image.find_topic(name);
   const metadata::MirrorConfig config = metadata::mirror_config(image, name);
-  if (config.name == mirror.name && config.state != MirrorState::mirroring) return;
+  if (config.name == mirror.name && config.state != MirrorState::mirroring) {
+    if (source.metadata == nullptr || !mirror.selects(name)) return;
+    if (!is_same_topic(mirror, topic->id, source.metadata->id))
+      skip("It has been recreated at the source, and the new one is not copied.");
+    else if (source.metadata->partitions.size() > topic->partitions.size())
+      skip(fmt::format("It is {} here with {}, and the source now has {}.", name_of(config.state),
+                       pluralize(topic->partitions.size(), "partition"), source.metadata->partitions.size()));
+    return;
+  }
   if (const auto reason = obstacle(source, configs)) {
     skip(*reason);
     // It may be copied already.
@@ -99,6 +108,8 @@ void SyncPlan::add_topic(const std::string& name, const SourceTopic& source, con
         fmt::format("It exists here, and is writable. To make it read-only and mirror it, run: moldau mirror start {}",
                     mirror.name));
   }
+  if (mirror.state != MirrorState::mirroring)
+    return skip(fmt::format("Only the source has it, because the mirror is {}.", name_of(mirror.state)));
   if (topic != nullptr && !is_same_topic(mirror, topic->id, source.metadata->id)) return;  // its partitions are FAILED
   TopicChange change = change_of(name, source);
   add_configs(change, *configs);

@@ -29,11 +29,14 @@ task<client_result<>> plan_topics(Source& source, SyncPlan& plan, AddTopic add, 
   co_return client_result<>{};
 }
 
-bool TopicSync::is_responsible() const {
+bool TopicSync::has_work(const metadata::MirrorSettings& mirror, bool is_requested) const {
   const metadata::MetadataImage& image = *replicas_.first_shard().image;
   for (const auto& [id, broker] : image.brokers)
     if (id < replicas_.config.node_id.value() && image.is_active(id)) return false;
-  return true;
+  if (mirror.state != metadata::MirrorState::stopped || is_requested) return true;
+  return std::ranges::any_of(metadata::topics_of_mirror(image, mirror.name), [&](const metadata::Topic* topic) {
+    return replicas_.wall_clock_ms() - metadata::mirror_config(image, topic->name).since_ms <= late_records_watch_ms;
+  });
 }
 
 task<client_result<>> TopicSync::send(protocol::AlterMirrorRequest request, SyncPlan& plan) {
@@ -77,6 +80,10 @@ task<client_result<>> TopicSync::round(const metadata::MirrorSettings& mirror, b
   const metadata::EffectiveConfig config = replicas_.first_shard().config;
   SyncPlan plan{mirror, *image, config, replicas_.directories->cluster_id()};
   MOLDAU_CO_CHECK(co_await plan_topics(source_, plan, &SyncPlan::add_topic, !is_thorough));
+  if (mirror.state != metadata::MirrorState::mirroring) {
+    status_.notes = std::move(plan.notes);
+    co_return client_result<>{};
+  }
   // A new topic must not be readable here before the ACLs that protect it are.
   const bool has_new_topics =
       std::ranges::any_of(plan.topics, [&](const TopicChange& topic) { return !image->find_topic(topic.name); });

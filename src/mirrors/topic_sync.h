@@ -1,4 +1,5 @@
-// TopicSync: keeps a mirror's topics, their configs and the ACLs as they are at the source.
+// TopicSync: keeps a mirror's topics, their configs and the ACLs as they are at the source. While the mirror is paused
+// or stopped, it only reports the topics and partitions that are missing here.
 //
 // The active broker with the lowest id does it. Two that briefly both think so do no harm, because the controller
 // applies each change only once.
@@ -22,7 +23,7 @@ class TopicSync final : public Sync {
       : Sync(replicas.environment, "topics and ACLs"), replicas_(replicas), controller_(controller) {}
 
  private:
-  [[nodiscard]] bool is_responsible() const override;
+  [[nodiscard]] bool has_work(const metadata::MirrorSettings& mirror, bool is_requested) const override;
   [[nodiscard]] task<client_result<>> round(const metadata::MirrorSettings& mirror, bool is_thorough) override;
   [[nodiscard]] task<client_result<>> sync_acls(SyncPlan& plan);
   [[nodiscard]] task<client_result<>> send(protocol::AlterMirrorRequest request, SyncPlan& plan);

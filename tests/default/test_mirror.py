@@ -146,6 +146,17 @@ def test_records_after_the_cut_over_are_reported(world):
     check("its source has 2 records more" in at(copy, "doctor", code=10).stdout, "the doctor does not report them")
 
 
+def test_partitions_and_topics_after_the_cut_over_are_reported(world):
+    source, copy = two_nodes(world)
+    at(copy, f"mirror create m --from {source.bootstrap}")
+    at(copy, "mirror stop m")
+    at(source, "topic alter orders -p 2")
+    at(source, "topic create later")
+    for report in at(copy, "mirror verify m", code=11), at(copy, "doctor", code=10):
+        check("topic orders" in report.stdout and "topic later" in report.stdout, f"they are not named in\n{report.stdout}")
+    check("topic later" not in at(copy, "mirror verify m --topic orders", code=11).stdout, "another topic is named")
+
+
 def test_bad_options(world):
     source, copy = two_nodes(world)
     equal(create_topic(copy.port, "orders"), (0, ""), "the error")

@@ -172,8 +172,7 @@ task<client_result<ExitCode>> compare_mirror(const Context& context, const clien
                                  .advice = "Give the source's own with --from"});
   MirrorComparison comparison(copy, source, !context.is_json);
   for (const client::MirrorTopic& topic : mirror.topics) MOLDAU_CO_CHECK(co_await comparison.compare(topic));
-  for (const std::string& note : mirror.notes)
-    if (note.starts_with("topic ")) comparison.unexamined.push_back(note);
+  std::ranges::copy(mirror.notes, std::back_inserter(comparison.unexamined));
   print_comparison(context, comparison);
   co_return !comparison.differences.empty() ? ExitCode::corrupt
   : comparison.unexamined.empty()           ? ExitCode::ok
@@ -185,7 +184,11 @@ task<client_result<ExitCode>> connect_and_compare(const Context& context, const 
   // So that the source's newest topics and partitions are compared too.
   MOLDAU_CO_CHECK(co_await client::describe_mirror(cluster, arguments.selection.name, true));
   MOLDAU_CO_TRY(client::MirrorStatus mirror, co_await arguments.selection.describe(cluster));
-  if (!arguments.selection.topics.empty()) mirror.notes.clear();
+  std::erase_if(mirror.notes, [&](std::string_view note) {
+    constexpr std::string_view prefix = "topic ";
+    return !note.starts_with(prefix) ||
+           !arguments.selection.has(std::string(note.substr(prefix.size(), note.find(':') - prefix.size())));
+  });
   MOLDAU_CO_TRY(const ClientProperties properties, arguments.source.read(context));
   const Context for_source{
       .bootstrap = arguments.from.empty() ? client::setting_of(mirror, "bootstrap.servers") : arguments.from,
