@@ -198,12 +198,23 @@ void Copier::fail(Copy& copy, std::string reason, Offset recovery_offset) {
   partition.set_source_end(no_offset);
 }
 
+int64_t Copier::lag_ms_of(const Partition& partition, const Copy& copy) const {
+  const int64_t now_ms = shard_.shard.now_ms();
+  // An idle source responds only every replica.fetch.wait.max.ms.
+  const int64_t tolerance_ms = 2 * shard_.replicas.config.replication.fetch_wait_max_ms;
+  if (copy.is_caught_up) return std::max<int64_t>(now_ms - copy.link->responded_ms() - tolerance_ms, 0);
+  if (copy.complete_ms != Copy::never) return now_ms - copy.complete_ms;
+  // Only the records can tell how far it was behind before this broker led it.
+  const bool is_dated =
+      copy.source_end > partition.log_end_offset() && copy.last_batch && copy.last_batch->max_timestamp_ms > 0;
+  return std::max(now_ms - copy.led_since_ms,
+                  is_dated ? partition.wall_clock_ms() - copy.last_batch->max_timestamp_ms : 0);
+}
+
 PartitionStatus Copier::status_of(const Partition& partition, const Copy& copy) const {
   const int64_t now_ms = shard_.shard.now_ms();
   const bool is_fetching = copy.link != nullptr && copy.reason.empty();
   const int64_t contact_ms = std::max(copy.contact_ms, is_fetching ? copy.link->responded_ms() : Copy::never);
-  const int64_t complete_ms =
-      copy.is_caught_up ? copy.link->responded_ms() : std::max(copy.complete_ms, copy.led_since_ms);
   PartitionStatus status{.partition_index = partition.index(),
                          .leader_epoch = partition.leader_epoch(),
                          .state = copy.is_failed        ? "FAILED"
@@ -217,10 +228,8 @@ PartitionStatus Copier::status_of(const Partition& partition, const Copy& copy) 
                          .contact_age_ms = contact_ms == Copy::never ? -1 : now_ms - contact_ms,
                          .has_open_transaction = partition.last_stable_offset() < partition.high_watermark(),
                          .recovery_offset = copy.recovery_offset.value()};
-  // An idle source responds only every replica.fetch.wait.max.ms.
-  const int64_t tolerance_ms = copy.is_caught_up ? 2 * shard_.replicas.config.replication.fetch_wait_max_ms : 0;
   if (partition.is_mirrored())
-    status.lag_ms = std::max<int64_t>(now_ms - complete_ms - tolerance_ms, 0);
+    status.lag_ms = lag_ms_of(partition, copy);
   else if (copy.mirrored_end != no_offset)
     status.late_records = std::max<int64_t>(copy.source_end - copy.mirrored_end, 0);
   return status;

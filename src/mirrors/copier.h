@@ -60,6 +60,7 @@ class Copier {
   task<void> decide(Probe& probe);
   task<client_result<Offset>> find_divergence(Probe& probe, const storage::Log& log);
   void attach(const Probe& probe, Copy& copy, replicas::Partition& partition);
+  [[nodiscard]] int64_t lag_ms_of(const replicas::Partition& partition, const Copy& copy) const;
   [[nodiscard]] PartitionStatus status_of(const replicas::Partition& partition, const Copy& copy) const;
 
   replicas::ReplicaShard& shard_;

@@ -187,6 +187,18 @@ TEST_F(MirrorCopy, keeps_to_its_throttle) {
   EXPECT_EQ(b.partition().end_offset, 400);
 }
 
+TEST_F(MirrorCopy, a_new_leader_knows_how_far_it_is_behind) {
+  a.create();
+  a.write(1000);
+  run_for(100);
+  b.mirror(a, {{"throttled.rate", "1024"}});
+  run_for(5);
+  b.shut_down(b.leader());
+  const client::MirrorPartition slow = b.await_state("MIRRORING");
+  ASSERT_LT(slow.end_offset, slow.source_end_offset);
+  EXPECT_GT(slow.lag_ms, 100'000);
+}
+
 TEST_F(MirrorCopy, keeps_what_the_source_lost_until_it_is_told_to_recover) {
   Records all = begin(10);
   const Records lost = lose_in_unclean_election(5);
