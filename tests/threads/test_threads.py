@@ -3,7 +3,7 @@ report in the node's log.
 
 These are the tests from other suites in which threads interact: requests forwarded from the connection's shard to
 other shards and to the metadata quorum's shard, offloaded work (recompression, cold reads), limits shared by all
-shards, compaction under load, uploads and downloads, scheduled delivery, startup and shutdown.
+shards, compaction under load, uploads and downloads, scheduled delivery, mirrors, startup and shutdown.
 """
 import pytest
 
@@ -21,6 +21,7 @@ from tests.default.test_bad_input import test_hostile_frames  # noqa: F401
 from tests.default.test_connections import test_creation_rate, test_listeners, test_max_connections, test_max_connections_per_ip  # noqa: F401
 from tests.default.test_console_limits import test_large_responses_are_paginated  # noqa: F401
 from tests.default.test_http import test_metrics, test_delayed_fetch  # noqa: F401
+from tests.default.test_mirror import test_a_failed_partition_is_loud_and_the_others_go_on, test_disaster_recovery_guide  # noqa: F401
 from tests.faults.test_compaction import check_kills_while_cleaning, test_group_offsets  # noqa: F401
 from tests.faults.test_crash import check_kills
 from tests.faults.test_schedules import test_target_was_compacted_before_a_crash  # noqa: F401
