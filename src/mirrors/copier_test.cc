@@ -290,6 +290,29 @@ TEST_F(MirrorCopy, a_follower_that_misses_a_recovery_drops_its_old_log) {
   b.expect_same_files(a);
 }
 
+TEST_F(MirrorCopy, a_crash_during_a_recovery_is_not_taken_for_corruption) {
+  begin(5);
+  for (const int64_t offset : {5, 0})
+    for (const int64_t delay_us : {0, 2'000, 5'000, 20'000, 500'000}) {
+      SCOPED_TRACE(fmt::format("offset {}, {} us", offset, delay_us));
+      b.change(MirrorAction::fail_over);
+      b.write(5);
+      b.change(MirrorAction::start);
+      b.await_isr();
+      run_for(10);
+      ASSERT_TRUE(b.alter(MirrorAction::recover,
+                          {.topics = {{.name = topic, .truncations = {{0, b.partition().leader_epoch, offset}}}}}));
+      a.world.run_for(delay_us);
+      for (const int id : {1, 2, 3}) b.kill(id);
+      for (const int id : {1, 2, 3}) b.start(id);
+      ASSERT_TRUE(b.run_until_ready());
+      if (b.await([](const auto& partition) { return partition.state != "WAITING"; }).state == "FAILED") b.recover();
+      ASSERT_FALSE(HasFailure());
+      b.await_copy_of(a);
+      b.expect_same_files(a);
+    }
+}
+
 TEST_F(MirrorCopy, does_not_wait_for_a_follower_that_has_seen_the_recovery) {
   begin(5);
   b.change(MirrorAction::fail_over);

@@ -67,7 +67,8 @@ task<void> truncate_as_ordered(ReplicaShard& shard, Partition& partition, const 
   const std::shared_ptr<Partition> awake = partition.shared_from_this();
   storage::log_result<> truncated = fail(storage::Error(co_await wake(shard, awake), "its log cannot be opened"));
   if (!partition.is_asleep())
-    truncated = co_await partition.truncate_mirrored(*offset, LeaderEpoch(registration.leader_epoch));
+    truncated = co_await partition.truncate_mirrored(*offset, LeaderEpoch(registration.leader_epoch),
+                                                     shard.replicas.directories->announce_truncation(shard, partition));
   if (!truncated)
     log_error("cannot truncate {}-{}: {}", partition.topic(), partition.index(), truncated.error().message);
 }

@@ -363,7 +363,8 @@ class Partition final : public storage::CommitMember,
     LeaderEpoch epoch;  // see metadata::MirrorConfig
     int64_t since_ms = 0;
     std::optional<metadata::MirrorTruncation> truncation;
-    Offset source_end = no_offset;  // as far as the source is known to continue this log
+    Offset source_end = no_offset;       // as far as the source is known to continue this log
+    Offset discarding_from = no_offset;  // during a truncation that `moldau mirror recover` has ordered
     bool is_failover = false;
     bool is_read_only = false;
   };
@@ -386,8 +387,9 @@ class Partition final : public storage::CommitMember,
 
   // Where `moldau mirror recover` has this replica truncate before it applies `registration`.
   [[nodiscard]] std::optional<Offset> ordered_truncation(const metadata::Partition& registration) const;
-  // Gives up its role for the new `epoch`, and does that.
-  runtime::task<storage::log_result<>> truncate_mirrored(Offset offset, LeaderEpoch epoch);
+  // Gives up its role for the new `epoch`, and does that. It runs `announce` first, with `discarding_from` set.
+  runtime::task<storage::log_result<>> truncate_mirrored(Offset offset, LeaderEpoch epoch,
+                                                         runtime::task<storage::log_result<>> announce);
 
   // --- as follower ---
   // Advances the high watermark after a fetch response. `high_watermark` must not exceed the local log end offset.

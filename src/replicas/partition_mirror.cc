@@ -81,16 +81,24 @@ std::optional<Offset> Partition::ordered_truncation(const metadata::Partition& r
   return is_due ? std::optional(Offset(mirror_->truncation->offset)) : std::nullopt;
 }
 
-task<log_result<>> Partition::truncate_mirrored(Offset offset, LeaderEpoch epoch) {
+static task<log_result<>> discard_from(storage::Log& log, Offset offset, LeaderEpoch epoch) {
+  if (offset <= log.log_start_offset()) co_return co_await log.truncate_fully_and_start_at(offset, epoch);
+  MOLDAU_CO_CHECK(co_await log.truncate_to(offset, epoch));
+  co_return log_result<>{};
+}
+
+task<log_result<>> Partition::truncate_mirrored(Offset offset, LeaderEpoch epoch, task<log_result<>> announce) {
   end_leadership();
   log_->begin_leader_epoch(epoch);
   const runtime::Mutex::Guard append_lock = co_await lock_appends();
   const runtime::Mutex::Guard truncation_lock = co_await begin_truncation();
   expected_end_ = Offset(0);  // the backup must not bring the records back
   const std::shared_ptr<storage::Log> log = log_;
-  if (offset <= log->log_start_offset()) co_return co_await log->truncate_fully_and_start_at(offset, epoch);
-  MOLDAU_CO_CHECK(co_await log->truncate_to(offset, epoch));
-  co_return log_result<>{};
+  mirror_->discarding_from = offset;
+  log_result<> outcome = co_await std::move(announce);
+  if (outcome) outcome = co_await discard_from(*log, offset, epoch);
+  mirror_->discarding_from = no_offset;
+  co_return outcome;
 }
 
 }  // namespace moldau::replicas

@@ -24,6 +24,18 @@ storage::SealEntry seal_entry_of(const storage::Log& log, Offset cleaner_offset)
           .is_tiered = log.config().is_tiered};
 }
 
+// The entry vouches for no record that is about to be discarded.
+static storage::SealEntry seal_entry_of(const Partition& partition) {
+  storage::SealEntry entry = seal_entry_of(*partition.shared_log(), partition.cleaner_offset());
+  if (const Offset end = partition.mirror() ? partition.mirror()->discarding_from : no_offset; end != no_offset) {
+    for (Offset* offset :
+         {&entry.log.high_watermark, &entry.log.recovery_point, &entry.log.log_start, &entry.cleaner_offset})
+      *offset = std::min(*offset, end);
+    entry.log.committed_epoch = no_leader_epoch;
+  }
+  return entry;
+}
+
 // Puts the shard's open logs into the directory's ledger, including future logs. As in Kafka, a future log's checkpoint
 // entries use the plain topic name and partition.
 static task<void> update_ledger(const ReplicaShard& shard, LogDir& directory) {
@@ -37,7 +49,7 @@ static task<void> update_ledger(const ReplicaShard& shard, LogDir& directory) {
     if (partition == nullptr || partition->health() != directory.files->health()) continue;
     storage::Log& log = partition->log();
     if (log.config().is_compacted && partition->may_serve_as_leader()) storage::LogIntegrity::mark_caught_up(log);
-    ledger.put(seal_entry_of(log, partition->cleaner_offset()));
+    ledger.put(seal_entry_of(*partition));
   }
   for (const auto& [key, future] : shard.future_logs)
     if (const Partition* partition = shard.find(key.topic_id, key.partition);
@@ -88,6 +100,16 @@ task<storage::log_result<>> DirectorySet::announce_log(LogDir& directory, const 
   ledger.put(std::move(*entry));
   // A full disk must not keep a log from being read, or its records from being deleted.
   const auto announced = co_await directory.files->announce_logs();
+  co_return announced || announced.error().is_disk_full() ? storage::log_result<>{} : announced;
+}
+
+task<storage::log_result<>> DirectorySet::announce_truncation(ReplicaShard& shard, const Partition& partition) {
+  if (partition.health()->is_hung()) co_return fail(partition.health()->hung_error());
+  storage::LogDirectory& files = *find(std::string(partition.health()->path()))->files;
+  files.ledger().put(seal_entry_of(partition));
+  const auto announced =
+      co_await runtime::call_on(shard.replicas.first_shard().shard, [&files] { return files.announce_logs(); });
+  // On a full disk, the truncation is what makes room.
   co_return announced || announced.error().is_disk_full() ? storage::log_result<>{} : announced;
 }
 

@@ -225,6 +225,10 @@ class DirectorySet {
   // Writes each directory's seal; the checkpoint methods above also do this. `is_final` means that the logs will no
   // longer change.
   [[nodiscard]] runtime::task<void> seal(Replicas& replicas, bool is_final = false);
+  // Writes the seal of a partition that is about to discard committed records, or a crash would make that look like
+  // a loss.
+  [[nodiscard]] runtime::task<storage::log_result<>> announce_truncation(ReplicaShard& shard,
+                                                                         const Partition& partition);
   [[nodiscard]] runtime::task<void> remove_deleted_partitions();
   // Writes the clean shutdown markers, so that the next startup can skip log recovery. Call this after all logs are
   // closed and the final checkpoints are written.

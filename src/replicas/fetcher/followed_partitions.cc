@@ -280,7 +280,10 @@ task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoc
   }
   MOLDAU_ASSERT_MSG((step.to < log->high_watermark()) == (step.lost_committed_records > 0),
                     "every truncation of committed records must be reported");
-  if (step.lost_committed_records > 0)
+  if (partition.is_mirrored() && partition.mirror()->truncation && truncated_count > 0)
+    log_warning("{}-{}: discarding offsets {} to {}, as its leader has after moldau mirror recover", partition.topic(),
+                partition.index(), step.to, log->log_end_offset() - 1);
+  else if (step.lost_committed_records > 0)
     log_error(
         "{}-{}: offsets {} to {} are lost, including {} committed records: node {} became leader without them in an "
         "unclean leader election",
