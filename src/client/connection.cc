@@ -142,33 +142,37 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
                       : not_a_broker_error(self->address_, std::move(negotiated).error());
     co_return fail(co_await diagnose_rejection(environment, std::move(address), self->options_, std::move(error)));
   }
-  if (self->options_.security != nullptr && self->options_.security->credentials != nullptr) {
-    const auto lifetime_ms =
-        co_await authenticate(*self, environment, *self->options_.security->credentials, std::move(address.host));
-    if (!lifetime_ms) {
-      self->close();
-      co_return fail(lifetime_ms.error());
-    }
-    if (*lifetime_ms > 0) self->schedule_session_expiry(*lifetime_ms);
-  }
+  self->environment_ = &environment;
+  if (self->options_.security != nullptr && self->options_.security->credentials != nullptr)
+    MOLDAU_CO_CHECK(co_await self->log_in());
   co_return self;
 }
 
-// Closes the connection before its SASL session expires: once idle after 80% of the session lifetime, and
-// unconditionally at 95%. The owner then opens and authenticates a new connection. This is simpler than
-// reauthentication (KIP-368), at the cost of one handshake per session.
-void BrokerConnection::schedule_session_expiry(int64_t lifetime_ms) {
-  runtime::Shard& shard = runtime::Shard::current();
-  const int64_t now_us = shard.now_us();
-  const int64_t deadline_us = now_us + lifetime_ms * 950;  // leaves a margin before the session really expires
-  session_timer_ = shard.call_at(now_us + lifetime_ms * 800, [this, deadline_us] {
-    is_session_expiring_ = true;
-    session_timer_ = runtime::Shard::current().call_at(deadline_us, [this] {
-      session_timer_ = runtime::no_timer;
-      close();
-    });
-    if (in_flight_.empty()) close();
-  });
+task<client_result<>> BrokerConnection::log_in() {
+  const int64_t begin_us = runtime::Shard::current().now_us();
+  const auto lifetime_ms = co_await authenticate(*this, *environment_, *options_.security->credentials, peer_.host);
+  if (!lifetime_ms) {
+    close_with_error(lifetime_ms.error());
+    co_return fail(lifetime_ms.error());
+  }
+  constexpr int64_t max_lifetime_ms = int64_t{1} << 40;
+  reauthenticate_us_ = *lifetime_ms > 0 ? begin_us + std::min(*lifetime_ms, max_lifetime_ms) * 800 : INT64_MAX;
+  co_return client_result<>{};
+}
+
+bool BrokerConnection::must_wait() const {
+  const int64_t now_us = runtime::Shard::current().now_us();
+  return now_us < throttled_until_us_ || now_us >= reauthenticate_us_;
+}
+
+// After 80% of a SASL session's lifetime, the next request first logs in again (KIP-368). A broker allows that even
+// after the session has expired, but not while a response is pending.
+task<void> BrokerConnection::await_throttle_and_login() {
+  const runtime::Shard& shard = runtime::Shard::current();
+  while (!close_error_ && shard.now_us() < throttled_until_us_) co_await slot_free_.wait_until(throttled_until_us_);
+  if (shard.now_us() < reauthenticate_us_) co_return;
+  while (!close_error_ && !in_flight_.empty()) co_await slot_free_.wait();
+  if (!close_error_) (void)co_await log_in();
 }
 
 BrokerConnection::BrokerConnection(std::unique_ptr<runtime::Connection> connection, ConnectionOptions options)
@@ -312,10 +316,15 @@ task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t
   });
   InFlightRequest pending;
   {
-    const auto lock = co_await write_mutex_.lock();  // lock before waiting for a slot, to preserve call order
-    while (!close_error_ && std::cmp_greater_equal(in_flight_.size(), options_.max_in_flight))
-      co_await slot_free_.wait();
-    while (!close_error_ && shard.now_us() < throttled_until_us_) co_await slot_free_.wait_until(throttled_until_us_);
+    std::optional<runtime::Mutex::Guard> lock;
+    // A login runs while another request holds the lock, or before there is any.
+    if (const ApiKey key{load_be<int16_t>(frame.data() + size_prefix_bytes)};
+        key != ApiKey::sasl_handshake && key != ApiKey::sasl_authenticate) {
+      lock.emplace(co_await write_mutex_.lock());  // lock before waiting for a slot, to preserve call order
+      while (!close_error_ && std::cmp_greater_equal(in_flight_.size(), options_.max_in_flight))
+        co_await slot_free_.wait();
+      if (must_wait()) co_await await_throttle_and_login();
+    }
     if (!close_error_) {
       pending.correlation_id = load_be<int32_t>(frame.data() + size_prefix_bytes + 4);
       in_flight_.push_back(&pending);
@@ -333,15 +342,13 @@ task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t
   while (!pending.outcome) co_await pending.done.wait();
   shard.cancel(timer);
   slot_free_.notify_one();
-  if (is_session_expiring_ && in_flight_.empty()) close();
   co_return std::move(*pending.outcome);
 }
 
 task<client_result<>> BrokerConnection::send(Bytes frame) {
   const auto self = shared_from_this();
   const auto lock = co_await write_mutex_.lock();
-  while (!close_error_ && runtime::Shard::current().now_us() < throttled_until_us_)
-    co_await slot_free_.wait_until(throttled_until_us_);
+  if (must_wait()) co_await await_throttle_and_login();
   if (close_error_) co_return fail(*close_error_);
   const runtime::OutputPart part{.bytes = frame};
   if (auto written = co_await connection_->write(std::span(&part, 1)); !written) {
@@ -440,8 +447,6 @@ void BrokerConnection::close() {
 void BrokerConnection::close_with_error(Error error) {
   if (close_error_) return;
   close_error_ = std::move(error);
-  if (session_timer_ != runtime::no_timer)
-    runtime::Shard::current().cancel(std::exchange(session_timer_, runtime::no_timer));
   connection_->close();
   for (InFlightRequest* pending : std::exchange(in_flight_, {})) {
     pending->outcome = fail(*close_error_);

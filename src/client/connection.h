@@ -1,10 +1,10 @@
 // BrokerConnection: one Kafka protocol connection to one broker.
 //
-// Handles framing, correlation ids, TLS and SASL setup, the ApiVersions handshake (KIP-511), and multiple in-flight
-// requests, each with a deadline. Requests are sent in call order, and responses arrive in the same order. After a
-// response with a throttle time, the next request is delayed by that time (KIP-219). Any failure closes the connection,
-// including a timeout, because later responses cannot overtake the missing response. All pending calls then fail, and
-// the owner opens a new connection. BrokerConnection does not retry requests or track topic metadata.
+// Handles framing, correlation ids, TLS, SASL with re-authentication, the ApiVersions handshake (KIP-511), and multiple
+// in-flight requests, each with a deadline. Requests are sent in call order, and responses arrive in the same order.
+// After a response with a throttle time, the next request is delayed by that time (KIP-219). Any failure closes the
+// connection, including a timeout, because later responses cannot overtake the missing response. All pending calls then
+// fail, and the owner opens a new connection. BrokerConnection does not retry requests or track topic metadata.
 //
 // Use a connection from one shard only. `open` spawns the reader task in the caller's scope; close the connection
 // before joining that scope.
@@ -92,7 +92,9 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   task<client_result<Bytes>> read_frame();
   task<runtime::io_result<size_t>> read_some(MutableByteView into);
   void close_with_error(Error error);
-  void schedule_session_expiry(int64_t lifetime_ms);
+  task<client_result<>> log_in();
+  [[nodiscard]] bool must_wait() const;
+  task<void> await_throttle_and_login();  // needs `write_mutex_`
 
   std::unique_ptr<runtime::Connection> connection_;
   ConnectionOptions options_;
@@ -109,8 +111,8 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   std::optional<Error> close_error_;  // set once the connection is closed
   int64_t throttled_until_us_ = 0;
   bool has_responded_ = false;
-  bool is_session_expiring_ = false;
-  runtime::TimerId session_timer_ = runtime::no_timer;
+  runtime::Environment* environment_ = nullptr;
+  int64_t reauthenticate_us_ = INT64_MAX;
 };
 
 }  // namespace moldau::client

@@ -70,6 +70,19 @@ def test_logins(world):
     check("mirror plain is gone" in restored.stdout + restored.stderr, f"a restore does not name the mirror: {restored}")
 
 
+def test_quota_that_outlasts_a_session(world):
+    """Each batch is followed by a throttle of two sessions. A new connection would only fetch the last batch again."""
+    copy = world.start_node()
+    command.moldau(world, "quota set --user bob consumer_byte_rate=20000")
+    file = write_properties(world, world.security("SASL_PLAINTEXT", "SCRAM-SHA-512", "bob").for_java())
+    for _ in range(4):
+        command.moldau(world, "produce large", "x" * 100_000 + "\n")
+    command.run(f"-b {copy.bootstrap} mirror create m --from {world.at('SHORT')} --source-config {file} --topic large --throttle 40kB")
+    command.run(f"-b {copy.bootstrap} mirror describe m --wait")
+    received = command.run(f"-b {copy.bootstrap} consume large --from-beginning --until-end").stdout
+    equal(len(received.split()), 4, "the records")
+
+
 def test_login_is_no_setting_of_a_listener(world):
     """Its keys end like those that a listener between brokers cannot change."""
     copy = world.new_node()
