@@ -199,6 +199,24 @@ TEST_F(MirrorCopy, a_new_leader_knows_how_far_it_is_behind) {
   EXPECT_GT(slow.lag_ms, 100'000);
 }
 
+TEST_F(MirrorCopy, waits_for_as_long_as_it_only_gets_its_last_batch_again) {
+  a.create();
+  a.run_client([](Cluster& client) -> task<void> {
+    client::Producer producer(client, {.linger_ms = 0});
+    for (int i = 0; i < 3; ++i) {
+      EXPECT_TRUE(co_await producer.send({.topic = topic, .partition = 0, .value = Bytes(40'000)}, [](const auto&) {}));
+      co_await producer.flush();
+    }
+    co_await producer.close();
+  });
+  b.mirror(a, {{"throttled.rate", "1024"}});
+  b.await([](const client::MirrorPartition& partition) { return partition.end_offset == 1; });
+  b.shut_down(b.leader());
+  run_for(10);
+  EXPECT_EQ(b.partition().state, "WAITING");
+  EXPECT_EQ(b.await_state("MIRRORING").end_offset, 2);
+}
+
 TEST_F(MirrorCopy, keeps_what_the_source_lost_until_it_is_told_to_recover) {
   Records all = begin(10);
   const Records lost = lose_in_unclean_election(5);

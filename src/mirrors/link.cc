@@ -186,6 +186,7 @@ task<void> Link::apply(Follower& follower, std::shared_ptr<Partition> partition,
       copier_.report(*copy, "its log here cannot be opened");
     co_return wake_and_fetch_again(follower);
   }
+  const Offset end_before = partition->log_end_offset();
   log_result<> outcome = co_await inspect_log(*partition, epoch);
   if (outcome) outcome = co_await copy_batches(*partition, epoch, requested, response);
   if (copy = find_copy(*partition, epoch); copy == nullptr) co_return;
@@ -201,6 +202,10 @@ task<void> Link::apply(Follower& follower, std::shared_ptr<Partition> partition,
     co_return back_off(copy->key, epoch, outcome.error().code);
   }
   if (copy->is_failed && must_compare(*partition, *copy)) co_return;
+  // A comparison alone is no progress: a connection that keeps breaking may never get further.
+  const bool has_only_compared =
+      requested < end_before && response.records.size() > 0 && partition->log_end_offset() == end_before;
+  if (has_only_compared && end_before < copy->source_end && !copy->is_failed) co_return;
   on_progress(*partition, *copy);
   // Records that are not committed here cannot be deleted yet, and an idle source would not respond again.
   if (std::min(copy->source_start, partition->log_end_offset()) > partition->log_start_offset())

@@ -65,7 +65,9 @@ void add_mirror_findings(Findings& findings, const client::MirrorStatus& mirror)
     add(Severity::warning, fmt::format("is {} behind its source", format_duration(behind.longest_ms)),
         {fmt::format("{} lack {}: {}", behind.count(), behind.record_count(), format_list(behind.names))},
         {rate.empty()
-             ? fmt::format("This is expected during the first copy. Follow it: moldau mirror describe {} --wait", name)
+             ? fmt::format("This is expected during the first copy, or under a quota at the source. Follow it: moldau "
+                           "mirror describe {} --wait",
+                           name)
              : fmt::format(
                    "It is throttled to {} bytes per second. To lift that: moldau mirror alter {} --throttle none", rate,
                    name)});
