@@ -44,7 +44,8 @@ task<client_result<std::optional<BatchReader::Batch>>> BatchReader::next() {
       if (header.base_offset.value() < end_) co_return Batch{header, (*batch)->bytes};
       break;
     }
-    if (std::exchange(has_fetched, true)) {
+    // A response is empty while the client exceeds its quota.
+    if (std::exchange(has_fetched, true) && std::exchange(response_.message.throttle_time_ms, 0) == 0) {
       cluster_.invalidate_topic(partition_.topic);
       if (!co_await cluster_.back_off(deadline_us))
         co_return fail(Error{.kind = Error::Kind::timed_out,

@@ -129,6 +129,7 @@ def test_a_failed_partition_is_loud_and_the_others_go_on(world):
     eventually(lambda: "orders-0 is FAILED" in get("health"), "/health shows it")
     check("orders-0 is FAILED" in copy.log_file.read_text(), "the log does not show it")
     check("moldau mirror recover m" in at(copy, "doctor", code=10).stdout, "the doctor does not show it")
+    check("orders-0 is FAILED" in at(copy, "mirror verify m", code=11).stdout, "verify does not show it")
     check("0 to 2 (all)" in at(copy, "mirror recover m").stdout, "recover does not say what it would discard")
     equal(values(copy), ["one", "two", "three"], "the records without --yes")
     at(copy, f"mirror recover m --yes --save-to {world.directory / 'saved'}")

@@ -44,6 +44,9 @@ class MirrorComparison {
         unexamined.push_back(fmt::format("{}: {}", client::name_of(name), difference.error().message));
       else if (!difference->empty())
         differences.push_back(fmt::format("{}: {}", client::name_of(name), *difference));
+      else if (const client::MirrorPartition& status = topic.partitions.at(static_cast<size_t>(index));
+               status.state == "FAILED")
+        unexamined.push_back(fmt::format("{} is FAILED: {}", client::name_of(name), status.reason));
       ++partition_count;
     }
     progress_.clear();
