@@ -449,7 +449,11 @@ task<void> Copier::decide(Probe& probe) {
   if (!common_end) co_return wait(*copy, reason_of(common_end.error()));
   // In a compacted log, the records that go may have replaced older ones. Remote segments cannot be shortened.
   const bool keeps_nothing = log->config().is_compacted || *common_end <= log->local_start_offset();
-  fail(*copy, fmt::format("the source does not have the records from offset {} on", *common_end),
+  const char* why = !keeps_nothing || *common_end <= log->log_start_offset() ? ""
+                    : log->config().is_compacted
+                        ? ", and a compacted log must be copied again in full"
+                        : ", and a log whose remote segments reach that far must be copied again in full";
+  fail(*copy, fmt::format("the source does not have the records from offset {} on{}", *common_end, why),
        keeps_nothing ? everything : *common_end);
 }
 
