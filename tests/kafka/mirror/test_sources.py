@@ -17,7 +17,7 @@ from tests.harness.command import as_json
 from tests.harness.log_files import batches, dump_log_errors, segment_contents
 from tests.harness.records import commit, committed, write
 from tests.harness.transactions import Transactions
-from tests.kafka.mirror.mirror import Mirror
+from tests.kafka.mirror.mirror import Mirror, start_kafka
 from tests.kafka.mirror.old_kafka import OldKafka
 
 pytestmark = pytest.mark.moldau_only("Apache Kafka has no mirrors")
@@ -60,6 +60,10 @@ def read_as_member(node, group, topic, count, protocol="classic"):
         values = [message.value() for message in consumer.consume(count, TIMEOUT)]
         consumer.commit(asynchronous=False)
         return values
+
+
+def log_of(node, topic):
+    return b"".join(segment_contents(node.data / f"{topic}-0"))
 
 
 # ---- Kafka 4.4
@@ -234,11 +238,20 @@ def test_failover_over_tls(world):
     equal(mirror.run("verify", f"--source-config {login}")["records_not_copied"], 0, "the records that are not copied")
 
 
+def test_quota(world):
+    """The mirror and `verify` share a quota, and Kafka's responses are empty for longer than the command's timeout."""
+    source = start_kafka(world)
+    tool(world, source, "kafka-topics", "--create --topic bulk")
+    for _ in range(3):
+        write_bulk(source)
+    tool(world, source, "kafka-configs", "--alter --entity-type users --entity-default --add-config consumer_byte_rate=200000")
+    mirror = Mirror(world, source)
+    mirror.run("describe", "--wait")
+    verified = mirror.run("verify", "--timeout 1s")
+    equal((verified["equal_bytes"], verified["not_compared"]), (len(log_of(source, "bulk")), []), "the result of verify")
+
+
 # ---- Kafka 2.6
-
-
-def log_of(node, topic):
-    return b"".join(segment_contents(node.data / f"{topic}-0"))
 
 
 def test_zookeeper(world):
