@@ -8,6 +8,7 @@
 #include "protocol/messages/create_topics_response.h"
 #include "protocol/messages/delete_topics_request.h"
 #include "protocol/messages/delete_topics_response.h"
+#include "protocol/topic_name.h"
 #include "server/orders_for_test.h"
 
 // An allocation is a step too, so that loops over any collection count if they do real work.
@@ -28,9 +29,14 @@ class CrowdedCluster : public TestCluster {
   static constexpr int topics_per_request = 250;
 
   CrowdedCluster(int brokers, int topics)
-      : TestCluster(brokers, 1, "offsets.retention.check.interval.ms=10000\noffsets.topic.num.partitions=1\n"),
-        topics_(topics) {
-    EXPECT_TRUE(world.run_until([this] { return (node = starting_node(1)) != nullptr; }, second_us));
+      : TestCluster(brokers, 1, "offsets.retention.check.interval.ms=10000\n"), topics_(topics) {
+    EXPECT_TRUE(world.run_until(
+        [this] {
+          if (node == nullptr) node = starting_node(1);
+          if (peer == nullptr) peer = starting_node(2);
+          return node != nullptr && peer != nullptr;
+        },
+        second_us));
     EXPECT_TRUE(run_until_ready());
   }
 
@@ -57,10 +63,19 @@ class CrowdedCluster : public TestCluster {
       }
     });
   }
+  // Broker 1 coordinates the groups, in every cluster. They read all topics: the sampler takes 1,000 partitions of a
+  // leader at a time, and its longest iteration is still growing until that many are read.
   void add_groups() {
     run_client([&](Cluster& client) -> task<void> {
-      for (int i = 0; i < topics_; i += 4) {
-        std::vector<client::CommittedOffset> offsets{{.partition = {name_of(i), 0}, .offset = 0}};
+      protocol::CreateTopicsRequest request;
+      request.topics.push_back({.name = std::string(protocol::offsets_topic),
+                                .num_partitions = -1,
+                                .replication_factor = -1,
+                                .assignments = {{.partition_index = 0, .broker_ids = {1, 2, 3}}}});
+      EXPECT_TRUE(co_await client.call_any<protocol::CreateTopicsResponse>(std::move(request)));
+      for (int i = 0; i < topics_; i += 2) {
+        std::vector<client::CommittedOffset> offsets{{.partition = {name_of(i), 0}, .offset = 0},
+                                                     {.partition = {name_of(i + 1), 0}, .offset = 0}};
         EXPECT_TRUE(co_await client::commit_offsets(client, name_of(i), std::move(offsets)));
       }
     });
@@ -72,10 +87,10 @@ class CrowdedCluster : public TestCluster {
                 static_cast<size_t>(topics_));
     });
   }
-  void monitor() {
+  void monitor(Node& monitored) {
     int finished = 0;
-    node->measure([&finished](const auto&) { ++finished; });
-    node->sample_offsets([&finished](const auto&) { ++finished; });
+    monitored.measure([&finished](const auto&) { ++finished; });
+    monitored.sample_offsets([&finished](const auto&) { ++finished; });
     EXPECT_TRUE(world.run_until([&] { return finished == 2; }, 30 * second_us));
   }
   [[nodiscard]] bool wait_for(const std::function<bool(const metadata::PartitionTotals&)>& condition) {
@@ -89,6 +104,7 @@ class CrowdedCluster : public TestCluster {
   }
 
   Node* node = nullptr;  // broker 1
+  Node* peer = nullptr;  // broker 2
 
  private:
   int topics_;
@@ -110,7 +126,8 @@ std::map<std::string, uint64_t> longest_iterations(int topics) {
   measure("idling", [&] { cluster.world.run_for(65 * TestCluster::second_us); });
   for (const auto& [shard, steps] : cluster.machine(TestCluster::controller_id).longest_iterations)
     longest["idling of the controller"] = std::max(longest["idling of the controller"], steps);
-  measure("monitoring", [&] { cluster.monitor(); });
+  measure("monitoring of the coordinator", [&] { cluster.monitor(*cluster.node); });
+  measure("monitoring of its peer", [&] { cluster.monitor(*cluster.peer); });
   measure("listing", [&] { cluster.list(); });
   measure("deletion", [&] {
     cluster.remove();
