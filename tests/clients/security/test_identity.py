@@ -205,8 +205,15 @@ def test_delegation_token(identities):
 
 @pytest.mark.moldau_only
 def test_mirror_logs_in_with_oauth(world, identities):
-    copy, settings = world.start_node(), identities.oauth("alice")
-    equal(identities.moldau("topic", "create", "by-mirror", listener="OAUTH", settings=settings).returncode, 0, "the exit code")
-    command.run(f"-b {copy.bootstrap} mirror create m --from {identities.at('OAUTH')} --source-config {identities.properties(settings)}")
-    described = command.run(f"-b {copy.bootstrap} mirror describe m --wait").stdout
-    check("by-mirror  MIRRORING" in described and "alice-secret" not in described + copy.log_file.read_text(), described)
+    copy = world.start_node()
+    command.run(f"-b localhost:{identities.port} produce by-mirror", "one\n")
+    source = f"--from {identities.at('OAUTH')} --source-config"
+    refused = command.run(f"-b {copy.bootstrap} mirror create m {source} {identities.properties(identities.oauth('alice', 'a-wrong-secret'))}", code=1).stderr
+    check("invalid_client" in refused, f"the provider's reason is not named: {refused}")
+
+    login = identities.properties(identities.oauth("alice"))
+    steps = (f"create m {source} {login}", "describe m --wait", f"verify m --source-config {login}")
+    shown = refused + "".join(command.run(f"-b {copy.bootstrap} mirror {step}").stdout for step in steps) + copy.log_file.read_text()
+    equal(command.run(f"-b {copy.bootstrap} consume by-mirror --from-beginning --until-end").stdout, "one\n", "the records of the copy")
+    for secret in ("alice-secret", "a-wrong-secret"):
+        check(secret not in shown, f"{secret} is shown")
