@@ -5,6 +5,7 @@
 import contextlib
 import fcntl
 import json
+import pathlib
 import subprocess
 import urllib.parse
 import urllib.request
@@ -18,6 +19,7 @@ VERSION, SERIALIZERS_VERSION = "3.3.3", "3.1.7"
 INSTALLED = BUILT / "schemas"
 # Most of the CPU time goes into loading classes that run only once.
 JVM = (*apache_kafka.SMALL_JVM, "-Xms256m", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote")
+CONFIG_OPTION = f"-Dsmallrye.config.locations={pathlib.Path(__file__).with_name('apicurio.properties')}"
 
 
 def install():
@@ -61,7 +63,7 @@ class Registry:
 @contextlib.contextmanager
 def running_registry(directory):
     """Yields the Registry of a new, empty server."""
-    command = [INSTALLED / "java", *JVM, "-jar", INSTALLED / "registry" / "quarkus-run.jar"]
+    command = [INSTALLED / "java", *JVM, CONFIG_OPTION, "-jar", INSTALLED / "registry" / "quarkus-run.jar"]
     with ports.reserved_block() as port:
         environment = {"QUARKUS_HTTP_HOST": "127.0.0.1", "QUARKUS_HTTP_PORT": str(port),
                        "QUARKUS_MANAGEMENT_HOST": "127.0.0.1", "QUARKUS_MANAGEMENT_PORT": str(port + 1)}

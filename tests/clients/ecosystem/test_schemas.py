@@ -9,6 +9,7 @@ from tests.harness import maven
 from tests.harness.apache_kafka import SMALL_JVM
 from tests.harness.application import Application
 from tests.harness.checks import TIMEOUT, equal
+from tests.harness.schema_registry import CONFIG_OPTION
 
 
 class Registry(Application):
@@ -77,7 +78,7 @@ def test_apicurio(world):
         environment = {"APICURIO_STORAGE_KIND": "kafkasql", "APICURIO_KAFKASQL_BOOTSTRAP_SERVERS": node.bootstrap,
                        "QUARKUS_HTTP_HOST": "127.0.0.1", "QUARKUS_HTTP_PORT": str(port),
                        "QUARKUS_MANAGEMENT_HOST": "127.0.0.1", "QUARKUS_MANAGEMENT_PORT": str(port + 1)}
-        command = [java, *SMALL_JVM, "-jar", install_directory / "quarkus-run.jar"]
+        command = [java, *SMALL_JVM, CONFIG_OPTION, "-jar", install_directory / "quarkus-run.jar"]
         with Registry(world.directory / "apicurio", "Apicurio", command, f"http://127.0.0.1:{port}/apis/ccompat/v7",
                       environment) as registry:
             check_schema_persistence(registry)
