@@ -3,7 +3,7 @@ import json
 import os
 import subprocess
 
-from confluent_kafka.schema_registry import Schema, SchemaReference
+from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
@@ -11,9 +11,12 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 from tests.clients.schemas.samples import AVRO_SAMPLES, FILES, SCHEMAS
-from tests.harness.registry_client import RegistryClient
 from tests.harness.checks import TIMEOUT, check
 from tests.harness.clients import b64, unb64
+
+
+def registry_client(url):
+    return SchemaRegistryClient({"url": url, "timeout": TIMEOUT})
 
 
 def context(topic, is_key=False):
@@ -33,7 +36,7 @@ class Python:
 
     def serialize(self, url, topic, format, data, *, type="shop.Order", is_key=False, settings=None):
         """Registers the schema. Returns the bytes and the headers."""
-        client = RegistryClient(url)
+        client = registry_client(url)
 
         def order_schema(name, file):
             subject, schema_type = f"python/{file}", format.upper()
@@ -52,7 +55,7 @@ class Python:
         return serializer(data, target), dict(target.headers)
 
     def deserialize(self, url, topic, format, payload, *, type="shop.Order", is_key=False):
-        client, source = RegistryClient(url), context(topic, is_key)
+        client, source = registry_client(url), context(topic, is_key)
         if format == "json":
             return JSONDeserializer(None, schema_registry_client=client)(payload, source)
         if format == "avro":

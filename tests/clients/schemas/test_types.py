@@ -11,9 +11,8 @@ from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 from tests.clients.schemas.samples import PLACED, SCHEMAS, TOKEN
-from tests.clients.schemas.serializers import context
+from tests.clients.schemas.serializers import context, registry_client
 from tests.harness.checks import equal
-from tests.harness.registry_client import RegistryClient
 from tests.harness.schema_commands import consume_json, moldau, read, succeeded, write
 
 pytestmark = pytest.mark.moldau_only("decodes and encodes records with Moldau's command line")
@@ -72,12 +71,12 @@ def round_trip(world, registry, topic, value, expected, *options):
 
 def test_avro_types(world, registry, topic):
     types, values, expected = ({f"f{number}": each for number, each in enumerate(column)} for column in zip(*AVRO_TYPES))
-    value = AvroSerializer(RegistryClient(registry.url), json.dumps(record("All", **types)))(values, context(topic))
+    value = AvroSerializer(registry_client(registry.url), json.dumps(record("All", **types)))(values, context(topic))
     equal(round_trip(world, registry, topic, value, expected).hex(), value.hex(), "the encoded value")
 
 
 def test_avro_bytes_have_no_length(world, registry, topic):
-    value = AvroSerializer(RegistryClient(registry.url), '"bytes"')(b"\x04ab", context(topic))
+    value = AvroSerializer(registry_client(registry.url), '"bytes"')(b"\x04ab", context(topic))
     equal(value[5:], b"\x04ab", "the serializer's payload")
     equal(round_trip(world, registry, topic, value, "BGFi"), value, "the encoded value")
 
@@ -103,7 +102,7 @@ def serialize_message(world, registry, topic, file, data):
         pool.Add(each)
     message_class = message_factory.GetMessageClass(pool.FindMessageTypeByName(file.replace("proto", "All")))
     message = json_format.ParseDict(data, message_class(), descriptor_pool=pool)
-    value = ProtobufSerializer(message_class, RegistryClient(registry.url))(message, context(topic))
+    value = ProtobufSerializer(message_class, registry_client(registry.url))(message, context(topic))
     return value, lambda framed: (framed[:6], json_format.MessageToDict(message_class.FromString(framed[6:]), descriptor_pool=pool))
 
 
