@@ -19,7 +19,7 @@ VERSION, SERIALIZERS_VERSION = "3.3.3", "3.1.7"
 INSTALLED = BUILT / "schemas"
 # Most of the CPU time goes into loading classes that run only once.
 JVM = (*apache_kafka.SMALL_JVM, "-Xms256m", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote")
-CONFIG_OPTION = f"-Dsmallrye.config.locations={pathlib.Path(__file__).with_name('apicurio.properties')}"
+CONFIG_OPTION = f"-Dsmallrye.config.locations={pathlib.Path(__file__).absolute().with_name('apicurio.properties').as_uri()}"
 
 
 def install():
