@@ -1,14 +1,9 @@
-"""The soak's own rules, on small histories, and its agreement with the manual. test_history.py has the general rules."""
-import re
-
+"""The soak's own rules, on small histories. test_history.py has the general rules."""
 import pytest
 
 from tests.default.test_history import events
-from tests.harness.node import ROOT
 from tests.soak import anomalies, growth
 from tests.soak.cluster import Layout
-from tests.soak.events import EVENTS
-from tests.soak.known import KNOWN_FAILURES
 from tests.soak.monitor import Usage
 
 
@@ -18,12 +13,6 @@ def found(violations):
 
 def log(*records):
     return {0: list(enumerate(records))}
-
-
-def test_known_failures_are_the_marked_rows():
-    marked = re.findall(r'(?:<a id="(.*?)"></a>)?\*\*soak:', (ROOT / "docs" / "limits.md").read_text())
-    assert {known.row for known in KNOWN_FAILURES} == set(marked)
-    assert {name for known in KNOWN_FAILURES for name in known.events} <= {"start", "calm", "verdict", *EVENTS}
 
 
 def test_eight_seeds_have_all_layouts():

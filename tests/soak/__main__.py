@@ -1,6 +1,6 @@
 """Runs a production cluster with applications and faults on this machine, and gives a verdict: docs/internals/soak.md.
 
-The exit code is 0 if every failure is a known one of docs/limits.md, and otherwise 1.
+The exit code is 1 after any failure.
 """
 import argparse
 import json
@@ -72,9 +72,7 @@ def schedule(options, started):
 
 def conclude(soak, title):
     """Writes and prints the verdict. Returns whether it is green."""
-    new = [finding for finding in soak.findings if not finding.row]
-    rows = sorted({finding.row for finding in soak.findings if finding.row})
-    verdict = "red" if new else f"green, but for {len(rows)} of the known limits" if rows else "green"
+    verdict = "red" if soak.findings else "green"
     directory = soak.site.directory
     page.write(directory / "index.html", soak, title, verdict)
     (directory / "verdict.json").write_text(json.dumps({
@@ -82,12 +80,12 @@ def conclude(soak, title):
     print(f"\n{title}")
     if missed := [name for name in EVENTS | DISASTERS if all(step.name != name for step in soak.steps)]:
         print(f"not tried: {', '.join(missed)}")
-    for line in (*(f"known: docs/limits.md#{row}" for row in rows), *(f"FAILED {each.step.name}: {each.anomaly}: {each.text[:300]}" for each in new)):
-        print(line)
-    failed, troubled = ({id(finding.step) for finding in findings} for findings in (new, soak.findings))
-    print(f"soak: {len(soak.steps) - len(troubled)} passed, {len(failed)} failed, {len(troubled - failed)} known")
+    for finding in soak.findings:
+        print(f"FAILED {finding.step.name}: {finding.anomaly}: {finding.text[:300]}")
+    failed = len({id(finding.step) for finding in soak.findings})
+    print(f"soak: {len(soak.steps) - failed} passed, {failed} failed")
     print(f"The verdict is {verdict}: {os.path.relpath(directory / 'index.html')}", flush=True)
-    return not new
+    return not soak.findings
 
 
 def main():

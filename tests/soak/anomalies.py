@@ -7,6 +7,7 @@ from tests.harness import history
 from tests.harness.history import Anomaly, Violation, of_kind
 from tests.soak import workload
 
+NO_SERVICE = "no service"
 MAX_STALENESS_MS = 30_000  # how long a deposed leader may serve a client that can still reach it (docs/clusters.md)
 MAX_MEDIAN_LATENESS_MS = 3000  # faults delay only some of the scheduled records
 

@@ -12,7 +12,7 @@ import time
 
 from tests.harness.checks import TIMEOUT, check, eventually, settle
 from tests.soak import workload
-from tests.soak.known import NO_SERVICE
+from tests.soak.anomalies import NO_SERVICE
 
 EVENTS = {}
 MAX_PARTITIONS = 12

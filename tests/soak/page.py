@@ -6,7 +6,6 @@ import math
 import time
 
 from tests.harness.history import of_kind
-from tests.harness.node import ROOT
 
 WIDTH, LEFT, ROW, CHART = 1400, 230, 15, 150  # pixels
 COLORS = ("#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#d55e00", "#000000", "#999933")
@@ -81,18 +80,14 @@ def table(heading, rows):
 
 def write(path, soak, title, verdict):
     def color_of(step):
-        rows = [finding.row for finding in soak.findings if finding.step is step]
-        return COLORS[0] if not rows else COLORS[1] if all(rows) else "#c00"
-
-    def status_of(finding):
-        return f'<a href="{(ROOT / "docs" / "limits.md").as_uri()}#{finding.row}">{finding.row}</a>' if finding.row else '<b class="red">new</b>'
+        return "#c00" if any(finding.step is step for finding in soak.findings) else COLORS[0]
 
     timeline = Timeline(soak)
     path.write_text("\n".join([
         f'<!doctype html><html lang="en"><meta charset="utf-8"><title>Soak: {verdict}</title><style>{STYLE}</style>',
-        f'<h1 class="{verdict.split()[0].strip(",")}">Soak: {verdict}</h1><p>{html.escape(title)}',
-        table("Failures", [(status_of(each), each.step.name, each.anomaly, html.escape(each.text[:500])) for each in soak.findings]),
-        timeline.bars("Events (orange: a known failure; red: a new one)",
+        f'<h1 class="{verdict}">Soak: {verdict}</h1><p>{html.escape(title)}',
+        table("Failures", [(each.step.name, each.anomaly, html.escape(each.text[:500])) for each in soak.findings]),
+        timeline.bars("Events (red: with a failure)",
                       [(step.name, step.start, step.end or step.start, color_of(step), ", ".join(step.notes)) for step in soak.steps]),
         timeline.lines("Latency of acknowledgments on orders, in ms", latencies(soak.applications, max(3000, int(timeline.seconds * 2))), True),
         timeline.bars("Stalled applications", [(stall.application, stall.start, stall.end, COLORS[5], f"partition {stall.partition}")

@@ -8,13 +8,13 @@ from tests.harness.checks import TIMEOUT, shortened
 from tests.harness.history import Anomaly, Violation
 from tests.harness.node import NodeFailed
 from tests.soak import anomalies, disasters, events, growth, workload
-from tests.soak.known import FAILED_PROCEDURE, KNOWN_FAILURES, NO_RECOVERY, NO_SERVICE, SILENT_STALL
+from tests.soak.anomalies import NO_SERVICE
 from tests.soak.monitor import Monitor
 from tests.soak.standby import Standby
 
 CRASH, LASTING_ALARM, IDLE_CHECK = "crash", "lasting alarm", "idle check"
 UNAUTHORIZED_ACCESS, INCOMPLETE_BACKUP, WRONG_COUNT = "unauthorized access", "incomplete backup", "wrong count"
-STALE_STANDBY = "stale standby"
+STALE_STANDBY, NO_RECOVERY, FAILED_PROCEDURE, SILENT_STALL = "stale standby", "no recovery", "failed procedure", "silent stall"
 
 # The manual's longest failover takes 30 s. The rest is for the clients' timeouts and backoffs.
 WRITE_SECONDS = 60
@@ -38,7 +38,6 @@ class Finding:
     step: Step
     anomaly: str
     text: str
-    row: str  # in docs/limits.md; empty if the failure is not known
 
 
 class Stuck(Exception):
@@ -113,41 +112,26 @@ class Soak:
 
     # ---- findings
 
-    def has_met(self, row):
-        return any(finding.step is self.steps[-1] and finding.row == row for finding in self.findings)
-
-    def find_known(self, anomaly, text, seconds=TIMEOUT):
-        """A row explains one failure in a step. If that goes on after the remedy, it had another cause."""
-        step = self.steps[-1]
-        return next((known for known in KNOWN_FAILURES if step.name in known.events and anomaly in known.anomalies and seconds >= known.seconds
-                     and not (known.remedy and self.has_met(known.row)) and known.has_evidence(self, text)), None)
-
-    def report(self, anomaly, text, known=None):
-        """Returns whether a remedy was applied."""
-        known = known or self.find_known(anomaly, text)
+    def report(self, anomaly, text):
         text = shortened(" ".join(text.replace(f"{self.site.directory}/", "").split()), 800)
-        self.findings.append(Finding(self.steps[-1], anomaly, text, known.row if known else ""))
-        self.log(f"  {f'known (docs/limits.md#{known.row})' if known else 'FAILED'}: {anomaly}: {text}")
-        if known and known.remedy:
-            known.remedy(self)
-        return bool(known and known.remedy)
+        self.findings.append(Finding(self.steps[-1], anomaly, text))
+        self.log(f"  FAILED: {anomaly}: {text}")
 
     def report_all(self, violations):
         """Reports the first of each anomaly and subject."""
         groups = {}
         for anomaly, text in violations:
-            groups.setdefault((anomaly, text.split()[0], self.find_known(anomaly, text)), []).append(text)
-        for (anomaly, _, known), texts in groups.items():
-            self.report(anomaly, texts[0] + f" (and {len(texts) - 1} more)" * (len(texts) > 1), known)
+            groups.setdefault((anomaly, text.split()[0]), []).append(text)
+        for (anomaly, _), texts in groups.items():
+            self.report(anomaly, texts[0] + f" (and {len(texts) - 1} more)" * (len(texts) > 1))
 
     def expect(self, anomaly, find_problem, seconds=TIMEOUT):
         """Waits until there is no problem. Otherwise reports it and returns False."""
         since = time.monotonic()
         while problem := find_problem():
-            waited = time.monotonic() - since
-            text = f"after {waited:.0f} s: {problem}"
-            if (known := self.find_known(anomaly, text, waited)) or waited > seconds:
-                return self.report(anomaly, text, known) and self.expect(anomaly, find_problem, seconds)
+            if (waited := time.monotonic() - since) > seconds:
+                self.report(anomaly, f"after {waited:.0f} s: {problem}")
+                return False
             time.sleep(1)
         return True
 
@@ -173,8 +157,8 @@ class Soak:
             try:
                 event(self)
             except (AssertionError, NodeFailed) as error:
-                if not self.report(FAILED_PROCEDURE, str(error)):
-                    raise Stuck from error
+                self.report(FAILED_PROCEDURE, str(error))
+                raise Stuck from error
             step.end = time.monotonic()
             self.expect_recovery()
         finally:
@@ -230,7 +214,6 @@ class Soak:
             self.report_all((IDLE_CHECK, f"{machine} has no samples of its memory") for machine in self.site.machines
                             if not any(sample.time > last.start for sample in self.monitor.usage[machine.host]))
         except Stuck:
-            assert not all(finding.row for finding in self.findings), "the soak must be able to go on after a known failure"
             ends_with_blackout, postponed = False, []
         self.judge_history()
         with contextlib.suppress(Stuck):

@@ -37,6 +37,6 @@ def test_soak_turns_red(world, faults):
     done = subprocess.run([sys.executable, "-m", "tests.soak", "--seed", "0", "--program", moldau_binary(), "--results", world.directory,
                            "--events", *faults], cwd=ROOT)
     verdict = json.loads(next(world.directory.glob("*/verdict.json")).read_text())
-    reported = ["{anomaly}: {text}".format(**finding) for finding in verdict["findings"] if not finding["row"]]
+    reported = ["{anomaly}: {text}".format(**finding) for finding in verdict["findings"]]
     assert (done.returncode, verdict["verdict"]) == (1, "red")
     assert [start for starts in faults.values() for start in starts if not any(line.startswith(start) for line in reported)] == []
