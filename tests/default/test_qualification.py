@@ -5,7 +5,8 @@ import pytest
 
 from tests.harness.checks import TIMEOUT
 from tests.harness.node import ROOT
-from tests.qualification import ledger, runner
+from tests.qualification import ledger, page, runner
+from tests.qualification.stages import STAGES
 
 
 @pytest.mark.parametrize("commands, expected", [
@@ -40,7 +41,7 @@ def test_row_has_the_seed(tmp_path):
 
 
 def test_another_seed_does_not_erase_a_failure():
-    red = ledger.Row("2026-01-01", "stage", "abc", "5", "1.0", 0, 1, 0, 0, "red")
+    red = ledger.Row("2026-01-01", "stage", "abc", "5", "1.0", 0, 1, 0, "red")
     other, repeated = red._replace(seed="6", result="green"), red._replace(result="green")
     assert ledger.deciding_rows([red, other]) == {"stage": red}
     assert ledger.deciding_rows([red, other, repeated]) == {"stage": repeated}
@@ -49,3 +50,30 @@ def test_another_seed_does_not_erase_a_failure():
 def test_unknown_stage():
     done = subprocess.run([ROOT / "dev", "qualify", "lnit"], capture_output=True, text=True)
     assert done.returncode == 2 and "no such stage: lnit" in done.stderr
+
+
+def green_rows(commit="abc"):
+    minutes = {name: "130.0" if name == "soak-long" else "30.0" for name in STAGES}
+    return [ledger.Row("2026-01-01", name, commit, "5", minutes[name], 1, 0, 0, "green") for name in STAGES]
+
+
+def test_page_qualifies_a_commit_with_all_stages():
+    assert "Commit abc is qualified" in page.results(green_rows())
+
+
+@pytest.mark.parametrize("change, lacks", [
+    ({"result": "red"}, "green stages, and too few minutes of soak, and too few minutes in one soak."),
+    ({"minutes": "119.0"}, "minutes of soak, and too few minutes in one soak."),
+    ({"commit": "old"}, "green stages,"),
+])
+def test_page_says_what_a_candidate_lacks(change, lacks):
+    assert f"It has too few {lacks}" in page.results([row._replace(**change) if row.stage == "soak-long" else row for row in green_rows()])
+
+
+def test_page_does_not_qualify_a_modified_tree():
+    assert "is not qualified" in page.results(green_rows("abc-modified"))
+
+
+def test_page_names_the_commit_of_a_kept_stage():
+    text = page.results([*green_rows("old"), *(row._replace(result="kept", remark="a typo was fixed") for row in green_rows())])
+    assert "Commit abc is qualified" in text and "green on old; since then a typo was fixed" in text

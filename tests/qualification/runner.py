@@ -8,20 +8,24 @@ import subprocess
 import time
 
 from tests.harness import processes
-from tests.qualification import ledger
+from tests.qualification import ledger, page
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-LIMIT_SECONDS = 40 * 60
 CLEANUP_SECONDS = 30
 
 
 def git(*arguments):
-    """Ignores the ledger, so that committing it does not outdate its own rows."""
-    return subprocess.check_output(["git", *arguments, "--", ".", f":!{ledger.PATH.relative_to(ROOT)}"], cwd=ROOT, text=True).strip()
+    """Ignores the ledger and its page, so that committing them does not outdate their own rows."""
+    ignored = [f":!{path.relative_to(ROOT)}" for path in (ledger.PATH, page.PATH)]
+    return subprocess.check_output(["git", *arguments, "--", ".", *ignored], cwd=ROOT, text=True).strip()
 
 
 def current_commit():
     return git("log", "-1", "--format=%H")[:8] + ("-modified" if git("status", "--porcelain") else "")
+
+
+def today():
+    return datetime.datetime.now(datetime.UTC).strftime("%F")
 
 
 def execute(command, seed, log, seconds):
@@ -42,7 +46,7 @@ def execute(command, seed, log, seconds):
             os.killpg(process.pid, signal.SIGKILL)
 
 
-def run(name, commands, seed, log_path, seconds=LIMIT_SECONDS):
+def run(name, commands, seed, log_path, seconds=600):
     """Returns the ledger's row. A command without a closing line, such as a build, counts as one check, and the later
     commands depend on it. After failed tests, they still run.
     """
@@ -61,5 +65,5 @@ def run(name, commands, seed, log_path, seconds=LIMIT_SECONDS):
                     break
     if current_commit() != commit:
         commit = f"{commit[:8]}-modified"
-    return ledger.Row(datetime.datetime.now(datetime.UTC).strftime("%F"), name, commit, seed if "SEED" in "".join(commands) else "-",
+    return ledger.Row(today(), name, commit, seed if "SEED" in "".join(commands) else "-",
                       f"{(time.monotonic() - started) / 60:.1f}", **total, result=result)

@@ -4,7 +4,7 @@ Each stage builds what it needs. The first ones only build, so that no later sta
 """
 import collections
 
-Stage = collections.namedtuple("Stage", "summary commands")
+Stage = collections.namedtuple("Stage", "summary commands limit_minutes", defaults=[40])
 
 EARLIER_COMMIT = "88a57f7c"  # the oldest that a cluster can be rolled back to; it writes the files of older builds
 
@@ -22,19 +22,32 @@ def simulate(options, seeds):
     return f"build/package/sim/simulate {options} --all-checks --jobs $(nproc) --seeds $SEED..$((SEED + {seeds - 1}))"
 
 
-def sweep(options, every):
-    """Runs two of `every` parts of a sweep; the seed chooses which."""
-    return f"seq $SEED $((SEED + 1)) | xargs -P 2 -n 1 build/package/sim/sweep {options} --every {every} --part"
+def seeds(_):
+    return [build("package", "simulate"), *(simulate(options, count) for options, count in SEEDS.items()),
+            "MOLDAU_LOG_MODEL=$SEED..$((SEED + 2999)) ./dev test -R '^storage\\.LogModel\\.'"]
+
+
+def sweeps(part):
+    """Runs two slices side by side. The slices of all parts are all cases."""
+    index, count = map(int, part.split("/"))
+    return [build("package", "sweep"), *(f"seq {2 * index - 2} {2 * index - 1} | xargs -P 2 -n 1 build/package/sim/sweep {variant} --every {2 * count} --part"
+                                         for variant in ("", "--tiered", "--asleep", "--durable"))]
 
 
 def parts(name, count, summary, commands):
     return {f"{name}-{part}": Stage(f"{summary}, part {part} of {count}", commands(f"{part}/{count}")) for part in range(1, count + 1)}
 
 
-def soak(layout):
-    return [f"./dev soak --seed $((SEED / 8 * 8 + {layout}))"]
+def soak(layout, options=""):
+    return [f"./dev soak --seed $((SEED / 8 * 8 + {layout})) {options}"]
 
 
+def describe_layout(layout):
+    return ", ".join(choices[layout >> bit & 1] for bit, choices in enumerate((
+        ("current features", "the features of Kafka 3.9"), ("combined nodes", "dedicated controllers"), ("page cache", "durable acknowledgments"))))
+
+
+SEEDS = {"": 500, "--cluster": 500, "--balancer": 100, "--tiered": 200, "--tiered --cluster": 200}  # of one part, by the simulator's options
 SLOW_CLIENTS = "ecosystem", "packages", "exactly_once"
 
 STAGES = {
@@ -68,12 +81,8 @@ STAGES = {
                   ["./dev test fuzzers --scale 30 --seed $SEED", build("package", "fuzz_node"), "build/package/sim/fuzz_node --seed $SEED"]),
     "mutants": Stage("each mutant is caught by its test", ["./dev test mutants"]),
     "fixed-seeds": Stage("all fixed seeds and samples of the faults suite", ["./dev test faults -R ."]),
-    "seeds": Stage("new seeds: 500 nodes, 500 clusters, 100 with the balancer, 200 and 200 tiered, 3,000 log models", [
-        build("package", "simulate"), simulate("", 500), simulate("--cluster", 500), simulate("--balancer", 100),
-        simulate("--tiered", 200), simulate("--tiered --cluster", 200),
-        "MOLDAU_LOG_MODEL=$SEED..$((SEED + 2999)) ./dev test -R '^storage\\.LogModel\\.'"]),
-    "sweeps": Stage("a sixth of the corruption sweep, a twelfth each of the tiered and the sleeping one, and the journal's",
-                    [build("package", "sweep"), sweep("", 12), sweep("--tiered", 24), sweep("--asleep", 24), sweep("--durable", 2)]),
+    **parts("seeds", 7, "new seeds: 500 nodes, 500 clusters, 100 with the balancer, 200 and 200 tiered; 3,000 log models", seeds),
+    **parts("sweeps", 3, "each corruption of each file: plain, tiered, asleep and with a journal", sweeps),
 
     "lint": Stage("ruff, ShellCheck, Prettier and clang-tidy", ["./dev lint"]),
     "debug": Stage("each source compiles alone, and the simulator's traces do not depend on the build",
@@ -84,8 +93,7 @@ STAGES = {
     "gcc-tests": Stage("all unit tests with GCC", ["./dev portability gcc-tests"]),
     "arm64": Stage("a cross build, and unit tests under emulation", ["./dev portability arm64"]),
 
-    "soak-1": Stage("every event: old features, no durable acknowledgments; either kind of controllers", soak("1 + (SEED & 2)")),
-    "soak-2": Stage("every event: current features, dedicated controllers; durable or not", soak("2 + (SEED & 4)")),
-    "soak-3": Stage("every event: combined controllers, durable acknowledgments; old or current features", soak("4 + (SEED & 1)")),
+    **{f"soak-{layout + 1}": Stage(f"every event once: {describe_layout(layout)}", soak(layout), 50) for layout in range(8)},
+    "soak-long": Stage(f"two hours of events: {describe_layout(4)}", soak(4, "--minutes 120"), 150),
     "planted-faults": Stage("a planted fault of each class turns the soak red", packaged("tests/soak -n 0")),
 }
