@@ -64,7 +64,8 @@ task<void> commit_order_offset(Cluster& client, int64_t offset) {
 }
 
 task<int64_t> committed_order_offset(Cluster& client) {
-  const auto offsets = (co_await client::committed_offsets(client, "billing")).value();
+  const auto offsets =
+      (co_await client::committed_offsets(client, "billing", client::Isolation::read_committed)).value();
   co_return offsets.empty() ? -1 : offsets[0].offset;
 }
 
