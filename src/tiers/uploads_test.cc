@@ -116,7 +116,7 @@ TEST(Uploads, never_include_a_corrupt_segment) {
 }
 
 TEST(Uploads, do_not_count_if_the_segment_is_corrupted_after_its_verification) {
-  TieredCluster cluster(2, 2);
+  TieredCluster cluster(2, 2, {{"local.retention.bytes", "-2"}});  // a local deletion would verify the object again
   cluster.write(10);
   cluster.world.run_for(5 * second_us);
   // The announcement lies between the verification and the upload.
@@ -133,8 +133,12 @@ TEST(Uploads, do_not_count_if_the_segment_is_corrupted_after_its_verification) {
   };
   corrupt_once_announced();
   cluster.write(20);
-  ASSERT_TRUE(cluster.offload(1) && cluster.offload(2) && is_corrupted);
-  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+  cluster.world.run_for(60 * second_us);
+  ASSERT_TRUE(is_corrupted);
+  runtime::simulated::InodePtr intact;
+  ASSERT_EQ(cluster.machine(2).disk.find("/data/orders-0/00000000000000000000.log", intact), 0);
+  ASSERT_EQ(cluster.keys(ObjectKind::log).size(), 1U);
+  EXPECT_EQ(cluster.bucket.objects[cluster.keys(ObjectKind::log)[0]].bytes, intact->cached);
 }
 
 TEST(Uploads, are_repeated_if_the_objects_vanish_before_the_local_segment_is_deleted) {
@@ -288,8 +292,8 @@ TEST(Retention, a_crash_after_deleting_records_that_were_never_uploaded_leaves_n
   runtime::simulated::Disk& disk = cluster.machine(1).disk;
   ASSERT_TRUE(cluster.eventually([&] { return cluster.local_segments(1).front() > 50; }));
   cluster.kill(1);
-  for (const char* checkpoint : {"/data/log-start-offset-checkpoint", "/data/.moldau_seal"})
-    (void)disk.remove(checkpoint);  // in case they were written just now
+  for (const char* file : {"/data/log-start-offset-checkpoint", "/data/.moldau_seal", "/data/orders-0/moldau.end"})
+    (void)disk.remove(file);  // each has the new log start offset, if it was written just now
   cluster.bucket.faults.is_down = false;
   cluster.start(1);
   ASSERT_TRUE(cluster.run_until_ready());

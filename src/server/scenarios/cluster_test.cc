@@ -150,6 +150,25 @@ TEST(Cluster, a_broker_that_lost_unflushed_records_is_not_elected) {
   expect_no_loss_if_restarted_first(cluster, follower, sent, 40);  // longer than the log comparison timeout
 }
 
+TEST(Cluster, a_broker_that_lost_power_is_no_longer_eligible) {
+  TestCluster cluster(2);
+  ASSERT_TRUE(cluster.run_until_ready());
+  ProduceResults sent;
+  const int32_t leader = write_to_both(cluster, sent);
+  const int32_t follower = 3 - leader;
+  for (const int32_t id : {follower, leader}) {
+    cluster.world.crash(cluster.machine(id));
+    cluster.world.run_for(15 * TestCluster::second_us);
+  }
+  cluster.start(follower);
+  const Node* node = nullptr;
+  ASSERT_TRUE(
+      cluster.world.run_until([&] { return (node = cluster.starting_node(follower)); }, TestCluster::second_us));
+  cluster.world.run_for(5 * TestCluster::second_us);
+  const metadata::MetadataImagePtr image = node->image();
+  EXPECT_THAT(image->find_topic("orders")->partitions.at(0).eligible_leader_replicas, testing::ElementsAre(leader));
+}
+
 TEST(Cluster, with_durable_acks_replica_truncated_by_recovery_catches_up_before_leading) {
   TestCluster cluster(2, 1, "moldau.durable.acks=true\n");
   ASSERT_TRUE(cluster.run_until_ready());
