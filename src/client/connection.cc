@@ -41,8 +41,8 @@ Error connect_error(const std::string& address, const runtime::IoError& error) {
                          ? error.message()
                          : fmt::format("cannot connect to {}: {}", address, error.message()),
           .advice =
-              "Is a broker running there? If it is part of a cluster, list the other brokers too: --bootstrap-server "
-              "HOST:PORT,HOST:PORT"};
+              "Is a broker running there? If it is still starting, its log shows what it is waiting for. If it is part "
+              "of a cluster, list the other brokers too: --bootstrap-server HOST:PORT,HOST:PORT"};
 }
 
 // Recognizes an HTTP, SSH or TLS server from the first bytes that it sends. Returns an empty string for anything else.
@@ -63,8 +63,7 @@ Error not_a_broker_error(const std::string& address, Error error) {
       error.message = fmt::format("{} closed the connection without a response", address);
       error.advice =
           "The port is open, but it is not a PLAINTEXT broker listener. If it uses TLS, pass a file containing "
-          "security.protocol=SSL: --command-config FILE. If the node is still starting, its log shows what it is "
-          "waiting for";
+          "security.protocol=SSL: --command-config FILE";
       break;
     case Error::Kind::malformed:
       error.kind = Error::Kind::cannot_connect;

@@ -74,6 +74,7 @@ class Listener {
  public:
   virtual ~Listener() = default;
   [[nodiscard]] virtual Address address() const = 0;  // the bound address, with the actual port
+  virtual io_result<void> start() = 0;                // see ListenOptions::is_deferred; idempotent
   virtual void close() = 0;                           // stops accepting; existing connections stay open
   virtual void recheck_admission() = 0;               // call on the listener's shard
 };
@@ -87,6 +88,7 @@ struct ListenOptions {
   int32_t send_buffer_bytes = system_default;
   int32_t receive_buffer_bytes = system_default;
   int32_t backlog = system_default;  // accept queue length; `system_default`: the maximum
+  bool is_deferred = false;          // only binds the port, which refuses connections until Listener::start()
 };
 
 class Network {

@@ -136,7 +136,7 @@ task<Outcome> Node::start_broker() {
   logs_are_open_ = true;
   // In a cluster, start serving now, because other nodes connect as soon as this broker is unfenced. A single node
   // starts serving only after it is unfenced; otherwise its clients would get metadata without any brokers.
-  if (is_in_cluster) broker_.ready = true;
+  if (is_in_cluster) MOLDAU_CO_CHECK(serve_clients());
   are_logs_unverified_ = is_in_cluster && !directories.was_sealed();
   MOLDAU_CO_CHECK(co_await check_replicas());
   broker_.producer_ids.skip_ids_below(co_await parts_.tiers->compare_with_backup());
@@ -150,8 +150,12 @@ task<Outcome> Node::start_broker() {
   check_min_insync_replicas(config_.static_config, *replicas_.first_shard().image);
   for (const std::string& line : metadata::retired_settings_errors(*replicas_.first_shard().image))
     log_error("{}", line);
+  co_return serve_clients();
+}
+
+Outcome Node::serve_clients() {
   broker_.ready = true;
-  co_return Outcome{};
+  return listeners_.accept_clients();
 }
 
 task<void> Node::warn_of_lockouts(metadata::MetadataImagePtr image, bool are_brokers_included) {
@@ -180,7 +184,7 @@ task<Outcome> Node::check_replicas() {
 }
 
 NodeListeners::SessionCallbacks Node::session_callbacks() {
-  // Connections that arrive before `ready` is set are closed.
+  // Connections that arrive while `ready` is not set are closed.
   const auto serve_if = [this](const std::atomic<bool>& ready) -> Acceptor::ConnectionHandler {
     return [this, &ready](std::unique_ptr<runtime::Connection> connection, const std::string& listener_name) {
       // Runs on any shard. Check `ready` before using `sessions_`, because `ready` also signals that shard 0 has
@@ -309,6 +313,7 @@ task<void> Node::hand_over() {
 }
 
 task<void> Node::close_clients() {
+  listeners_.hold_clients();  // refusing them would get this broker fenced before its last point is made
   broker_.ready = false;
   const std::shared_ptr<const ListenerStatus> status = listeners_.status();
   for (const metadata::ListenerEndpoint& listener : status->node.network.listeners)

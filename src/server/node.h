@@ -102,6 +102,7 @@ class Node final : private replicas::Subscriber {
   runtime::task<void> warn_of_lockouts(metadata::MetadataImagePtr image, bool are_brokers_included);
   [[nodiscard]] runtime::task<result<void, std::string>> start_broker();
   [[nodiscard]] result<void, std::string> bind();
+  [[nodiscard]] result<void, std::string> serve_clients();
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   [[nodiscard]] NodeListeners::SessionCallbacks session_callbacks();
   void on_fatal_error(const std::string& reason);

@@ -28,10 +28,11 @@ struct SharedListenerState {
 class SocketListener final : public Listener, private Pollable {
  public:
   SocketListener(EventShard& shard, const std::vector<std::unique_ptr<EventShard>>& shards, Descriptor descriptor,
-                 Network::ConnectionHandler serve, Admission* admission)
+                 Network::ConnectionHandler serve, const ListenOptions& options)
       : shard_(shard),
         shards_(shards),
-        admission_(admission),
+        admission_(options.admission),
+        backlog_(options.backlog == ListenOptions::system_default ? SOMAXCONN : options.backlog),
         descriptor_(std::move(descriptor)),
         address_(local_address(descriptor_.get())),
         shared_(std::make_shared<SharedListenerState>()),
@@ -40,7 +41,14 @@ class SocketListener final : public Listener, private Pollable {
   }
   ~SocketListener() override { close(); }
 
-  [[nodiscard]] bool start() { return shard_.watch(descriptor_.get(), EPOLLIN, *this); }
+  io_result<void> start() override {
+    if (is_started_) return {};
+    if (::listen(descriptor_.get(), backlog_) != 0 || !shard_.watch(descriptor_.get(), EPOLLIN, *this))
+      return fail(IoError{errno, "listen on", address_.to_string()});
+    is_started_ = true;
+    return {};
+  }
+
   [[nodiscard]] Address address() const override { return address_; }
 
   void recheck_admission() override {
@@ -59,7 +67,7 @@ class SocketListener final : public Listener, private Pollable {
   void on_events(uint32_t) override { schedule_accept(0); }
 
   void schedule_accept(int64_t wait_us) {
-    if (accept_timer_ != no_timer || !descriptor_.valid()) return;
+    if (accept_timer_ != no_timer || !descriptor_.valid() || !is_started_) return;
     accept_timer_ = shard_.call_at(shard_.now_us() + wait_us, [this] {
       accept_timer_ = no_timer;
       accept_some();
@@ -114,6 +122,8 @@ class SocketListener final : public Listener, private Pollable {
   EventShard& shard_;
   const std::vector<std::unique_ptr<EventShard>>& shards_;
   Admission* admission_;
+  int backlog_;
+  bool is_started_ = false;
   Descriptor descriptor_;
   Address address_;
   std::shared_ptr<SharedListenerState> shared_;
@@ -122,7 +132,7 @@ class SocketListener final : public Listener, private Pollable {
   int64_t next_warning_us_ = 0;
 };
 
-// Binds and listens. Returns the descriptor or a negative errno. Accepted connections inherit the buffer sizes; setting
+// Binds a socket. Returns the descriptor or a negative errno. Accepted connections inherit the buffer sizes; setting
 // the receive buffer later would not affect the window that the handshake negotiates.
 int open_listen_socket(const SocketAddress& address, bool dual_stack, const ListenOptions& options) {
   Descriptor descriptor(socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
@@ -137,8 +147,6 @@ int open_listen_socket(const SocketAddress& address, bool dual_stack, const List
     setsockopt(descriptor.get(), SOL_SOCKET, SO_RCVBUF, &options.receive_buffer_bytes,
                sizeof options.receive_buffer_bytes);
   if (bind(descriptor.get(), address.get(), address.size) != 0) return -errno;
-  if (::listen(descriptor.get(), options.backlog == ListenOptions::system_default ? SOMAXCONN : options.backlog) != 0)
-    return -errno;
   return descriptor.release();
 }
 
@@ -163,8 +171,8 @@ io_result<std::unique_ptr<Listener>> SocketNetwork::listen(const Address& addres
     for (size_t i = 0; i < addresses.size() && fd < 0; ++i) fd = open_listen_socket(addresses[i], false, options);
   }
   if (fd < 0) return fail(IoError{-fd, "listen on", address.to_string()});
-  auto listener = std::make_unique<SocketListener>(shard, shards_, Descriptor(fd), std::move(serve), options.admission);
-  if (!listener->start()) return fail(IoError{errno, "listen on", address.to_string()});
+  auto listener = std::make_unique<SocketListener>(shard, shards_, Descriptor(fd), std::move(serve), options);
+  if (!options.is_deferred) MOLDAU_CHECK(listener->start());
   return listener;
 }
 

@@ -40,6 +40,10 @@ class SimulatedListener final : public Listener {
   SimulatedListener(Wire& wire, std::shared_ptr<ListenerState> state) : wire_(wire), state_(std::move(state)) {}
   ~SimulatedListener() override { close(); }
   [[nodiscard]] Address address() const override { return state_->address; }
+  io_result<void> start() override {
+    state_->is_deferred = false;
+    return {};
+  }
   void close() override { wire_.unlisten(*state_); }
   void recheck_admission() override { accept_pending(state_); }
 
@@ -95,6 +99,7 @@ io_result<std::unique_ptr<Listener>> SimulatedNetwork::listen(const Address& add
   state->serve = std::move(serve);
   state->listener_shard = &current_shard();
   state->admission = options.admission;
+  state->is_deferred = options.is_deferred;
   if (state->address.host != environment_.node().host)
     return fail(IoError{EADDRNOTAVAIL, "listen on", address.to_string()});
   Wire& wire = environment_.world().wire();
@@ -121,7 +126,7 @@ task<io_result<std::unique_ptr<Connection>>> SimulatedNetwork::connect(Address a
   }
   const auto listener = wire.listener_at(target);
   const bool refused = world.random().chance(wire.faults.refuse);
-  if (!listener || refused) {
+  if (!listener || listener->is_deferred || refused) {
     co_await suspend_for_us(wire.choose_latency(target.host, local_host));
     world.trace("refuse", target.host, target.port);
     co_return failed(ECONNREFUSED);

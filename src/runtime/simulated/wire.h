@@ -80,6 +80,7 @@ struct ListenerState {
   };
   std::deque<PendingConnection> backlog;  // connected, but not yet accepted
   size_t next_shard = 0;
+  bool is_deferred = false;
   bool closed = false;
 };
 

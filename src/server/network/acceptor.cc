@@ -34,6 +34,11 @@ static const char* advice_for(int error_number) {
   }
 }
 
+static std::string describe_error(const metadata::ListenerEndpoint& endpoint, const runtime::IoError& error) {
+  return fmt::format("listeners: {}://{}:{}: {}{}", endpoint.name, endpoint.host, endpoint.port, error.message(),
+                     advice_for(error.error_number));
+}
+
 // The state that listeners and connection tickets share. Tickets may outlive the acceptor.
 struct Acceptor::State {
   State(runtime::Shard& shard, MetricRegistry& metrics)
@@ -74,6 +79,7 @@ struct Acceptor::State {
   std::vector<runtime::Listener*> open_listeners;
   std::function<void()> close_one;
   bool closing = false;  // close_one() is pending, so do not close another connection until a slot is released
+  bool is_paused = false;
   int64_t next_log_us = 0;
 };
 
@@ -98,6 +104,7 @@ class Acceptor::ListenerEntry final : public runtime::Admission {
       : state_(std::move(state)), listener_(listener), name_(std::move(name)) {}
 
   [[nodiscard]] int64_t wait_us() override {
+    if (state_->is_paused) return until_notified;
     const ConnectionQuotas::Wait wait = state_->quotas.wait(listener_, state_->owner_shard.now_us());
     if (wait.limit_kind != std::exchange(limit_kind_, wait.limit_kind) && wait.limit_kind != LimitKind::none) {
       state_->delay_counters[static_cast<size_t>(wait.limit_kind)]->add();
@@ -172,10 +179,9 @@ Outcome Acceptor::bind(ListenerEntry& entry, const metadata::ListenerEndpoint& e
       {.admission = &entry,
        .send_buffer_bytes = network.socket_send_buffer_bytes,
        .receive_buffer_bytes = network.socket_receive_buffer_bytes,
-       .backlog = network.socket_listen_backlog_size});
-  if (!listener)
-    return fail(fmt::format("listeners: {}://{}:{}: {}{}", endpoint.name, endpoint.host, endpoint.port,
-                            listener.error().message(), advice_for(listener.error().error_number)));
+       .backlog = network.socket_listen_backlog_size,
+       .is_deferred = !is_started_});
+  if (!listener) return fail(describe_error(endpoint, listener.error()));
   entry.listener = std::move(*listener);
   entry.endpoint = endpoint;
   entry.bound_host = host;
@@ -206,6 +212,18 @@ Outcome Acceptor::listen(const metadata::ListenerEndpoint& endpoint, const std::
   if (is_rebind) (void)bind(*entry, metadata::ListenerEndpoint(entry->endpoint), std::string(entry->bound_host));
   return bound;
 }
+
+Outcome Acceptor::start() {
+  is_started_ = true;
+  for (const auto& entry : entries_) {
+    if (entry->listener == nullptr) continue;
+    if (const auto started = entry->listener->start(); !started)
+      return fail(describe_error(entry->endpoint, started.error()));
+  }
+  return {};
+}
+
+void Acceptor::pause() { state_->is_paused = true; }
 
 void Acceptor::close(std::string_view listener_name) {
   if (ListenerEntry* entry = find(listener_name)) unbind(*entry);

@@ -38,6 +38,10 @@ class Acceptor {
   // operator.
   [[nodiscard]] result<void, std::string> listen(const metadata::ListenerEndpoint& endpoint,
                                                  const std::vector<std::string>& hosts);
+  // Until this is called, the ports are bound but refuse connections. The error includes advice for the operator.
+  [[nodiscard]] result<void, std::string> start();
+  // Leaves all further connections in the listen backlog.
+  void pause();
   // Stops accepting on one listener; its connections stay open.
   void close(std::string_view listener_name);
   // Applies the connection limits of the effective configuration. `quotas` supplies the per-IP connection rate quotas
@@ -68,6 +72,7 @@ class Acceptor {
   const metadata::NodeConfig& config_;
   ConnectionHandler serve_;
   std::shared_ptr<State> state_;
+  bool is_started_ = false;
   std::vector<std::unique_ptr<ListenerEntry>> entries_;  // includes closed listeners, which may still have tickets
 };
 

@@ -42,6 +42,7 @@ Status NodeListeners::open() {
   };
   Status opened = open_all(broker_acceptor_, config_.network.listeners);
   if (opened) opened = open_all(controller_acceptor_, config_.network.controller_listeners);
+  if (opened) opened = controller_acceptor_.start();
   set_limits();
   if (!opened) return opened;
   for (const ListenerEndpoint& listener : config_.network.listeners)

@@ -45,6 +45,11 @@ class NodeListeners {
 
   // Binds the statically configured listeners. NodeSecurity::load() must have been called first.
   [[nodiscard]] Status open();
+  // Until this is called, the broker's listeners refuse connections, as Kafka's do. Closing them instead would make
+  // some clients fail, and the controller take this process for the one that it has replaced.
+  [[nodiscard]] Status accept_clients() { return broker_acceptor_.start(); }
+  // New connections to the broker wait, for the rest of a shutdown.
+  void hold_clients() { broker_acceptor_.pause(); }
   // Validates a proposed effective configuration.
   [[nodiscard]] runtime::task<Status> check(metadata::EffectiveConfig effective) const;
   // Applies the connection limits immediately. Returns once the listeners are updated, which may require file I/O.

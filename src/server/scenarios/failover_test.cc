@@ -114,6 +114,18 @@ TEST(Failover, writes_resume_within_one_second_of_crash) {
   }
 }
 
+// The new process refuses connections until it can serve them, so the controller does not take it for the old one.
+TEST(Failover, writes_resume_within_one_second_of_crash_followed_by_a_slow_startup) {
+  for (int id = 1; id <= 3; ++id) {
+    FailoverWorld world;
+    world.kill(id);
+    world.cluster.machine(id).disk_faults.slow = 1;
+    world.cluster.machine(id).disk_faults.max_slow_us = TestCluster::second_us;
+    world.cluster.start(id);
+    EXPECT_LT(world.max_stall_ms(), 1'000) << "node " << id;
+  }
+}
+
 TEST(Failover, controlled_shutdown_is_fast_and_stalls_writes_for_under_two_seconds) {
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;

@@ -176,6 +176,28 @@ TEST(Backup, last_point_has_every_record_that_a_running_producer_got_acknowledge
   EXPECT_THAT(acknowledged, testing::AllOf(testing::Gt(10), testing::Le(cluster.read("table").end)));
 }
 
+// franz-go takes a connection that is closed at once for a wrong TLS setting, and fails its records.
+TEST(Backup, new_connections_wait_while_the_last_point_is_made) {
+  LostCluster cluster(1, 1, only_on_request);
+  cluster.write("events", 5);
+  cluster.bucket.faults = {.min_latency_ms = 600'000};
+  cluster.request_stop(1);
+  cluster.world.run_for(second_us);
+  std::string state = "connecting";
+  const auto connect = [&](runtime::Environment& environment) -> task<void> {
+    const auto connection = co_await environment.network().connect({"10.0.0.1", 9092}, 1000);
+    state = connection ? "open" : "refused";
+    std::array<std::byte, 1> byte{};
+    if (connection) (void)co_await (*connection)->read(byte);
+    state = "closed";
+  };
+  LostCluster::Machine& machine = cluster.world.add_node("10.0.8.1");
+  cluster.world.boot(machine, [&](runtime::Environment& environment) { return connect(environment); });
+  cluster.world.run_for(second_us);
+  EXPECT_EQ(state, "open");
+  cluster.world.kill(machine);
+}
+
 TEST(Backup, store_that_hangs_does_not_hold_up_a_stop_or_a_commit) {
   LostCluster cluster;
   cluster.write_transaction("first", true);
