@@ -400,7 +400,8 @@ class Log {
   OffsetMetadata first_unstable_metadata_;  // position of first_unstable_offset_, resolved lazily
   uint64_t truncation_count_ = 0;           // lets a flush or commit detect a concurrent truncation
   uint64_t swap_count_ = 0;                 // lets a read detect a concurrent compaction swap
-  bool is_truncation_unfinished_ = false;   // the producer state still reflects the truncated records
+  // What a truncation has yet to do. Unless that is nothing, the last stable offset may be too high.
+  enum class TruncationStep : uint8_t { none, files, producer_state } pending_truncation_ = TruncationStep::none;
   bool is_closed_ = false;
   bool has_corruption_ = false;
   runtime::Mutex mutex_;               // serializes mutations

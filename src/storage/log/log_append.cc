@@ -196,7 +196,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const LockGuard& lock, Prepared
                                                  uint64_t guard, int transaction_version) {
   if (is_closed_) co_return fail(closed_error());
   MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
-  if (is_truncation_unfinished_) {
+  if (pending_truncation_ != TruncationStep::none) {
     if (auto finished = co_await finish_truncation(lock); !finished)
       co_return fail(handle_error(std::move(finished.error())));
   }

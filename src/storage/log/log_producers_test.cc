@@ -214,6 +214,33 @@ TEST(LogProducers, transaction_with_compacted_marker_does_not_block_last_stable_
   EXPECT_EQ(world.log->last_stable_offset(), Offset(5)) << "a completed transaction blocks the last stable offset";
 }
 
+// The log is reopened, so it does not remember that the abort marker is uncommitted.
+TEST(LogProducers, failed_truncation_of_a_marker_does_not_expose_aborted_records) {
+  int failures = 0;
+  for (const bool has_own_segment : {false, true}) {
+    for (size_t max_descriptors = 0; max_descriptors < 4; ++max_descriptors) {
+      SCOPED_TRACE(fmt::format("{} descriptors, own segment: {}", max_descriptors, has_own_segment));
+      LogWorld world;
+      world.open();
+      ASSERT_TRUE(append(world, test_producer_batch(2, 0, true)));
+      ASSERT_TRUE(append(world, batch_of(1)));
+      if (has_own_segment) ASSERT_TRUE(now(world.log->roll()));
+      end_transaction(world, false, 1);
+      ASSERT_TRUE(now(world.log->assign_epoch_start(LeaderEpoch(1), Offset(4))));  // a checkpoint to write
+      ASSERT_TRUE(now(world.log->close()));
+      world.reopen(true, Offset(4), Offset(0), Offset(2));
+      world.environment.disk.max_descriptors = max_descriptors;
+      failures += !now(world.log->truncate_to(Offset(2)));
+      world.environment.disk.max_descriptors = SIZE_MAX;
+      const auto read = now(world.log->read(Offset(0), 1000, true, ReadIsolation::committed));
+      EXPECT_FALSE(read && read->size_bytes > 0 && read->aborted.empty()) << "aborted records appear committed";
+      ASSERT_TRUE(now(world.log->truncate_to(Offset(2))));
+      EXPECT_EQ(now(world.log->read(Offset(0), 1000, true, ReadIsolation::committed)).value().size_bytes, 0U);
+    }
+  }
+  EXPECT_GT(failures, 0);
+}
+
 // A corrupt offset in an earlier header, or in its own, makes a lookup miss the transaction's batch.
 TEST(LogProducers, corrupt_offset_does_not_close_an_open_transaction) {
   for (const bool is_own_header : {false, true}) {

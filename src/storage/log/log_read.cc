@@ -56,9 +56,12 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
     if (swap_count_ != swap_count) continue;
     if (!read) co_return fail(std::move(read.error()));
     // A truncation removes abort markers before it moves the last stable offset back below their records.
-    if (isolation == ReadIsolation::committed && is_truncation_unfinished_ && mutex_.is_locked())
-      co_return fail(Error(ErrorCode::not_leader_or_follower,
-                           fmt::format("this replica of {}-{} is being truncated", topic(), partition())));
+    if (isolation == ReadIsolation::committed && pending_truncation_ != TruncationStep::none) {
+      if (pending_truncation_ == TruncationStep::files || mutex_.is_locked() || is_closed_)
+        co_return fail(Error(ErrorCode::not_leader_or_follower,
+                             fmt::format("this replica of {}-{} is being truncated", topic(), partition())));
+      MOLDAU_CO_CHECK(co_await truncate_to(Offset(INT64_MAX)));  // only finishes it: an idle leader appends nothing
+    }
     if (isolation == ReadIsolation::committed && truncation_count_ != truncation_count) continue;
     if (*read) co_return std::move(**read);
     // Let the concurrent segment change finish.
@@ -71,6 +74,7 @@ std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation
   const Offset limit = max_readable_offset(isolation).offset;
   if (from >= limit) return Bytes();
   if (last_cached_batch_ == TailCache::Handle::none || has_corruption_) return std::nullopt;
+  if (pending_truncation_ != TruncationStep::none) return std::nullopt;
   // Cached batches are in the active segment, and so are the markers of their transactions. The tail cache cannot list
   // aborted transactions, so read from the file if the active segment may contain any.
   if (isolation == ReadIsolation::committed && active().transaction_index().may_have_entries()) return std::nullopt;

@@ -12,8 +12,8 @@ bool LogSleep::is_settled(const Log& log) {
   const bool has_obsolete_segment = segments.size() > 1 && std::next(segments.begin())->first <= log.log_start_offset();
   return log.last_stable_offset() == log.log_end_offset() && !log.first_unstable_offset_ && !has_obsolete_segment &&
          !log.has_deleted_files() && !log.has_corruption() && !log.corruption().needs_repair() && !log.is_offline() &&
-         !log.health()->is_hung() && !log.is_truncation_unfinished_ && log.background_tasks_.running() == 0 &&
-         !log.mutex_.is_locked() && !log.flush_mutex_.is_locked();
+         !log.health()->is_hung() && log.pending_truncation_ == Log::TruncationStep::none &&
+         log.background_tasks_.running() == 0 && !log.mutex_.is_locked() && !log.flush_mutex_.is_locked();
 }
 
 task<log_result<LogSummary>> LogSleep::summarize(Log& log, Offset cleaner_offset) {

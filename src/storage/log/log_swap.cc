@@ -66,7 +66,7 @@ task<log_result<bool>> LogSwap::replace_segments(Log& log, SegmentPtr cleaned, s
     co_return fail(log.handle_error(std::move(finished.error())));
   }
   const Log::CheckedLockGuard lock(log, co_await log.mutex_.lock());
-  const bool is_unchanged = !log.is_closed_ && !log.is_truncation_unfinished_ &&
+  const bool is_unchanged = !log.is_closed_ && log.pending_truncation_ == Log::TruncationStep::none &&
                             std::ranges::all_of(replaced, [&log](const SegmentPtr& segment) {
                               return contains_segment(log.state_.segments, segment) && segment.get() != &log.active();
                             });

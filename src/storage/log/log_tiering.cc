@@ -124,7 +124,8 @@ task<log_result<>> LogTiering::start_after(Log& log, const Log::LockGuard& lock,
   MOLDAU_CO_CHECK(co_await log.truncate_fully(lock, prefix.log_start));
   LeaderEpochs epochs = epochs_below(prefix.epochs, prefix.end);
   (void)epochs.truncate_from_start(prefix.log_start);
-  log.is_truncation_unfinished_ = true;  // after a failure, the next append discards the files too
+  // After a failure, the next append discards the files too.
+  log.pending_truncation_ = Log::TruncationStep::producer_state;
   log.state_.epochs_changed = true;
   MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(
       log.files(), fmt::format("{}/{}", log.directory(), leader_epoch_file), encode_leader_epochs(epochs)));

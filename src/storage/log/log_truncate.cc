@@ -40,8 +40,9 @@ task<log_result<>> Log::sync_active_segment(const LockGuard&) {
 }
 
 task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
-  if (is_truncation_unfinished_) MOLDAU_CO_CHECK(co_await finish_truncation(lock));
+  if (pending_truncation_ == TruncationStep::producer_state) MOLDAU_CO_CHECK(co_await finish_truncation(lock));
   if (offset >= log_end_.offset) {
+    if (pending_truncation_ != TruncationStep::none) MOLDAU_CO_CHECK(co_await finish_truncation(lock));
     if (state_.epochs.truncate_from_end(log_end_.offset)) state_.epochs_changed = true;
     MOLDAU_CO_CHECK(co_await state_.write_epochs(lock));
     co_return false;
@@ -67,10 +68,9 @@ task<log_result<bool>> Log::truncate_to(const LockGuard& lock, Offset offset) {
     log_info("{}: truncation removed {} segments and {} bytes", directory(), removed.size(), truncated_bytes);
     co_return co_await active().read_next_offset();
   };
-  is_truncation_unfinished_ = true;
-  auto next_offset = co_await truncate_files();
-  is_truncation_unfinished_ = next_offset.has_value();  // after a failure, the whole truncation must be repeated
-  MOLDAU_CO_TRY(Offset records_end, std::move(next_offset));
+  pending_truncation_ = TruncationStep::files;  // after a failure, the whole truncation must be repeated
+  MOLDAU_CO_TRY(Offset records_end, co_await truncate_files());
+  pending_truncation_ = TruncationStep::producer_state;
   // The last remaining batch may be corrupt, in which case the end offset in its header cannot be trusted.
   const bool is_suspect = records_end > offset || active().integrity().corrupt_range_at(offset - 1) != nullptr;
   if (is_suspect) records_end = offset;
@@ -94,7 +94,7 @@ void Log::rewind_offsets(Offset end, Offset records_end) {
 }
 
 // Truncates the leader epochs and producer state to the log end offset. If this fails for lack of disk space or file
-// descriptors, the next append or truncation retries.
+// descriptors, the next append, truncation or read_committed read retries.
 task<log_result<>> Log::finish_truncation(const LockGuard& lock) {
   if (state_.epochs.truncate_from_end(log_end_.offset)) state_.epochs_changed = true;
   MOLDAU_CO_CHECK(co_await state_.write_epochs(lock));
@@ -108,7 +108,7 @@ task<log_result<>> Log::finish_truncation(const LockGuard& lock) {
   if (persist_end_offset_) co_await state_.record_end_offset(lock, active().layout().end_offset);
   // Make the snapshot deletions durable. A stale snapshot would look valid once the log reaches its offset again.
   MOLDAU_CO_CHECK(co_await sync_directory());
-  is_truncation_unfinished_ = false;
+  pending_truncation_ = TruncationStep::none;
   ++truncation_count_;  // invalidates operations that saw the old last stable offset
   // Replayed transactions whose markers are already replicated must not hold back the last stable offset.
   state_.producers.on_high_watermark_updated(high_watermark_.offset);
@@ -191,7 +191,7 @@ task<log_result<>> Log::truncate_fully(const LockGuard& lock, Offset offset) {
   MOLDAU_CO_CHECK(co_await sync_directory());
   MOLDAU_CO_CHECK(co_await state_.producers.truncate_fully_and_start_at(lock, offset));
   update_first_unstable_offset();
-  is_truncation_unfinished_ = false;
+  pending_truncation_ = TruncationStep::none;
   state_.epochs.clear();
   state_.epochs_changed = true;
   co_return co_await state_.write_epochs(lock);
