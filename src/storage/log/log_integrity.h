@@ -21,6 +21,9 @@ class LogIntegrity {
   static runtime::task<log_result<>> truncate_corruption(Log& log, LeaderEpoch leader_epoch);
   // The ranges [first, second) without a segment's batches, from where the log needs truncation.
   static runtime::task<log_result<std::vector<std::pair<Offset, Offset>>>> find_suspected_gaps(Log& log);
+  // Call after a repair. A transaction in an old producer snapshot stays open while its segment is corrupt, although
+  // compaction may have removed its records and its marker.
+  static runtime::task<log_result<>> close_compacted_transactions(Log& log);
   // Call if the leader has no records in those ranges either. Has no effect if corruption has been found since.
   static runtime::task<> dismiss_suspicion(Log& log);
   // Records that a power loss may have taken records that the log knows nothing of.

@@ -6,6 +6,7 @@
 #include "storage/compaction/cleanable_log.h"
 #include "storage/log/log_for_test.h"
 #include "storage/log/log_integrity.h"
+#include "storage/log/log_repair.h"
 
 namespace moldau::storage::test {
 namespace {
@@ -212,6 +213,44 @@ TEST(LogProducers, transaction_with_compacted_marker_does_not_block_last_stable_
   std::erase_if(world.environment.disk.files, [](const auto& file) { return file.first.ends_with("4.snapshot"); });
   crash_and_reopen(world, false, Offset(2), Offset(2));
   EXPECT_EQ(world.log->last_stable_offset(), Offset(5)) << "a completed transaction blocks the last stable offset";
+}
+
+// While the segment is corrupt, nobody can tell whether it still has the transaction's batch.
+TEST(LogProducers, repair_ends_a_transaction_whose_marker_was_compacted) {
+  LogWorld world;
+  world.config.is_compacted = true;
+  world.config.delete_retention_ms = 0;
+  world.producers.producer_id_expiration_ms = 1;  // the cleaner keeps an active producer's last marker
+  world.open();
+  protocol::BatchBuilder survivor({});
+  survivor.append(time_ms, as_bytes("another key"), as_bytes("value"));
+  ASSERT_TRUE(append(world, survivor.finish()));
+  ASSERT_TRUE(append(world, test_producer_batch(2, 0, true)));
+  ASSERT_TRUE(now(world.log->roll()));  // writes a snapshot
+  end_transaction(world, false, 2);
+  ASSERT_TRUE(append(world, batch_of(1)));
+  ASSERT_TRUE(now(world.log->roll()));
+  world.log->update_high_watermark(Offset(5));
+  world.config.segment_bytes = 1;  // so that the cleaner merges no segments
+  world.log->update_config(world.config);
+  for (int round = 0; round < 3; ++round) {
+    world.environment.clock_ms += 1000;
+    world.log->expire_producers();
+    ASSERT_TRUE(now(clean_log(*world.log, {.first_dirty_offset = Offset(0), .first_uncleanable_offset = Offset(5)},
+                              CleaningOptions{})));
+  }
+  ReplicaRecords intact{.end = Offset(5)};
+  for (const int64_t base : {0, 3})
+    append_bytes(intact.batches, world.environment.disk.bytes_of(file_path("/data/t-0", Offset(base), FileKind::log)));
+  world.crash();
+  std::erase_if(world.environment.disk.files, [](const auto& file) { return file.first.ends_with("5.snapshot"); });
+  world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log)).back() ^= std::byte{1};
+  crash_and_reopen(world, false, Offset(5), Offset(0));
+  ASSERT_EQ(world.log->last_stable_offset(), Offset(1));
+  ASSERT_TRUE(now(LogIntegrity::verify_segment(*world.log, world.log->segments_between(Offset(0), Offset(1))[0], {})));
+  const auto read = [&intact](Offset) { return runtime::ready(log_result<ReplicaRecords>(intact)); };
+  ASSERT_TRUE(now(repair_log(*world.log, {.read = read, .should_stop = {}, .on_repaired = {}})));
+  EXPECT_EQ(world.log->last_stable_offset(), Offset(5));
 }
 
 // The log is reopened, so it does not remember that the abort marker is uncommitted.

@@ -259,7 +259,18 @@ class LogRepairer {
 
 task<log_result<>> repair_log(Log& log, const RepairOptions& options) {
   LogRepairer repair(log, options);
-  co_return co_await repair.run();
+  MOLDAU_CO_CHECK(co_await repair.run());
+  co_return co_await LogIntegrity::close_compacted_transactions(log);
+}
+
+task<log_result<>> LogIntegrity::close_compacted_transactions(Log& log) {
+  const Log::CheckedLockGuard lock(log, co_await log.mutex_.lock());
+  if (log.is_closed_ || log.pending_truncation_ != Log::TruncationStep::none) co_return log_result<>{};
+  auto closed = co_await log.state_.producers.close_compacted_transactions(lock);
+  log.update_first_unstable_offset();
+  if (log.observer_) log.observer_();
+  if (!closed) co_return fail(log.handle_error(std::move(closed.error())));
+  co_return log_result<>{};
 }
 
 }  // namespace moldau::storage

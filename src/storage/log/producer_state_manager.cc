@@ -238,6 +238,18 @@ task<log_result<>> ProducerStateManager::close_transaction_if_compacted(Producer
   co_return log_result<>{};
 }
 
+task<log_result<>> ProducerStateManager::close_compacted_transactions(const LockGuard&) {
+  std::vector<std::pair<ProducerId, ProducerEntry>> open;
+  for (const auto& [id, entry] : producers())
+    if (entry.transaction_first_offset != no_offset && floor_segment(segments_, entry.last_data_offset()) != nullptr)
+      open.emplace_back(id, entry);
+  for (auto& [id, entry] : open) {
+    MOLDAU_CO_CHECK(co_await close_transaction_if_compacted(entry));
+    if (entry.transaction_first_offset == no_offset) load(id, entry);
+  }
+  co_return log_result<>{};
+}
+
 namespace {
 
 // Estimates when records were appended, for producer expiration. Snapshots and batches store only record timestamps,

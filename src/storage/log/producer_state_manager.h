@@ -76,6 +76,8 @@ class ProducerStateManager : public ProducerState {
   // --- log events ---
   // The log start offset has advanced to `offset`.
   void advance_log_start(const LockGuard& lock, Offset offset);
+  // Corrupt records were replaced. Closes the transactions that the corruption kept open, see load_snapshot().
+  runtime::task<log_result<>> close_compacted_transactions(const LockGuard& lock);
   // The log was truncated fully and restarts at `offset`. Drops all producers and snapshots.
   runtime::task<log_result<>> truncate_fully_and_start_at(const LockGuard& lock, Offset offset);
   // Copies the state from another log that has the same records up to `end`, and snapshots it.

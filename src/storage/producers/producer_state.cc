@@ -162,6 +162,7 @@ void ProducerState::clear(Offset offset) {
 }
 
 void ProducerState::load(ProducerId id, const ProducerEntry& entry) {
+  if (const ProducerEntry* previous = find(id)) ongoing_.erase(previous->transaction_first_offset);
   put(id, entry);
   if (entry.transaction_first_offset != no_offset) ongoing_[entry.transaction_first_offset] = {id};
 }
