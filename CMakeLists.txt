@@ -7,7 +7,8 @@ endif()
 set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, RelWithDebInfo or Debug")
 set(CMAKE_CXX_FLAGS_RELEASE -O2 CACHE STRING "Compiler flags of the Release build type")
 
-project(moldau VERSION 0.2.0 LANGUAGES CXX)
+project(moldau LANGUAGES CXX)
+set(MOLDAU_VERSION 1.0.0-rc.1)  # after a change, run tools/version --write
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(platform)

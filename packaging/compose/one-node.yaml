@@ -3,7 +3,7 @@
 # The console is at http://localhost:9644.
 services:
   moldau:
-    image: moldau:0.2.0
+    image: moldau:1.0.0-rc.1
     restart: unless-stopped
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:9644:9644"]
     environment:

@@ -2,7 +2,7 @@
 # Clients connect to localhost:9092, 9192 or 9292 from this machine, and to moldau-1:19092, moldau-2:19092 or
 # moldau-3:19092 from other services. The console is at http://localhost:9644.
 x-node: &node
-  image: moldau:0.2.0
+  image: moldau:1.0.0-rc.1
   restart: unless-stopped
 
 x-settings: &settings

@@ -144,7 +144,7 @@ def test_examples_in_the_manual(render):
     ("tls: {secretName: a, subject: 'CN=moldau, O=Example'}", "RFC2253"),
     ("tls: {secretName: a, subject: /CN=moldau}", "RFC2253"),
     ("tls: {secretName: a, subject: CN=a}\nproperties: {authorizer.class.name: a, super.users: 'User:CN=alice'}", "deny the nodes"),
-    ("image: {repository: 'registry.example.com:5000/moldau:0.2.0'}", "move that to image.tag"),
+    ("image: {repository: 'registry.example.com:5000/moldau:1.2.3'}", "move that to image.tag"),
     ("scaling: {throttle: 50Mi}", "50MiB"),
     (LOGIN + "external: {enabled: true, type: NodePort, nodePort: 32765}", "at most 32764"),
 ], ids=lambda text: re.sub(r"\W+", "-", text)[-24:].strip("-"))

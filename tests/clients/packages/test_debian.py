@@ -37,6 +37,10 @@ def test_content(world):
     check(len(commands) > 10 and expected_files <= files, f"not in the package: {expected_files - files}")
     equal(run("dpkg-deb", "--info", package, "conffiles").split(), [f"/{CONFIGURATION}"], "conffiles")
     check("libc6" in run("dpkg-deb", "--field", package, "Depends"), "it does not depend on the C library")
+    version = run(moldau_binary(), "--version").split()[1]
+    release, _, candidate = version.partition("-")
+    run("dpkg", "--compare-versions", run("dpkg-deb", "--field", package, "Version").strip(), "lt" if candidate else "eq", release)
+    check(package.name.startswith(f"moldau_{version}_"), package.name)
 
 
 @pytest.mark.qualify("compressing the program takes up to a minute")

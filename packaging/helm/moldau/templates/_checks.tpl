@@ -8,7 +8,7 @@
   {{- fail (printf "nodes=%v would leave out voters of the metadata quorum: keep at least %v nodes, or, for a new cluster, lower controllers" .nodes .controllers) }}
 {{- end }}
 {{- if regexMatch `@|:[^/]*$` .image.repository }}
-  {{- fail "image.repository must not include a tag or digest: move that to image.tag, such as 0.2.0 or 0.2.0@sha256:..." }}
+  {{- fail "image.repository must not include a tag or digest: move that to image.tag, such as 1.2.3 or 1.2.3@sha256:..." }}
 {{- end }}
 {{- if and .login.secretName (not .tls.secretName) }}
   {{- fail "login.secretName requires tls.secretName: passwords must not be sent in plain text" }}
