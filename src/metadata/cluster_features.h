@@ -12,6 +12,10 @@
 
 namespace moldau::metadata {
 
+// Later releases write a new format of Moldau's own only once this feature is raised (docs/stability.md). This release
+// has only level 0, which no metadata log records, so it neither lists the feature nor finalizes it.
+inline constexpr std::string_view moldau_version_feature = "moldau.version";
+
 // Returns null if the broker can join. Otherwise returns a message with the unsupported features and, where possible,
 // the command to downgrade them. `finalized` holds the cluster's levels, including kraft.version; `bootstrap_server` is
 // the HOST:PORT of one of its brokers.

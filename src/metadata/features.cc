@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 
+#include "metadata/cluster_features.h"
+
 namespace moldau::metadata {
 
 namespace {
@@ -85,6 +87,8 @@ std::optional<std::string> unsupported_features(const FeatureLevels& finalized) 
     }
   }
   if (reasons.empty()) return std::nullopt;
+  if (finalized.contains(moldau_version_feature))
+    return reasons + ". A newer release of Moldau has raised it, and it cannot be lowered. Use the newer release";
   return reasons +
          ". Use a newer Moldau. If the directory is not in use yet, reformat it for an older release (kafka-storage "
          "format --release-version 4.4). Otherwise, try to downgrade the feature with the Kafka version that wrote the "

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "metadata/cluster_features.h"
 #include "metadata/image_changes.h"
+#include "protocol/record_frame.h"
 #include "quorum/raft/format.h"
 #include "quorum/raft/quorum.h"
 #include "quorum/snapshots.h"
@@ -17,6 +19,30 @@ using Status = result<void, std::string>;
 static std::unique_ptr<controller::Controller> make_controller(
     const std::optional<controller::ControllerOptions>& options, const metadata::MetadataImagePtr& initial_image) {
   return options ? std::make_unique<controller::Controller>(*options, initial_image) : nullptr;
+}
+
+// Decodes only the FeatureLevelRecords. Invalid records are reported when they are replayed.
+static void apply_feature_levels(const raft::MetadataBatch& batch, metadata::FeatureLevels& levels) {
+  for (const Bytes& value : batch.data) {
+    protocol::Reader reader(value);
+    const auto frame = protocol::read_metadata_frame(reader);
+    if (!frame || frame->type != protocol::FeatureLevelRecord::record_type) continue;
+    const auto record = metadata::decode_record(value);
+    if (!record) continue;
+    const auto& feature = std::get<protocol::FeatureLevelRecord>(record->message);
+    if (feature.feature_level == 0)
+      levels.erase(feature.name);
+    else
+      levels.insert_or_assign(feature.name, feature.feature_level);
+  }
+}
+
+// A controller could become the leader, so it must know every level. A broker goes on fetching, because it can wait
+// for the downgrade of one of Kafka's features (server/startup/registration.h).
+static Status check_features(const metadata::FeatureLevels& levels, bool is_controller) {
+  if (!is_controller && !levels.contains(metadata::moldau_version_feature)) return {};
+  if (auto unsupported = metadata::unsupported_features(levels)) return fail(std::move(*unsupported));
+  return {};
 }
 
 MetadataState::MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOptions options, raft::LogHistory history,
@@ -52,6 +78,10 @@ task<load_result<std::unique_ptr<MetadataState>>> MetadataState::open(MetadataSt
   MOLDAU_CO_CHECK(co_await opened->log_->replay(opened->history_.end(), [&opened](const raft::MetadataBatch& batch) {
     return opened->add_recovered_batch(batch);
   }));
+  metadata::FeatureLevels levels = opened->image_->features;
+  for (const PendingBatch& pending : opened->pending_) apply_feature_levels(pending.batch, levels);
+  if (Status known = check_features(levels, opened->controller_ != nullptr); !known)
+    co_return fail(LoadFailure(std::move(known.error()), false));
   MOLDAU_CO_CHECK(co_await opened->check_against_seal(was_log_replaced));
   co_return opened;
 }
@@ -172,6 +202,10 @@ task<result<void, AppendFailure>> MetadataState::append(ByteView batches, Leader
     co_return fail(
         AppendFailure{.message = "the leader's records are corrupt: " + parsed.error(), .is_retriable = true});
   MOLDAU_CO_CHECK(validate_offsets_and_epochs(parsed->batches, epoch));
+  metadata::FeatureLevels levels;
+  for (const raft::MetadataBatch& batch : parsed->batches) apply_feature_levels(batch, levels);
+  if (const Status known = check_features(levels, controller_ != nullptr); !known)
+    co_return fail(AppendFailure{known.error()});
   const ByteView complete_batches = batches.first(parsed->valid_bytes);
   if (const auto appended = flush ? co_await log_->append(complete_batches, epoch)
                                   : co_await log_->append_without_flush(complete_batches, epoch);
@@ -298,6 +332,7 @@ task<Status> MetadataState::load_snapshot(LoadedSnapshot loaded, Bytes bytes) {
   const raft::SnapshotId id = loaded.id;
   MOLDAU_CO_TRY(raft::LogHistory history, raft::LogHistory::open(options_.snapshots, &*loaded.snapshot, id));
   MOLDAU_CO_TRY(metadata::MetadataImagePtr image, image_of_snapshot(loaded));
+  MOLDAU_CO_CHECK(check_features(image->features, controller_ != nullptr));
   if (seal_file_ && id.end_offset < history_.end()) seal_file_->record_truncation(id.end_offset);
   MOLDAU_CO_CHECK(co_await log_->write_snapshot(id, std::move(bytes)));
   MOLDAU_CO_CHECK(co_await log_->truncate_to_snapshot(id));

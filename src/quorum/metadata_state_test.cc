@@ -180,6 +180,81 @@ task<void> fetch_from_leader_elect(runtime::Environment& environment, bool& done
   done = true;
 }
 
+// A broker may wait for the downgrade of one of Kafka's features (server/startup/registration.h).
+struct UnknownFeature {
+  bool is_controller;
+  const char* name;
+  bool is_refused;
+
+  [[nodiscard]] MetadataStateOptions options(runtime::Environment& environment) const {
+    MetadataStateOptions made = make_options(environment);
+    if (!is_controller) made.controller.reset();
+    return made;
+  }
+  [[nodiscard]] std::vector<Bytes> records(int16_t level = 9) const {
+    return {metadata::encode_record({protocol::FeatureLevelRecord{.name = name, .feature_level = level}, 0})};
+  }
+  [[nodiscard]] Bytes batch(Offset offset, int16_t level = 9) const {
+    return raft::write_data_batch(offset, LeaderEpoch(3), 0, records(level));
+  }
+  [[nodiscard]] Bytes snapshot(raft::SnapshotId id) const {
+    raft::Snapshot contents;
+    contents.records = records();
+    return raft::write_snapshot(contents, id, 0);
+  }
+  void expect_verdict(const auto& outcome) const {
+    EXPECT_EQ(!outcome, is_refused) << name << " " << is_controller;
+    if (!outcome) EXPECT_TRUE(outcome.error().message.contains(name)) << outcome.error().message;
+  }
+};
+constexpr UnknownFeature unknown_features[] = {{true, "moldau.version", true},
+                                               {false, "moldau.version", true},
+                                               {true, "share.version", true},
+                                               {false, "share.version", false}};
+
+task<void> fetch_unknown_features(runtime::Environment& environment, bool& done) {
+  for (const UnknownFeature& feature : unknown_features) {
+    co_await write_three_batches(environment);
+    const auto state = (co_await MetadataState::open(feature.options(environment))).value();
+    EXPECT_TRUE(co_await state->open_for_writing());
+    const auto appended = co_await state->append(feature.batch(Offset(3)), LeaderEpoch(4), true);
+    const raft::SnapshotId id{Offset(10), LeaderEpoch(4)};
+    const auto installed = co_await state->install_snapshot(id, feature.snapshot(id), LeaderEpoch(4));
+    for (const auto& outcome : {appended, installed}) {
+      feature.expect_verdict(outcome);
+      EXPECT_TRUE(outcome || !outcome.error().is_retriable);
+    }
+    EXPECT_EQ(state->log().end(), Offset(feature.is_refused ? 3 : 10));
+    co_await state->stop();
+    EXPECT_TRUE(co_await runtime::remove_tree(environment.files(), "/data"));
+  }
+  done = true;
+}
+
+task<void> open_with_unknown_features(runtime::Environment& environment, bool& done) {
+  const auto add_to_log = [&](Bytes batch) {
+    return change_file(environment, first_metadata_segment,
+                       [batch](Bytes& bytes) { bytes.insert(bytes.end(), batch.begin(), batch.end()); });
+  };
+  for (const UnknownFeature& feature : unknown_features) {
+    co_await write_three_batches(environment);
+    co_await add_to_log(feature.batch(Offset(3)));
+    const auto from_log = co_await MetadataState::open(feature.options(environment));
+    co_await add_to_log(feature.batch(Offset(4), 0));
+    EXPECT_TRUE(co_await MetadataState::open(feature.options(environment))) << "only the last level counts";
+    const raft::SnapshotId id{Offset(5), LeaderEpoch(3)};
+    EXPECT_TRUE(co_await runtime::write_file_atomically(
+        environment.files(), "/data/__cluster_metadata-0/" + raft::snapshot_file_name(id), feature.snapshot(id)));
+    const auto from_snapshot = co_await MetadataState::open(feature.options(environment));
+    for (const auto* opened : {&from_log, &from_snapshot}) {
+      feature.expect_verdict(*opened);
+      EXPECT_TRUE(*opened || !opened->error().is_corruption);
+    }
+    EXPECT_TRUE(co_await runtime::remove_tree(environment.files(), "/data"));
+  }
+  done = true;
+}
+
 void run(task<void> (*scenario)(runtime::Environment&, bool&)) {
   runtime::simulated::World world(1);
   bool done = false;
@@ -194,6 +269,8 @@ TEST(MetadataState, detects_loss_of_whole_batch) { run(lose_a_whole_batch); }
 TEST(MetadataState, detects_corrupt_batch_epoch) { run(corrupt_batch_epoch); }
 TEST(MetadataState, a_lack_of_descriptors_is_not_corruption) { run(run_out_of_descriptors); }
 TEST(MetadataState, a_newer_record_is_not_corruption) { run(read_newer_snapshot); }
+TEST(MetadataState, unknown_feature_level_is_not_fetched) { run(fetch_unknown_features); }
+TEST(MetadataState, unknown_feature_level_stops_the_start) { run(open_with_unknown_features); }
 TEST(MetadataState, recovers_vote_missing_from_quorum_state) { run(roll_back_quorum_state); }
 TEST(MetadataState, rejects_truncation_of_committed_records_and_survives_corrupt_leader) { run(follow_corrupt_leader); }
 

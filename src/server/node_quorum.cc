@@ -323,9 +323,9 @@ task<Status> NodeQuorum::open_controller(const std::string& cluster_id) {
     // With a sole voter, the whole local log is committed.
     MOLDAU_CO_CHECK(state_->commit(state_->history().end()));
     MOLDAU_CO_CHECK(check_sole_voter_log());
-    const metadata::FeatureLevels& log_features = state_->image()->features;
-    const metadata::FeatureLevels finalized = log_features.empty() ? metadata::finalized_by(bootstrap) : log_features;
-    if (const auto unsupported = metadata::unsupported_features(finalized)) co_return fail(*unsupported);
+    // MetadataState has checked the levels in the log.
+    const auto unsupported = metadata::unsupported_features(metadata::finalized_by(bootstrap));
+    if (unsupported && state_->image()->features.empty()) co_return fail(*unsupported);
   }
   controller_ = std::make_unique<quorum::ActiveController>(
       *state_, *quorum_, controller_options(environment_, config_, cluster_id), std::move(bootstrap), environment_);
