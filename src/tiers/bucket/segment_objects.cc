@@ -40,6 +40,13 @@ storage::Error corrupt_object_error(const ObjectStore& store, std::string_view k
                       reason)};
 }
 
+storage::Error newer_object_error(const ObjectStore& store, std::string_view key) {
+  return {protocol::ErrorCode::kafka_storage_error,
+          fmt::format("the object {} in {} was written by a newer release, in a format that this release cannot read. "
+                      "Use the newer release",
+                      key, store.location())};
+}
+
 task<store_result<>> put_segment(ObjectStore& store, const RemoteSegment& segment,
                                  const storage::SegmentUpload& upload) {
   EncodedIndexes encoded = encode_indexes(segment, upload.indexes, upload.is_dense);
@@ -56,13 +63,17 @@ task<store_result<>> remove_segment(ObjectStore& store, const RemoteSegment& seg
 }
 
 task<log_result<Manifest>> get_manifest(ObjectStore& store, std::string key) {
-  const auto decode = [key](ByteView json) -> result<Manifest, std::string> {
-    MOLDAU_TRY(Manifest manifest, decode_manifest(json));
-    if (object_key(manifest.segment, ObjectKind::manifest) != key)
+  bool is_too_new = false;
+  const auto decode = [&](ByteView json) -> result<Manifest, std::string> {
+    auto manifest = decode_manifest(json);
+    is_too_new = !manifest && is_manifest_too_new(json);
+    if (manifest && object_key(manifest->segment, ObjectKind::manifest) != key)
       return fail(std::string("it describes another segment"));
     return manifest;
   };
-  return get_decoded<Manifest>(store, key, max_manifest_bytes, decode);
+  log_result<Manifest> manifest = co_await get_decoded<Manifest>(store, key, max_manifest_bytes, decode);
+  if (is_too_new) co_return fail(newer_object_error(store, key));
+  co_return manifest;
 }
 
 static task<log_result<Bytes>> read_block(runtime::Environment& environment, ObjectStore& store,

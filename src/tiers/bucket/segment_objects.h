@@ -29,6 +29,8 @@ template <class T>
 // CORRUPT_MESSAGE, with a message that names the object.
 [[nodiscard]] storage::Error corrupt_object_error(const objects::ObjectStore& store, std::string_view key,
                                                   std::string_view reason);
+// KAFKA_STORAGE_ERROR: the object is neither damaged nor lost, so nothing may replace or delete it.
+[[nodiscard]] storage::Error newer_object_error(const objects::ObjectStore& store, std::string_view key);
 
 // Repeats a download that seems damaged.
 template <class Download>

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "protocol/legacy_batch.h"
+#include "tiers/points/encoding.h"
 #include "tiers/points/metadata_snapshot.h"
 
 namespace moldau::tiers {
@@ -71,6 +72,7 @@ task<log_result<std::vector<PointName>>> list_points(ObjectStore& store) {
 task<log_result<Point>> get_point(ObjectStore& store, PointName name) {
   constexpr uint64_t max_point_bytes = 64 << 20;
   MOLDAU_CO_TRY(const Bytes object, co_await get_with_checksum(store, name.key(), {0, max_point_bytes}, name.crc32c));
+  if (is_object_too_new(object)) co_return fail(newer_object_error(store, name.key()));
   auto point = decode_point(name, object);
   if (!point) co_return fail(corrupt_object_error(store, name.key(), point.error()));
   co_return std::move(*point);
@@ -84,6 +86,9 @@ task<log_result<Table>> get_table(runtime::Environment& environment, ObjectStore
   };
   MOLDAU_CO_CHECK(
       co_await for_each_concurrently(objects.size(), [&](size_t i) { return download(store, point, i, objects[i]); }));
+  for (size_t i = 0; i < objects.size(); ++i)
+    if (is_object_too_new(objects[i]))
+      co_return fail(newer_object_error(store, object_key(point.name.history, point.tables[i].id)));
   log_result<Table> table;
   co_await environment.run_low_priority([&] {
     for (size_t i = 0; table && i < objects.size(); ++i)
@@ -103,8 +108,8 @@ task<log_result<LoadedPoint>> load_point(runtime::Environment& environment, Obje
 task<log_result<metadata::MetadataRecords>> get_metadata(ObjectStore& store, const Point& point) {
   MOLDAU_CO_TRY(const Bytes object, co_await get_object(store, point, point.metadata));
   auto records = decode_metadata_snapshot(object);
-  if (!records)
-    co_return fail(corrupt_object_error(store, object_key(point.name.history, point.metadata.id), records.error()));
+  // The checksum matches, and a newer metadata.version adds records without a new format of the object.
+  if (!records) co_return fail(newer_object_error(store, object_key(point.name.history, point.metadata.id)));
   co_return std::move(*records);
 }
 

@@ -203,6 +203,15 @@ result<Manifest, std::string> decode_manifest(ByteView text) {
   return manifest;
 }
 
+bool is_manifest_too_new(ByteView text) {
+  boost::system::error_code error;
+  json::value root = json::parse(as_text(text), error);
+  if (parse_number<int>(ManifestFields(root).text("/version")).value_or(0) <= 1) return false;
+  root.as_object()["version"] = "1";
+  const auto as_version_1 = decode_manifest(as_bytes(json::serialize(root)));
+  return !as_version_1 || !as_version_1->indexes_crc32c;
+}
+
 result<SegmentIndexFiles, std::string> decode_indexes(const Manifest& manifest, ByteView indexes) {
   if (indexes.size() != manifest.indexes_size_bytes())
     return fail(fmt::format("{} bytes instead of {}", indexes.size(), manifest.indexes_size_bytes()));

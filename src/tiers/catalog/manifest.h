@@ -39,6 +39,8 @@ struct EncodedIndexes {
 
 // Fails for a malformed manifest, and names the plugin's features that are not supported.
 [[nodiscard]] result<Manifest, std::string> decode_manifest(ByteView json);
+// Whether the manifest has a higher version. Our checksum omits that field, so if it matches, the version is damaged.
+[[nodiscard]] bool is_manifest_too_new(ByteView json);
 // Fails if `indexes` does not have the size and checksum that the manifest states.
 [[nodiscard]] result<storage::SegmentIndexFiles, std::string> decode_indexes(const Manifest& manifest,
                                                                              ByteView indexes);

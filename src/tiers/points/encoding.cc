@@ -25,6 +25,8 @@ result<Bytes, std::string> unwrap_object(ByteView object) {
   return std::move(*contents);
 }
 
+bool is_object_too_new(ByteView object) { return !object.empty() && object.front() > backup_format_version; }
+
 int64_t read_bounded(protocol::Reader& reader, int64_t max) {
   const int64_t value = reader.varlong();
   if (value >= 0 && value <= max) return value;

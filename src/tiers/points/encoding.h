@@ -10,6 +10,8 @@ namespace moldau::tiers {
 
 [[nodiscard]] Bytes wrap_object(ByteView contents);
 [[nodiscard]] result<Bytes, std::string> unwrap_object(ByteView object);
+// Whether a newer release wrote an object whose checksum matches.
+[[nodiscard]] bool is_object_too_new(ByteView object);
 
 template <class Items, class WriteItem>
 void write_list(protocol::Writer& writer, const Items& items, WriteItem write_item) {
