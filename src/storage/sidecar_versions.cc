@@ -12,15 +12,19 @@ namespace moldau::storage {
 
 using runtime::task;
 
+Error newer_sidecar_error(std::string_view path) {
+  return {protocol::ErrorCode::kafka_storage_error,
+          fmt::format("{} was written by a newer release of Moldau, in a format that this release cannot read. Nothing "
+                      "was changed. Start this node with the newer release",
+                      path)};
+}
+
 static task<log_result<>> check_version(runtime::FileSystem& files, std::string path) {
   const auto file = co_await runtime::read_file(files, path);
   if (!file) co_return log_result<>{};
   const size_t prefix_bytes = path.ends_with(run_file) ? std::min(flush_line_bytes, file->size()) : 0;
   if (!is_sidecar_too_new(as_text(*file).substr(prefix_bytes))) co_return log_result<>{};
-  co_return fail(Error(protocol::ErrorCode::unsupported_version,
-                       fmt::format("{} was written by a newer release of Moldau, in a format that this release cannot "
-                                   "read. Nothing was changed. Start this node with the newer release",
-                                   path)));
+  co_return fail(newer_sidecar_error(path));
 }
 
 task<log_result<>> check_sidecar_versions(runtime::FileSystem& files, std::string log_dir,

@@ -11,6 +11,8 @@
 
 namespace moldau::storage {
 
+[[nodiscard]] Error newer_sidecar_error(std::string_view path);
+
 // Reads the sidecar files of a log directory and of its subdirectories, and writes nothing. Fails with advice for the
 // operator if one is too new. Ignores files that cannot be read, which their owners report.
 [[nodiscard]] runtime::task<log_result<>> check_sidecar_versions(

@@ -7,6 +7,7 @@
 #include "storage/checkpoints.h"
 #include "storage/file_names.h"
 #include "storage/producers/prepared_append.h"
+#include "storage/sidecar_versions.h"
 
 namespace moldau::storage {
 
@@ -61,6 +62,15 @@ task<std::map<Offset, SegmentSummary>> read_segment_summaries(runtime::FileSyste
   co_return summaries;
 }
 
+// The seal and the manifest of a newer release would count as missing, along with what they prove.
+task<log_result<>> check_partition_sidecars(runtime::FileSystem& files, std::string directory) {
+  const runtime::DirectoryEntry entries[] = {{.name = std::string(seal_file), .is_directory = false},
+                                             {.name = ".", .is_directory = true}};
+  const auto all = [](const runtime::DirectoryEntry&) { return true; };
+  MOLDAU_CO_CHECK(co_await check_sidecar_versions(files, directory + "/..", std::span(entries).first(1), all));
+  co_return co_await check_sidecar_versions(files, directory, std::span(entries).last(1), all);
+}
+
 // The segment and its transaction index may have grown since the summary was written.
 IndexTrust compare_with_summary(const Segment& segment, std::span<const AbortedTransaction> indexed,
                                 const SegmentSummary& summary) {
@@ -83,6 +93,7 @@ StoppedPartition::StoppedPartition(runtime::Environment& environment, std::strin
 task<log_result<>> StoppedPartition::open() {
   auto entries = co_await environment_.files().list(directory_);
   if (!entries) co_return fail(Error(entries.error()));
+  MOLDAU_CO_CHECK(co_await check_partition_sidecars(environment_.files(), directory_));
   std::vector<Offset> transaction_index_offsets;
   for (const runtime::DirectoryEntry& entry : *entries) {
     const auto name = parse_file_name(entry.name);

@@ -6,10 +6,12 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/sidecar.h"
 #include "runtime/file.h"
 #include "storage/batch_scanner.h"
 #include "storage/checkpoints.h"
 #include "storage/log/recovery/log_loader.h"
+#include "storage/sidecar_versions.h"
 
 namespace moldau::storage {
 
@@ -30,6 +32,8 @@ task<log_result<>> LogLoader::read_manifest() {
   const std::string name = path(manifest_file);
   MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), name));
   auto decoded = decode_manifest(as_text(text));
+  // At startup, only the files of logs that are awake were checked.
+  if (!decoded && is_sidecar_too_new(as_text(text))) co_return fail(newer_sidecar_error(name));
   if (decoded) manifest_ = std::move(*decoded);
   if (manifest_.empty())
     manifest_state_ = decoded ? Manifest::salvaged : Manifest::corrupt;
