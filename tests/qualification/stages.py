@@ -7,6 +7,9 @@ import collections
 Stage = collections.namedtuple("Stage", "summary commands limit_minutes", defaults=[40])
 
 EARLIER_COMMIT = "88a57f7c"  # the oldest that a cluster can be rolled back to; it writes the files of older builds
+OLDEST_COMMIT = "57de07b4"  # the oldest that docs/stability.md promises an upgrade from
+# What only that commit needs. Installing it would bring in Qt, and make every precompiled header stale.
+OLDEST_LIBRARIES = "libspdlog-dev libspdlog1.10 libcli11-dev libavro-dev libavro23 libjansson-dev libjansson4 libvalijson-dev"
 
 
 def build(kind, targets):
@@ -66,9 +69,13 @@ STAGES = {
     "packages": Stage("the packages in clean roots, containers and a virtual machine",
                       ["./dev package", "./dev install machine", *packaged("tests/clients/packages --ignore tests/clients/packages/kubernetes -n 2")]),
     "kubernetes": Stage("the Helm chart under a real control plane", ["./dev package", *packaged("tests/clients/packages/kubernetes -n 0")]),
-    "upgrade": Stage(f"an upgrade from {EARLIER_COMMIT} and a rollback, under load", [
+    "upgrade": Stage(f"an upgrade from {EARLIER_COMMIT} and a rollback, and a secured one from {OLDEST_COMMIT}, under load", [
         f"mkdir -p build/earlier && git archive {EARLIER_COMMIT} | tar -x -C build/earlier && build/earlier/dev build",
-        *packaged("tests/faults/cluster/test_fault_tolerance.py::test_upgrade --earlier=$PWD/build/earlier/build/dev/moldau")]),
+        f"mkdir -p build/earlier-{OLDEST_COMMIT}/libraries && git archive {OLDEST_COMMIT} | tar -x -C build/earlier-{OLDEST_COMMIT}",
+        f"./dev install build unit && cd build/earlier-{OLDEST_COMMIT}/libraries && apt-get -qq download {OLDEST_LIBRARIES} && "
+        "for each in *.deb; do dpkg -x $each .; done && CMAKE_PREFIX_PATH=$PWD/usr ../dev compile release moldau",
+        *packaged("tests/faults/cluster/test_fault_tolerance.py::test_upgrade --earlier=$PWD/build/earlier/build/dev/moldau",
+                  f"tests/faults/cluster/test_secured_upgrade.py --earlier=$PWD/build/earlier-{OLDEST_COMMIT}/build/release/moldau")]),
 
     "kafka": Stage("clusters and directories shared with Apache Kafka", packaged("kafka --ignore tests/kafka/upstream")),
     "kafka-reference": Stage("clusters with Kafka 4.3, and the interop tests against Kafka itself",
