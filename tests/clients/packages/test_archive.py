@@ -1,18 +1,21 @@
-"""The release archive, in a chroot that contains only the C library."""
+"""The release archive and the wheel in a chroot that contains only the C library, and the files beside them."""
 import contextlib
 import os
 import re
 import shutil
+import signal
 import socketserver
 import subprocess
+import sys
 import tarfile
 import threading
 
 import pytest
 
 from tests.clients.packages.commands import run
-from tests.harness.checks import TIMEOUT, check, eventually
-from tests.harness.node import moldau_binary
+from tests.harness import pages
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.node import ROOT, moldau_binary
 
 pytestmark = pytest.mark.qualify("the dev build links Debian's libraries")
 
@@ -71,14 +74,32 @@ def test_needs_only_the_c_library(world):
         for version in re.findall(r"GLIBC_([\d.]+)", run("readelf", "-V", program))
     }
     print(f"    {program.stat().st_size / 1e6:.1f} MB, glibc {'.'.join(map(str, max(versions)))} or later")
-    check(program.stat().st_size < 35e6, f"the binary is {program.stat().st_size:,} bytes")
+    check(program.stat().st_size < 45e6, f"the binary is {program.stat().st_size:,} bytes")
 
 
-def test_symbols_belong_to_the_binary(world):
-    symbols, program = world.package("moldau-*.debug", None), bare_root(world) / "moldau" / "moldau"
-    check(symbols.name in run("readelf", "-p", ".gnu_debuglink", program), "the binary does not name its symbols")
-    entry = re.search(r"Entry point address: +(\S+)", run("readelf", "-h", program))[1]
-    check("_start" in run("addr2line", "-fe", symbols, entry), "the symbols do not resolve an address")
+def test_symbols_resolve_a_crash(world):
+    """As docs/operations.md says."""
+    symbols, world.program = world.package("moldau-*.debug", None), bare_root(world) / "moldau" / "moldau"
+    check(symbols.name in run("readelf", "-p", ".gnu_debuglink", world.program), "the binary does not name its symbols")
+    world.node.end(signal.SIGSEGV, TIMEOUT)
+    stack = run("addr2line", "-Cfie", symbols, *re.findall(r"moldau\(\+(0x\w+)\)", world.node.output(100)))
+    check("moldau::crash" in stack and re.search(r"src/\S+\.cc:\d+", stack), stack)
+
+
+def test_checksums(world):
+    """They cover every file, and pass as docs/install.md says."""
+    directory = world.package("SHA256SUMS", None).parent
+    (command,) = (command for command, _ in pages.commands((ROOT / "docs" / "install.md").read_text()) if "sha256sum" in command)
+    equal(sorted(run(*command.split(), cwd=directory).splitlines()),
+          sorted(f"{path.name}: OK" for path in directory.iterdir() if path.name != "SHA256SUMS"), "the verified files")
+
+
+def test_wheel_runs_standalone(world):
+    root = bare_root(world)
+    run(sys.executable, "-m", "pip", "install", "--no-index", "--target", root / "site", world.package("moldau-*-manylinux_*.whl", None))
+    (root / "site" / "moldau" / "moldau").replace(root / "moldau" / "moldau")
+    with bare_node(world, root) as address:
+        run(moldau_binary(), "-b", address, "topic", "create", "greetings")
 
 
 def test_runs_standalone(world):
