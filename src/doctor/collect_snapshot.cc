@@ -51,7 +51,10 @@ task<client::client_result<ClusterSnapshot>> collect_snapshot(client::Cluster& c
   MOLDAU_CO_TRY(auto description, co_await client::describe_cluster(cluster));
   snapshot.brokers = std::move(description.brokers);
   MOLDAU_CO_CHECK(co_await collect_topics(context));
-  if (co_await client::may_hide_topics(cluster))
+  const auto may_hide_topics = co_await client::may_hide_topics(cluster);
+  if (!may_hide_topics)
+    context.record_skipped(may_hide_topics.error().message, "whether ACLs hide topics");
+  else if (*may_hide_topics)
     context.record_skipped("not authorized to describe all of them (DESCRIBE), so some may be hidden", "the topics");
   co_await collect_groups(context);
   co_await add_topics_of_groups(context);

@@ -145,3 +145,21 @@ def test_hidden_topics_are_not_called_healthy(world):
     eventually(lambda: "orders" not in moldau(world, "topic list").stdout, "the topic is hidden")
     for command in ("cluster status", "doctor"):
         check("may be hidden" in moldau(world, command, code=11).stdout, f"{command} says so")
+
+
+@pytest.mark.parametrize("acl", ["ANONYMOUS describe --deny --topic orders", "'*' all --deny --topic ord --prefix", "someone read --topic orders"])
+def test_one_hidden_topic_is_not_called_healthy(world, acl):
+    start(world, authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer", allow_everyone_if_no_acl_found="true")
+    world.create("orders")
+    moldau(world, "acl add ANONYMOUS all --topic orders-")
+    moldau(world, "cluster status")
+    moldau(world, f"acl add {acl}")
+    eventually(lambda: "orders" not in moldau(world, "topic list").stdout, "the topic is hidden")
+    check("may be hidden" in moldau(world, "cluster status", code=11).stdout, "cluster status says so")
+    if acl.startswith("ANONYMOUS"):  # it takes seconds, and asks in the same way
+        moldau(world, "produce open", "x\n")
+        moldau(world, "group seek billing --topic open --to-latest")
+        moldau(world, "acl add ANONYMOUS all --deny --group billing")
+        eventually(lambda: "billing" in moldau(world, "acl list").stdout, "the group is hidden")
+        report = moldau(world, "doctor", code=11).stdout
+        check("may be hidden" in report and "Not examined: group billing" in report, report)

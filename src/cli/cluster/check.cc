@@ -77,10 +77,11 @@ static task<ExitCode> check_durability(const Context& context, client::Cluster& 
         std::ranges::count(description->brokers, false, &client::BrokerDescription::is_fenced);
     show_deviations(deviations, topics->size(), static_cast<size_t>(running_broker_count));
   }
-  const bool may_hide_topics = co_await client::may_hide_topics(cluster);
-  if (may_hide_topics) fmt::print(context.is_json ? stderr : stdout, "{}", hidden_topics_note);
+  const auto may_hide_topics = co_await client::may_hide_topics(cluster);
+  if (!may_hide_topics) co_return fail_with(context, may_hide_topics.error());
+  if (*may_hide_topics) fmt::print(context.is_json ? stderr : stdout, "{}", hidden_topics_note);
   if (!deviations.empty()) co_return ExitCode::failed;
-  co_return may_hide_topics ? ExitCode::not_examined : ExitCode::ok;
+  co_return *may_hide_topics ? ExitCode::not_examined : ExitCode::ok;
 }
 
 void add_cluster_check(Command cluster, Context& context) {

@@ -11,7 +11,7 @@ static task<client::client_result<ClusterReport>> collect_cluster_report(client:
   ClusterReport report;
   MOLDAU_CO_TRY(report.cluster, co_await client::describe_cluster(cluster));
   MOLDAU_CO_TRY(report.topics, co_await cluster.all_topics());
-  report.may_hide_topics = co_await client::may_hide_topics(cluster);
+  MOLDAU_CO_TRY(report.may_hide_topics, co_await client::may_hide_topics(cluster));
   std::vector<std::string> names;
   for (const auto& topic : report.topics)
     if (std::ranges::any_of(topic.partitions,

@@ -3,13 +3,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
+#include "client/admin/acls.h"
 #include "protocol/messages/describe_cluster_request.h"
 #include "protocol/messages/describe_cluster_response.h"
 #include "protocol/messages/describe_quorum_request.h"
 #include "protocol/messages/describe_quorum_response.h"
 #include "protocol/messages/unregister_broker_request.h"
 #include "protocol/messages/unregister_broker_response.h"
+#include "protocol/topic_name.h"
 
 namespace moldau::client {
 
@@ -59,10 +62,32 @@ task<client_result<ClusterDescription>> describe_cluster(Cluster& cluster) {
   co_return description;
 }
 
-task<bool> may_hide_topics(Cluster& cluster) {
-  const auto response = co_await cluster.metadata(std::vector<std::string>(1, "__moldau_permission_check"));
-  co_return response && !response->topics.empty() &&
-      response->topics.front().error_code == ErrorCode::topic_authorization_failed;
+// The rights on a topic depend only on the ACLs that match its name. So one name for each pattern, and one that matches
+// none, show how the broker treats the caller for every topic, whatever principal it takes the caller for.
+task<client_result<bool>> may_hide_topics(Cluster& cluster) {
+  constexpr int8_t topic_type = 2;
+  constexpr int8_t prefixed_pattern = 4;
+  const std::string unused_name = "__moldau_permission_check";
+  AclFilter filter = any_acl_filter();
+  filter.resource_type_filter = topic_type;
+  const auto acls = co_await describe_acls(cluster, filter);
+  if (!acls && acls.error().code == ErrorCode::cluster_authorization_failed) co_return true;
+  if (!acls && acls.error().code != ErrorCode::security_disabled && acls.error().kind != Error::Kind::unsupported)
+    co_return fail(Error(acls.error()));
+  std::set<std::string> names{unused_name};
+  for (const Acl& acl : acls.value_or(std::vector<Acl>())) {
+    const bool is_prefix = acl.resource_pattern_type == prefixed_pattern;
+    if (acl.resource_name.size() <= protocol::topic_name_max_length)
+      names.insert(acl.resource_name + (is_prefix ? unused_name : ""));
+  }
+  for (auto next = names.begin(); next != names.end();) {
+    std::vector<std::string> batch;
+    while (next != names.end() && batch.size() < topics_per_request) batch.push_back(*next++);
+    MOLDAU_CO_TRY(const auto response, co_await cluster.metadata(std::move(batch)));
+    for (const auto& topic : response.topics)
+      if (topic.error_code == ErrorCode::topic_authorization_failed) co_return true;
+  }
+  co_return false;
 }
 
 static std::vector<QuorumReplica> quorum_replicas(const std::vector<DescribeQuorumResponse::ReplicaState>& states) {

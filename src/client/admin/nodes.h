@@ -49,8 +49,9 @@ struct QuorumDescription {
 
 // Returns the cluster id and all registered brokers. Apache Kafka before 4.0 omits fenced brokers.
 task<client_result<ClusterDescription>> describe_cluster(Cluster& cluster);
-// Whether the caller lacks the permission to describe every topic. Brokers leave such topics out without a trace.
-task<bool> may_hide_topics(Cluster& cluster);
+// Whether the caller lacks the permission to describe every topic, or cannot read the ACLs to find out. Brokers leave
+// such topics out without a trace.
+task<client_result<bool>> may_hide_topics(Cluster& cluster);
 task<client_result<QuorumDescription>> describe_quorum(Cluster& cluster);
 // Removes a permanently stopped broker from the metadata.
 task<client_result<>> unregister_broker(Cluster& cluster, int32_t broker_id);
