@@ -139,6 +139,13 @@ bool RecordFormat::prints(char code) const {
   return is_json_ || std::ranges::any_of(parts_, [code](const auto& part) { return part.second == code; });
 }
 
+bool RecordFormat::is_split(std::string_view formatted) const {
+  if (is_json_ || !parts_.back().first.ends_with('\n')) return false;
+  std::ptrdiff_t own_newlines = 0;
+  for (const auto& [literal, field] : parts_) own_newlines += std::ranges::count(literal, '\n');
+  return std::ranges::count(formatted, '\n') > own_newlines;
+}
+
 std::string RecordFormat::operator()(const client::TopicPartition& partition, const client::FetchedRecord& record,
                                      const DecodedRecord& decoded, bool is_for_terminal) const {
   if (is_json_) return json_text(partition, record, decoded);

@@ -31,6 +31,8 @@ class RecordFormat {
   [[nodiscard]] bool is_json() const { return is_json_; }
   // Whether the output includes the field of this placeholder, such as 'k'.
   [[nodiscard]] bool prints(char code) const;
+  // Whether records end with a newline, and `formatted` has one that came from the record itself.
+  [[nodiscard]] bool is_split(std::string_view formatted) const;
 
  private:
   bool is_json_ = false;

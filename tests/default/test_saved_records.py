@@ -47,6 +47,19 @@ def test_file_as_a_record(world):
     check("cannot read it" in moldau(world, f"produce files --file {world.directory}", code=1).stderr, "a directory is an error")
 
 
+def test_newline_in_a_piped_record(world):
+    world.create("notes")
+    send(world, "notes", "one line")
+    equal(moldau(world, "consume notes -e -f '%o\\n%v\\n'").stderr, "", "the warning for the newlines of a template")
+    for value in ("two\nlines", b"\n\x03fig"):
+        send(world, "notes", value, key="k")
+    piped = moldau(world, "consume notes -e")
+    equal(piped.stdout, "one line\ntwo\nlines\n\n\x03fig\n", "the output")
+    check(piped.stderr.count("\n") == 1 and "notes-0@1" in piped.stderr and "--raw -f json" in piped.stderr, piped.stderr)
+    for options in ("-f json", "-D ''", "-f '%v\\0'", "-f %k"):
+        equal(moldau(world, f"consume notes -e {options}").stderr, "", f"the warning with {options}")
+
+
 def test_bad_replay(world):
     world.create("copy")
     good = '{"value":"x"}\n'

@@ -48,6 +48,7 @@ class RecordOutput {
 
  private:
   bool is_output_ok();
+  void write(const client::TopicPartition& partition, int64_t offset, std::string_view text);
   void explain(const client::TopicPartition& partition, int64_t offset, std::string_view part,
                const serde::Decoded& decoded);
 
@@ -59,6 +60,7 @@ class RecordOutput {
   Progress progress_;
   int64_t undecoded_count_ = 0;
   bool has_suggested_registry_ = false;
+  bool has_warned_of_newline_ = false;
   int64_t record_count_ = 0;
   int64_t total_bytes_ = 0;
   int write_error_ = 0;  // errno of the first write that failed

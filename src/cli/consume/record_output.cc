@@ -36,6 +36,18 @@ void RecordOutput::explain(const client::TopicPartition& partition, int64_t offs
     warn(context_, "these records seem to have schema ids; to decode them, add --schema-registry URL");
 }
 
+// Only this end of a pipe can tell a record's newline from the one that follows it.
+void RecordOutput::write(const client::TopicPartition& partition, int64_t offset, std::string_view text) {
+  print(text);
+  if (is_terminal_ || has_warned_of_newline_ || !format_.is_split(text)) return;
+  has_warned_of_newline_ = true;
+  progress_.clear();
+  warn(context_, fmt::format("{}-{}@{} contains a newline, so a reader of lines, such as moldau produce, takes it for "
+                             "several records; later ones are not reported. To copy records exactly, use: "
+                             "moldau consume TOPIC --raw -f json | moldau produce COPY -f json",
+                             partition.topic, partition.partition, offset));
+}
+
 bool RecordOutput::print_record(const client::TopicPartition& partition, const client::FetchedRecord& record) {
   tooling::DecodedRecord decoded;
   // Unless the user names schemas, a pipe gets exactly the record's bytes.
@@ -59,7 +71,7 @@ bool RecordOutput::print_record(const client::TopicPartition& partition, const c
     for (size_t i = 0; i < decoded.headers.size() && format_.prints('h'); ++i)
       explain(partition, record.offset, "header " + printable(record.headers[i].first), decoded.headers[i]);
   }
-  if (!options_.is_quiet) print(format_(partition, record, decoded, is_terminal_));
+  if (!options_.is_quiet) write(partition, record.offset, format_(partition, record, decoded, is_terminal_));
   ++record_count_;
   total_bytes_ +=
       static_cast<int64_t>((record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0));
