@@ -79,8 +79,28 @@ constexpr CommonFile common_files[] = {
      "}"},
 };
 
-// A descriptor of libprotobuf 3.21 cannot have an edition, so an option that is otherwise dropped stands for it.
-constexpr const char* edition_mark = "editions";
+// The features of an edition that change the bytes of a message: their names and numbers in FeatureSet, and the value
+// that differs from proto2.
+struct EditionFeature {
+  std::string_view name;
+  int number;
+  std::string_view value_name;
+  uint64_t value;
+};
+constexpr EditionFeature implicit_presence{"field_presence", 1, "IMPLICIT", 2};
+constexpr EditionFeature packed_encoding{"repeated_field_encoding", 3, "PACKED", 1};
+constexpr EditionFeature delimited_encoding{"message_encoding", 5, "DELIMITED", 2};
+using EditionFeatures = std::set<const EditionFeature*>;
+
+// libprotobuf 3.21 knows no features, so a field's options list them as unknown fields, from this number on.
+constexpr int first_feature_mark = 10'000;
+
+bool has_feature(const pb::FieldDescriptor& field, const EditionFeature& feature) {
+  const pb::UnknownFieldSet& marks = field.options().unknown_fields();
+  for (int i = 0; i < marks.field_count(); ++i)
+    if (marks.field(i).number() == first_feature_mark + feature.number) return true;
+  return false;
+}
 
 constexpr const char* special_types[] = {
     "Any",        "BoolValue", "BytesValue",  "DoubleValue", "Duration",  "FieldMask",   "FloatValue",  "Int32Value",
@@ -144,14 +164,16 @@ bool is_option_set(const auto& options, std::string_view name, std::string_view 
   });
 }
 
-// Whether an edition's options choose the packed encoding, if they choose one: as text, or in a descriptor, where
-// libprotobuf 3.21 keeps the features as an unknown field.
-std::optional<bool> packs_by_feature(const auto& options, int features_number) {
-  constexpr int encoding_number = 3;
-  constexpr uint64_t packed_value = 1;
-  for (const pb::UninterpretedOption& option : options.uninterpreted_option())
-    if (option.name_size() == 2 && option.name(1).name_part() == "repeated_field_encoding")
-      return option.identifier_value() == "PACKED";
+// Whether an edition's options choose the feature, if they decide on it: as text, or in a descriptor, where libprotobuf
+// 3.21 keeps the features as an unknown field.
+std::optional<bool> find_feature(const auto& options, int features_number, const EditionFeature& feature) {
+  for (const pb::UninterpretedOption& option : options.uninterpreted_option()) {
+    if (option.name_size() == 0 || option.name(0).name_part() != "features") continue;
+    if (option.name_size() == 2 && option.name(1).name_part() == feature.name)
+      return option.identifier_value() == feature.value_name;
+    if (option.name_size() == 1 && option.aggregate_value().contains(feature.name))
+      return option.aggregate_value().contains(feature.value_name);
+  }
   for (int i = 0; i < options.unknown_fields().field_count(); ++i) {
     const pb::UnknownField& field = options.unknown_fields().field(i);
     pb::UnknownFieldSet features;
@@ -159,10 +181,18 @@ std::optional<bool> packs_by_feature(const auto& options, int features_number) {
         !features.ParseFromString(field.length_delimited()))
       continue;
     for (int j = 0; j < features.field_count(); ++j)
-      if (features.field(j).number() == encoding_number && features.field(j).type() == pb::UnknownField::TYPE_VARINT)
-        return features.field(j).varint() == packed_value;
+      if (features.field(j).number() == feature.number && features.field(j).type() == pb::UnknownField::TYPE_VARINT)
+        return features.field(j).varint() == feature.value;
   }
   return std::nullopt;
+}
+
+EditionFeatures resolve_features(const auto& options, int features_number, const EditionFeatures& inherited) {
+  EditionFeatures resolved;
+  for (const EditionFeature* feature : {&implicit_presence, &packed_encoding, &delimited_encoding})
+    if (find_feature(options, features_number, *feature).value_or(inherited.contains(feature)))
+      resolved.insert(feature);
+  return resolved;
 }
 
 // These drop what does not describe fields.
@@ -174,8 +204,7 @@ void reduce(pb::EnumDescriptorProto& enumeration) {
   for (auto& value : *enumeration.mutable_value()) value.clear_options();
 }
 
-// `packs` is the file's default, if it has an edition.
-void reduce(pb::DescriptorProto& message, std::optional<bool> packs) {
+void reduce(pb::DescriptorProto& message, const EditionFeatures& of_file) {
   const bool is_map_entry = message.options().map_entry() || is_option_set(message.options(), "map_entry");
   message.clear_options();
   message.clear_extension();
@@ -187,13 +216,14 @@ void reduce(pb::DescriptorProto& message, std::optional<bool> packs) {
     const bool has_packed =
         field.options().has_packed() || is_packed || is_option_set(field.options(), "packed", "false");
     constexpr int features_number = 21;
-    const bool is_expanded = packs && !packs_by_feature(field.options(), features_number).value_or(*packs);
+    const EditionFeatures features = resolve_features(field.options(), features_number, of_file);
     field.clear_options();
-    if (is_expanded) field.mutable_options()->set_packed(false);
+    for (const EditionFeature* feature : features)
+      field.mutable_options()->mutable_unknown_fields()->AddVarint(first_feature_mark + feature->number, 1);
     if (has_packed) field.mutable_options()->set_packed(is_packed);
   }
   for (auto& oneof : *message.mutable_oneof_decl()) oneof.clear_options();
-  for (auto& nested : *message.mutable_nested_type()) reduce(nested, packs);
+  for (auto& nested : *message.mutable_nested_type()) reduce(nested, of_file);
   for (auto& nested : *message.mutable_enum_type()) reduce(nested);
 }
 
@@ -219,19 +249,16 @@ Loaded FileLoader::load(const std::string& name, std::string_view text) {
   file.set_name(name);
   constexpr int features_number = 50;
   const bool has_edition = file.syntax() == "editions";
-  const std::optional<bool> packs =
-      has_edition ? std::optional(packs_by_feature(file.options(), features_number).value_or(true)) : std::nullopt;
+  const EditionFeatures features =
+      has_edition ? resolve_features(file.options(), features_number, {&packed_encoding}) : EditionFeatures();
   file.clear_options();
-  if (has_edition) {
-    file.set_syntax("proto2");  // whose fields have presence too
-    file.mutable_options()->set_java_package(edition_mark);
-  }
+  if (has_edition) file.set_syntax("proto2");  // whose fields have presence too
   file.clear_service();
   file.clear_extension();
   file.clear_weak_dependency();
   file.clear_source_code_info();
   files_.memory_bytes += text.size() + 2 * file.SpaceUsedLong();
-  for (auto& message : *file.mutable_message_type()) reduce(message, packs);
+  for (auto& message : *file.mutable_message_type()) reduce(message, features);
   for (auto& enumeration : *file.mutable_enum_type()) reduce(enumeration);
   MOLDAU_CHECK(build(file));
   // The JSON mapping relies on the fields of the well-known types, so they must be the real ones.
@@ -275,8 +302,16 @@ Loaded FileLoader::import(const std::string& name) {
 }  // namespace
 
 bool is_written_packed(const pb::FieldDescriptor& field) {
-  return field.is_packed() || (field.is_packable() && !field.options().has_packed() &&
-                               field.file()->options().java_package() == edition_mark);
+  return field.is_packed() || (field.is_packable() && has_feature(field, packed_encoding));
+}
+
+bool has_presence(const pb::FieldDescriptor& field) {
+  return field.has_presence() && (!has_feature(field, implicit_presence) || field.message_type() != nullptr ||
+                                  field.containing_oneof() != nullptr);
+}
+
+bool is_delimited(const pb::FieldDescriptor& field) {
+  return has_feature(field, delimited_encoding) && !field.is_map() && field.containing_type()->map_key() == nullptr;
 }
 
 bool is_confluent_decimal(const pb::Descriptor& type) {

@@ -20,8 +20,11 @@ struct ProtobufFiles {
 
 [[nodiscard]] result<ProtobufFiles, std::string> load_protobuf_files(const SchemaSource& source);
 
-// Like FieldDescriptor::is_packed(), but knows that editions pack by default.
+// Like the methods of FieldDescriptor, but these know the features of editions.
 [[nodiscard]] bool is_written_packed(const pb::FieldDescriptor& field);
+[[nodiscard]] bool has_presence(const pb::FieldDescriptor& field);
+// Whether an edition encodes this message field like a group.
+[[nodiscard]] bool is_delimited(const pb::FieldDescriptor& field);
 // Whether the type has Confluent's fields for a decimal: the unscaled value, the precision and the scale.
 [[nodiscard]] bool is_confluent_decimal(const pb::Descriptor& type);
 

@@ -157,7 +157,7 @@ void ProtobufPrinter::print_fields(const pb::Descriptor& type, Range fields) {
   for (int i = 0; i < type.field_count(); ++i) {
     const FieldDescriptor& field = *type.field(i);
     const Range range = take_field(fields, i);
-    if (range.empty() && field.has_presence()) {
+    if (range.empty() && has_presence(field)) {
       if (field.is_required()) throw Unprintable{fmt::format("the required field {} is missing", field.full_name())};
       continue;
     }

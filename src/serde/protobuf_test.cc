@@ -40,6 +40,27 @@ TEST(Protobuf, writes_equal_keys_as_equal_bytes) {
   expect_pair(with_field("double"), "090000000000000080", R"({"f":-0})");
 }
 
+// The bytes are those of Protobuf's Python library, and the descriptor is that of the text.
+TEST(Protobuf, follows_the_features_of_an_edition) {
+  const std::string text = R"(edition = "2023";
+    option features.field_presence = IMPLICIT; option features = { message_encoding: DELIMITED };
+    message K {
+      int32 zero = 1; int32 kept = 2 [features.field_presence = EXPLICIT];
+      repeated int32 r = 3; repeated int32 u = 4 [features.repeated_field_encoding = EXPANDED];
+      K g = 5; K p = 6 [features.message_encoding = LENGTH_PREFIXED]; map<int32, K> m = 7; oneof o { int32 one = 8; }
+    })";
+  const std::string descriptor =
+      "CgdrLnByb3RvIsABCgFLEgwKBHplcm8YASABKAUSEwoEa2VwdBgCIAEoBUIFqgECCAESCQoBchgDIAMoBRIQCgF1GAQgAygFQgWqAQIYAhINCgFn"
+      "GAUgASgLMgIuSxIUCgFwGAYgASgLMgIuS0IFqgECKAESFAoBbRgHIAMoCzIJLksuTUVudHJ5Eg0KA29uZRgIIAEoBUgAGiwKBk1FbnRyeRILCgNr"
+      "ZXkYASABKAUSEQoFdmFsdWUYAiABKAsyAi5LOgI4AUIDCgFvQgeSAwQIAigCYghlZGl0aW9uc3DoBw==";
+  for (const std::string& schema : {text, descriptor}) {
+    const SchemaSource key{.format = Format::protobuf, .text = schema};
+    EXPECT_EQ(encoded(key, R"({"zero":0,"kept":0,"r":[1,2],"u":[1,2],"g":{"zero":1},"p":{},"m":{"0":{}},"one":0})"),
+              "10001a020102200120022b08012c32003a04080012004000");
+    EXPECT_EQ(decoded(key, "2b08012c"), R"({"zero":0,"r":[],"u":[],"g":{"zero":1,"r":[],"u":[],"m":{}},"m":{}})");
+  }
+}
+
 TEST(Protobuf, never_rounds_or_guesses) {
   EXPECT_EQ(encoded(with_field("int64"), R"({"f":9007199254740993.0})"), "088180808080808010");
   const std::pair<SchemaSource, const char*> cases[] = {

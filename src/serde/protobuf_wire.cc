@@ -6,6 +6,8 @@
 #include <cstring>
 #include <protozero/varint.hpp>
 
+#include "serde/protobuf_files.h"
+
 namespace moldau::serde {
 
 namespace {
@@ -59,8 +61,9 @@ WireType wire_type_of(const google::protobuf::FieldDescriptor& field) {
       return WireType::fixed32;
     case FieldDescriptor::TYPE_STRING:
     case FieldDescriptor::TYPE_BYTES:
-    case FieldDescriptor::TYPE_MESSAGE:
       return WireType::length_delimited;
+    case FieldDescriptor::TYPE_MESSAGE:
+      return is_delimited(field) ? WireType::start_group : WireType::length_delimited;
     case FieldDescriptor::TYPE_GROUP:
       return WireType::start_group;
     default:

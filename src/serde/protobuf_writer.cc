@@ -274,7 +274,7 @@ Written ProtobufWriter::write_field(std::string& bytes, const FieldDescriptor& f
     MOLDAU_TRY(const std::string content, encode_value(field, value));
     const bool is_zero =
         type == WireType::length_delimited ? content.empty() : content.find_first_not_of('\0') == std::string::npos;
-    if (!is_zero || field.has_presence() || field.containing_type()->map_key() != nullptr)
+    if (!is_zero || has_presence(field) || field.containing_type()->map_key() != nullptr)
       put_field(bytes, field.number(), type, content);
     return {};
   }
