@@ -281,6 +281,7 @@ void Node::measure(MeasureCallback callback) {
 
 task<void> Node::collect_measurements(MeasureCallback callback) {
   Measurements measurements{.broker = co_await broker::collect_broker_stats(broker_), .others = {}};
+  co_await add_lag_from_leaders(metrics_peers_, measurements.broker);
   measurements.others = broker_.telemetry.collect(replicas_.first_shard().shard.now_ms());
   measurements.others.push_back(security_.collect_metrics());
   co_await parts_.all.collect_metrics(measurements.others);
@@ -336,6 +337,7 @@ task<void> Node::stop_components() {
   listeners_.stop_updates();
   parts_.balancer->request_stop();
   co_await sampler_.stop();
+  co_await metrics_peers_.stop();
   co_await parts_.tiers->make_final_point([this] { return close_clients(); });
   co_await parts_.all.stop(Stage::background);
   if (maintenance_) co_await maintenance_->stop();

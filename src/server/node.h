@@ -32,6 +32,7 @@
 #include "server/node_balancer.h"
 #include "server/node_quorum.h"
 #include "server/offset_sampler.h"
+#include "server/peer_counts.h"
 #include "server/shutdown_deadline.h"
 #include "server/startup/status.h"
 #include "tiers/tiered_storage.h"
@@ -143,6 +144,7 @@ class Node final : private replicas::Subscriber {
   NodeSessions sessions_{broker_, config_.node, security_};
   NodeListeners listeners_;
   OffsetSampler sampler_{broker_};
+  replicas::PeerConnections metrics_peers_{peers_for_metrics(replicas_)};
   runtime::Scope background_;  // background tasks, which run on shard 0
   std::atomic<bool> is_ready_{false};
   // Whether the controller listeners are serving. They start serving before the local broker has loaded its logs;

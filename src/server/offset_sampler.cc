@@ -13,6 +13,7 @@
 #include "replicas/partition.h"
 #include "replicas/sleep.h"
 #include "runtime/slices.h"
+#include "server/peer_counts.h"
 
 namespace moldau::server {
 
@@ -342,20 +343,11 @@ task<void> OffsetSampler::count_at(int32_t leader, std::vector<Count> counts) {
                              }});
       co_await broker::call_partitions(broker_.replicas, std::move(calls));
     } else {
-      // Moldau responds in request order, even to a partition that appears twice. Apache Kafka returns no counts.
-      protocol::ListOffsetsRequest request{.replica_id = -1, .timeout_ms = peer_timeout_ms};
+      std::vector<PeerCount> queries;
       for (const Count& count : batch)
-        request.topics.push_back({.name = count.log->topic->name,
-                                  .partitions = {{.partition_index = count.log->partition,
-                                                  .timestamp = client::latest_offset,
-                                                  .counted_ranges = {range_of(count)}}}});
-      const auto connection = co_await peers_.connect(leader);
-      if (!connection) co_return;
-      const auto response = co_await (*connection)->call<protocol::ListOffsetsResponse>(std::move(request));
-      if (!response || response->message.topics.size() != batch.size()) co_return;
-      for (size_t i = 0; i < batch.size(); ++i)
-        for (const auto& partition : response->message.topics[i].partitions)
-          if (!partition.record_counts.empty()) results[i] = partition.record_counts.front();
+        queries.push_back({count.log->topic->name, count.log->partition, range_of(count)});
+      results = co_await count_at_peer(peers_, leader, std::move(queries));
+      if (results.empty()) co_return;
     }
     for (size_t i = 0; i < batch.size(); ++i)
       if (results[i].records >= 0) store(batch[i], results[i]);

@@ -3,8 +3,9 @@ import subprocess
 
 import pytest
 
-from tests.harness.checks import TIMEOUT, equal, eventually, settle
+from tests.harness.checks import TIMEOUT, check, equal, eventually, settle
 from tests.harness.cluster import replicas_on
+from tests.harness.command import moldau
 from tests.harness.messages import call
 from tests.harness.node import moldau_binary
 from tests.harness.records import write
@@ -44,6 +45,24 @@ def test_drain_with_a_dead_and_a_cordoned_broker(world):
     settle(lambda: [b for b in cluster.live_brokers() if set(cluster.metadata(b).brokers) != {1, 4, 5}])
     subprocess.run([moldau_binary(), "-b", cluster.bootstrap, "cluster", "drain", "3", "--yes"], check=True, timeout=TIMEOUT)
     eventually(lambda: cluster.metadata().topics["orders"][0].replicas == [1, 2, 5], "broker 5 has the replica")
+
+
+@pytest.mark.moldau_only("Apache Kafka has no HTTP port")
+def test_lag_of_partitions_that_the_coordinator_lacks(world):
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
+    cluster.start()
+    cluster.create_topic("__consumer_offsets", [[1]])
+    cluster.create_topic("orders", [[1], [2], [3]])
+    for partition in range(3):
+        moldau(cluster, f"produce orders -p {partition}", "x\n" * 10 ** partition)
+    moldau(cluster, "group seek billing --topic orders --to-earliest")
+    coordinator = cluster.broker(1)
+    eventually(lambda: coordinator.metric("kafka_consumergroup_lag_sum") == 111, "the sum has all partitions")
+    eventually(lambda: coordinator.metric("moldau_group_lag_seconds", partition=2) > 0, "the alert has its metric")
+    cluster.broker(3).freeze()
+    metrics = eventually(lambda: "kafka_consumergroup_current_offset_sum{" in (text := coordinator.http("/metrics")) and text, "a scrape succeeds")
+    cluster.broker(3).thaw()
+    check("kafka_consumergroup_lag_sum{" not in metrics, metrics)
 
 
 def test_follower_checks_the_leader_epoch(world):

@@ -58,7 +58,7 @@ TEST(BrokerMetrics, can_be_aggregated_by_topic) {
       << "broker ids cannot be summed";
 }
 
-TEST(BrokerMetrics, omit_lag_for_partitions_without_a_local_replica) {
+TEST(BrokerMetrics, omit_an_unknown_lag_and_the_sum_that_it_belongs_to) {
   MetricsFixture fixture;
   fixture.stats.offsets = {
       {.group = "billing", .topic = "orders", .partition = 0, .offset = 4, .lag = {{.records = 3}}},
@@ -66,7 +66,9 @@ TEST(BrokerMetrics, omit_lag_for_partitions_without_a_local_replica) {
   EXPECT_EQ(fixture.series("moldau_group_committed_offset"), "billing orders 0 4; billing orders 9 2; ");
   EXPECT_EQ(fixture.series("moldau_group_lag_records"), "billing orders 0 3; ");
   EXPECT_EQ(fixture.series("kafka_consumergroup_current_offset_sum"), "billing orders 6; ");
-  EXPECT_EQ(fixture.series("kafka_consumergroup_lag_sum"), "billing orders 3; ");
+  EXPECT_EQ(fixture.series("kafka_consumergroup_lag_sum"), "");
+  fixture.stats.offsets.back().set_lag(5, 0);
+  EXPECT_EQ(fixture.series("kafka_consumergroup_lag_sum"), "billing orders 8; ");
 }
 
 }  // namespace

@@ -98,8 +98,13 @@ task<void> collect_groups(const Broker& broker, ShardStats& stats) {
   };
   const auto add_offset = [&](const std::string& group, const std::string& topic, int32_t index,
                               const groups::CommittedOffset& committed) {
-    if (committed.offset >= 0 && fits(group.size() + topic.size(), 5))
-      stats.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
+    if (committed.offset < 0) return;
+    if (fits(group.size() + topic.size(), 5))
+      return stats.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
+    // Sums over the rest of the topic's partitions would be too small.
+    for (; !stats.offsets.empty() && stats.offsets.back().group == group && stats.offsets.back().topic == topic;
+         stats.offsets.pop_back())
+      ++stats.omitted_group_series;
   };
   const auto add_group = [&](const std::string& group, size_t members) {
     if (fits(group.size(), 2)) stats.members.emplace_back(group, members);
@@ -133,12 +138,11 @@ task<ShardStats> collect_shard_stats(const Broker& broker, const metadata::Metad
 task<void> measure_partition_lag(replicas::Partition& partition, GroupOffset& offset, storage::CountingBudget& budget) {
   const replicas::RecordCount count =
       co_await replicas::count_records(partition, {.from_offset = offset.offset, .finds_first = true}, budget);
-  offset.lag = {.records = count.records,
-                .seconds = static_cast<double>(std::max<int64_t>(count.first_age_ms, 0)) / 1000};
+  offset.set_lag(count.records, count.first_age_ms);
 }
 
 // Measures consumer lag on any local replica, because this node may coordinate a group without leading the partitions
-// that the group consumes. A follower's log gives a close estimate of the lag.
+// that the group consumes. The log of a follower in the ISR gives a close estimate of the lag.
 struct LagCall {
   security::Authorized access;
   replicas::PartitionKey key;
@@ -160,7 +164,9 @@ task<void> measure_lag(const BrokerStats& stats, replicas::Replicas& replicas, s
   std::vector<LagCall> calls;
   for (GroupOffset& offset : offsets) {
     const metadata::Topic* topic = stats.image->find_topic(offset.topic);
-    if (topic == nullptr || topic->find(offset.partition) == nullptr) continue;
+    const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(offset.partition);
+    if (state == nullptr) continue;
+    if (state->leader != metadata::no_leader && std::ranges::count(state->isr, stats.broker_id) == 0) continue;
     calls.push_back({.access = security::Authorized::as_node(),
                      .key = {topic->id, offset.partition},
                      .offset = &offset,

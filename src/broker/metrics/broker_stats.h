@@ -4,6 +4,7 @@
 // snapshot to metrics (broker_metrics.h) is far more expensive, but can run on any thread.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <ranges>
@@ -55,7 +56,11 @@ struct GroupOffset {
     int64_t records = 0;
     double seconds = 0;
   };
-  std::optional<Lag> lag;  // null if this broker has no replica of the partition
+  std::optional<Lag> lag;  // null if unknown; collect_broker_stats() measures it only on this broker's replicas
+
+  void set_lag(int64_t records, int64_t age_ms) {
+    lag = {.records = records, .seconds = static_cast<double>(std::max<int64_t>(age_ms, 0)) / 1000};
+  }
 };
 
 struct TransactionStats {

@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <cmath>
+
 #include "broker/metrics/log_metrics_builder.h"
 
 namespace moldau::broker {
@@ -48,8 +50,10 @@ void add_kafka_exporter_metrics(MetricFamilies& families, const BrokerStats& sta
       lags.add(0, labels);
     }
     offsets.samples.back().value += static_cast<double>(offset.offset);
-    lags.samples.back().value += static_cast<double>(offset.lag ? offset.lag->records : 0);
+    lags.samples.back().value += offset.lag ? static_cast<double>(offset.lag->records) : std::nan("");
   }
+  // Without one of its partitions, a sum would be too small.
+  std::erase_if(lags.samples, [](const MetricSample& sum) { return std::isnan(sum.value); });
 }
 
 }  // namespace moldau::broker
