@@ -13,6 +13,7 @@
 #include "metadata/config/broker_layers.h"
 #include "metadata/config/config_checks.h"
 #include "metadata/config/mirror_settings.h"
+#include "metadata/config/mirror_start.h"
 #include "metadata/config/mirrored_configs.h"
 #include "metadata/config/schedule_rules.h"
 #include "metadata/config/tiering_rules.h"
@@ -217,11 +218,6 @@ class MirrorChange {
     return highest;
   }
 
-  [[nodiscard]] static ApiError check_source_epoch(const RequestedTopic& source) {
-    if (source.leader_epoch >= -1 && source.leader_epoch < INT32_MAX / 2) return {};
-    return refusal("Its leader epoch at the source, {}, leaves no room for ours.", source.leader_epoch);
-  }
-
   // Begins a new leader epoch of at least `floor` in all partitions, and returns it. A PartitionChangeRecord could only
   // add one.
   int32_t raise_epochs(const metadata::Topic& topic, int32_t floor) {
@@ -281,23 +277,8 @@ class MirrorChange {
     if (topic == nullptr) return {};
     const metadata::MirrorConfig config = metadata::mirror_config(image_, source.name);
     if (config.is_read_only() && config.name == mirror_.name) return {};
-    if (config.is_read_only()) return refusal("It belongs to the mirror {}.", config.name);
-    if (topic->id != source.topic_id && topic->id.most_significant != mirror_.id_prefix())
-      return refusal("It has another id here, so it is no copy of the source's topic.");
-    if (std::cmp_greater(topic->partitions.size(), source.partition_count))
-      return refusal("It has {} partitions here, but {} at the source. Add partitions there.", topic->partitions.size(),
-                     source.partition_count);
-    if (protocol::is_internal_topic(source.name) ||
-        metadata::is_schedule_topic(image_.find_configs(metadata::ResourceType::topic, source.name)))
-      return refusal("Internal topics and schedule topics are not mirrored.");
-    if (ApiError error = check_source_epoch(source); !error.is_none()) return error;
-    // Where the logs diverge is found by leader epoch, so what one side wrote by itself must have higher ones.
-    const bool is_source_above = highest_epoch(*topic) < source.first_own_epoch;
-    const bool is_source_below = config.state == MirrorState::stopped && source.leader_epoch < config.epoch;
-    if (!is_source_above && !is_source_below)
-      return refusal(
-          "Both clusters may have used the same leader epochs for different records. Delete the topic here, "
-          "and it is copied again.");
+    if (const auto reason = metadata::check_mirror_start(image_, mirror_, *topic, source))
+      return refusal("{}", *reason);
     mark_as_mirrored(source.name);
     raise_epochs(*topic, source.leader_epoch + metadata::mirror_epoch_gap);
     return {};
@@ -374,7 +355,7 @@ class MirrorChange {
   }
 
   ApiError sync_topic(const RequestedTopic& source) {
-    if (ApiError error = check_source_epoch(source); !error.is_none()) return error;
+    if (const auto reason = metadata::check_source_epoch(source)) return refusal("{}", *reason);
     if (protocol::is_internal_topic(source.name)) return refusal("Internal topics are not mirrored.");
     const metadata::Topic* topic = image_.find_topic(source.name);
     if (topic == nullptr) return create_topic(source);

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "metadata/acl_codes.h"
 #include "metadata/config/config_tables.h"
+#include "metadata/config/mirror_start.h"
 #include "metadata/config/mirrored_configs.h"
 #include "metadata/config/topic_defaults.h"
 
@@ -42,6 +43,16 @@ TopicChange change_of(const std::string& name, const SourceTopic& source) {
           .topic_id = source.metadata->id,
           .partition_count = static_cast<int32_t>(source.metadata->partitions.size()),
           .leader_epoch = source.highest_leader_epoch()};
+}
+
+// What `moldau mirror start` asks of the controller, or why it does not.
+result<TopicChange, std::string> plan_start(const std::string& name, const SourceTopic& source,
+                                            const client::ConfigEntries& configs) {
+  if (is_read_only_mirror(configs))
+    return fail(std::string("It is mirrored at the source, so nobody could write to it. Stop that mirror first."));
+  TopicChange change = change_of(name, source);
+  change.first_own_epoch = parse_number<int32_t>(value_in(configs, "moldau.mirror.epoch")).value_or(-1);
+  return change;
 }
 
 template <class Acl>
@@ -104,9 +115,10 @@ void SyncPlan::add_topic(const std::string& name, const SourceTopic& source, con
     if (topic->id != source.metadata->id)
       return skip(
           "Another topic of this name exists here, and is left alone. Delete it, or exclude it from the mirror.");
-    return skip(
-        fmt::format("It exists here, and is writable. To make it read-only and mirror it, run: moldau mirror start {}",
-                    mirror.name));
+    const auto start = plan_start(name, source, *configs);
+    const auto refusal = start ? metadata::check_mirror_start(image, mirror, *topic, *start) : start.error();
+    return skip("It exists here, and is writable. " +
+                refusal.value_or("To make it read-only and mirror it, run: moldau mirror start " + mirror.name));
   }
   if (mirror.state != MirrorState::mirroring)
     return skip(fmt::format("Only the source has it, because the mirror is {}.", name_of(mirror.state)));
@@ -119,12 +131,10 @@ void SyncPlan::add_topic(const std::string& name, const SourceTopic& source, con
 void SyncPlan::add_existing_topic(const std::string& name, const SourceTopic& source,
                                   const client::ConfigEntries* configs) {
   if (image.find_topic(name) == nullptr || metadata::mirror_config(image, name).is_read_only()) return;
-  std::optional<std::string> reason = obstacle(source, configs);
-  if (!reason && is_read_only_mirror(*configs))
-    reason = "It is mirrored at the source, so nobody could write to it. Stop that mirror first.";
-  if (reason) return notes.push_back(fmt::format("topic {}: {}", name, *reason));
-  TopicChange& change = topics.emplace_back(change_of(name, source));
-  change.first_own_epoch = parse_number<int32_t>(value_in(*configs, "moldau.mirror.epoch")).value_or(-1);
+  const std::optional<std::string> reason = obstacle(source, configs);
+  auto start = reason ? fail(std::string(*reason)) : plan_start(name, source, *configs);
+  if (!start) return notes.push_back(fmt::format("topic {}: {}", name, start.error()));
+  topics.push_back(std::move(*start));
 }
 
 // Compares effective values: a source reports even what its brokers' files set as a mere default.

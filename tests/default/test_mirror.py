@@ -104,6 +104,21 @@ def test_verify_finds_other_records(world):
     check("may skip records from offset 3 on" in at(copy, "mirror stop m --force --yes").stdout, "a failover does not warn of it")
 
 
+def test_start_is_advised_only_if_it_would_work(world):
+    source, copy = two_nodes(world)
+    at(copy, f"mirror create m --from {source.bootstrap}")
+    at(copy, "mirror describe m --wait")
+    at(copy, "mirror stop m --force")
+    at(copy, "topic alter orders --partitions 2")
+    at(copy, f"mirror create n --from {source.bootstrap}")
+    report = eventually(lambda: "is writable" in (text := json.dumps(status(copy, "n"))) and text, "the topic is left out")
+    check("Add partitions there" in report and "mirror start" not in report, report)
+    at(source, "topic alter orders --partitions 2")
+    eventually(lambda: "mirror start o" in str(at(copy, f"mirror create o --from {source.bootstrap} --dry-run")), "start is advised")
+    at(copy, "mirror start n")
+    equal([topic["name"] for topic in eventually(lambda: status(copy, "n")["topics"], "the topic is mirrored")], ["orders"], "the topics")
+
+
 def test_a_failed_partition_is_loud_and_the_others_go_on(world):
     source, copy = two_nodes(world)
     at(source, "topic create other")
