@@ -28,6 +28,10 @@ fail() {
 has() { [[ -n ${setting[$1]} ]]; }
 has_quorum() { has process.roles && { has controller.quorum.voters || has controller.quorum.bootstrap.servers; }; }
 default() { [[ -v setting[$1] ]] || setting[$1]=$2; }
+# Nodes on the host network share the image's default HTTP port, and start without it if another has it.
+mark_default_http_listener() {
+  [[ ${setting[moldau.http.listener]} != 0.0.0.0:9644 ]] || export MOLDAU_HTTP_LISTENER_IS_DEFAULT=1
+}
 name_of() { echo "${variable_of[$1]:-$1}"; }
 is_true() { [[ ${1,,} == @(true|yes|1) ]]; }
 need_file() { [[ -f $2 && -r $2 ]] || fail "$1: cannot read $2. Mount the file there, readable by user $UID."; }

@@ -35,7 +35,7 @@ task<void> serve(runtime::Environment& environment, metadata::LoadedConfig confi
                  StopRequest& stop, Outcome& outcome, runtime::ExitDeadline& exit_deadline) {
   const bool has_store = metadata::is_tiering_enabled(config.static_config);
   Node node(environment, std::move(config));
-  const std::shared_ptr<void> keep_alive = options.on_starting ? options.on_starting(node) : nullptr;
+  const auto keep_alive = options.on_starting ? options.on_starting(node) : nullptr;
   node.on_fatal = [&stop](const std::string& reason) {
     stop.failure = reason;
     stop.request();
@@ -45,7 +45,10 @@ task<void> serve(runtime::Environment& environment, metadata::LoadedConfig confi
     runtime::exit_with_blocked_threads(1);
   };
   stop.node = &node;
-  outcome = co_await node.start();
+  if (keep_alive)
+    outcome = co_await node.start();
+  else
+    outcome = fail(std::string(keep_alive.error()));
   stop.node = nullptr;
   // A startup interrupted by a signal is not a failure.
   if (!outcome && stop.is_requested && stop.failure.empty()) outcome = Outcome{};

@@ -11,8 +11,8 @@ namespace moldau::server {
 
 struct RunOptions {
   // Called on shard 0 before the node starts. The result is kept alive until the node has stopped, so that the HTTP
-  // port also responds during recovery and shutdown.
-  std::function<std::shared_ptr<void>(Node&)> on_starting;
+  // port also responds during recovery and shutdown. An error ends the startup.
+  std::function<result<std::shared_ptr<void>, std::string>(Node&)> on_starting;
   std::function<void(Node&)> on_ready;  // called on shard 0 when the node serves clients
 };
 

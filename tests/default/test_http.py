@@ -1,5 +1,6 @@
 """The HTTP port: health, readiness, and correct metrics in Prometheus's format."""
 import re
+import socket
 import struct
 import subprocess
 import time
@@ -12,7 +13,7 @@ from confluent_kafka import Consumer, TopicPartition
 from tests.harness import raw
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Record
-from tests.harness.node import moldau_binary
+from tests.harness.node import NodeFailed, moldau_binary
 from tests.harness.records import commit
 
 pytestmark = pytest.mark.moldau_only("Apache Kafka has no HTTP port")
@@ -52,6 +53,18 @@ def sample(values, name, **labels):
     found = [v for (n, sample_labels), v in values.items() if n == name and set(labels.items()) <= set(sample_labels)]
     check(len(found) == 1, f"{len(found)} samples of {name} {labels}")
     return found[0]
+
+
+def test_port_in_use(world):
+    """A node starts without its HTTP port only if nobody chose that port."""
+    node = world.new_node()
+    with socket.create_server(("127.0.0.1", node.port + 2)):
+        with pytest.raises(NodeFailed, match=f"(?s)code 1 .*cannot listen on 127.0.0.1:{node.port + 2}.*moldau.http.listener"):
+            node.start()
+        equal(list(node.data.iterdir()), [], "the files of the failed startup")
+        node.environment["MOLDAU_HTTP_LISTENER_IS_DEFAULT"] = "1"
+        node.start()
+        check("running without the console" in node.log_file.read_text(), "the node does not warn")
 
 
 def test_health_readiness_and_error_statuses(world):

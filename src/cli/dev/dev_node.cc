@@ -46,16 +46,11 @@ ExitCode run_dev_node(const fs::path& directory, int32_t node_id, const ConfigSo
   server::RunOptions options;
   // Do not start any thread earlier: it must inherit the node's signal mask, or it could receive the shutdown signals
   // that the node waits for.
-  options.on_starting = [&, loaded = *config](server::Node& node) -> std::shared_ptr<void> {
+  options.on_starting = [&, loaded = *config](server::Node& node) -> result<std::shared_ptr<void>, std::string> {
     node.broker().intercept = [cluster, node_id](broker::RequestContext& context, runtime::task<broker::Reply> serve) {
       return inject_faults(*cluster, node_id, context, std::move(serve));
     };
-    const std::optional<uint16_t> port = loaded.node.extensions.http_port;
-    std::shared_ptr<void> server = port ? start_http(node, loaded) : nullptr;
-    if (port && server == nullptr) {
-      fmt::print(stderr, "moldau: cannot listen on port {} for HTTP\n", *port);
-      _exit(std::to_underlying(ExitCode::failed));
-    }
+    MOLDAU_TRY(auto server, start_http(node, loaded));
     return std::make_shared<std::pair<std::shared_ptr<void>, std::jthread>>(
         std::move(server), exit_with_parent(directory, cluster->supervisor_pid));
   };

@@ -98,8 +98,8 @@ int run(Arguments& arguments) {
   for (const std::string& warning : config->warnings) log_warning("{}", warning);
   raise_open_file_limit();
   server::RunOptions options;
-  options.on_starting = [loaded_config = *config](server::Node& node) -> std::shared_ptr<void> {
-    auto http = loaded_config.node.extensions.http_port ? start_http(node, loaded_config) : nullptr;
+  options.on_starting = [loaded_config = *config](server::Node& node) -> result<std::shared_ptr<void>, std::string> {
+    MOLDAU_TRY(auto http, start_http(node, loaded_config));
     return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(http, start_watchdog_thread(node));
   };
   options.on_ready = [secure](server::Node& node) {

@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <cstdlib>
+
 #include "base/log.h"
 #include "base/text.h"
 #include "base/version.h"
@@ -23,6 +25,13 @@ http::HostNames allowed_host_names(const metadata::LoadedConfig& config) {
   return names;
 }
 
+// Kafka's files name no HTTP port, so several nodes on one host all get the default, and must start nevertheless. The
+// container image has a default of its own (packaging/container/settings.bash).
+bool is_default_listener(const metadata::LoadedConfig& config) {
+  return metadata::find_raw_value(config.static_config, "moldau.http.listener") == nullptr ||
+         std::getenv("MOLDAU_HTTP_LISTENER_IS_DEFAULT") != nullptr;
+}
+
 struct HttpComponents {
   std::unique_ptr<http::MetricsSource> source;
   std::unique_ptr<http::HttpServer> server;    // destroyed before the source that it uses
@@ -35,15 +44,17 @@ struct HttpComponents {
 
 }  // namespace
 
-std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfig& config) {
+result<std::shared_ptr<void>, std::string> start_http(server::Node& node, const metadata::LoadedConfig& config) {
   const metadata::MoldauConfig& extensions = config.node.extensions;
+  if (!extensions.http_port) return nullptr;
   auto http = std::make_shared<HttpComponents>();
   http->source = server::make_metrics_source(node);
   http->console = console::make_console(node, config.static_config);
   auto server = http::HttpServer::start(extensions.http_host, *extensions.http_port, *http->source,
                                         std::string(program_version), http->console.get(), allowed_host_names(config));
   if (!server) {
-    log_warning("cannot start the HTTP server (moldau.http.listener): {}", server.error());
+    if (!is_default_listener(config)) return fail(std::move(server.error()));
+    log_warning("running without the console, /health, /ready and /metrics: {}", server.error());
     return nullptr;
   }
   http->server = std::move(*server);

@@ -8,8 +8,9 @@
 
 namespace moldau::cli {
 
-// Starts the HTTP server at moldau.http.listener, which must be set. Releasing the returned pointer stops the server,
-// and must happen before the node is destroyed. Logs the reason and returns null if the port cannot be opened.
-[[nodiscard]] std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfig& config);
+// Starts the HTTP server at moldau.http.listener. Releasing the returned pointer stops the server, and must happen
+// before the node is destroyed. It is null if the listener is disabled, or if only its default address is taken.
+[[nodiscard]] result<std::shared_ptr<void>, std::string> start_http(server::Node& node,
+                                                                    const metadata::LoadedConfig& config);
 
 }  // namespace moldau::cli

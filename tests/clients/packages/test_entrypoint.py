@@ -295,8 +295,8 @@ def test_warns_about_data_outside_volumes(world):
 
 
 def test_health_check_asks_its_own_node(world):
-    """The containers share a network and an HTTP port, which the first one gets. The last one never has a quorum."""
-    shared = {"KAFKA_MOLDAU_HTTP_LISTENER": "0.0.0.0:9645", "http_proxy": "http://127.0.0.1:9"}
+    """The containers share a network and the default HTTP port, which the first one gets. The last one never has a quorum."""
+    shared = {"http_proxy": "http://127.0.0.1:9"}
     project = Project(world, {"services": {name: {"environment": shared | variables} for name, variables in {
         "first": {},
         "second": {"KAFKA_LISTENERS": "PLAINTEXT://localhost:9192"},
