@@ -70,9 +70,9 @@ std::unique_ptr<CommandLine> make_command_line(Context& context) {
   app.add_option("-X,--client-setting KEY=VALUE", context.client_settings,
                  "Override a connection setting, under the name that Kafka, kcat or rpk use; may be repeated")
       .one_value_each();
-  app.add_option("--timeout DURATION", context.timeout,
-                 "Time limit for a request, including retries, such as 500ms or 2m")
-      .show_default();
+  const Argument timeout = app.add_option("--timeout DURATION", context.timeout,
+                                          "Time limit for a request, including retries, such as 500ms or 2m")
+                               .show_default();
   app.add_option("--client-id ID", context.client_id, "Client id to send to brokers").may_be_empty().show_default();
   app.add_flag("--json", context.is_json, "Print results and errors as JSON, one value per line");
 
@@ -104,7 +104,8 @@ std::unique_ptr<CommandLine> make_command_line(Context& context) {
   command_line->on_parsed([=, &context] {
     context.given = {.has_bootstrap = bootstrap.is_given(),
                      .has_command_config = command_config.is_given(),
-                     .has_profile = profile.is_given()};
+                     .has_profile = profile.is_given(),
+                     .has_timeout = timeout.is_given()};
   });
   return command_line;
 }

@@ -20,6 +20,7 @@ struct ConnectionArguments {
   bool has_bootstrap = false;
   bool has_command_config = false;
   bool has_profile = false;
+  bool has_timeout = false;
 };
 
 struct Context {

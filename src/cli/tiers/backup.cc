@@ -139,7 +139,9 @@ task<ExitCode> make_restore_point(const Context& context, BackupAction action, c
                  "Waiting for the store. If there is much to copy, this can take ten minutes; see also "
                  "remote.log.manager.copy.max.bytes.per.second. The round goes on if you stop this command.\n");
   };
-  const auto status = co_await client::request_restore_point(cluster, action, explain_wait);
+  // The default timeout suits a request, but not a round.
+  const auto timeout_ms = context.given.has_timeout ? std::optional(cluster.options().retry_timeout_ms) : std::nullopt;
+  const auto status = co_await client::request_restore_point(cluster, action, timeout_ms, explain_wait);
   if (!status) co_return fail_with(context, status.error());
   if (!status->last_error.empty()) {
     print_error(context, status->last_error, "");

@@ -1,5 +1,7 @@
 #include "client/admin/backup.h"
 
+#include <algorithm>
+
 #include "protocol/messages/manage_backup_request.h"
 
 namespace moldau::client {
@@ -26,17 +28,25 @@ task<client_result<std::optional<BackupStatus>>> describe_backup(Cluster& cluste
 }
 
 task<client_result<BackupStatus>> request_restore_point(Cluster& cluster, protocol::BackupAction action,
+                                                        std::optional<int64_t> timeout_ms,
                                                         std::function<void()> on_wait) {
-  constexpr int32_t wait_ms = 2'000;
-  ManageBackupRequest request{.action = static_cast<int8_t>(action), .max_wait_ms = wait_ms};
+  constexpr int64_t max_wait_ms = 2'000;
+  const runtime::Shard& shard = runtime::Shard::current();
+  const int64_t end_ms = timeout_ms ? shard.now_ms() + *timeout_ms : INT64_MAX;
+  ManageBackupRequest request{.action = static_cast<int8_t>(action)};
   for (int64_t deadline_us = cluster.retry_deadline_us();;) {
     client_result<BackupStatus> status = co_await manage_backup(cluster, -1, {});
     if (!status && status.error().kind == Error::Kind::unsupported)
       co_return fail(Error{.kind = Error::Kind::unsupported,
                            .message = "this cluster has no backup",
                            .advice = "Set moldau.remote.store on all brokers"});
+    request.max_wait_ms = static_cast<int32_t>(std::clamp<int64_t>(end_ms - shard.now_ms(), 0, max_wait_ms));
     if (status) status = co_await manage_backup(cluster, status->coordinator_id, request);
     if (status && status->ticket == 0) co_return status;
+    if (status && shard.now_ms() >= end_ms)
+      co_return fail(Error{.kind = Error::Kind::timed_out,
+                           .message = "the restore point was not made within --timeout",
+                           .advice = "The round goes on. To wait for it, leave out --timeout"});
     if (status) {
       on_wait();
       request.ticket = status->ticket;

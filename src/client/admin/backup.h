@@ -12,9 +12,10 @@ using BackupStatus = protocol::ManageBackupResponse;
 // The backup coordinator's view, or another broker's if that one cannot be reached. Null if the cluster has no store.
 task<client_result<std::optional<BackupStatus>>> describe_backup(Cluster& cluster);
 
-// Waits for a round that begins after this call, however long it takes. The status says whether it made a point.
-// Calls `on_wait` every two seconds meanwhile.
+// Waits for a round that begins after this call, and fails if it has not ended within `timeout_ms`. The status says
+// whether it made a point. Calls `on_wait` every two seconds meanwhile.
 task<client_result<BackupStatus>> request_restore_point(
-    Cluster& cluster, protocol::BackupAction action, std::function<void()> on_wait = [] {});
+    Cluster& cluster, protocol::BackupAction action, std::optional<int64_t> timeout_ms = std::nullopt,
+    std::function<void()> on_wait = [] {});
 
 }  // namespace moldau::client

@@ -177,6 +177,14 @@ def test_verify_notices_a_deleted_backup_while_points_are_being_made(world):
     equal([value for _, value in committed(node, "history")], values, "the records")
 
 
+def test_backup_now_ends_at_its_timeout(world):
+    node = world.start_node(settings(DirectoryStore(world).start()), remote_log_manager_copy_max_bytes_per_second=1000)
+    await_backup(node)
+    for _ in range(3):
+        write(node, "large", [os.urandom(400_000).hex()])
+    check("The round goes on" in moldau("backup", "now", "-b", node.bootstrap, "--timeout", "3s", expected=5), "the advice is missing")
+
+
 def test_bad_input_changes_nothing(world):
     store = DirectoryStore(world).start()
     node = world.new_node(settings(store))
