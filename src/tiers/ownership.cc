@@ -23,13 +23,14 @@ objects::Error foreign_prefix_error(const Context& context, std::string_view rea
 
 }  // namespace
 
-task<log_result<>> Ownership::check(int64_t max_age_us) {
+task<log_result<>> Ownership::check(int64_t max_age_us, bool reuses_failure) {
   if (context_.config.is_read_only) co_return fail(interrupted_error());
   const int64_t requested_us = context_.now_us();
   const runtime::Mutex::Guard lock = co_await mutex_.lock();
   if (context_.stop.is_stopping() || metadata_.topic_id().is_zero()) co_return fail(interrupted_error());
   const int64_t failure_age_us = 1'000'000;
-  if (checked_us_ && *checked_us_ >= requested_us - (outcome_ ? max_age_us : failure_age_us)) co_return outcome_;
+  const bool is_recent = checked_us_ && *checked_us_ >= requested_us - (outcome_ ? max_age_us : failure_age_us);
+  if (is_recent && (outcome_ || reuses_failure)) co_return outcome_;
   const int64_t started_us = context_.now_us();
   const store_result<> verified = co_await verify();
   if (context_.stop.is_stopping() || (!verified && verified.error().kind == objects::ErrorKind::canceled))

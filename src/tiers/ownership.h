@@ -14,6 +14,8 @@ class Ownership {
   // Call before each round of writes or deletions. Both reuse a recent answer, and fail with advice if another cluster
   // owns the prefix or the store is unreachable. With moldau.remote.read.only, they fail with interrupted_error().
   [[nodiscard]] runtime::task<log_result<>> check_for_writing() { return check(10'000'000); }
+  // Like check_for_writing(), but reuses no failure: a round is rare, and an operator may have just repaired the store.
+  [[nodiscard]] runtime::task<log_result<>> check_for_backup() { return check(10'000'000, false); }
   [[nodiscard]] runtime::task<log_result<>> check_for_deleting() { return check(1'000'000); }
   [[nodiscard]] bool has_checked() const { return checked_us_.has_value(); }
   [[nodiscard]] bool has_succeeded() const { return checked_us_ && outcome_; }
@@ -21,7 +23,7 @@ class Ownership {
   [[nodiscard]] int64_t generation() const { return verified_.first.generation; }
 
  private:
-  runtime::task<log_result<>> check(int64_t max_age_us);
+  runtime::task<log_result<>> check(int64_t max_age_us, bool reuses_failure = true);
   runtime::task<objects::store_result<>> verify();
   runtime::task<objects::store_result<>> claim();
 

@@ -120,7 +120,7 @@ task<Participant::Response> Participant::compare(std::span<const ExpectedLog> lo
 }
 
 task<void> Participant::run_copier() {
-  if (log_result<> checked = co_await ownership_.check_for_writing(); checked)
+  if (log_result<> checked = co_await ownership_.check_for_backup(); checked)
     copied_ = co_await copier_->run();
   else
     copied_ = fail(std::move(checked.error()));

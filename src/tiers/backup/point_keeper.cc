@@ -59,7 +59,7 @@ task<log_result<>> PointKeeper::load(std::vector<PointName> own) {
 }
 
 task<log_result<>> PointKeeper::refresh() {
-  MOLDAU_CO_CHECK(co_await ownership_.check_for_writing());
+  MOLDAU_CO_CHECK(co_await ownership_.check_for_backup());
   MOLDAU_CO_TRY(std::vector<PointName> listed, co_await list_points(*context_.retrying_store));
   std::vector<PointName> own = listed;
   std::erase_if(own, [this](const PointName& name) { return name.history != metadata_.topic_id(); });

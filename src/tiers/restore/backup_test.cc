@@ -213,6 +213,16 @@ TEST(Backup, store_that_hangs_does_not_hold_up_a_stop_or_a_commit) {
   EXPECT_LT(cluster.world.now_us() - since_us, 6 * second_us);
 }
 
+TEST(Backup, requested_point_is_made_as_soon_as_the_store_is_back) {
+  LostCluster cluster(1, 1, only_on_request);
+  cluster.back_up();
+  cluster.bucket.faults.is_down = true;
+  cluster.world.run_for(11 * second_us);  // until the owner of the store must be checked again
+  ASSERT_NE(cluster.request_point().last_error, "");
+  cluster.bucket.faults.is_down = false;
+  EXPECT_EQ(cluster.request_point().last_error, "");
+}
+
 TEST(Backup, tombstone_that_was_compacted_during_an_outage_takes_effect) {
   LostCluster cluster;
   cluster.write("table", 1, [](client::OutgoingRecord& record) { record.key = to_bytes("deleted"); });
