@@ -223,6 +223,19 @@ TEST(Backup, requested_point_is_made_as_soon_as_the_store_is_back) {
   EXPECT_EQ(cluster.request_point().last_error, "");
 }
 
+// The doctor takes them for overdue.
+TEST(Backup, restored_records_are_uploaded_without_waiting_for_the_local_retention_again) {
+  LostCluster cluster;
+  cluster.create("quiet", {{"remote.storage.enable", "true"}, {"local.retention.ms", "3600000"}});
+  const Values written = cluster.write("quiet", 3);
+  cluster.back_up();
+  ASSERT_THAT(cluster.keys("quiet-"), IsEmpty());
+  cluster.recover();
+  cluster.world.run_for(3 * second_us);
+  EXPECT_THAT(cluster.keys("quiet-"), testing::Not(IsEmpty()));
+  EXPECT_EQ(cluster.read("quiet").values, written);
+}
+
 TEST(Backup, tombstone_that_was_compacted_during_an_outage_takes_effect) {
   LostCluster cluster;
   cluster.write("table", 1, [](client::OutgoingRecord& record) { record.key = to_bytes("deleted"); });

@@ -109,6 +109,8 @@ task<log_result<>> LogWriter::close() {
   if (target_.directory == nullptr || end_ == Offset(0)) co_return log_result<>{};
   if (log_ == nullptr) MOLDAU_CO_CHECK(co_await open());
   if (log_->log_end_offset() < end_) MOLDAU_CO_CHECK(co_await storage::LogMove::advance_end_offset(*log_, end_));
+  // The active segment would wait for the whole local retention again, which counts from its last write.
+  if (target_.config.is_tiered && log_->active_base_offset() < end_) MOLDAU_CO_CHECK(co_await log_->roll());
   MOLDAU_CO_CHECK(co_await log_->remove_deleted_files(INT64_MAX));
   MOLDAU_CO_CHECK(co_await log_->flush());
   MOLDAU_CO_CHECK(co_await log_->close());
