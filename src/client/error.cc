@@ -63,7 +63,7 @@ std::string_view advice_for(ErrorCode code) {
     case ErrorCode::corrupt_message:
       return "Check the log with: moldau log verify DIRECTORY";
     case ErrorCode::kafka_storage_error:
-      return "The broker's disk has failed or is full; see its log for details";
+      return "See moldau doctor, or the broker's /health and log";
     case ErrorCode::eligible_leaders_not_available:
       return "No running broker has a usable replica: see moldau doctor, and the logs of the partition's brokers";
     case ErrorCode::log_dir_not_found:
@@ -79,6 +79,9 @@ Error server_error(ErrorCode code, std::string_view subject, std::string_view de
   std::string_view reason = detail.empty() ? protocol::error_message(code) : detail;
   // Kafka's message, about a server not hosting the partition, would be misleading here.
   if (code == ErrorCode::unknown_topic_or_partition) reason = "there is no such topic or partition";
+  // Kafka's names only the disk.
+  if (code == ErrorCode::kafka_storage_error && reason == protocol::error_message(code))
+    reason = "the broker cannot use its disk or store, or lacks the memory to open another log";
   return {.kind = Error::Kind::server,
           .code = code,
           .message = fmt::format("{}: {} ({})", subject, reason, protocol::error_name(code)),

@@ -193,6 +193,7 @@ struct ClusterSnapshot {
   std::vector<client::BrokerDescription> brokers;
   std::set<int32_t> unresponsive_brokers;       // unfenced, but not responding
   std::map<int32_t, AlarmLevel> memory_alarms;  // by broker
+  std::set<int32_t> crowded_brokers;            // more partitions are in use there than can be awake
   std::vector<FlaggedClient> flagged_clients;   // seen since the brokers started; may contain duplicates
   bool has_controller = true;
   client::QuorumDescription quorum;  // has no voters if DescribeQuorum failed

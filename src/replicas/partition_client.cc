@@ -32,6 +32,8 @@ LeaderError PartitionClient::make_error(ErrorCode code, std::string_view detail)
     detail =
         "allow the brokers' principal ClusterAction; a broker of Apache Kafka also needs it to read and write this "
         "topic";
+  if (code == ErrorCode::kafka_storage_error && detail.empty())
+    return {.message = client::server_error(code, name()).message, .code = code, .is_outcome_unknown = true};
   if (detail.empty()) detail = protocol::error_message(code);
   if (detail.ends_with('.')) detail.remove_suffix(1);
   return {.message = fmt::format("{}: {} ({})", name(), protocol::error_name(code), detail),
@@ -55,7 +57,10 @@ LeaderResult<Value> PartitionClient::on_local_leader(int32_t index, Work work) c
   co_return co_await runtime::call_on(owner.shard, [&]() -> LeaderResult<Value> {
     Partition* const found = owner.find(topic_id_, index);
     const std::shared_ptr<Partition> partition = found == nullptr ? nullptr : found->shared_from_this();
-    if (partition != nullptr && partition->may_serve_as_leader()) (void)co_await wake(owner, partition);
+    ErrorCode woken = ErrorCode::none;
+    if (partition != nullptr && partition->may_serve_as_leader()) woken = co_await wake(owner, partition);
+    if (woken == ErrorCode::kafka_storage_error)
+      co_return fail(LeaderError{client::server_error(woken, name()).message});
     if (partition == nullptr || partition->is_asleep() || !partition->may_serve_as_leader() || partition->is_offline())
       co_return fail(LeaderError{name() + " is not online on this broker"});
     co_return co_await work(*partition);

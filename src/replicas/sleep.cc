@@ -69,6 +69,10 @@ static bool has_reserve(const ReplicaShard& shard) { return shard.reserve_logs.s
 
 bool has_room_for_maintenance(const ReplicaShard& shard) { return !is_crowded(shard) || has_reserve(shard); }
 
+bool refuses_to_wake(const ReplicaShard& shard) {
+  return shard.refused_wake_ms && shard.shard.now_ms() - *shard.refused_wake_ms < 10'000;
+}
+
 // --- waking ---
 
 static task<ErrorCode> open_sleeping_log(ReplicaShard& shard, const std::shared_ptr<Partition>& partition,

@@ -22,6 +22,9 @@ enum class WakeReason : uint8_t {
 [[nodiscard]] runtime::task<protocol::ErrorCode> wake(ReplicaShard& shard, std::shared_ptr<Partition> partition,
                                                       WakeReason reason = WakeReason::use);
 
+// Whether a partition was refused within the last ten seconds, because too many logs were open.
+[[nodiscard]] bool refuses_to_wake(const ReplicaShard& shard);
+
 // Whether another log can be opened without taking the memory that clients may need for theirs.
 [[nodiscard]] bool has_room_for_maintenance(const ReplicaShard& shard);
 

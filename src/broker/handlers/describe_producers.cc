@@ -9,6 +9,7 @@
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
 #include "protocol/topic_name.h"
+#include "replicas/sleep.h"
 #include "schedules/schedule.h"
 #include "share/partition/share_partition.h"
 
@@ -141,6 +142,9 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   co_await call_partitions(context.broker.replicas, std::move(calls));
   if (request.lists_notable_writers) {
     response.memory_alarm = static_cast<int8_t>(context.broker.replicas.environment.memory_alarm());
+    const auto refusals = co_await context.broker.replicas.shards.on_all(
+        [](const replicas::ReplicaShard& shard) { return int{replicas::refuses_to_wake(shard)}; });
+    response.refuses_to_wake = std::ranges::count(refusals, 1) > 0;
     response.notable_writers.emplace();
     const auto writers_by_shard =
         co_await context.broker.shards.on_all([](const ApiShard& shard) { return shard.notable_writers.all(); });

@@ -29,6 +29,7 @@ static task<void> fetch_producers(CollectorContext& context, int32_t broker, std
                            "rejected records and client libraries");
   if (response->message.memory_alarm > 0)
     context.snapshot.memory_alarms[broker] = static_cast<AlarmLevel>(response->message.memory_alarm);
+  if (response->message.refuses_to_wake) context.snapshot.crowded_brokers.insert(broker);
   std::ranges::copy(*response->message.notable_writers, std::back_inserter(producers));
   std::ranges::copy(response->message.notable_clients, std::back_inserter(context.snapshot.flagged_clients));
 }

@@ -173,9 +173,8 @@ task<void> FollowedPartitions::execute_step(PartitionKey key, std::shared_ptr<Pa
     outcome = co_await start_after_remote(*partition, epoch);
   } else if (const auto* backoff_step = std::get_if<replication::BackOff>(&step)) {
     if (Follower* follower = find(key, epoch)) back_off_until(*follower, backoff_step->until_ms);
-    record_stall(shard_, *partition,
-                 fmt::format("the leader returned \"{}\" for offset {}", protocol::error_message(backoff_step->reason),
-                             partition->log_end_offset()));
+    const std::string subject = fmt::format("the leader refused offset {}", partition->log_end_offset());
+    record_stall(shard_, *partition, client::server_error(backoff_step->reason, subject).message);
   } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
     if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }

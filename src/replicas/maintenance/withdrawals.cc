@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
+#include "replicas/sleep.h"
 #include "storage/log/log_integrity.h"
 
 namespace moldau::replicas {
@@ -297,7 +298,7 @@ task<void> Withdrawals::check_replicas(ShardState& state) {
     problems.push_back(
         fmt::format("{} more replicas are corrupt, cannot catch up or have no leader", count - max_listed_problems));
   }
-  if (state.shard.refused_wake_ms && now_ms - *state.shard.refused_wake_ms < stall_threshold_ms)
+  if (refuses_to_wake(state.shard))
     problems.emplace_back(
         "more partitions are in use at once than the memory limit allows, and the others must wait: give the node more "
         "memory (moldau.memory.limit.bytes), or add brokers");

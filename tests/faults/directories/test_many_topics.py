@@ -2,9 +2,11 @@
 import os
 
 import pytest
+from confluent_kafka import Producer
 
 from tests.harness import many_topics, raw
-from tests.harness.checks import check, equal, eventually
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.command import moldau
 
 
 def refusal(node, topics):
@@ -24,6 +26,20 @@ def test_topics_beyond_the_memory_limit_are_refused(world):
     equal(many_topics.end_offsets(node.port, created), {name: int(n % 100 == 0) for n, name in enumerate(created)}, "the end offsets")
     many_topics.delete(node.port, created[:1000])
     equal(refusal(node, ["after-deleting"]), "", "the refusal")
+
+
+def test_memory_is_named_when_too_many_partitions_are_in_use(world):
+    world.node = world.start_node(moldau_memory_limit_bytes=64 << 20, moldau_shards=1, transaction_state_log_num_partitions=1)
+    world.create("wide", 2000)
+    producer = Producer({"bootstrap.servers": world.bootstrap, "transactional.id": "wide", "transaction.timeout.ms": 900_000})
+    producer.init_transactions(TIMEOUT)
+    producer.begin_transaction()  # keeps the partitions awake
+    for partition in range(2000):
+        producer.produce("wide", "x", partition=partition)
+    world.callback(producer.purge)
+    eventually(lambda: "in use at once" in world.node.http("/health"), "the health check names the memory")
+    report = moldau(world, "doctor", code=10).stdout
+    check("moldau.memory.limit.bytes" in report and "Disk error" not in report and "offline replica" not in report, report)
 
 
 def test_topics_beyond_the_inodes_are_refused(world):
