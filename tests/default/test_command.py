@@ -12,6 +12,7 @@ from confluent_kafka import Consumer
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Record
+from tests.harness.command import run
 from tests.harness.node import moldau_binary
 
 
@@ -42,6 +43,13 @@ def test_consume_to_closed_pipe(world):
         result = subprocess.run(f"set -o pipefail; {moldau_binary()} consume half-read -b {world.bootstrap} --from-beginning -n 20000 {extra_args} | head -1",
                                 shell=True, executable="/bin/bash", capture_output=True, text=True, timeout=TIMEOUT)
         equal((result.returncode, result.stdout, result.stderr), (0, "x" * 100 + "\n", ""), f"with {extra_args or 'no group'}")
+
+
+@pytest.mark.parametrize("command,code", [("dump", 1), ("verify", 4)])
+def test_log_file_that_is_a_fifo(world, command, code):
+    os.mkfifo(segment := world.directory / f"{0:020}.log")
+    result = run(f"log {command} {segment}", code=code)
+    check("not a regular file" in result.stdout + result.stderr, result)
 
 
 def test_no_coordinator(world):

@@ -305,7 +305,7 @@ ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
     for (const LogFile& file : *files) {
       const auto mapped = MappedFile::open(file.path);
       if (!mapped) {
-        print_error(context, mapped.error(), "Check the file's permissions");
+        print_error(context, mapped.error(), "Check the file's type and permissions");
         return ExitCode::failed;
       }
       printer.begin_file(file.path);

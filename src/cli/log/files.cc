@@ -98,12 +98,16 @@ result<std::vector<LogFile>, std::string> find_log_files(const std::string& path
 }
 
 result<MappedFile, std::string> MappedFile::open(const std::string& path) {
-  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);  // a FIFO would wait for a writer
   struct stat status{};
   if (descriptor < 0 || ::fstat(descriptor, &status) != 0) {
     const std::string reason = std::strerror(errno);
     if (descriptor >= 0) ::close(descriptor);
     return fail(fmt::format("cannot read {}: {}", path, reason));
+  }
+  if (!S_ISREG(status.st_mode)) {
+    ::close(descriptor);
+    return fail(fmt::format("cannot read {}: it is not a regular file", path));
   }
   const auto size = static_cast<size_t>(status.st_size);
   void* address = size == 0 ? nullptr : ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
