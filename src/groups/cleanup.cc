@@ -39,9 +39,11 @@ void continue_cleanup(EventContext& context) {
   const Cleanup& cleanup = context.shard.cleanup;
   if (cleanup.deletions.empty() && cleanup.deleted_topics.empty() && !cleanup.expiry_cursor) return;
   Tombstones tombstones(context);
-  continue_deleting_topics(context, tombstones);
+  // A scan that has paused waits for its timer. Many commits can complete in one event loop iteration.
+  const bool may_scan = !context.shard.deadlines.contains({DeadlineKind::cleanup, "", ""});
+  if (may_scan) continue_deleting_topics(context, tombstones);
   continue_deleting_groups(context, tombstones);
-  continue_expiry(context, tombstones);
+  if (may_scan) continue_expiry(context, tombstones);
   if (!cleanup.deletions.empty() && context.shard.in_flight.back().is_timed_out)
     interrupt_cleanup(context, ErrorCode::coordinator_not_available);
 }

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "base/work_meter.h"
 #include "groups/test_clients.h"
 
 namespace moldau::groups {
@@ -89,6 +90,26 @@ TEST_F(CleanupTest, resumes_topic_deletion_after_a_failed_append) {
   world.release();
   first.commit("other", 0, 1);
   EXPECT_EQ(world.shard().stats().offsets, 1u);
+}
+
+TEST(DeletedTopics, are_scanned_in_short_slices_however_often_they_come) {
+  constexpr int topic_count = 40;
+  TestWorld world;
+  Member member{world};
+  for (int group = 0; group < 640; ++group) {
+    member.group = fmt::format("{:04}", group);
+    member.commit(std::to_string(group % topic_count), 0, 1);
+  }
+  for (int topic = 0; topic < topic_count; ++topic) {
+    const std::array deleted{DeletedTopic{std::to_string(topic), {1, 1}}};
+    work_steps = 0;
+    world.handle_output(world.shard().on_topics_deleted(deleted, world.now_ms));
+    world.advance(1);
+    EXPECT_LE(work_steps, 200U);
+  }
+  EXPECT_EQ(member.commit("0", 0, 1), ErrorCode::none) << "the first deletion has not ended";
+  for (int slice = 0; slice < 30; ++slice) world.advance(1);
+  EXPECT_EQ(world.shard().stats().offsets, 1U);
 }
 
 TEST(RecreatedTopic, inherits_no_offsets_if_the_coordinator_missed_the_deletion) {

@@ -37,6 +37,7 @@ class Deadlines {
   void cancel_member(std::string_view group, std::string_view member);
   void cancel_group(std::string_view group);
   void clear();
+  [[nodiscard]] bool contains(const DeadlineKey& key) const { return by_key_.contains(key); }
   [[nodiscard]] std::optional<int64_t> next() const;
   // Removes and returns the earliest key whose deadline is at or before `now_ms`. Equal deadlines fire in the order in
   // which they were set.

@@ -80,9 +80,9 @@ struct Cleanup {
   std::deque<Deletion> deletions;
   std::optional<std::string> partially_deleted_group;
   std::multimap<std::string, Uuid> deleted_topics;
-  std::string deleted_topics_cursor;  // next group to scan for offsets of deleted topics
-  int64_t deleted_topics_slice = groups_per_slice;
-  std::optional<std::string> expiry_cursor;  // next group to scan, if an expiration pass is in progress
+  std::string deleted_topics_cursor;                     // next group to scan for offsets of deleted topics
+  std::multimap<std::string, Uuid> next_deleted_topics;  // those that came during a scan, and need another
+  std::optional<std::string> expiry_cursor;              // next group to scan, if an expiration pass is in progress
 };
 
 // The offsets that were loaded after a power loss, which may point into a lost tail; see offsets/lost_tails.h.

@@ -108,7 +108,7 @@ bool add_deleted_topic_tombstones(EventContext& context, Tombstones& tombstones)
   for (auto group = groups.lower_bound(shard.cleanup.deleted_topics_cursor); group != groups.end(); ++group) {
     shard.cleanup.deleted_topics_cursor = group->first;
     ++work_steps;
-    if (++visited > shard.cleanup.deleted_topics_slice) {
+    if (++visited > groups_per_slice) {
       continue_soon(context);
       return false;
     }
@@ -150,12 +150,12 @@ void continue_expiry(EventContext& context, Tombstones& tombstones) {
 
 void delete_topics(EventContext& context, std::span<const DeletedTopic> topics) {
   Cleanup& cleanup = context.shard.cleanup;
-  // The scan starts over, so it takes longer steps each time. Frequent deletions would otherwise keep it from ending.
-  cleanup.deleted_topics_slice = cleanup.deleted_topics.empty()
-                                     ? groups_per_slice
-                                     : std::min<int64_t>(2 * cleanup.deleted_topics_slice, INT32_MAX);
-  for (const DeletedTopic& topic : topics) cleanup.deleted_topics.emplace(topic.name, topic.topic_id);
-  cleanup.deleted_topics_cursor.clear();
+  // A scan in progress goes on, because frequent deletions would keep it from ending if it started over.
+  const bool is_scanning = !cleanup.deleted_topics.empty();
+  for (const DeletedTopic& topic : topics) {
+    cleanup.deleted_topics.emplace(topic.name, topic.topic_id);
+    if (is_scanning) cleanup.next_deleted_topics.emplace(topic.name, topic.topic_id);
+  }
   continue_cleanup(context);
 }
 
@@ -163,8 +163,12 @@ void continue_deleting_topics(EventContext& context, Tombstones& tombstones) {
   if (context.shard.cleanup.deleted_topics.empty() || tombstones.is_full()) return;
   // Keep the list of deleted topics until no tombstones are in flight: if an append fails, its tombstones must be
   // written again.
-  if (add_deleted_topic_tombstones(context, tombstones) && tombstones.is_idle())
-    context.shard.cleanup.deleted_topics.clear();
+  if (add_deleted_topic_tombstones(context, tombstones) && tombstones.is_idle()) {
+    Cleanup& cleanup = context.shard.cleanup;
+    cleanup.deleted_topics = std::exchange(cleanup.next_deleted_topics, {});
+    cleanup.deleted_topics_cursor.clear();
+    if (!cleanup.deleted_topics.empty()) continue_soon(context);
+  }
   tombstones.flush();
 }
 
