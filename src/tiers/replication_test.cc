@@ -25,6 +25,7 @@ int64_t send_idempotent_batch(TieredCluster& cluster) {
     request.topic_data.push_back(
         {.name = topic, .partition_data = {{.index = 0, .records = protocol::Records(batch)}}});
     const auto leader = co_await client.broker(co_await server::leader_of(client));
+    co_await runtime::sleep_ms(100);  // the metadata names a leader before that has taken its role
     const auto response = co_await (*leader)->call<protocol::ProduceResponse>(std::move(request), 0, 12);
     offset = response->message.responses.at(0).partition_responses.at(0).base_offset;
   });
