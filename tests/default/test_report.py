@@ -19,6 +19,8 @@ def test_fails(world):
 def test_node_crashes(world):
     world.node.process.send_signal(6)
     world.node.process.wait()
+    with open(world.node.log_file, "a") as log:
+        log.write("a frame of a deep stack\\n" * 60)
 
 def test_process_crashes(world):
     world.node
