@@ -40,6 +40,18 @@ namespace {
 
 constexpr int8_t record_limit_mode = 1;  // the ShareAcquireMode that makes max_records a strict limit
 
+// The error that a member gets for a partition. A replica in a failed or hung log directory answers KAFKA_STORAGE_ERROR
+// even after another has become the leader. The Java share consumer then refreshes its metadata, but stays with this
+// broker until it hears NOT_LEADER_OR_FOLLOWER.
+ErrorCode error_for_member(const RequestContext& context, const TopicIdPartition& topic_partition, ErrorCode error) {
+  if (error != ErrorCode::kafka_storage_error) return error;
+  const metadata::MetadataImagePtr image = context.image();
+  const metadata::Topic* topic = image->find_topic(topic_partition.topic_id);
+  const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(topic_partition.partition);
+  const bool is_leader = partition != nullptr && partition->leader == context.broker.config.node_id.value();
+  return is_leader ? error : ErrorCode::not_leader_or_follower;
+}
+
 // The acknowledgements for one partition, and their result.
 struct PartitionAcknowledgements {
   TopicIdPartition topic_partition;
@@ -100,7 +112,8 @@ task<void> acknowledge(RequestContext& context, const Gate<api>& gate, const std
                        .acknowledgements = &item});
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));
-  for (const PartitionAcknowledgements& item : acknowledgements) {
+  for (PartitionAcknowledgements& item : acknowledgements) {
+    item.outcome.error = error_for_member(context, item.topic_partition, item.outcome.error);
     if (item.outcome.error != ErrorCode::invalid_record_state) continue;
     NotableClient client = describe_client(context, ClientBehavior::acknowledged_too_late);
     client.topic = image->find_topic(item.topic_partition.topic_id)->name;
@@ -187,6 +200,7 @@ task<std::vector<SharePartitionRead>> read_share_partitions(RequestContext& cont
                       .watch = watch,
                       .result = &item.read});
       co_await call_partitions(context.broker.replicas, std::move(call), context.metered_client);
+      item.read.error = error_for_member(context, topic_partition, item.read.error);
     }
     for (const share::AcquiredRange& range : item.read.acquired)
       records_left -= range.last_offset - range.first_offset + 1;

@@ -1,15 +1,18 @@
 """Samples of the simulator's sweep over the states of a log directory, on real file systems."""
 import contextlib
 import glob
+import itertools
 import subprocess
 
 import pytest
 
+from tests.harness import share_groups
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.cluster import replicas_on
 from tests.harness.node import moldau_binary
 
 PARTITIONS, RECORDS = 3, 300
+LINE = "accept\n"  # tells a share group's worker what to do with the record
 
 
 class TwoDisks:
@@ -40,7 +43,7 @@ class TwoDisks:
 
     def write(self, topic):
         for partition in range(PARTITIONS):
-            self.moldau("produce", topic, "--partition", str(partition), stdin="record\n" * RECORDS)
+            self.moldau("produce", topic, "--partition", str(partition), stdin=LINE * RECORDS)
             self.written[topic] += RECORDS
 
     @contextlib.contextmanager
@@ -50,7 +53,7 @@ class TwoDisks:
         producers = [subprocess.Popen([*command, str(partition)], stdin=subprocess.PIPE, text=True) for partition in range(PARTITIONS)]
         try:
             for producer in producers:
-                producer.stdin.write("record\n")
+                producer.stdin.write(LINE)
                 producer.stdin.close()
             yield
             equal([producer.wait(TIMEOUT) for producer in producers], [0] * PARTITIONS, "the producers' exit codes")
@@ -94,6 +97,24 @@ def test_only_the_replicas_on_the_disk_are_affected(world, state):
         for node in victims:
             check(f"is {state}" in node.health(), f"/health of {node} says {node.health()}")
     site.check_recovered()
+
+
+def test_share_consumer_leaves_a_broker_whose_disk_has_failed(world):
+    """The Java share consumer stays with a broker until that says it is not the leader, whatever the metadata says."""
+    site = TwoDisks(world)
+    victim, survivor = site.cluster.broker(1), site.cluster.broker(3)
+    check(any(partition.leader == victim.number for partition in site.states("b")), "the victim leads nothing")
+    share_groups.start_from_earliest(survivor, "workers")
+    with share_groups.worker(survivor, "b", "workers") as worker:
+        def receive():
+            first_deliveries = (line for line in worker.stdout if line == f"1 {LINE}")
+            equal(len(list(itertools.islice(first_deliveries, PARTITIONS * RECORDS))), PARTITIONS * RECORDS, "delivered records")
+
+        receive()
+        check(site.disks[victim.number, "b"].inject_failure(), "cannot inject the file system failure")
+        site.write("b")
+        receive()
+        worker.kill()
 
 
 def test_another_program_leaves_no_room_for_the_active_controller(world):
