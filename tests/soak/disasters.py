@@ -188,6 +188,7 @@ def fail_over_and_back(soak):
     do_business(standby)
     site.start(site.machines)
     soak.expect_replicas()
+    site.run("moldau backup now")  # so that a restore point has the records that will be discarded
     site.run(f"moldau mirror create from-standby --from {standby.bootstrap} {login} && moldau mirror start from-standby --yes")
     eventually(lambda: site.query("mirror describe from-standby")["state"] == "FAILED", "the site has records that the standby lacks")
     saved = site.directory / "never-copied"
