@@ -2,7 +2,8 @@
 # changes. KIND is the kind of build.
 get_filename_component(root ${CMAKE_CURRENT_LIST_DIR} DIRECTORY)
 set(commit "$Format:%H$")  # git archive fills this in (.gitattributes)
-if(EXISTS ${root}/.git)
+# The instrumented program does without the commit: a new one would renew its profile, and so recompile the package build.
+if(EXISTS ${root}/.git AND NOT KIND STREQUAL instrumented)
   execute_process(COMMAND git -C ${root} rev-parse HEAD OUTPUT_VARIABLE commit ERROR_QUIET)
   execute_process(COMMAND git -C ${root} --no-optional-locks status --porcelain -- src schema cmake tools CMakeLists.txt CMakePresets.json
                           packaging/static_libraries
