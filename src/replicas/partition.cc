@@ -54,9 +54,8 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
     mirror_->is_read_only = false;
   is_in_isr_ = std::ranges::find(registration.isr, context_.options.broker) != registration.isr.end();
   has_directory_ = !registration.directory_of(context_.options.broker).is_reserved_directory();
-  // With three or more in-sync replicas the log end offset need not be persisted: any two of them that restart after a
-  // crash can detect a lost log tail by comparing their logs (unclean_shutdown.h).
-  persists_end_offset_ = registration.replicas.size() > 1 && registration.isr.size() < 3;
+  // After a crash, a replica may have to lead before it can compare its log with another (unclean_shutdown.h).
+  persists_end_offset_ = registration.replicas.size() > 1;
   if (log_) storage::LogIntegrity::set_persist_end_offset(*log_, persists_end_offset_);
   fire_watches();
   if (leader_id_ != context_.options.broker) {

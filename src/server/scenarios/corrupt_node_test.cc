@@ -165,6 +165,23 @@ TEST(CorruptNode, cluster_recovers_when_two_of_three_crashed_nodes_restart) {
   }
 }
 
+// No checkpoint covers the last records, and the replica that has lost them can reach no other for a minute.
+TEST(CorruptNode, crashed_replica_without_its_last_records_does_not_lead_while_the_others_are_away) {
+  for (const int damaged : {1, 2, 3}) {
+    SCOPED_TRACE(damaged);
+    ThreeNodeWorld world(TestCluster::Controllers::dedicated);
+    world.cluster.world.run_for(10 * world.second_us);
+    const size_t checkpointed = snapshot_disk(world.cluster.machine(damaged).disk).at(world.segment).size();
+    world.cluster.run_client([&](Cluster& client) { return produce(client, 10, 3, world.sent); });
+    for (const int id : {1, 2, 3}) world.cluster.kill(id);
+    world.modify_disk(damaged, [&](Volume& volume) { volume.at(world.segment).resize(checkpointed); });
+    world.cluster.start(damaged);
+    world.cluster.world.run_for(60 * world.second_us);
+    world.start({damaged % 3 + 1, (damaged + 1) % 3 + 1});
+    world.expect_no_data_loss(3);
+  }
+}
+
 TEST(CorruptNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
   ThreeNodeWorld world(TestCluster::Controllers::dedicated,
                        {{"cleanup.policy", "compact"}, {"segment.ms", "100"}, {"min.compaction.lag.ms", "3600000"}});

@@ -123,8 +123,8 @@ bool LogIntegrity::was_recently_caught_up(const Log& log) {
 void LogIntegrity::set_persist_end_offset(Log& log, bool enabled) {
   const bool is_newly_enabled = enabled && !log.persist_end_offset_;
   log.persist_end_offset_ = enabled;
-  // Persistence is enabled when the ISR shrinks. The shrink can commit records that were appended earlier, so persist
-  // the current log end offset now instead of waiting for the next append.
+  // Records that were appended earlier can still be committed, so persist the current log end offset now instead of
+  // waiting for the next append.
   if (is_newly_enabled && log.log_end_.offset > log.high_watermark_.offset && !log.is_closed_)
     log.background_tasks_.spawn(log.persist_end_offset_in_background());
 }

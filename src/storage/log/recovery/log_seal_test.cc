@@ -639,7 +639,7 @@ TEST(LogSeal, detects_gap_left_by_backup_copied_over_log) {
     }
 }
 
-TEST(LogSeal, exact_log_end_offset_is_known_after_crash_with_small_isr) {
+TEST(LogSeal, exact_log_end_offset_is_known_after_crash_if_it_is_persisted) {
   enum Action { nothing, truncated, shortened };
   for (const Action action : {nothing, truncated, shortened}) {
     SCOPED_TRACE(action);
