@@ -6,6 +6,7 @@ README.md describes the options, the commands on standard input, and the output 
 import collections
 import itertools
 import json
+import os
 import random
 import re
 import sys
@@ -16,6 +17,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 
 RECORDS_PER_TRANSACTION = 8
 STALL_MS = 60_000
+DEADLOCK_SECONDS = 20
 
 
 def now_ms():
@@ -56,6 +58,20 @@ class WrongBrokerDetector:
             self.since_ms.pop(match[1], None)
 
 
+class Watchdog:
+    """Notices when the threads of a consumer have deadlocked (docs/limits.md): its statistics stop."""
+
+    def __init__(self):
+        self.silent_seconds, self.has_fired = 0, False
+        self.settings = {"statistics.interval.ms": 1000, "stats_cb": lambda _: setattr(self, "silent_seconds", 0)}
+
+    def wait_for(self, thread):
+        while thread.is_alive() and not self.has_fired:
+            thread.join(1)
+            self.silent_seconds += 1
+            self.has_fired = self.silent_seconds > DEADLOCK_SECONDS
+
+
 class Client:
     def __init__(self, options, writing, reading):
         self.topic, self.partitions = options["topic"], options["partitions"]
@@ -66,6 +82,7 @@ class Client:
                          "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 200, "log_level": 0,
                          "error_cb": self.on_error, **options.get("settings", {})}
         self.numbers, self.random = itertools.count(), random.Random(self.name)
+        self.positions = dict.fromkeys(range(self.partitions), 0)  # of a reader
         self.thread = threading.Thread(target=self.run)
         self.thread.start()
 
@@ -78,9 +95,21 @@ class Client:
             self.emit("failed", error)
 
     def run(self):
+        kind = self.options["kind"]
+        if kind in ("producer", "transactions"):
+            return self.report_failure(self.produce if kind == "producer" else self.transact)
+        while self.reading.is_set():
+            watchdog = Watchdog()
+            thread = threading.Thread(target=self.report_failure, args=(self.read if kind == "reader" else self.read_as_member, watchdog))
+            thread.start()
+            watchdog.wait_for(thread)
+            if not watchdog.has_fired:
+                return
+            self.emit("retries", "with a new consumer, because librdkafka does not respond")
+
+    def report_failure(self, work, *arguments):
         try:
-            kinds = {"producer": self.produce, "transactions": self.transact, "reader": self.read, "member": self.read_as_member}
-            kinds[self.options["kind"]]()
+            work(*arguments)
         except Exception as error:
             self.emit("failed", repr(error))
 
@@ -151,31 +180,30 @@ class Client:
             producer, number, _ = message.value().decode().split(":", 2)
             self.emit(event, message.partition(), message.offset(), producer, number)
 
-    def read(self):
+    def read(self, watchdog):
         """Consumes every partition from the beginning. An out-of-range offset is an error."""
-        positions = dict.fromkeys(range(self.partitions), 0)
-        while self.reading.is_set():
+        while self.reading.is_set() and not watchdog.has_fired:
             detector = WrongBrokerDetector()
             debugging = {"debug": "topic,broker,metadata", "logger": detector} if "client.rack" in self.settings else {}
             consumer = Consumer({"group.id": "none", "enable.auto.commit": False, "auto.offset.reset": "error",
-                                 "fetch.wait.max.ms": 200, **self.settings, **debugging})
-            consumer.assign([TopicPartition(self.topic, *position) for position in positions.items()])
-            while self.reading.is_set() and not detector.is_stuck:
+                                 "fetch.wait.max.ms": 200, **self.settings, **debugging, **watchdog.settings})
+            consumer.assign([TopicPartition(self.topic, *position) for position in self.positions.items()])
+            while self.reading.is_set() and not watchdog.has_fired and not detector.is_stuck:
                 messages = consumer.consume(500, timeout=0.2)
                 self.emit_records("read", messages)
                 detector.show_stall(bool(messages))
-                positions |= {m.partition(): m.offset() + 1 for m in messages if not m.error()}
+                self.positions |= {m.partition(): m.offset() + 1 for m in messages if not m.error()}
             if detector.is_stuck:
                 self.emit("retries", "with a new consumer, because librdkafka fetches from the wrong broker")
             consumer.close()
 
-    def read_as_member(self):
+    def read_as_member(self, watchdog):
         is_classic = self.settings.get("group.protocol") != "consumer"  # with KIP-848, the timeouts are broker configs
         timeouts = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500} if is_classic else {}
         consumer = Consumer({"group.id": self.options["group"], "enable.auto.commit": False,
-                             "auto.offset.reset": "earliest", "fetch.wait.max.ms": 200, **timeouts, **self.settings})
+                             "auto.offset.reset": "earliest", "fetch.wait.max.ms": 200, **timeouts, **self.settings, **watchdog.settings})
         consumer.subscribe([self.topic], on_assign=lambda _, added: [self.emit("assigned", p.partition) for p in added])
-        while self.reading.is_set():
+        while self.reading.is_set() and not watchdog.has_fired:
             messages = consumer.consume(500, timeout=0.2)
             self.emit_records("processed", messages)
             offsets = {m.partition(): m.offset() + 1 for m in messages if not m.error()}
@@ -187,7 +215,7 @@ class Client:
             except KafkaException:
                 continue  # the next owner reads these records again
             for result in results:
-                if not result.error:
+                if not result.error and not watchdog.has_fired:
                     self.emit("committed", result.partition, result.offset)
         consumer.close()
 
@@ -209,6 +237,7 @@ def main():
     reading.clear()
     for client in clients:
         client.thread.join()
+    os._exit(0)  # a deadlocked consumer never closes
 
 
 if __name__ == "__main__":
