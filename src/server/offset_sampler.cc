@@ -260,9 +260,9 @@ task<OffsetSample> OffsetSampler::sample() {
                      });
   if (sample.is_sparse) co_await choose_topics(sample);
   const std::vector<OffsetSample::Log> led = co_await logs_led_by(self, sample);
-  for (const auto& logs : co_await broker_.replicas.shards.on_all(
-           [&led](const replicas::ReplicaShard& shard) { return sample_shard_logs(shard, led); }))
-    sample.logs.insert(sample.logs.end(), logs.begin(), logs.end());
+  const auto logs_by_shard = co_await broker_.replicas.shards.on_all(
+      [&led](const replicas::ReplicaShard& shard) { return sample_shard_logs(shard, led); });
+  for (const auto& logs : logs_by_shard) sample.logs.insert(sample.logs.end(), logs.begin(), logs.end());
   for (const auto& [id, peer] : image.brokers)
     if (!peer->fenced && id != self)
       requests.spawn(ask_peer(id, sample, [&sample, id](client::BrokerPtr connection) {
