@@ -33,8 +33,24 @@ until moldau cluster status >/dev/null; do sleep 1; done
 state thawed
 echo "read: $(moldau consume greetings --from-beginning --until-end)"
 
+old=$(pidof moldau)
+dpkg --install /moldau.deb >/dev/null
+[[ $(pidof moldau) == "$old" ]] || state upgraded
+
+printf '%s\\n' node.id=1 process.roles=broker,controller log.dirs=/var/lib/moldau/other controller.listener.names=CONTROLLER \\
+  listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093 \\
+  controller.quorum.voters=1@127.0.0.1:9093,2@127.0.0.1:9193,3@127.0.0.1:9293 >/etc/moldau/server.properties
+dpkg --install /moldau.deb >/dev/null
+echo "without_quorum: $(systemctl is-active moldau)"
+
 dpkg --purge moldau >/dev/null
 echo "purged: $(systemctl is-active moldau)"
+
+dpkg --extract /moldau.deb /tmp/other
+(cd /tmp/other && usr/bin/moldau server >log 2>&1 &)
+until /tmp/other/usr/bin/moldau cluster status >/dev/null; do sleep 1; done
+dpkg --install /moldau.deb >/dev/null
+echo "port_taken: $(systemctl is-enabled moldau), $(systemctl show --property=MainPID --value moldau)"
 systemctl poweroff --force
 """
 SERVICE = """[Unit]
@@ -74,6 +90,6 @@ def test_service(world):
     actual = re.findall(r"^(\w+): (.*?)\r?$", output, re.M)
     serving = "active, serving clients"
     expected = [("started", serving), ("read", "hello"), ("restarted", serving), ("thawed", serving), ("read", "hello"),
-                ("purged", "inactive")]
-    check("purged" in output, f"{output}\n{console[-2000:]}")
+                ("upgraded", serving), ("without_quorum", "activating"), ("purged", "inactive"), ("port_taken", "disabled, 0")]
+    check("port_taken" in output, f"{output}\n{console[-2000:]}")
     equal([entry for entry in actual if entry[0] in dict(expected)], expected, "the VM's output")
