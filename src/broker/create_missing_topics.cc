@@ -108,7 +108,8 @@ runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::strin
       continue;
     std::string advice;
     if (error == ErrorCode::invalid_replication_factor)
-      advice = fmt::format(" Set {}=1 in server.properties", replication_factor_key(topic.name));
+      advice = fmt::format(" Start the other brokers. Only if there are none, lower {} in server.properties",
+                           replication_factor_key(topic.name));
     log_warning("cannot auto-create topic {}: {}{}", topic.name, topic.error_message.value_or(""), advice);
   }
 }

@@ -51,12 +51,13 @@ ExitCode run_certificate_command(const Context& context, const CertificateComman
   std::error_code error;
   if (!fs::exists(options.directory, error))
     return reject(fmt::format("directory {} does not exist", options.directory),
-                  "Specify the directory that moldau server --secure created, or create a new one: --folder DIR");
+                  "Give the directory of your CA with --folder. For a new CA, create an empty directory first");
   if (!fs::exists(fs::path(options.directory) / "ca.key.pem", error)) {
     if (fs::exists(fs::path(options.directory) / "ca.pem", error))
       return reject(fmt::format("{} has a CA certificate but not the CA's private key, ca.key.pem", options.directory),
                     "Run this on the machine where the CA was created, or ask the CA's administrator");
     if (const auto created = create_ca(options.directory, options.name); !created) return reject(created.error(), {});
+    if (!context.is_json) print(fmt::format("Created a CA in {}. Keep ca.key.pem secret.\n", options.directory));
   }
   const auto hosts = issue_node_certificate(options.directory, options.name, options.hosts);
   if (!hosts) return reject(hosts.error(), {});
@@ -81,7 +82,7 @@ void add_certificate(Command app, Context& context) {
       "A hostname or IP address of the node; may be repeated (default: those of the existing certificate, or NAME)");
   command.add_option(
       "--folder DIRECTORY", options->directory,
-      "Directory of the signing CA (ca.pem and ca.key.pem); the CA is created if missing (default: moldau-secure)");
+      "Directory of the signing CA (ca.pem and ca.key.pem); an empty one gets a new CA (default: moldau-secure)");
   command.set_handler([options, &context] { return run_certificate_command(context, *options); });
 }
 

@@ -157,8 +157,10 @@ class DirectoryStore final : public ObjectStore, public std::enable_shared_from_
         co_return Error{ErrorKind::full, error.message() + "; free some space there, or lower retention"};
       case EACCES:
       case EPERM:
+        co_return Error{ErrorKind::misconfigured, error.message() + "; check the permissions"};
       case EROFS:
-        co_return Error{ErrorKind::misconfigured, error.message() + "; check the permissions and mount options"};
+        co_return Error{ErrorKind::misconfigured,
+                        error.message() + "; check the mount options, and ReadWritePaths= of the systemd service"};
       default:
         co_return Error{ErrorKind::unavailable, error.message()};
     }

@@ -121,7 +121,8 @@ task<void> record_failed_flush(runtime::FileSystem& files, DirectoryHealthPtr he
   const FilePtr marker_file = health->failure_record_file();
   const auto written = marker_file != nullptr ? co_await marker_file->sync()
                                               : co_await write_failed_flush(files, health->path(), std::move(reason));
-  if (!written)
+  // The node cannot have written to a directory that is missing or forbidden.
+  if (!written && written.error().error_number != ENOENT && written.error().error_number != EACCES)
     log_error(
         "{}: cannot record the flush failure on disk ({}); reboot the machine instead of only restarting the process",
         health->path(), written.error().message());

@@ -105,7 +105,8 @@ void print_restore_report(const Context& context, const tiers::RestoreReport& re
   if (report.outcome == tiers::RestoreReport::Outcome::not_needed) return print("This node needs no restore.\n");
   if (!print_restore_findings(report)) return;
   std::vector<std::string> steps = report.steps;
-  if (!is_dry_run) steps.push_back(fmt::format("Start the node: moldau server {}", config_file));
+  if (!is_dry_run)
+    steps.push_back(fmt::format("Start the node: systemctl start --no-block moldau, or moldau server {}", config_file));
   if (!is_dry_run && !options.is_read_only)
     steps.emplace_back("Restart the clients. Delete the state directories of Kafka Streams applications first.");
   print_restore_section("Next steps:", steps);

@@ -37,9 +37,10 @@ task<client_result<BackupStatus>> request_restore_point(Cluster& cluster, protoc
   for (int64_t deadline_us = cluster.retry_deadline_us();;) {
     client_result<BackupStatus> status = co_await manage_backup(cluster, -1, {});
     if (!status && status.error().kind == Error::Kind::unsupported)
-      co_return fail(Error{.kind = Error::Kind::unsupported,
-                           .message = "this cluster has no backup",
-                           .advice = "Set moldau.remote.store on all brokers"});
+      co_return fail(
+          Error{.kind = Error::Kind::unsupported,
+                .message = "this cluster has no backup",
+                .advice = "Set moldau.remote.store on all brokers, and upgrade any that are older than 1.0"});
     request.max_wait_ms = static_cast<int32_t>(std::clamp<int64_t>(end_ms - shard.now_ms(), 0, max_wait_ms));
     if (status) status = co_await manage_backup(cluster, status->coordinator_id, request);
     if (status && status->ticket == 0) co_return status;

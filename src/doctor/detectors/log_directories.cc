@@ -20,8 +20,8 @@ void add_failed_disk(Findings& findings, const balancer::Broker& broker, const s
        .summary = fmt::format("Log directory {} on broker {} {}", path, broker.id, is_hung ? "is hung" : "has failed"),
        .evidence = {is_hung ? "Its disk does not respond. Its replicas return to service by themselves once it does"
                             : "Its replicas are offline until a restart. The broker's log gives the reason"},
-       .remedies = {fmt::format("{} broker {}: systemctl stop moldau, fix the cause or mount an empty disk for {}, "
-                                "and systemctl start moldau (docs/runbooks/disk.md)",
+       .remedies = {fmt::format("{} broker {}: systemctl stop moldau, fix the cause or put an empty {} of the same "
+                                "owner on a new disk, and systemctl start moldau (docs/runbooks/disk.md)",
                                 is_hung ? "If it does not return, on" : "On", broker.id, path)}});
 }
 

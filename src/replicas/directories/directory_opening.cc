@@ -74,10 +74,12 @@ std::string_view advice_for_errno(int error_number) {
     case ENFILE:
       return ": raise the open file limit (`ulimit -n`)";
     case EROFS:
-      return ": remount that disk read-write, or remove the directory from the configuration";
+      return ": remount that disk read-write, add it to ReadWritePaths= of the systemd service, or remove the "
+             "directory "
+             "from the configuration";
     case EACCES:
     case EPERM:
-      return ": give this user write permission";
+      return ": make the user that runs the node its owner, with chown -R";
     case ENOTDIR:
     case EEXIST:
       return ": specify a directory, not a file";

@@ -129,7 +129,7 @@ def test_read_only(world):
     node = stopped_node(world, "read-only")
     first, second = node.directories
     new = first.parent / "new"
-    remedy = "Read-only file system: remount that disk read-write, or remove the directory from the configuration"
+    remedy = "Read-only file system: remount that disk read-write, add it to ReadWritePaths= of the systemd service, or remove the directory from the configuration"
     expect_startup_failure(node, "all directories", f"log.dirs: cannot lock {first}/.lock: {remedy}", node.directories)
     # The first directory contains the metadata.
     expect_startup_failure(node, "the first directory", f"log.dirs: cannot lock {first}/.lock: {remedy}", [first])
@@ -171,14 +171,31 @@ def test_port_in_use(world):
     expect_start(check_port_conflicts(world))
 
 
+def obey_permissions(node):
+    command = node.command()
+    if os.geteuid() == 0:
+        node.command = lambda: ["setpriv", "--bounding-set=-dac_override,-dac_read_search", *command]
+
+
+def test_new_disk_of_another_user(world):
+    """A directory that cannot be created is offline. Nothing was written there, so a reboot would not help."""
+    node = stopped_node(world, "forbidden")
+    disk = node.directories[0].parent / "new"
+    disk.mkdir(mode=0o555)
+    set_directories(node, [*node.directories, disk / "moldau"])
+    obey_permissions(node)
+    with node:
+        node.start()
+        node.stop()
+    check(f"{disk}/moldau is offline" in node.output(200) and "reboot" not in node.output(200), node.output(200))
+
+
 def test_inaccessible_log(world):
     """A file that the node may not open takes only its own partition offline."""
     node = stopped_node(world, "inaccessible", **{"moldau.partition.sleep.ms": "-1"})
     segment = next(node.directories[0].glob("t-*/*.log"))
     segment.chmod(0)
-    command = node.command()
-    if os.geteuid() == 0:
-        node.command = lambda: ["setpriv", "--bounding-set=-dac_override,-dac_read_search", *command]
+    obey_permissions(node)
     with node:
         node.start()
         health = eventually(lambda: "cannot be opened" in (text := node.http("/health")) and text, "the health check names the log")
