@@ -89,8 +89,8 @@ static constexpr std::array internal_topic_settings{
                          durable_replication_factor},
     InternalTopicSetting{"__share_group_state", "share.coordinator.state.topic.min.isr", durable_min_insync_replicas}};
 
-std::vector<std::string> internal_topic_config_names() {
-  std::vector<std::string> names;
+std::vector<std::string> broker_config_names() {
+  std::vector<std::string> names{unclean_election};
   for (const auto& entry : internal_topic_settings) names.emplace_back(entry.setting);
   return names;
 }
@@ -109,6 +109,15 @@ std::vector<Deviation> broker_deviations(int32_t broker_id, const client::Config
                      .remedy = fmt::format("Set {}={} in server.properties on broker {}, and restart it", setting,
                                            min_value, broker_id)});
   }
+  // It applies to all topics while that node is the active controller.
+  const auto unclean = settings.find(unclean_election);
+  if (unclean != settings.end() && lower_case(trimmed(unclean->second.value.value_or(""))) == "true")
+    found.push_back(
+        {.topic = fmt::format("(default of broker {})", broker_id),
+         .setting = unclean_election,
+         .value = "true",
+         .recommended = "false",
+         .remedy = fmt::format("moldau cluster config --broker {} --set {}=false", broker_id, unclean_election)});
   return found;
 }
 

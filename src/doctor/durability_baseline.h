@@ -33,9 +33,9 @@ struct Deviation {
 // Checks the defaults that the controller applies to topics created without overrides.
 [[nodiscard]] std::vector<Deviation> new_topic_deviations(const client::CreatedTopic& defaults);
 
-// The broker configs that govern the creation of internal topics.
-[[nodiscard]] std::vector<std::string> internal_topic_config_names();
-// Checks the broker's configs for internal topics that do not exist yet.
+// The configs that broker_deviations() needs.
+[[nodiscard]] std::vector<std::string> broker_config_names();
+// Checks the broker's configs for internal topics that do not exist yet, and its default for unclean elections.
 [[nodiscard]] std::vector<Deviation> broker_deviations(int32_t broker_id, const client::ConfigEntries& settings,
                                                        const std::vector<client::TopicMetadata>& topics);
 

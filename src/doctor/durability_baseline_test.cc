@@ -62,6 +62,7 @@ TEST(DurabilityBaseline, reports_broker_configs_only_for_uncreated_internal_topi
   const auto found = broker_deviations(1, settings, {{.name = "__transaction_state"}});
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(found[0].setting, "offsets.topic.replication.factor");
+  EXPECT_EQ(broker_deviations(1, {{"unclean.leader.election.enable", {.value = "true"}}}, {}).size(), 1U);
   EXPECT_EQ(broker_deviations(1, {{"share.coordinator.state.topic.min.isr", {.value = "1"}}}, {}).size(), 1U);
 }
 

@@ -45,7 +45,7 @@ static task<std::vector<Deviation>> check_defaults(client::Cluster& cluster,
   for (const auto& broker : description.brokers) {
     if (broker.is_fenced) continue;
     if (const auto settings =
-            co_await client::describe_broker_configs(cluster, broker.id, doctor::internal_topic_config_names()))
+            co_await client::describe_broker_configs(cluster, broker.id, doctor::broker_config_names()))
       std::ranges::move(doctor::broker_deviations(broker.id, *settings, topics), std::back_inserter(deviations));
   }
   co_return deviations;
