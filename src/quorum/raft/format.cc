@@ -142,7 +142,10 @@ result<DirectoriesState, std::string> classify_directories(const std::vector<Dir
       continue;
     }
     auto properties = read_meta_properties(*contents.meta_properties);
-    if (!properties) return fail(fmt::format("{}: {}", contents.directory, properties.error()));
+    if (!properties)
+      return fail(fmt::format(
+          "{}: {}. If the file is damaged, restore it; or, if other nodes have its replicas, empty that directory",
+          contents.directory, properties.error()));
     if (properties->node_id != node_id)
       return fail(fmt::format(
           "{} belongs to node {}, but node.id is {}: list this node's own directory in log.dirs, or set node.id={}",
