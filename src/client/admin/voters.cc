@@ -3,6 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
 
 #include "base/text.h"
 #include "client/admin/configs.h"
@@ -114,20 +117,38 @@ task<client_result<protocol::DescribeClusterResponse>> describe_controllers(Clus
   co_return controllers;
 }
 
+// Finds the running one among a node's observers. For five minutes, a leader also lists directories that are gone, and
+// Apache Kafka's accepts them as voters. The fetch time of such a one can advance once more, when its last fetch ends.
+class RunningObserver {
+ public:
+  std::optional<Uuid> update(const Quorum& quorum, int32_t node_id) {
+    for (const auto& observer : quorum.observers) {
+      if (observer.replica_id != node_id) continue;
+      std::set<int64_t>& times = fetch_times_[observer.replica_directory_id];
+      times.insert(observer.last_fetch_timestamp);
+      if (times.size() > 2) return observer.replica_directory_id;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  std::map<Uuid, std::set<int64_t>> fetch_times_;  // by directory id
+};
+
 // Builds the AddRaftVoter request. Queries the quorum leader, which knows all controllers.
-task<client_result<AnyRequest>> build_add_voter_request(Cluster& cluster, int32_t node_id) {
+task<client_result<AnyRequest>> build_add_voter_request(Cluster& cluster, int32_t node_id, RunningObserver& observer) {
   using State = DescribeQuorumResponse::ReplicaState;
   MOLDAU_CO_TRY(const Quorum quorum, co_await fetch_quorum(cluster));
-  const auto observer = std::ranges::find(quorum.observers, node_id, &State::replica_id);
   if (std::ranges::find(quorum.voters, node_id, &State::replica_id) != quorum.voters.end())
     co_return fail(
         voter_error(fmt::format("node {} is already a voter", node_id),
-                    observer == quorum.observers.end()
+                    std::ranges::count(quorum.observers, node_id, &State::replica_id) == 0
                         ? ""
                         : "Its disk was replaced, so remove the old voter first: moldau cluster remove-voter " +
                               std::to_string(node_id)));
-  if (observer == quorum.observers.end())
-    co_return fail(voter_error(fmt::format("node {} is not an observer of the metadata quorum", node_id),
+  const std::optional<Uuid> directory_id = observer.update(quorum, node_id);
+  if (!directory_id)
+    co_return fail(voter_error(fmt::format("node {} is not a running observer of the metadata quorum", node_id),
                                "Start it with process.roles=controller or broker,controller, and list the cluster's "
                                "controllers in controller.quorum.bootstrap.servers",
                                Error::Kind::timed_out));
@@ -155,7 +176,7 @@ task<client_result<AnyRequest>> build_add_voter_request(Cluster& cluster, int32_
   add_request.cluster_id.reset();
   add_request.timeout_ms = change_timeout_ms;
   add_request.voter_id = node_id;
-  add_request.voter_directory_id = observer->replica_directory_id;
+  add_request.voter_directory_id = *directory_id;
   add_request.listeners.push_back({listener.name, new_voter->host, static_cast<uint16_t>(new_voter->port), {}});
   co_return AnyRequest(std::move(add_request));
 }
@@ -173,11 +194,12 @@ task<client_result<>> send_voter_change(Cluster& cluster, AnyRequest request, st
 
 task<client_result<>> add_voter(Cluster& cluster, int32_t node_id) {
   const int64_t deadline_ms = runtime::Shard::current().now_ms() + observer_timeout_ms;
-  auto request = co_await build_add_voter_request(cluster, node_id);
+  RunningObserver observer;
+  auto request = co_await build_add_voter_request(cluster, node_id, observer);
   while (!request && request.error().kind == Error::Kind::timed_out &&
          runtime::Shard::current().now_ms() < deadline_ms) {
     co_await runtime::sleep_ms(observer_poll_interval_ms);
-    request = co_await build_add_voter_request(cluster, node_id);
+    request = co_await build_add_voter_request(cluster, node_id, observer);
   }
   if (!request) co_return fail(std::move(request).error());
   co_return co_await send_voter_change<protocol::AddRaftVoterResponse>(

@@ -72,6 +72,20 @@ TEST(VoterChanges, quorum_grows_to_three_and_tolerates_loss_of_any_voter) {
   });
 }
 
+// A leader goes on listing an observer that is gone. As the second voter, it would end the quorum.
+TEST(VoterChanges, observer_that_has_just_died_is_not_added) {
+  TestCluster cluster = dynamic_quorum_cluster();
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.world.run_for(TestCluster::second_us);
+  cluster.kill(2);
+  cluster.world.run_for(TestCluster::second_us / 10);
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    const auto rejected = co_await client::add_voter(client, 2);
+    EXPECT_THAT(rejected ? "" : rejected.error().to_string(), HasSubstr("not a running observer"));
+    EXPECT_EQ(co_await voters_of(client), Ids{1});
+  });
+}
+
 TEST(VoterChanges, voter_follows_a_leader_whose_addition_it_has_missed) {
   TestCluster cluster = dynamic_quorum_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
@@ -211,7 +225,7 @@ TEST(VoterChanges, invalid_changes_are_rejected_with_reason) {
       return result ? "" : result.error().to_string();
     };
     EXPECT_THAT(error_of(co_await client::add_voter(client, 1)), HasSubstr("already a voter"));
-    EXPECT_THAT(error_of(co_await client::add_voter(client, 7)), HasSubstr("is not an observer"));
+    EXPECT_THAT(error_of(co_await client::add_voter(client, 7)), HasSubstr("is not a running observer"));
     EXPECT_THAT(error_of(co_await client::remove_voter(client, 2)), HasSubstr("is not a voter"));
     EXPECT_THAT(error_of(co_await client::remove_voter(client, 1)), HasSubstr("only voter"));
     EXPECT_EQ(co_await voters_of(client), Ids{1});

@@ -1,5 +1,7 @@
 """Moldau and Apache Kafka controllers in one quorum."""
-from tests.harness.checks import check
+import subprocess
+
+from tests.harness.checks import TIMEOUT, check
 from tests.harness.cluster import replicas_on
 
 
@@ -18,6 +20,19 @@ def test_mixed_quorum(world):
     shortest = min(map(len, logs))
     check(shortest > 1000 and len({log[:shortest] for log in logs}) == 1,
           f"the voters' metadata logs differ within their first {shortest} bytes")
+
+
+def test_replaced_controller_is_added_with_its_new_directory(world):
+    """Apache Kafka's leader lists each earlier directory of the node too, in no order, and would accept it as a voter."""
+    cluster = world.new_cluster(peers=0, brokers_under_test=1)
+    cluster.start()
+    joining, broker = cluster.new_controller(), cluster.broker_under_test
+    for _ in range(6):
+        joining.start()
+        for verb in ("add-voter", "remove-voter"):
+            subprocess.run([broker.program, "cluster", verb, str(joining.number), "-b", broker.bootstrap], check=True, timeout=TIMEOUT)
+        joining.stop()
+        joining.wipe()
 
 
 def metadata_log(node):
