@@ -75,8 +75,7 @@ std::string_view advice_for_errno(int error_number) {
       return ": raise the open file limit (`ulimit -n`)";
     case EROFS:
       return ": remount that disk read-write, add it to ReadWritePaths= of the systemd service, or remove the "
-             "directory "
-             "from the configuration";
+             "directory from the configuration";
     case EACCES:
     case EPERM:
       return ": make the user that runs the node its owner, with chown -R";

@@ -72,7 +72,7 @@ TEST(VoterChanges, quorum_grows_to_three_and_tolerates_loss_of_any_voter) {
   });
 }
 
-// A leader goes on listing an observer that is gone. As the second voter, it would end the quorum.
+// A leader goes on listing an observer that is gone, so the client itself must refuse it.
 TEST(VoterChanges, observer_that_has_just_died_is_not_added) {
   TestCluster cluster = dynamic_quorum_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
