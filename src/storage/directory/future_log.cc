@@ -193,7 +193,6 @@ task<log_result<>> LogMove::advance_end_offset(Log& log, Offset offset) {
   if (offset <= log.log_end_.offset) co_return log_result<>{};
   if (auto rolled = co_await log.roll(lock, offset); !rolled)
     co_return fail(log.handle_error(std::move(rolled.error())));
-  log.set_log_end(offset);
   co_return log_result<>{};
 }
 

@@ -68,5 +68,25 @@ TEST(LogFollower, new_leader_deduplicates_a_replicated_batch) {
   EXPECT_EQ(world.log->log_end_offset(), Offset(3));
 }
 
+// The next leader may not have compacted the gap, but its records cannot go below the new segment.
+TEST(LogFollower, failed_append_after_a_gap_leaves_the_end_offset_in_the_active_segment) {
+  LogWorld world;
+  world.config.segment_ms = 1000;
+  world.open();
+  const auto append_at = [&](int64_t offset) {
+    const Bytes batch = batch_of(50, MemoryEnvironment::first_clock_ms + offset * 1000,
+                                 {.base_offset = Offset(offset), .leader_epoch = LeaderEpoch(0)});
+    return now(world.log->append_as_follower(batch, LeaderEpoch(0))).has_value();
+  };
+  ASSERT_TRUE(append_at(0));
+  world.environment.disk.free_space_bytes = 500;
+  ASSERT_FALSE(append_at(200));
+  ASSERT_EQ(world.log->active_base_offset(), Offset(200));
+  world.environment.disk.free_space_bytes = INT64_MAX;
+  EXPECT_EQ(world.log->log_end_offset(), Offset(200));
+  EXPECT_FALSE(append_at(50));
+  EXPECT_TRUE(append_at(200));
+}
+
 }  // namespace
 }  // namespace moldau::storage::test

@@ -28,7 +28,7 @@ task<log_result<>> Log::roll(const LockGuard& lock, Offset min_base_offset) {
     MOLDAU_CO_CHECK(co_await replace_empty_segment(lock));
   else
     MOLDAU_CO_CHECK(co_await create_active_segment(lock, base));
-  set_log_end(log_end_.offset);
+  set_log_end(base);  // as after a restart, in case the append that follows a gap fails
   state_.producers.set_end_offset(base);
   // A failed snapshot is not fatal: after a crash, producer state is rebuilt from the log, which is only slower.
   if (const auto snapshot = co_await state_.producers.write_snapshot(lock, false); !snapshot) {
