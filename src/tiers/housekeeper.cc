@@ -70,8 +70,8 @@ void Housekeeper::notice_deleted_topics() {
       if (image->find_topic(partition.topic_id) != nullptr) continue;
       absent[partition] = absent_since_us_.try_emplace(partition, context_.now_us()).first->second;
       // By then the coordinator has deleted the objects that have no record.
-      if (context_.now_us() - absent[partition] >= context_.options.sweep_interval_ms * 1000 &&
-          has_long_been_absent(partition))
+      if (context_.now_us() - absent[partition] >=
+          (context_.options.deleted_topic_delay_ms + context_.options.sweep_interval_ms) * 1000)
         forgotten.push_back(partition);
     }
     for (const PartitionId& partition : forgotten) catalog->forget(partition);
