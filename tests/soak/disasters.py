@@ -205,7 +205,7 @@ def fail_over_and_back(soak):
     site.run("moldau mirror delete from-standby")
     standby.stop()
     site.run("moldau backup now")
-    soak.monitor.accepted |= eventually(lambda: {finding["summary"] for finding in site.query("doctor")["findings"] if "this cluster has lost" in finding["summary"]},
+    soak.monitor.accepted += eventually(lambda: {finding["summary"] for finding in site.query("doctor")["findings"] if "this cluster has lost" in finding["summary"]},
                                         "the doctor names the restore point that has the discarded records")
     finish_counting(soak)
 

@@ -277,6 +277,7 @@ def blackout(soak):
     """
     may_lose_records = not soak.site.layout.has_durable_acks
     if may_lose_records:
+        soak.monitor.accepted.append("has no members")  # the consumers have ended with the verdict
         soak.site.run(f"sync -f {' '.join(str(disk.path) for machine in soak.site.machines for disk in machine.disks)}")
         soak.applications.start(kinds=("producer", "transactions"))
         soak.expect_writes()

@@ -26,7 +26,7 @@ def count_descriptors(pid):
 class Monitor:
     def __init__(self, site):
         self.site, self.stopping, self.errors = site, threading.Event(), []
-        self.accepted = set()  # summaries of the doctor's findings that an operator would let stand
+        self.accepted = []  # text in the summaries of the doctor's findings that an operator would let stand
         machines = (*site.machines, site.spare)
         self.reports = {source: [] for source in ("doctor", *(machine.host for machine in machines))}
         self.usage = {machine.host: [] for machine in machines}
@@ -59,7 +59,7 @@ class Monitor:
         start, report = time.monotonic(), self.site.query("doctor --since 1m")
         alarm = "no report" if not report or "findings" not in report else "; ".join(
             f"{finding['pitfall']}: {finding['summary']}" for finding in report["findings"]
-            if finding["severity"] != "notice" and finding["summary"] not in self.accepted)
+            if finding["severity"] != "notice" and not any(text in finding["summary"] for text in self.accepted))
         self.reports["doctor"].append(Report(start, time.monotonic(), alarm))
 
     def alarms(self, since):
