@@ -207,7 +207,6 @@ task<log_result<>> LostLogs::append_from_point(Recovery& recovery, const LoadedP
   log_warning(
       "{}-{}: the local log ends at offset {}, but the restore point of {} has records up to offset {}; copying them",
       recovery.topic, id.index, recovery.history.end, format_timestamp(point.point.name.time_ms), backup.end - 1);
-  const auto slot = co_await download_slots_.acquire();
   const bool starts_over = recovery.may_lack_tombstones || from > recovery.history.end;
   if (starts_over) from = std::max(recovery.log_start, backup.log_start);
   recovery.has_restored = true;
@@ -217,6 +216,13 @@ task<log_result<>> LostLogs::append_from_point(Recovery& recovery, const LoadedP
     return starts_over ? partition.restart_after(nothing, recovery.epoch)
                        : partition.truncate_for_restore(from, recovery.epoch);
   }));
+  MOLDAU_CO_CHECK(co_await look_at_log(recovery));
+  // A truncation below the local start offset has emptied the log.
+  if (recovery.is_tiered && recovery.history.end < from) {
+    MOLDAU_CO_CHECK(co_await continue_after_segments(recovery, backup));
+    co_return co_await append_from_point(recovery, point);
+  }
+  const auto slot = co_await download_slots_.acquire();
   BackupReader reader(context_.environment(), *context_.retrying_store, point);
   const log_result<> copied = co_await reader.read(recovery.topic, id, from, [&](Bytes batches) {
     return append_lost_batches(context_, id, recovery.epoch, std::move(batches));

@@ -97,6 +97,34 @@ TEST(LostLogs, stale_follower_continues_after_the_backup) {
   }
 }
 
+TEST(LostLogs, leader_that_diverges_from_the_backup_below_its_local_log_keeps_the_common_records) {
+  LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
+  prepare(cluster, {2, 3});
+  write_and_back_up(cluster, 30);
+  cluster.shut_down(3);
+  write_and_back_up(cluster, 70);
+  cluster.world.run_for(5 * second_us);  // for local retention
+  const auto replace_leader = [&](int leader, int successor) {
+    cluster.kill(leader);
+    cluster.start(successor);
+    cluster.world.run_for(12 * second_us);
+    cluster.elect_unclean("events");
+  };
+  // Broker 3 can read neither the store nor __remote_log_metadata, so it reuses the offsets.
+  cluster.bucket.faults.is_down = true;
+  cluster.shut_down(1);
+  replace_leader(2, 3);
+  ASSERT_EQ(cluster.write("events", 5).begin()->first, 30);
+  cluster.bucket.faults.is_down = false;
+  cluster.start(1);
+  cluster.world.run_for(45 * second_us);
+  ASSERT_EQ(cluster.request_point().last_error, "");
+  const Replay written = cluster.read("events");
+  ASSERT_EQ(written.values.size(), 35);
+  replace_leader(3, 2);
+  expect_continued(cluster, {{"events", written}});
+}
+
 // Puts a copy of every file into `to`.
 void copy_disk(const runtime::simulated::Disk& from, runtime::simulated::Disk& to) {
   for (const std::string& path : from.files()) {
