@@ -88,6 +88,11 @@ template <PartitionOperation Call>
   return error;
 }
 
+// Whether a replica asks about a partition without a leader, to recover records (replicas/unclean_shutdown.h).
+[[nodiscard]] inline bool is_log_comparison(int32_t replica_id, const metadata::Topic& topic, int32_t partition) {
+  return replica_id >= 0 && topic.find(partition)->leader == metadata::no_leader;
+}
+
 // A general-purpose PartitionOperation, for requests where the overhead of two std::function objects per partition does
 // not matter.
 struct PartitionCall {

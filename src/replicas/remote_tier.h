@@ -50,10 +50,10 @@ class RemoteTier {
   // The largest timestamp in the remote segment that holds `offset`, or -1. Needs no download.
   virtual runtime::task<int64_t> segment_timestamp_ms(Partition& partition, Offset offset) = 0;
 
-  // For a follower that got OFFSET_MOVED_TO_TIERED_STORAGE: starts to find out where its local log should begin. The
-  // result is set later, on the partition's shard.
+  // For a replica that got OFFSET_MOVED_TO_TIERED_STORAGE from `broker`: starts to find out where its local log should
+  // begin. The result is set later, on the partition's shard.
   using PendingPrefix = std::shared_ptr<std::optional<storage::log_result<storage::RemotePrefix>>>;
-  virtual runtime::task<PendingPrefix> load_prefix(Partition& partition) = 0;
+  virtual runtime::task<PendingPrefix> load_prefix(Partition& partition, int32_t broker) = 0;
 };
 
 }  // namespace moldau::replicas

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <set>
 
 #include "base/log.h"
@@ -12,10 +13,12 @@
 #include "replicas/directories/directory_set.h"
 #include "replicas/directories/unless_hung.h"
 #include "replicas/peer_replica.h"
+#include "replicas/remote_tier.h"
 #include "replicas/replication/follower_replica.h"
 #include "replicas/sleep.h"
 #include "runtime/periodic_work.h"
 #include "storage/log/log_integrity.h"
+#include "storage/log/log_tiering.h"
 #include "storage/segment/segment_verification.h"
 #include "storage/state_file.h"
 
@@ -116,8 +119,10 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
   }
 
   [[nodiscard]] bool should_keep_waiting(int64_t waited_us) const {
+    // The store may be readable only once this broker is unfenced.
     if (has_lost_tail())
-      return is_leaderless() && waited_us < any_replica_timeout_us && !log_->is_offline() && !partition_->lacks_space();
+      return is_leaderless() && waited_us < any_replica_timeout_us && !log_->is_offline() &&
+             !partition_->lacks_space() && prefix_loads_.empty();
     const auto is_eligible = std::bind_front(&LogComparison::is_electable, this);
     if (std::ranges::none_of(brokers_to_query(), is_eligible) || registration()->is_lost(self())) return false;
     if (waited_us < (compared_brokers_.empty() ? any_replica_timeout_us : eligible_replica_timeout_us)) return true;
@@ -170,6 +175,12 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
            error == ErrorCode::corrupt_message;
   }
 
+  // If there is a leader, the replica fetcher deals with that.
+  [[nodiscard]] bool is_remote(const storage::Error& error) const {
+    return error.code == ErrorCode::offset_moved_to_tiered_storage && partition_->leader_id() == metadata::no_leader &&
+           is_hosted();
+  }
+
   [[nodiscard]] const metadata::Partition* registration() const {
     const metadata::Topic* topic = shard_->image->find_topic(partition_->topic_id());
     return topic == nullptr ? nullptr : topic->find(partition_->index());
@@ -188,6 +199,15 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
       const auto response = co_await peer.fetch(*partition_, {end, true, last_epoch()});
       if (!response && response.error().code == ErrorCode::offset_out_of_range)
         co_return log_result<>{};  // the local log is more up to date
+      if (!response && is_remote(response.error())) {
+        MOLDAU_CO_TRY(const storage::RemotePrefix prefix, co_await remote_prefix_of(broker));
+        if (prefix.end <= end) co_return fail(response.error());
+        const LeaderEpoch epoch(partition_->leader_epoch());
+        const runtime::Mutex::Guard truncation_lock = co_await partition_->begin_truncation();
+        MOLDAU_CO_CHECK(co_await storage::LogTiering::start_after(*log_, prefix, epoch));
+        has_appended = true;
+        continue;
+      }
       if (!response && is_refusal(response.error().code)) refusing_brokers_.insert(broker);
       if (!response) co_return fail(response.error());
       if (partition_->leader_id() != metadata::no_leader || !is_hosted())
@@ -200,7 +220,7 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
                                                                      .end = end,
                                                                      .high_watermark = log_->high_watermark(),
                                                                      .epochs = log_->leader_epochs()});
-        MOLDAU_CO_TRY(const LeaderEpoch peer_epoch, co_await fetch_latest_epoch(peer, to));
+        MOLDAU_CO_TRY(const LeaderEpoch peer_epoch, co_await fetch_latest_epoch(broker, peer, to));
         if (peer_epoch <= last_epoch() || to < log_->high_watermark()) co_return log_result<>{};
         const runtime::Mutex::Guard truncation_lock = co_await partition_->begin_truncation();
         MOLDAU_CO_CHECK(co_await log_->truncate_to(to, epoch));
@@ -226,10 +246,16 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
   }
 
   // The leader epoch of the other replica's last record, if that record is at or after `from`.
-  task<log_result<LeaderEpoch>> fetch_latest_epoch(PeerReplica peer, Offset from) {
+  task<log_result<LeaderEpoch>> fetch_latest_epoch(int32_t broker, PeerReplica peer, Offset from) {
     LeaderEpoch peer_epoch = no_leader_epoch;
     while (true) {
       const auto response = co_await peer.fetch(*partition_, {from, true});
+      if (!response && is_remote(response.error())) {
+        MOLDAU_CO_TRY(const storage::RemotePrefix prefix, co_await remote_prefix_of(broker));
+        peer_epoch = prefix.epochs.epoch_of(prefix.end - 1).value_or(peer_epoch);
+        from = prefix.end;
+        continue;
+      }
       if (!response) co_return fail(response.error());
       const Offset before = from;
       protocol::BatchCursor cursor(response->data().records.bytes);
@@ -242,12 +268,24 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
     }
   }
 
+  // The state of the other replica where its local log begins. Fails until that has been loaded in the background, so
+  // that the store does not delay the other logs.
+  task<log_result<storage::RemotePrefix>> remote_prefix_of(int32_t broker) {
+    const std::pair key(partition_->leader_epoch(), broker);
+    if (const auto load = prefix_loads_.find(key); load == prefix_loads_.end())
+      prefix_loads_.emplace(key, co_await partition_->remote_tier().load_prefix(*partition_, broker));
+    else if (load->second->has_value())
+      co_return std::move(**prefix_loads_.extract(load).mapped());
+    co_return fail(storage::Error(ErrorCode::offset_moved_to_tiered_storage, "the store has not responded yet"));
+  }
+
   ReplicaShard* shard_;
   std::shared_ptr<Partition> partition_;
   std::shared_ptr<Log> log_;
   int32_t compared_epoch_ = partition_->leader_epoch();  // the leader epoch in which the next two were collected
   std::set<int32_t> compared_brokers_;
   std::set<int32_t> refusing_brokers_;
+  std::map<std::pair<int32_t, int32_t>, RemoteTier::PendingPrefix> prefix_loads_;  // by leader epoch and broker
   bool is_complete_ = false;  // the log has been compared with an eligible replica
 };
 

@@ -9,7 +9,7 @@ namespace moldau::tiers {
 struct FollowerQuery {
   std::string topic;
   PartitionId partition;
-  int32_t leader = -1;
+  int32_t leader = -1;  // or any replica, while the partition has no leader
   int32_t leader_epoch = -1;
   bool skips_uploaded = false;  // follower.fetch.last.tiered.offset.enable (KIP-1023)
 };

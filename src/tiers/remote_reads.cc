@@ -134,12 +134,12 @@ task<int64_t> RemoteReads::segment_timestamp_ms(Partition& partition, Offset off
   co_return found.value_or(-1);
 }
 
-task<replicas::RemoteTier::PendingPrefix> RemoteReads::load_prefix(Partition& partition) {
+task<replicas::RemoteTier::PendingPrefix> RemoteReads::load_prefix(Partition& partition, int32_t broker) {
   const PendingPrefix pending = std::make_shared<PendingPrefix::element_type>();
   const replicas::ReplicaShard& shard = context_.replicas.shard_of(partition.topic_id(), partition.index());
   const FollowerQuery query{.topic = partition.topic(),
                             .partition = {partition.topic_id(), partition.index()},
-                            .leader = partition.leader_id(),
+                            .leader = broker,
                             .leader_epoch = partition.leader_epoch(),
                             .skips_uploaded = skips_uploaded_segments(shard.config)};
   const log_result<> started = co_await on_first_shard([&] {

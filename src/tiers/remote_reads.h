@@ -24,7 +24,7 @@ class RemoteReads final : public replicas::RemoteTier {
   runtime::task<RemoteResult<storage::OffsetLookupResult>> offset_for_timestamp(replicas::Partition& partition,
                                                                                 int64_t timestamp_ms) override;
   runtime::task<int64_t> segment_timestamp_ms(replicas::Partition& partition, Offset offset) override;
-  runtime::task<PendingPrefix> load_prefix(replicas::Partition& partition) override;
+  runtime::task<PendingPrefix> load_prefix(replicas::Partition& partition, int32_t broker) override;
 
   // Call on shard 0, once Context::stop is requested.
   [[nodiscard]] runtime::task<void> stop();

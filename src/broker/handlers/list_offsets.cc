@@ -190,7 +190,8 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
                                     partition_result);
                },
            .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
-           .accepts_any_replica = is_debugging_consumer,
+           .accepts_any_replica =
+               is_debugging_consumer || is_log_comparison(request.replica_id, *topic->topic, requested.partition_index),
            .can_run_asleep = [&requested](const Partition& partition) { return is_known_asleep(partition, requested); },
            .is_overlapped = requested.timestamp >= 0 || requested.timestamp == storage::max_timestamp});
     }

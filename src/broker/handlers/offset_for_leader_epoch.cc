@@ -69,6 +69,7 @@ task<Reply> handle_offset_for_leader_epoch(RequestContext& context, Gate<ApiKey:
                              return find_epoch_end_offset(partition, requested, is_node, partition_result);
                            },
                        .reject = [&partition_result](ErrorCode error) { partition_result.error_code = error; },
+                       .accepts_any_replica = is_log_comparison(request.replica_id, *topic, requested.partition),
                        .can_run_asleep =
                            [&requested](const Partition& partition) {
                              return partition.knows_epoch(LeaderEpoch(requested.leader_epoch));

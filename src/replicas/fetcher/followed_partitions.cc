@@ -228,7 +228,7 @@ task<log_result<>> FollowedPartitions::start_after_remote(Partition& partition, 
   Follower* follower = find(key, epoch);
   if (follower == nullptr) co_return log_result<>{};
   RemoteTier::PendingPrefix pending = std::exchange(follower->remote_prefix, nullptr);
-  if (pending == nullptr) pending = co_await partition.remote_tier().load_prefix(partition);
+  if (pending == nullptr) pending = co_await partition.remote_tier().load_prefix(partition, partition.leader_id());
   if (follower = find(key, epoch); follower == nullptr) co_return log_result<>{};
   if (!pending->has_value()) {
     follower->remote_prefix = std::move(pending);

@@ -139,6 +139,27 @@ void copy_disk(const runtime::simulated::Disk& from, runtime::simulated::Disk& t
   to.sync_all_directories();
 }
 
+// The controller elects the broker that registers last.
+TEST(LostLogs, first_leader_after_a_power_loss_gets_the_records_that_follow_the_remote_segments) {
+  LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
+  cluster.write("events", 5);
+  runtime::simulated::Disk old;
+  copy_disk(cluster.machine(3).disk, old);
+  cluster.write("events", 70);
+  cluster.world.run_for(5 * second_us);  // for local retention
+  cluster.bucket.faults.is_full = true;
+  cluster.write("events", 3);
+  const Replay written = cluster.read("events");
+  for (int id = 1; id <= 3; ++id) cluster.world.crash(cluster.machine(id));
+  std::swap(cluster.machine(3).disk, old);
+  for (int id = 1; id <= 3; ++id) {
+    cluster.start(id);
+    cluster.world.run_for(second_us);
+  }
+  cluster.world.run_for(20 * second_us);
+  EXPECT_EQ(cluster.read("events").values, written.values);
+}
+
 TEST(LostLogs, cluster_that_was_rolled_back_says_so_and_continues_after_the_backup) {
   for (const bool is_store_down : {false, true}) {
     LostCluster cluster;
