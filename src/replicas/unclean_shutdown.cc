@@ -19,6 +19,7 @@
 #include "runtime/periodic_work.h"
 #include "storage/log/log_integrity.h"
 #include "storage/log/log_tiering.h"
+#include "storage/log/restored_batches.h"
 #include "storage/segment/segment_verification.h"
 #include "storage/state_file.h"
 
@@ -232,14 +233,14 @@ class LogComparison : public std::enable_shared_from_this<LogComparison> {
       has_appended = true;
       if (Offset(data.log_start_offset) > end) {
         const runtime::Mutex::Guard truncation_lock = co_await partition_->begin_truncation();
-        MOLDAU_CO_CHECK(co_await log_->truncate_fully_and_start_at(Offset(load_be<int64_t>(records.data())), epoch));
+        MOLDAU_CO_CHECK(co_await log_->truncate_fully_and_start_at(Offset(data.log_start_offset), epoch));
       }
       // Compaction on the other replica may have removed a tombstone for a key that is still in this log. So the log is
       // replicated again later. It still takes the records, or an election of this replica would discard them.
       if (log_->config().is_compacted && has_offset_gaps(records, end))
         log_->record_corruption({.truncation_offset = Offset(0)},
                                 "another replica has compacted records that this one lacks");
-      MOLDAU_CO_CHECK(co_await log_->append_as_follower(records, epoch));
+      MOLDAU_CO_CHECK(co_await storage::append_restored_batches(*log_, records, epoch));
       if (log_->log_end_offset() <= end) co_return fail(storage::Error(ErrorCode::unknown_server_error, "no progress"));
     }
     co_return co_await log_->flush();

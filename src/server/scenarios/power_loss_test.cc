@@ -1,8 +1,10 @@
 // All machines lose power under load, with default settings, so that each log keeps a different part of its tail.
 #include "client/admin/configs.h"
+#include "client/admin/delete_records.h"
 #include "client/admin/features.h"
 #include "client/admin/reassignments.h"
 #include "client/groups/groups.h"
+#include "client/offsets.h"
 #include "protocol/legacy_batch.h"
 #include "server/orders_for_test.h"
 
@@ -86,6 +88,29 @@ TEST_P(PowerLoss, the_most_complete_replica_prevails) {
       ASSERT_TRUE(world.cluster.run_until_ready());
       world.expect_to_continue_after(40, 3);
     }
+  }
+}
+
+TEST_P(PowerLoss, the_most_complete_replica_prevails_if_the_log_starts_within_a_batch) {
+  std::array<size_t, 3> kept{10, 10, SIZE_MAX};
+  for (int turn = 0; turn < 3; ++turn, std::ranges::rotate(kept, kept.begin() + 1)) {
+    SCOPED_TRACE(turn);
+    PowerLossWorld world(1, GetParam(), TestCluster::Controllers::dedicated);
+    world.cluster.run_client([](Cluster& client) -> task<void> {
+      client::Producer producer(client, {.linger_ms = 1000});
+      for (int i = 0; i < 10; ++i) EXPECT_TRUE(co_await producer.send({.topic = topic, .partition = 0}));
+      co_await producer.flush();
+      co_await producer.close();
+      (void)co_await client::delete_records(client, {{{topic, 0}, 105}});
+    });
+    world.flush_disks();
+    world.cut_power(kept);
+    for (const int id : {1, 2, 3}) world.cluster.start(id);
+    world.cluster.run_client([](Cluster& client) -> task<void> {
+      co_await wait_for_isr(client, 3);
+      for (const auto& [timestamp, offset] : {std::pair(client::earliest_offset, 105), {client::latest_offset, 110}})
+        EXPECT_EQ((co_await client::find_offsets(client, {{{topic, 0}, timestamp}})).value().at(0).offset, offset);
+    });
   }
 }
 

@@ -1,4 +1,4 @@
-// Appends batches from a backup or a mirror's source to a log, at their own offsets.
+// Appends batches from a backup, a mirror's source or another replica to a log, at their own offsets.
 #pragma once
 
 #include "storage/log/log.h"
