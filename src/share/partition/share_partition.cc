@@ -350,7 +350,7 @@ void SharePartition::release_member(std::string_view member, const DeliveryLimit
 void SharePartition::release_connection(uint64_t connection, const DeliveryLimits& limits, bool was_sent) {
   release_runs_if(limits, [&](RecordRun& run) {
     if (run.holder->connection != connection) return false;
-    if (!was_sent) --run.delivery_count;
+    if (!was_sent && run.delivery_count > 0) --run.delivery_count;
     return true;
   });
 }
@@ -456,8 +456,10 @@ std::optional<SharePartition::StateWrite> SharePartition::take_write() {
     // Acknowledged and archived records are persisted alike so that their ranges merge. The state then stays small
     // however many records follow an incomplete record.
     StateBatch changed{first, run.last_offset, state, run.delivery_count, key};
-    if (state == RecordState::acquired)  // the persisted delivery count excludes a delivery in progress
-      changed = {first, run.last_offset, RecordState::available, static_cast<int16_t>(run.delivery_count - 1), key};
+    // The persisted count excludes a delivery in progress, unless a release whose write failed has already done that.
+    if (state == RecordState::acquired)
+      changed = {first, run.last_offset, RecordState::available,
+                 static_cast<int16_t>(std::max(run.delivery_count - 1, 0)), key};
     else if (state == RecordState::complete_or_blocked)
       changed = {first, run.last_offset, RecordState::available, complete_or_blocked_sentinel};
     else if (is_final(state))

@@ -334,6 +334,25 @@ TEST(SharePartition, unsent_delivery_is_not_counted) {
   EXPECT_THAT(world.fetch(member("b"), 10), ElementsAre(AcquiredRange{0, 9, 1}));
 }
 
+// A delivery count of -1 would mark the records as complete.
+TEST(SharePartition, unsent_delivery_whose_release_fails_is_persisted_as_available) {
+  World world;
+  world.limits.is_key_ordered = true;
+  constexpr uint64_t key = 7;
+  const std::vector<ReadBatch> batches{{.first_offset = 0, .last_offset = 0, .records = {{0, key}}}};
+  std::vector<AcquiredRange> ranges;
+  (void)world.partition.acquire_in_order(member("a"), 0, batches, {.max_records = 1}, world.limits, world.now_ms,
+                                         ranges);
+  world.partition.release_connection(1, world.limits, false);
+  world.persist(false);
+  world.partition.tick(world.limits, world.now_ms);
+  world.persist();
+  EXPECT_THAT(world.last_write.batches, ElementsAre(StateBatch{0, 0, available, 0, key}));
+  world.partition.release_connection(1, world.limits, false);
+  world.persist();
+  EXPECT_THAT(world.last_write.batches, ElementsAre(StateBatch{0, 0, available, 0, key}));
+}
+
 // Random members, failures and restarts: every record is eventually accepted or archived, and never has two lock
 // holders.
 TEST(SharePartition, delivers_every_record_under_random_faults) {
