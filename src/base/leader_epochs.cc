@@ -23,9 +23,9 @@ std::optional<LeaderEpoch> LeaderEpochs::epoch_of(Offset offset) const {
 bool LeaderEpochs::assign(LeaderEpoch epoch, Offset start_offset) {
   MOLDAU_ASSERT(epoch.value() >= 0 && start_offset.value() >= 0);
   if (!entries_.empty() && entries_.back().epoch == epoch && start_offset >= entries_.back().start_offset) return false;
-  while (!entries_.empty() && (entries_.back().epoch >= epoch || entries_.back().start_offset >= start_offset))
+  while (!entries_.empty() && (entries_.back().epoch > epoch || entries_.back().start_offset >= start_offset))
     entries_.pop_back();
-  entries_.push_back({epoch, start_offset});
+  if (entries_.empty() || entries_.back().epoch != epoch) entries_.push_back({epoch, start_offset});
   return true;
 }
 

@@ -17,6 +17,16 @@ TEST(LeaderEpochs, return_end_offset_for_epoch) {
   EXPECT_EQ(epochs.end_offset_for(LeaderEpoch(5), Offset(9)), std::nullopt);
 }
 
+// A failed append leaves the epochs of its batches, and the retry begins in the earlier one.
+TEST(LeaderEpochs, keep_the_start_of_an_epoch_that_continues) {
+  LeaderEpochs epochs;
+  epochs.assign(LeaderEpoch(1), Offset(3));
+  epochs.assign(LeaderEpoch(2), Offset(9));
+  EXPECT_TRUE(epochs.assign(LeaderEpoch(1), Offset(6)));
+  EXPECT_EQ(epochs.entries().size(), 1U);
+  EXPECT_EQ(*epochs.earliest(), (EpochEntry{LeaderEpoch(1), Offset(3)}));
+}
+
 TEST(LeaderEpochs, remove_entries_that_conflict_with_a_new_epoch) {
   LeaderEpochs epochs;
   epochs.assign(LeaderEpoch(1), Offset(0));
