@@ -277,6 +277,10 @@ task<client_result<>> BrokerConnection::negotiate_api_versions() {
   while (true) {
     const int64_t timeout_adjustment_ms =
         std::min<int64_t>(options_.connect_timeout_ms - options_.request_timeout_ms, 0);
+    constexpr int16_t first_version_with_node_id = 5;
+    const bool names_node = options_.expected_node && version >= first_version_with_node_id;
+    request.cluster_id = names_node ? std::optional(options_.expected_node->cluster_id) : std::nullopt;
+    request.node_id = names_node ? options_.expected_node->node_id : -1;
     RawResponse raw{.key = ApiKey::api_versions, .version = version};
     MOLDAU_CO_TRY(Bytes request_bytes, request_frame(request, version));
     MOLDAU_CO_TRY(raw.frame, co_await exchange_frame(std::move(request_bytes), timeout_adjustment_ms));
@@ -294,6 +298,8 @@ task<client_result<>> BrokerConnection::negotiate_api_versions() {
       version = std::max<int16_t>(fallback_version, 0);
       continue;
     }
+    if (names_node && response->error_code == ErrorCode::rebootstrap_required)
+      co_return fail(Error{.message = fmt::format("{} leads to another node than {}", address_, request.node_id)});
     if (response->error_code != ErrorCode::none)
       co_return fail(server_error(response->error_code, fmt::format("ApiVersions request to {}", address_)));
     api_versions_ = std::move(*response);

@@ -38,6 +38,12 @@ struct ConnectionOptions {
   // connections.
   bool probe_security_protocol = false;
   bool is_node = false;  // the connection is a node's own; see protocol/node_identity.h
+  // If set, any other node refuses the connection (KIP-1242). Apache Kafka before 4.4 cannot be asked.
+  struct Identity {
+    std::string cluster_id;
+    int32_t node_id = -1;
+  };
+  std::optional<Identity> expected_node = {};
 };
 
 class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {

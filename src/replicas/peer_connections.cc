@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/log.h"
+#include "replicas/directories/directory_set.h"
 
 namespace moldau::replicas {
 
@@ -25,7 +26,8 @@ Peers Peers::of(const Replicas& replicas, std::optional<int64_t> request_timeout
            .request_timeout_ms = request_timeout_ms.value_or(replicas.config.network.request_timeout_ms),
            .max_in_flight = 100,
            .security = replicas.inter_broker_security,
-           .is_node = true}};
+           .is_node = true},
+          [&replicas] { return replicas.directories->cluster_id(); }};
 }
 
 task<client::client_result<std::shared_ptr<client::BrokerConnection>>> Peers::open(runtime::Scope& scope,
@@ -34,7 +36,10 @@ task<client::client_result<std::shared_ptr<client::BrokerConnection>>> Peers::op
   if (!address)
     co_return fail(
         client::Error{.message = fmt::format("broker {} is not registered with an inter-broker listener", broker)});
-  co_return co_await client::BrokerConnection::open(environment, scope, *address, options);
+  // With stale DNS, a broker's address can lead to another node, or to this one.
+  client::ConnectionOptions checked = options;
+  if (cluster_id) checked.expected_node = {cluster_id(), broker};
+  co_return co_await client::BrokerConnection::open(environment, scope, *address, std::move(checked));
 }
 
 PeerConnections::PeerConnections(Peers peers)
@@ -51,7 +56,7 @@ task<result<std::shared_ptr<client::BrokerConnection>, std::string>> PeerConnect
   if (is_stopped_) co_return fail(std::string("the node is shutting down"));
   const auto entry = local.by_address.find(address->to_string());
   if (entry != local.by_address.end() && entry->second.connection->is_open()) co_return entry->second.connection;
-  auto opened = co_await client::BrokerConnection::open(peers_.environment, local.tasks, *address, peers_.options);
+  auto opened = co_await peers_.open(local.tasks, broker);
   if (!opened) co_return fail(opened.error().message);
   if (is_stopped_) (*opened)->close();
   local.by_address[address->to_string()] = {.connection = *opened, .wrong_peer = {}};

@@ -1,13 +1,9 @@
 #include "replicas/peer_replica.h"
 
-#include "base/version.h"
 #include "protocol/legacy_batch.h"
-#include "protocol/messages/api_versions_request.h"
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/offset_for_leader_epoch_request.h"
 #include "protocol/messages/offset_for_leader_epoch_response.h"
-#include "protocol/node_identity.h"
-#include "replicas/directories/directory_set.h"
 #include "replicas/peer_connections.h"
 
 namespace moldau::replicas {
@@ -22,34 +18,12 @@ constexpr int32_t fetch_bytes = 4 << 20;
 constexpr int32_t fetch_wait_ms = 200;
 constexpr int64_t request_timeout_ms = 5000;  // short, because closing the log waits for the request
 
-// With stale DNS, a broker's address can lead to another node, or to this one. A log that was compared with the wrong
-// replica would count as complete. Kafka before 4.4 cannot be asked (KIP-1242).
-task<client::client_result<>> check_identity(client::BrokerConnection& connection, std::string cluster_id,
-                                             int32_t broker) {
-  constexpr protocol::VersionRange versions_with_node_id{5, INT16_MAX};
-  if (!connection.choose_version(protocol::ApiKey::api_versions, versions_with_node_id))
-    co_return client::client_result<>{};
-  protocol::ApiVersionsRequest request;
-  request.client_software_name = protocol::node_software_name;
-  request.client_software_version = program_version;
-  request.cluster_id = std::move(cluster_id);
-  request.node_id = broker;
-  MOLDAU_CO_TRY(const auto response, co_await connection.call<protocol::ApiVersionsResponse>(std::move(request)));
-  if (response.message.error_code == ErrorCode::none) co_return client::client_result<>{};
-  co_return fail(client::Error{.message = fmt::format("{} leads to another node", connection.address())});
-}
-
 }  // namespace
 
 task<client::client_result<PeerReplica>> PeerReplica::connect(ReplicaShard& shard, runtime::Scope& scope,
                                                               int32_t broker) {
   const Peers peers = Peers::of(shard.replicas, request_timeout_ms);
   MOLDAU_CO_TRY(auto connection, co_await peers.open(scope, broker));
-  auto identity = co_await check_identity(*connection, shard.replicas.directories->cluster_id(), broker);
-  if (!identity) {
-    connection->close();
-    co_return fail(std::move(identity).error());
-  }
   co_return PeerReplica(shard, std::move(connection));
 }
 

@@ -410,5 +410,27 @@ TEST(Backup, segment_that_vanishes_makes_the_points_incomplete) {
   EXPECT_THAT(cluster.request_point().lacks, testing::ElementsAre(HasSubstr("events-0: no remote segment")));
 }
 
+// As with stale DNS, when restarted pods have traded addresses.
+TEST(Backup, coordinator_keeps_no_connection_that_has_reached_another_broker) {
+  LostCluster cluster(3);
+  runtime::simulated::Wire& wire = cluster.world.wire();
+  for (const int restarted : {1, 2, 3}) {
+    const auto listener = wire.listener_at({cluster.machine(restarted % 3 + 1).host, 9092});
+    cluster.kill(restarted);
+    for (const int owner : {restarted, restarted % 3 + 1}) {
+      wire.unlisten(*listener);
+      listener->address.host = cluster.machine(owner).host;
+      listener->closed = false;
+      ASSERT_EQ(wire.listen(listener), 0);
+      cluster.world.run_for(2 * second_us);
+    }
+    cluster.start(restarted);
+    ASSERT_TRUE(cluster.run_until_ready());
+    for (const std::string topic : {"events", "table"}) cluster.assign(topic, {restarted, restarted % 3 + 1});
+    cluster.world.run_for(10 * second_us);
+    cluster.back_up();
+  }
+}
+
 }  // namespace
 }  // namespace moldau::tiers::test
