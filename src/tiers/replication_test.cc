@@ -211,6 +211,30 @@ TEST(LostState, metadata_records_are_recovered_from_the_manifests) {
 }
 
 // The marker of the last transaction was only in the local log.
+TEST(LostState, an_upload_that_overtook_its_predecessor_does_not_count) {
+  const std::string directory = "/data/orders-0";
+  TieredCluster cluster;
+  cluster.write(30);
+  cluster.world.run_for(10 * a_second_us);  // for the upload, and a checkpoint
+  const int64_t remote_end = cluster.local_segments(1).front();
+  cluster.bucket.on_request = [&](objects::RequestKind, const std::string& key) -> std::optional<objects::Error> {
+    if (key.ends_with(".log") && base_offset_of(key) == remote_end) return objects::Error{};
+    return std::nullopt;
+  };
+  cluster.write(50);
+  ASSERT_TRUE(cluster.world.run_until([&] { return cluster.keys(ObjectKind::manifest).size() > 1; }, 10 * a_second_us));
+  cluster.kill(1);
+  cluster.bucket.on_request = nullptr;
+  runtime::simulated::Disk& disk = cluster.machine(1).disk;
+  for (const std::string& path : disk.files(directory)) ASSERT_EQ(disk.remove(path), 0);
+  ASSERT_EQ(disk.remove(directory), 0);
+  cluster.start(1);
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.acknowledged.erase(cluster.acknowledged.lower_bound(remote_end), cluster.acknowledged.end());
+  cluster.write(1);
+  EXPECT_EQ(cluster.consume().records, cluster.acknowledged);
+}
+
 TEST(LostState, an_only_replica_that_lost_its_log_continues_after_the_remote_segments) {
   const std::string directory = "/data/orders-0";
   TieredCluster cluster;

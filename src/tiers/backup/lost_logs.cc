@@ -150,6 +150,20 @@ static task<log_result<bool>> resume_or_wake(ReplicaShard& shard, Partition& par
   co_return false;
 }
 
+// Uploads run side by side, so one may have ended although its predecessor has not. It would leave a gap in the log.
+static void drop_overtaking_uploads(std::vector<RemoteSegment>& unrecorded, const RemoteLog& known, Offset end) {
+  for (const auto& [id, entry] : known.entries())
+    if (entry.state == SegmentState::copied) end = std::max(end, entry.segment->end_offset);
+  std::ranges::sort(unrecorded, {}, &RemoteSegment::base_offset);
+  for (auto segment = unrecorded.begin(); segment != unrecorded.end();) {
+    const bool was_announced = known.entries().contains(segment->id);
+    if (was_announced && end > Offset(0) && segment->base_offset > end)
+      segment = unrecorded.erase(segment);
+    else
+      end = std::max(end, segment++->end_offset);
+  }
+}
+
 // Segments can be newer than the newest point. A log that has records does not wait for __remote_log_metadata unless it
 // is known to lack some.
 task<log_result<>> LostLogs::continue_after_segments(Recovery& recovery, const PartitionBackup& backup) {
@@ -159,6 +173,8 @@ task<log_result<>> LostLogs::continue_after_segments(Recovery& recovery, const P
     // The metadata records may have been on the same disk.
     MOLDAU_CO_TRY(std::vector<RemoteSegment> unrecorded,
                   co_await find_unrecorded_segments(services_, recovery.topic, id, recovery.history.end));
+    MOLDAU_CO_TRY(const RemoteLog* known, services_.metadata.log_of(id));
+    drop_overtaking_uploads(unrecorded, *known, recovery.history.end);
     MOLDAU_CO_CHECK(co_await record_segments(services_.metadata, std::move(unrecorded), SegmentState::copied));
   }
   log_result<const RemoteLog*> log = services_.metadata.log_of(id);
