@@ -3,6 +3,7 @@
 
 #include "protocol/batch_builder.h"
 #include "storage/log/tiering.h"
+#include "storage/producers/producer_snapshot.h"
 #include "storage/simulated_world_for_test.h"
 
 namespace moldau::storage::test {
@@ -70,6 +71,19 @@ TEST(LogTiering, deleting_local_segments_keeps_epochs_and_producers_through_a_cr
         co_return;
       });
     }
+}
+
+// A power loss can tear any snapshot but the latest, which is the only one that recovery reads.
+TEST(LogTiering, deleting_local_segments_replaces_a_torn_snapshot) {
+  TieredLogWorld world(1);
+  world.run([&](Log& log) -> task<void> {
+    co_await TieredLogWorld::fill(log, 6);
+    for (const int offset : {3, 4})
+      EXPECT_TRUE(co_await runtime::write_file_atomically(
+          log.environment().files(), file_path(log.directory(), Offset(offset), FileKind::producer_snapshot), Bytes()));
+    EXPECT_TRUE(co_await LogTiering::delete_local_segments(log, {Offset(0), Offset(3), LeaderEpoch(2)}));
+    EXPECT_EQ(decode_snapshot((co_await LogTiering::producers_at(log, Offset(4))).value()).value().size(), 4U);
+  });
 }
 
 TEST(LogTiering, starting_after_remote_segments_takes_effect_at_once_or_not_at_all) {

@@ -71,8 +71,27 @@ task<> ProducerStateManager::write_interim_snapshot(const LockGuard& lock) {
               written.error().message);
 }
 
+// A power loss can tear a snapshot that recovery does not read, because a later one exists. A tiered log needs one even
+// where it had none: the snapshots that are uploaded say which transactions are open.
+task<log_result<>> ProducerStateManager::repair_snapshot(const LockGuard&, Offset offset) {
+  const bool exists = std::ranges::binary_search(snapshots_, offset);
+  if (!exists && !options_.config.is_tiered) co_return log_result<>{};
+  if (const auto contents = co_await runtime::read_file(files(), snapshot_path(offset));
+      exists && contents && decode_snapshot(*contents))
+    co_return log_result<>{};
+  auto rebuilt = co_await snapshot_at(offset);
+  if (!rebuilt && rebuilt.error().code == protocol::ErrorCode::corrupt_message)
+    co_return log_result<>{};  // corrupt records must not prevent their own deletion
+  MOLDAU_CO_TRY(Bytes contents, std::move(rebuilt));
+  MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(files(), snapshot_path(offset), std::move(contents)));
+  if (!exists) snapshots_.insert(std::ranges::lower_bound(snapshots_, offset), offset);
+  co_return log_result<>{};
+}
+
 task<log_result<>> ProducerStateManager::persist_before_deletion(const LockGuard& lock, Offset first_retained_offset) {
   if (is_empty()) co_return log_result<>{};
+  if (segments_.begin()->first < first_retained_offset)
+    MOLDAU_CO_CHECK(co_await repair_snapshot(lock, first_retained_offset));
   if (snapshots_.empty() || snapshots_.back() < first_retained_offset)
     MOLDAU_CO_CHECK(co_await write_snapshot(lock, false));
   const auto kept = std::ranges::lower_bound(snapshots_, first_retained_offset);

@@ -84,6 +84,7 @@ class ProducerStateManager : public ProducerState {
   runtime::task<log_result<>> copy_from(const LockGuard& lock, const ProducerState& other, Offset end);
 
  private:
+  runtime::task<log_result<>> repair_snapshot(const LockGuard& lock, Offset offset);
   [[nodiscard]] std::string snapshot_path(Offset offset) const {
     return file_path(options_.directory, offset, FileKind::producer_snapshot);
   }
