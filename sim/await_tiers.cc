@@ -93,7 +93,9 @@ std::string find_orphan(const Workload& workload, const metadata::MetadataImage&
     if (key.starts_with("moldau/")) continue;
     const std::optional<tiers::ObjectName> name = tiers::parse_object_key(key);
     if (name && segments.contains(name->segment_id)) continue;
-    if (!name || image.find_topic(name->partition.topic_id) == nullptr) return key + " belongs to no topic";
+    const bool has_topic = name && image.find_topic(name->partition.topic_id) != nullptr;
+    if (!has_topic && object.is_late) continue;  // see docs/limits.md
+    if (!has_topic) return key + " belongs to no topic";
     const auto manifest = objects.find(key.substr(0, key.rfind('.')) + ".rsm-manifest");
     const Offset end = manifest == objects.end() ? name->base_offset + 1
                                                  : tiers::decode_manifest(manifest->second.bytes)->segment.end_offset;

@@ -60,7 +60,7 @@ void record_watermarks(Workload& workload, Cluster& cluster, const client::Fetch
                                          .high_watermark = fetched.high_watermark,
                                          .last_stable_offset = fetched.last_stable_offset,
                                          .replica_incarnation = *replica,
-                                         .log_start_offset = workload.tiering ? fetched.log_start_offset : -1});
+                                         .log_start_offset = fetched.log_start_offset});
   record_log_start(workload, cluster, fetched.partition.partition, fetched.log_start_offset);
 }
 

@@ -159,7 +159,10 @@ class SideReplay {
     for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
       const protocol::RecordBatchHeader header = protocol::read_batch_header((*batch)->bytes);
       const bool is_intact = protocol::is_batch_crc_valid((*batch)->bytes);
-      if (!is_intact && workload_.has_disk_corruption) return false;
+      // With min.insync.replicas=1, a corrupt replica may be the only one that can lead, and serves what it has.
+      const bool may_have_gap = workload_.tiering->side_topic == SideTopic::unclean;
+      if (workload_.has_disk_corruption && (!is_intact || (may_have_gap && header.base_offset > Offset(offset_))))
+        return false;
       if (!is_intact || header.base_offset != Offset(offset_) ||
           !as_text((*batch)->bytes).contains(leader_.topic_id.to_string())) {
         report(fmt::format("the batch at offset {} is corrupt, of another topic, or not the one at offset {}",

@@ -61,7 +61,7 @@ struct Watermarks {
   // The responding replica; a restart or a reassignment creates a new one. A new leader's high watermark may lag the
   // previous leader's, so watermarks are monotonic only within one replica.
   int64_t replica_incarnation = 0;
-  // Set if a crash may revert it. It is then no lower bound for later last stable offsets, although it limits this one.
+  // A crash may revert it. So it is no lower bound for later last stable offsets, although it limits this one.
   int64_t log_start_offset = -1;
 };
 

@@ -36,6 +36,7 @@ class SimulatedBucket {
   struct Object {
     Bytes bytes;
     int64_t modified_ms = 0;  // by the wall clock of the node that wrote it
+    bool is_late = false;     // it appeared after its put had failed
   };
 
   SimulatedBucket(runtime::simulated::World& world, uint64_t seed) : world_(world), random_(seed) {}
@@ -176,6 +177,7 @@ class SimulatedBucket {
   // The world runs the job, so that it survives the node.
   void apply_later(const std::string& key, std::optional<Object> object) {
     ++late_requests_;
+    if (object) object->is_late = true;
     world_.after(random_.between(1, faults.max_late_ms) * 1000, [this, key, object = std::move(object)]() mutable {
       --late_requests_;
       apply(key, std::move(object));
