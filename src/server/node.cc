@@ -307,6 +307,7 @@ void Node::begin_shutdown() {
 task<void> Node::hand_over() {
   const runtime::Mutex::Guard lock = co_await hand_over_mutex_.lock();
   if (!std::exchange(must_hand_over_, false)) co_return;
+  shutdown_deadline_.on_controlled_shutdown_started();
   co_await lifecycle_.controlled_shutdown();
   shutdown_deadline_.on_controlled_shutdown_ended();
   co_await alter_partition_manager_.stop();

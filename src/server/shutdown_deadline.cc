@@ -29,12 +29,17 @@ task<void> ShutdownDeadline::run() {
   runtime::Shard& shard = *environment_.shards().front();
   co_await shard.enter();
   int64_t contact_us = shard.now_us();
+  Offset metadata_offset = no_offset;
   while (true) {
     if (background_.is_stopping()) co_return;
     const int64_t now_us = shard.now_us();
     contact_us = std::max(contact_us, lifecycle_.last_response_us());
+    // A leader that has lost its majority responds to fetches for seconds, but cannot commit a controlled shutdown.
+    const metadata::MetadataImagePtr& image = replicas_.shards.of(shard).image;
+    const bool has_advanced = image != nullptr && std::exchange(metadata_offset, image->offset) != image->offset;
     // INT64_MAX until the first contact. A sole voter reports a time in the future.
-    if (const int64_t fetched_us = replicas_.metadata_caught_up_us; fetched_us != INT64_MAX)
+    if (const int64_t fetched_us = replicas_.metadata_caught_up_us;
+        fetched_us != INT64_MAX && (has_advanced || !awaits_commit_))
       contact_us = std::max(contact_us, std::min(fetched_us, now_us));
     const int64_t deadline_us =
         std::min(contact_us + controller_failover_us(replicas_.config.quorum), latest_deadline_us_);

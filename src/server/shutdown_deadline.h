@@ -18,6 +18,7 @@ class ShutdownDeadline {
 
   // Call when a shutdown is requested. Idempotent.
   void start();
+  void on_controlled_shutdown_started() { awaits_commit_ = true; }
   // Leaves just enough time to hand over the leadership of the metadata quorum.
   void on_controlled_shutdown_ended();
   [[nodiscard]] runtime::task<void> stop();
@@ -31,6 +32,7 @@ class ShutdownDeadline {
   quorum::ControllerChannel& controller_;
   int64_t latest_deadline_us_ = INT64_MAX;
   bool is_started_ = false;
+  bool awaits_commit_ = false;
   runtime::Signal changed_;
   runtime::Scope background_;
 };
