@@ -125,6 +125,26 @@ TEST(LostLogs, leader_that_diverges_from_the_backup_below_its_local_log_keeps_th
   expect_continued(cluster, {{"events", written}});
 }
 
+// A full disk cannot record a deletion, but the leader epochs below it are dropped later.
+TEST(LostLogs, old_point_does_not_replace_a_log_whose_start_offset_was_reverted) {
+  LostCluster cluster;
+  cluster.write("events", 10);
+  cluster.back_up();
+  cluster.bucket.on_request = [](objects::RequestKind kind, const std::string& key) -> std::optional<objects::Error> {
+    if (kind == objects::RequestKind::put && key.starts_with("moldau/points/")) return objects::Error{};
+    return std::nullopt;
+  };
+  cluster.write("events", 60);
+  cluster.world.run_for(6 * second_us);  // for local retention
+  cluster.delete_records("events", 50);
+  const Replay written = cluster.read("events");
+  cluster.world.crash(cluster.machine(1));
+  ASSERT_EQ(cluster.machine(1).disk.remove("/data/events-0/moldau.end"), 0);
+  cluster.start_all();
+  EXPECT_EQ(cluster.write("events", 1).begin()->first, 70);
+  EXPECT_EQ(values_below(cluster.read("events", client::Isolation::read_committed, 50).values, 70), written.values);
+}
+
 // Puts a copy of every file into `to`.
 void copy_disk(const runtime::simulated::Disk& from, runtime::simulated::Disk& to) {
   for (const std::string& path : from.files()) {
