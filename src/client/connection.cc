@@ -142,8 +142,15 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
     co_return fail(co_await diagnose_rejection(environment, std::move(address), self->options_, std::move(error)));
   }
   self->environment_ = &environment;
-  if (self->options_.security != nullptr && self->options_.security->credentials != nullptr)
-    MOLDAU_CO_CHECK(co_await self->log_in());
+  if (self->options_.security == nullptr || self->options_.security->credentials == nullptr) co_return self;
+  MOLDAU_CO_CHECK(co_await self->log_in());
+  // Another layer of the broker may have responded before the login, without checking the node id.
+  if (self->options_.expected_node) {
+    if (auto negotiated = co_await self->negotiate_api_versions(); !negotiated) {
+      self->close();
+      co_return fail(std::move(negotiated).error());
+    }
+  }
   co_return self;
 }
 
