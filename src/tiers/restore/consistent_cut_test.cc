@@ -319,6 +319,30 @@ void BusyCluster::lose_and_restore() {
   EXPECT_GT(checked_positions, 0);
 }
 
+// The application needs no link between brokers, so it overtakes each step of a cut many times.
+TEST(ConsistentCut, has_the_records_that_were_deleted_after_a_later_commit) {
+  LostCluster cluster(3, 1, "offsets.topic.replication.factor=1\n");
+  cluster.create("input");
+  cluster.assign("input", {1});
+  constexpr int count = 600;
+  cluster.write("input", count);
+  cluster.commit_offset("relay", "input", 0);
+  for (const char* other : {"10.0.0.2", "10.0.0.3"})
+    for (const auto& [from, to] : {std::pair("10.0.0.1", other), {other, "10.0.0.1"}})
+      cluster.world.wire().set_faults(from, to, {.min_latency_us = 100'000, .max_latency_us = 100'000});
+  cluster.run_client([](Cluster& client) -> task<void> {
+    for (int64_t offset = 1; offset < count; ++offset) {
+      EXPECT_TRUE(co_await client::commit_offsets(client, "relay", {{{"input", 0}, offset}}));
+      co_await LostCluster::send_delete_records(client, "input", offset);
+      co_await runtime::sleep_ms(10);
+    }
+  });
+  cluster.recover();
+  const Replay input = cluster.read("input");
+  EXPECT_GT(input.start, 0);
+  EXPECT_LE(input.start, cluster.committed_offset("relay"));
+}
+
 TEST(ConsistentCut, holds_after_restores_and_a_failback) {
   uint64_t first = 1;  // these catch the mutants in tests/mutants/backup.toml
   uint64_t last = 14;
