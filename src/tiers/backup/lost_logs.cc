@@ -216,10 +216,8 @@ task<log_result<>> LostLogs::append_from_point(Recovery& recovery, const LoadedP
   const PartitionId id = recovery.partition;
   const PartitionBackup& backup = point.table.find(id);
   const History stored = backup.history();
-  // A crash can revert the log start offset to before the earliest leader epoch. That is no sign of a divergence.
-  const auto earliest = recovery.history.epochs.earliest();
-  const Offset known_start = earliest ? std::max(recovery.log_start, earliest->start_offset) : recovery.log_start;
-  Offset from = common_end(recovery.history, stored, std::max(known_start, backup.log_start));
+  const Offset compared_start = comparable_start(recovery.history, std::max(recovery.log_start, backup.log_start));
+  Offset from = common_end(recovery.history, stored, compared_start);
   if (from >= backup.end && backup.end <= recovery.history.end) co_return log_result<>{};
   if (recovery.is_newer_than(stored.epochs.epoch_of(backup.end - 1).value_or(no_leader_epoch)))
     co_return log_result<>{};

@@ -89,6 +89,11 @@ void plan_compaction_check(const PartitionBackup& kept, CopyOrder& order) {
 
 }  // namespace
 
+Offset comparable_start(const History& log, Offset start) {
+  const auto earliest = log.epochs.earliest();
+  return earliest ? std::max(start, earliest->start_offset) : start;
+}
+
 Offset common_end(const History& a, const History& b, Offset start) {
   Offset end = std::min(a.end, b.end);
   while (end > start && a.epochs.epoch_of(end - 1) != b.epochs.epoch_of(end - 1))
@@ -106,11 +111,12 @@ result<CopyPlan, std::string> plan_copy(const PartitionBackup& previous, const P
   PartitionBackup& kept = plan.kept;
   // A crash can revert a log start offset.
   kept.log_start = std::max(Offset(cut.log_start_offset), previous.log_start);
-  const Offset shared_end = common_end(previous.history(), history, kept.log_start);
+  const Offset compared_start = comparable_start(history, kept.log_start);
+  const Offset shared_end = common_end(previous.history(), history, compared_start);
   const bool has_diverged = history.end < previous.end || shared_end < previous.end;
   // The batches of a compacted log do not show where each epoch began, so a new replica's epochs can differ.
   plan.has_diverged = has_diverged && (history.end < previous.end || !cut.is_compacted);
-  const bool is_unrelated = has_diverged && shared_end == kept.log_start;
+  const bool is_unrelated = has_diverged && shared_end == compared_start;
   if (is_unrelated) kept.log_start = Offset(cut.log_start_offset);
   const Offset limit = is_unrelated ? Offset(0) : shared_end;
 

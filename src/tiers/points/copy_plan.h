@@ -30,6 +30,9 @@ struct CopyPlan {
   bool has_diverged = false;       // the previous point has records that the log has not
 };
 
+// The first offset, from `start` on, whose leader epoch the log knows. A crash can revert the log start offset to
+// before the earliest leader epoch, which is no sign of a divergence.
+[[nodiscard]] Offset comparable_start(const History& log, Offset start);
 // The offset up to which two logs have the same leader epochs, and so the same records; at least `start`.
 [[nodiscard]] Offset common_end(const History& a, const History& b, Offset start);
 
