@@ -8,6 +8,7 @@ import time
 TICKS = os.sysconf("SC_CLK_TCK")
 MAX_JIT_SHARE = 0.05  # a JVM is warm once JIT compilation uses less than this share of its CPU time
 WARMUP_SECONDS = 10  # duration of each warm-up run
+QUIET_STEPS = 3  # in a row, because compilation comes in waves
 JIT_TIMEOUT_SECONDS = 3
 
 
@@ -65,11 +66,12 @@ class Window:
 
 def warm_up(step, max_seconds):
     """Calls step(seconds) to put load on Apache Kafka until JIT compilation subsides or time runs out."""
-    deadline = time.monotonic() + max_seconds
+    deadline, quiet_steps = time.monotonic() + max_seconds, 0
     while (remaining := deadline - time.monotonic()) >= 1:
         stats = step(min(WARMUP_SECONDS, int(remaining)))
         print(f"warming Apache Kafka: {stats['compiling_share']:.0%} of its CPU time is JIT compilation", file=sys.stderr)
-        if stats["compiling_share"] < MAX_JIT_SHARE:
+        quiet_steps = quiet_steps + 1 if stats["compiling_share"] < MAX_JIT_SHARE else 0
+        if quiet_steps == QUIET_STEPS:
             return
 
 
