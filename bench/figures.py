@@ -26,6 +26,7 @@ BASIC_ROWS = [
     ("produce batches of 100 × 100 B, per CPU second", "produce 100 x 100 B", "per_cpu_second", 1e-6, "MB", False),
     ("produce batches of 1,000 × 1 kB, per CPU second", "produce 1000 x 1 kB", "per_cpu_second", 1e-6, "MB", True),
     ("fetch from the page cache, per CPU second", "fetch from page cache", "per_cpu_second", 1e-9, "GB", True),
+    ("the same, per second", "fetch from page cache", "rate", 1e-9, "GB", False),
     ("produce 16 × 1 kB to three replicas, records per CPU second", "replicated", "per_cpu_second", 1, "", True),
 ]
 
@@ -46,7 +47,7 @@ def sections(results):
     def compare(title, case, metric, factor, unit):
         moldau, kafka = (cases[case][kind][metric] * factor for kind in KINDS)
         return (title, *(f"{rounded(value)} {unit}".strip() for value in (moldau, kafka)),
-                rounded(moldau / kafka if metric == "per_cpu_second" else kafka / moldau, 2))
+                rounded(moldau / kafka if metric in ("per_cpu_second", "rate") else kafka / moldau, 2))
 
     def latencies(name):
         return (name, *(" / ".join(rounded(cases[name][kind][f"{latency}_{percentile}_ms"], 2) for percentile in ("p50", "p99"))

@@ -60,6 +60,7 @@ moldau_check(version tools/version --check)
 moldau_check(mutants tests/mutants/catalog.py)
 moldau_check(client_traps tests/clients/traps/table.py)
 moldau_check(qualification_page python3 -B -m tests.qualification.page)
+moldau_check(figures bench/figures.py)
 moldau_check(upstream_counts tests/kafka/upstream/verdicts.py)
 
 # moldau_seeds(NAME DEFAULT FAULTS QUALIFY COMMAND...): adds a test for each of the three ranges, which replaces SEEDS in
