@@ -26,13 +26,14 @@ struct TargetState {
 // A reassignment completes once the adding replicas are in the ISR, so a retained replica that is offline does not
 // block completion (KAFKA-19975). A reassignment that lowers the replication factor waits for all target replicas,
 // because completing earlier could shrink the ISR.
-void complete_reassignment(TargetState& target) {
+void complete_reassignment(const Partition& partition, const PartitionRules& rules, TargetState& target) {
   const Assignment& current = target.assignment;
   if (current.adding.empty() && current.removing.empty()) return;
   Brokers replicas = without(current.replicas, current.removing);
   Brokers isr = without(target.isr, current.removing);
   const bool lowers_replication_factor = current.adding.size() < current.removing.size();
   if (isr.empty() || !contains_all(isr, lowers_replication_factor ? replicas : current.adding)) return;
+  if (!keeps_enough_complete_replicas(partition, replicas, isr, rules.min_insync_replicas)) return;
   target.assignment = {.replicas = std::move(replicas), .adding = {}, .removing = {}};
   target.isr = std::move(isr);
 }
@@ -63,7 +64,7 @@ TargetState target_state(const Partition& partition, const PartitionEvent& event
       event.assignment.value_or(Assignment{partition.replicas, partition.adding_replicas, partition.removing_replicas});
   for (const int32_t broker : event.isr ? *event.isr : partition.isr)
     if (broker != event.broker_to_remove && broker != event.broker_shut_down_uncleanly) target.isr.push_back(broker);
-  complete_reassignment(target);
+  complete_reassignment(partition, rules, target);
   for (const int32_t broker : target.assignment.replicas) {
     if (broker == event.directory_broker)
       target.directories.push_back(event.directory);
@@ -161,6 +162,15 @@ void write_last_known_leader(const Partition& partition, protocol::PartitionChan
 }
 
 }  // namespace
+
+bool keeps_enough_complete_replicas(const Partition& partition, const Brokers& replicas, const Brokers& isr,
+                                    int32_t min_insync_replicas) {
+  const Brokers& elr = partition.eligible_leader_replicas;
+  const auto kept =
+      std::ranges::count_if(replicas, [&](int32_t broker) { return contains(isr, broker) || contains(elr, broker); });
+  return kept >=
+         std::min<int64_t>({std::ssize(partition.isr) + std::ssize(elr), std::ssize(replicas), min_insync_replicas});
+}
 
 std::optional<metadata::MetadataRecord> partition_change(const Uuid& topic_id, const Partition& partition,
                                                          const PartitionEvent& event, const PartitionRules& rules) {

@@ -42,6 +42,13 @@ struct PartitionRules {
   bool unclean_leader_election = false;
 };
 
+// Whether the partition can end its reassignment with only these `replicas` and this `isr`. It cannot if that discards
+// a replica with every committed record (in the ISR or the ELR), and leaves fewer than `min_insync_replicas` of those:
+// one lost disk would then lose acknowledged records. Kafka only requires that one remains.
+[[nodiscard]] bool keeps_enough_complete_replicas(const metadata::Partition& partition,
+                                                  const std::vector<int32_t>& replicas, const std::vector<int32_t>& isr,
+                                                  int32_t min_insync_replicas);
+
 // Returns the PartitionChangeRecord for the event, or null if the event changes nothing.
 [[nodiscard]] std::optional<metadata::MetadataRecord> partition_change(const Uuid& topic_id,
                                                                        const metadata::Partition& partition,

@@ -24,12 +24,21 @@ using protocol::ErrorCode;
 namespace {
 
 result<PartitionEvent, ApiError> cancellation_event(const std::string& topic, const Partition& partition,
-                                                    bool may_elect_uncleanly) {
+                                                    int32_t min_insync_replicas, bool may_elect_uncleanly) {
   if (partition.adding_replicas.empty() && partition.removing_replicas.empty())
     return fail(metadata::default_error(ErrorCode::no_reassignment_in_progress));
   PartitionEvent event{.isr = without(partition.isr, partition.adding_replicas),
                        .assignment = Assignment{without(partition.replicas, partition.adding_replicas), {}, {}}};
-  if (!event.isr->empty()) return event;
+  if (!event.isr->empty()) {
+    if (may_elect_uncleanly ||
+        keeps_enough_complete_replicas(partition, event.assignment->replicas, *event.isr, min_insync_replicas))
+      return event;
+    return fail(ApiError{ErrorCode::invalid_replica_assignment,
+                         fmt::format("Unable to revert partition assignment for {}:{} because fewer than "
+                                     "min.insync.replicas={} replicas would keep its latest records. Wait until its "
+                                     "original replicas are in sync, or reassign it to brokers that are running.",
+                                     topic, partition.index, min_insync_replicas)});
+  }
   // None of the original replicas is in sync, so reverting may lose records.
   if (!may_elect_uncleanly || event.assignment->replicas.empty())
     return fail(ApiError{ErrorCode::invalid_replica_assignment,
@@ -83,11 +92,12 @@ ControllerResult<AlterPartitionReassignmentsResponse> Controller::handle(
       return fail(ApiError{ErrorCode::policy_violation, "Unable to perform excessively large batch operation."});
     const bool may_elect_uncleanly =
         effective_unclean_leader_election(current, name, options_.default_unclean_leader_election_enable);
+    const int32_t min_isr = effective_min_insync_replicas(current, name, options_.default_min_insync_replicas);
     const bool is_schedule = metadata::is_schedule_topic(current.find_configs(metadata::ResourceType::topic, name));
     MOLDAU_TRY(
         const PartitionEvent event,
         target ? reassignment_event(current, *partition, *target, request.allow_replication_factor_change, is_schedule)
-               : cancellation_event(name, *partition, may_elect_uncleanly));
+               : cancellation_event(name, *partition, min_isr, may_elect_uncleanly));
     if (auto record = updater.change(*topic, *partition, event)) outcome.records.push_back(std::move(*record));
     return {};
   };

@@ -1,6 +1,7 @@
 // Partition reassignment (KIP-455).
 #include <gtest/gtest.h>
 
+#include "controller/min_insync_rules.h"
 #include "controller/world_for_test.h"
 
 namespace moldau::controller::test {
@@ -98,6 +99,44 @@ TEST(Reassignment, can_be_cancelled_and_replaced) {
   EXPECT_EQ(world.partition("t").adding_replicas, ids({}));
   EXPECT_EQ(world.partition("t").removing_replicas, ids({}));
   EXPECT_FALSE(world.partition("t").has_replica(4));
+}
+
+TEST(Reassignment, is_not_canceled_while_a_new_replica_is_needed_for_the_minimum_isr) {
+  ReassignmentWorld world;
+  world.append({cluster_min_insync_record(2)});
+  EXPECT_EQ(world.reassign(ids({3, 4})), ErrorCode::none);
+  EXPECT_EQ(world.propose({1, 3}), ErrorCode::none);
+  EXPECT_EQ(world.reassign(std::nullopt), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(world.propose({1}), ErrorCode::none);
+  ASSERT_EQ(world.partition("t").eligible_leader_replicas, ids({3}));
+  EXPECT_EQ(world.reassign(std::nullopt), ErrorCode::invalid_replica_assignment);
+
+  EXPECT_EQ(world.propose({1, 2}), ErrorCode::none);
+  EXPECT_EQ(world.reassign(std::nullopt), ErrorCode::none);
+}
+
+TEST(Reassignment, is_canceled_below_the_minimum_isr_if_that_discards_no_complete_replica) {
+  ReassignmentWorld world;
+  world.append({cluster_min_insync_record(2)});
+  EXPECT_EQ(world.reassign(ids({3, 4})), ErrorCode::none);
+  world.shut_down(2);
+  world.register_broker(2);  // without its previous epoch, so it is no longer eligible
+  ASSERT_EQ(world.partition("t").eligible_leader_replicas, ids({}));
+  EXPECT_EQ(world.reassign(std::nullopt), ErrorCode::none);
+}
+
+TEST(Reassignment, does_not_complete_while_an_old_replica_is_needed_for_the_minimum_isr) {
+  ReassignmentWorld world;
+  world.append({cluster_min_insync_record(2)});
+  EXPECT_EQ(world.reassign(ids({1, 2, 4})), ErrorCode::none);
+  EXPECT_EQ(world.propose({1, 4}), ErrorCode::none);
+  EXPECT_EQ(world.reassign(ids({2, 3})), ErrorCode::none);
+  EXPECT_EQ(world.propose({1, 3}), ErrorCode::none);
+  EXPECT_EQ(world.reassign(ids({2, 3, 4})), ErrorCode::none);
+  EXPECT_EQ(world.partition("t").isr, ids({1, 3}));
+
+  EXPECT_EQ(world.propose({1, 2, 3}), ErrorCode::new_leader_elected);
+  EXPECT_EQ(world.partition("t").isr, ids({2, 3}));
 }
 
 TEST(Reassignment, cordoned_broker_can_be_kept_but_not_added) {
