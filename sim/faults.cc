@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "objects/simulated_store_for_test.h"
+#include "workload.h"
 
 namespace moldau::sim {
 
@@ -177,6 +178,7 @@ void Faults::cluster_power_loss() {
 
 // Fills a sector of some partition's log, or of a journal, with zeros, while the machine is down.
 void Faults::lose_sector(const Server& broker) {
+  const bool has_unclean_elections = plan_.tiering && plan_.tiering->side_topic == TieringPlan::SideTopic::unclean;
   runtime::simulated::Disk& disk = broker.machine.disk;
   std::vector<std::pair<std::string, runtime::simulated::InodePtr>> logs;
   for (const char* directory : log_directories) {
@@ -186,6 +188,8 @@ void Faults::lose_sector(const Server& broker) {
       const std::string path = fmt::format("{}/{}", directory, partition.name);
       if (runtime::simulated::InodePtr journal; path.ends_with(".journal") && disk.find(path, journal) == 0)
         logs.insert(logs.end(), 4, {path, journal});
+      // Unclean elections leave records that no other replica has, and only an operator can give those up.
+      if (has_unclean_elections && partition.name.starts_with(side_topic_name)) continue;
       std::vector<runtime::DirectoryEntry> files;
       if (partition.is_directory && !partition.name.starts_with("__cluster_metadata")) disk.list(path, files);
       for (const runtime::DirectoryEntry& file : files) {
