@@ -10,6 +10,8 @@ using client::SessionReader;
 using protocol::ErrorCode;
 using runtime::task;
 
+constexpr int64_t download_timeout_ms = 30'000;
+
 // Returns false if the session is lost.
 static task<bool> audit_fetch(SessionReader& reader, Workload& workload) {
   const std::vector<SessionReader::Position> previous_positions = reader.positions;
@@ -21,7 +23,14 @@ static task<bool> audit_fetch(SessionReader& reader, Workload& workload) {
   for (size_t i = 0; i < previous_positions.size(); ++i) {
     const SessionReader::Position& actual = before.positions[i];
     if (actual.error != ErrorCode::none || previous_positions[i].error != ErrorCode::none) continue;
-    if (actual == after.positions[i] && actual != previous_positions[i] && reader.positions[i] == previous_positions[i])
+    if (actual != after.positions[i] || actual == previous_positions[i]) continue;
+    // Remote records are left out until they are downloaded, even if they were in the cache a moment ago.
+    const bool may_await_download = workload.tiering && actual.high_watermark == previous_positions[i].high_watermark &&
+                                    actual.log_start_offset == previous_positions[i].log_start_offset;
+    const int64_t deadline_ms = runtime::Shard::current().now_ms() + (may_await_download ? download_timeout_ms : 0);
+    while (reader.positions[i] == previous_positions[i] && runtime::Shard::current().now_ms() < deadline_ms)
+      if (!co_await reader.fetch(100)) co_return false;
+    if (reader.positions[i] == previous_positions[i])
       workload.violations.push_back(fmt::format(
           "a fetch session stalls at offset {} of partition {} with log [{}, {}), although the log is [{}, {})",
           previous_positions[i].offset, i, previous_positions[i].log_start_offset, previous_positions[i].high_watermark,
