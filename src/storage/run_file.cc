@@ -74,12 +74,14 @@ task<io_result<LastRun>> read_run_file(runtime::Environment& environment, std::s
 task<io_result<>> write_run_file(runtime::Environment& environment, std::string log_dir, int64_t broker_epoch) {
   const std::string boot_id = environment.boot_id();
   if (boot_id.empty()) co_return io_result<>{};
-  // Overwriting in place is safe: whatever survives a power loss belongs to an earlier boot anyway.
-  MOLDAU_CO_TRY(const FilePtr file, co_await environment.files().open(run_file_path_of(log_dir), OpenMode::truncate));
-  MOLDAU_CO_CHECK(co_await write_in_place(
-      file, flush_line(no_failed_flush) +
-                encode_sidecar("run", fmt::format("boot.id={}\nwritten.ms={}\nbroker.epoch={}\n", boot_id,
-                                                  environment.wall_clock_ms(), broker_epoch))));
+  const std::string text = flush_line(no_failed_flush) +
+                           encode_sidecar("run", fmt::format("boot.id={}\nwritten.ms={}\nbroker.epoch={}\n", boot_id,
+                                                             environment.wall_clock_ms(), broker_epoch));
+  // Overwriting in place is safe: whatever survives a power loss belongs to an earlier boot anyway. Emptying the file
+  // first would give up the space that a full disk needs to record a failed flush.
+  MOLDAU_CO_TRY(const FilePtr file, co_await environment.files().open(run_file_path_of(log_dir), OpenMode::create));
+  MOLDAU_CO_CHECK(co_await write_in_place(file, text));
+  MOLDAU_CO_CHECK(co_await file->truncate(text.size()));
   MOLDAU_CO_CHECK(co_await file->sync());
   co_return co_await environment.files().sync_directory(log_dir);
 }

@@ -120,6 +120,17 @@ TEST(RunFile, flush_failure_persists_until_data_is_rewritten) {
   EXPECT_FALSE(node.start().had_failed_flush);
 }
 
+TEST(RunFile, startup_after_a_crash_goes_on_with_a_full_disk) {
+  RestartingNode node;
+  node.start_and_load();
+  node.directory.reset();
+  node.environment.disk.free_space_bytes = 0;
+  const auto directory = now(LogDirectory::open(node.environment, "/data"));
+  ASSERT_TRUE(directory);
+  EXPECT_TRUE(now((*directory)->begin_run(node.broker_epoch, node.broker_epoch + 1)));
+  EXPECT_GT(node.environment.disk.bytes_of(run_file_path).size(), flush_line_bytes) << "no room for a failed flush";
+}
+
 TEST(RunFile, flush_failure_is_recorded_even_if_run_file_sync_fails) {
   RestartingNode node;
   node.start_and_load();

@@ -397,8 +397,10 @@ task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t curre
   else if (!was_empty_ && previous_epoch >= 0)  // not the first startup
     log_info("{}: unclean shutdown; recovering unflushed log segments", path());
   // Write the run file now, so that if this startup crashes too, the next startup still knows that the page cache is
-  // intact.
-  if (crashed_without_reboot_) MOLDAU_CO_CHECK(co_await write_run_file(environment_, path(), current_epoch));
+  // intact. That only saves time, so a full disk is no reason to fail.
+  if (!crashed_without_reboot_) co_return log_result<>{};
+  if (const auto written = co_await write_run_file(environment_, path(), current_epoch); !written)
+    if (Error error(written.error()); !error.is_disk_full()) co_return fail(std::move(error));
   co_return log_result<>{};
 }
 
