@@ -35,8 +35,8 @@ bool must_withdraw(const metadata::Partition& partition, int32_t broker, Replica
     return true;
   const bool is_eligible_or_withdrawn = partition.is_eligible(broker) || partition.is_lost(broker);
   // A replica that has lost committed records must not lead, even if no other replica can. Only an unclean leader
-  // election may accept that loss.
-  if (condition.is_incomplete && is_eligible_or_withdrawn) return true;
+  // election may accept that loss. Nor may it join the ISR before its seal says that it has caught up.
+  if (condition.is_incomplete) return true;
   if (condition.has_lost_tail && (is_eligible_or_withdrawn || partition.may_be_elected(broker))) return true;
   // For other kinds of corruption, withdraw only if another replica can take over: a corrupt leader is better than no
   // leader.

@@ -24,7 +24,7 @@
 namespace moldau::replicas {
 
 struct ReplicaCondition {
-  bool is_incomplete = false;            // the log is missing, or has lost committed records from its tail
+  bool is_incomplete = false;            // the log is missing, or has lost committed records from its start or tail
   bool has_lost_tail = false;            // a power loss may have taken records that another replica still has
   bool needs_truncation = false;         // must be truncated and replicated again
   bool has_quarantined_records = false;  // has quarantined records that another replica may supply

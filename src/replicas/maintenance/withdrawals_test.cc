@@ -55,8 +55,9 @@ TEST(Withdrawals, unwritable_replica_is_withdrawn_only_where_that_helps) {
   EXPECT_FALSE(must_withdraw(three_replicas(1, {1, 2}), 1, {.lacks_space = true}, 2));
 }
 
-TEST(Withdrawals, ineligible_replica_is_withdrawn_only_for_truncation) {
-  EXPECT_FALSE(must_withdraw(three_replicas(2, {2, 3}), 1, {.is_incomplete = true, .has_quarantined_records = true}));
+TEST(Withdrawals, ineligible_replica_is_withdrawn_only_if_it_must_replicate_again) {
+  EXPECT_FALSE(must_withdraw(three_replicas(2, {2, 3}), 1, {.has_quarantined_records = true}));
+  EXPECT_TRUE(must_withdraw(three_replicas(2, {2, 3}), 1, {.is_incomplete = true}));
   EXPECT_TRUE(must_withdraw(three_replicas(2, {2, 3}), 1, {.needs_truncation = true}));
 }
 

@@ -117,6 +117,14 @@ TEST(CorruptNode, last_broker_to_stop_does_not_lead_with_truncated_segment) {
   expect_last_to_stop_repaired(truncate_segment_to_half);
 }
 
+// In the ISR it can become the last eligible replica, which a crash must not leave marked as corrupt.
+void expect_sealed_as_intact_in_isr(ThreeNodeWorld& world, int id) {
+  world.cluster.run_client([](Cluster& client) { return wait_for_isr(client, 3); });
+  const auto seal =
+      storage::decode_seal(as_text(snapshot_disk(world.cluster.machine(id).disk).at("/data/.moldau_seal")));
+  EXPECT_FALSE(seal.value().find("orders", 0)->log.corruption.is_corrupt());
+}
+
 TEST(CorruptNode, withdrawn_replica_is_sealed_as_intact_before_rejoining_isr) {
   ThreeNodeWorld world(TestCluster::Controllers::dedicated);
   world.stop({1, 2, 3});
@@ -124,10 +132,15 @@ TEST(CorruptNode, withdrawn_replica_is_sealed_as_intact_before_rejoining_isr) {
   world.start({3});
   EXPECT_TRUE(world.reports_problem(3, "waiting for a leader"));
   world.start({1, 2});
-  world.cluster.run_client([](Cluster& client) { return wait_for_isr(client, 3); });
-  const auto seal =
-      storage::decode_seal(as_text(snapshot_disk(world.cluster.machine(3).disk).at("/data/.moldau_seal")));
-  EXPECT_FALSE(seal.value().find("orders", 0)->log.corruption.is_corrupt());
+  expect_sealed_as_intact_in_isr(world, 3);
+}
+
+TEST(CorruptNode, replica_that_was_not_eligible_is_sealed_as_intact_before_rejoining_isr) {
+  ThreeNodeWorld world(TestCluster::Controllers::dedicated);
+  world.stop({3});
+  world.modify_disk(3, [&](Volume& volume) { volume.at(world.segment).clear(); });
+  world.start({3});
+  expect_sealed_as_intact_in_isr(world, 3);
 }
 
 TEST(CorruptNode, last_broker_to_stop_does_not_lead_without_partition_directory) {
