@@ -581,6 +581,9 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   outcome.high_watermark = high_watermark().value();
   outcome.last_stable_offset = last_stable_offset().value();
   outcome.log_start_offset = log_start_offset().value();
+  // Followers delete what is below this offset, and may be the only evidence that this log has lost its first segment.
+  if (options.follower && !is_leaderless && log && log->corruption().is_suspected)
+    outcome.log_start_offset = std::min(log_start_offset(), log->corruption().truncation_offset).value();
   if (options.follower && is_throttled_as_leader() && outcome.size_bytes > 0)
     context_.throttle->record(outcome.size_bytes, Shard::current().now_us());
   co_return outcome;

@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "client/admin/nodes.h"
 #include "client/admin/reassignments.h"
+#include "client/session_reader_for_test.h"
 #include "server/cluster_for_test.h"
 #include "server/orders_for_test.h"
 #include "storage/seal.h"
@@ -231,6 +232,39 @@ std::unique_ptr<ThreeNodeWorld> stopped_with_three_segments() {
   world->cluster.run_client([&](Cluster& client) { return produce(client, 0, 3, world->sent, 500); });
   world->stop({1, 2, 3});
   return world;
+}
+
+// Node 3 is alone in the ISR, and finds these files missing when its log wakes.
+std::unique_ptr<ThreeNodeWorld> with_lone_leader_that_lost(std::initializer_list<const char*> files) {
+  auto world = stopped_with_three_segments();
+  world->start({1, 2, 3});
+  world->expect_no_data_loss(3);
+  world->stop({1, 2});
+  world->cluster.world.run_for(120 * TestCluster::second_us);
+  world->modify_disk(3, [&](Volume& volume) {
+    for (const char* file : files) EXPECT_EQ(volume.erase(file), 1U);
+  });
+  world->cluster.run_client([](Cluster& client) -> task<void> {
+    const auto metadata = co_await client.topic(topic);
+    client::SessionReader reader((co_await client.broker(3)).value(), **metadata);
+    (void)co_await reader.fetch(1000);
+  });
+  return world;
+}
+
+// Its log start offset would make consumers skip those records, and the other replicas delete them.
+TEST(CorruptNode, lone_leader_without_its_first_segment_resigns) {
+  const auto world = with_lone_leader_that_lost({ThreeNodeWorld::segment});
+  EXPECT_TRUE(world->reports_problem(3, "waiting for a leader"));
+  world->start({1, 2});
+  world->expect_no_data_loss(3);
+}
+
+TEST(CorruptNode, followers_keep_the_records_before_a_leaders_unexplained_start) {
+  const auto world = with_lone_leader_that_lost({ThreeNodeWorld::segment, "/data/orders-0/moldau.manifest"});
+  world->start({1, 2});
+  world->cluster.world.run_for(20 * TestCluster::second_us);
+  world->expect_no_data_loss(3);
 }
 
 TEST(CorruptNode, no_replica_is_erased_for_a_gap_that_all_have) {

@@ -34,6 +34,9 @@ Evidence LogLoader::evidence_of(Finding finding, Offset offset) const {
 Verdict LogLoader::judge(const Evidence& evidence, Offset offset, const std::string& finding) {
   const auto [name, _, verdict, applies] = decide(evidence);
   std::string message = fmt::format("{}: {}", name, finding);
+  // The log start offset has jumped over the missing records. If this replica led, the others would delete them too.
+  const bool has_lost_start =
+      evidence.finding == Finding::missing_head && verdict == Verdict::corrupt && !log_.config().is_tiered;
   if (verdict == Verdict::truncate)
     log_warning("{}: {}; truncating", log_.directory(), message);
   else if (verdict == Verdict::lost_tail)
@@ -43,7 +46,7 @@ Verdict LogLoader::judge(const Evidence& evidence, Offset offset, const std::str
     report_corruption(
         std::move(message),
         {.truncation_offset = verdict == Verdict::corrupt || verdict == Verdict::suspect ? offset : no_offset,
-         .is_incomplete = verdict == Verdict::incomplete,
+         .is_incomplete = verdict == Verdict::incomplete || has_lost_start,
          .is_suspected = verdict == Verdict::suspect});
   return verdict;
 }
