@@ -67,6 +67,8 @@ SharePartition::SharePartition(const StoredState& stored)
     end_offset_ = batch.last_offset + 1;
   }
   compact_runs();
+  // No other write would follow, and the stored state may count these records as lag.
+  has_changed_ = runs_.empty() && start_offset_ > stored.start_offset;
 }
 
 // Returns the run of records that starts at `offset`, splitting the run that contains `offset` if necessary.

@@ -65,6 +65,14 @@ TEST(SharePartition, splits_a_record_batch_only_in_strict_mode) {
   EXPECT_THAT(world.fetch(member("b"), 5, 1'000, true), ElementsAre(AcquiredRange{15, 19, 1}));
 }
 
+// A write that timed out may have taken effect. The lag is computed from the stored start offset.
+TEST(SharePartition, persists_its_start_offset_if_all_loaded_records_are_complete) {
+  World world({.start_offset = 15, .batches = {{15, 18, archived, 0}}});
+  world.persist();
+  EXPECT_EQ(world.last_write.start_offset, 19);
+  EXPECT_FALSE(SharePartition({.start_offset = 19}).take_write());
+}
+
 TEST(SharePartition, acknowledgement_takes_effect_once_persisted) {
   World world;
   (void)world.fetch(member("a"), 20);
