@@ -19,9 +19,10 @@ static task<runtime::io_result<>> write_manifest_excluding(LogState& log, std::s
   log.manifest_aborted_digest = summaries.back().transaction_index;
   const Bytes text = to_bytes(encode_manifest(summaries));
   // In a compacted log, only the manifest distinguishes offset gaps left by compaction from gaps caused by a power
-  // loss, so the manifest must be durable. Likewise, only it can reveal that a transaction index is corrupt.
+  // loss, so the manifest must be durable. Likewise, only it can reveal that a transaction index is corrupt,
+  // or that the first local segment of a tiered log was lost instead of deleted after its upload.
   const auto has_aborts = [](const SegmentSummary& summary) { return summary.transaction_index.count > 0; };
-  if (log.config().is_compacted || std::ranges::any_of(summaries, has_aborts))
+  if (log.config().is_compacted || log.config().is_tiered || std::ranges::any_of(summaries, has_aborts))
     co_return co_await runtime::write_file_atomically(log.files(), manifest_path(log), text);
   MOLDAU_CO_TRY(const runtime::FilePtr file, co_await log.open_file(manifest_path(log), runtime::OpenMode::truncate));
   const ByteView parts[] = {text};

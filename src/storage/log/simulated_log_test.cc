@@ -70,6 +70,24 @@ TEST(SimulatedLog, flush_messages_makes_record_and_directory_entry_durable_befor
   });
 }
 
+TEST(SimulatedLog, tiered_log_notices_a_missing_first_segment_after_power_loss) {
+  for (uint64_t seed = 0; seed < rounds_for_test(20); ++seed) {
+    FlushedLogWorld world(seed);
+    world.options.config.is_tiered = world.options.keeps_manifest = true;
+    world.options.config.segment_bytes = 100;  // one batch per segment
+    world.run_until_idle([](Log& log) -> task<void> {
+      for (int i = 0; i < 3; ++i) co_await append_at(log, first_ms + i);
+    });
+    world.simulate_power_loss();
+    ASSERT_EQ(world.node.disk.remove(file_path("/data/t-0", Offset(0), FileKind::log)), 0);
+    world.options.seal.emplace();
+    world.run([&](Log& log) -> task<void> {
+      EXPECT_EQ(log.corruption().truncation_offset, Offset(0)) << "seed " << seed;
+      co_return;
+    });
+  }
+}
+
 // Flushes five records individually, one millisecond apart, then rolls and optionally appends a sixth.
 TEST(SimulatedLog, timestamp_lookup_finds_rolled_segment_after_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
