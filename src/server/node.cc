@@ -77,9 +77,10 @@ task<Outcome> Node::start() {
     // Other nodes' rights are checked later, with current ACLs. Those of controllers must hold without them.
     if (config_.node.is_controller) co_await warn_of_lockouts(local_image, false);
   }
-  is_controller_serving_ = config_.node.is_controller;  // other voters need this node's vote
   if (config_.node.is_in_cluster()) status_.set("the node is waiting for the metadata quorum to elect a leader");
   MOLDAU_CO_CHECK(co_await quorum_.start());
+  is_controller_serving_ = config_.node.is_controller;  // other voters need this node's vote
+  MOLDAU_CO_CHECK(co_await quorum_.follow());
   if (config_.node.is_controller)
     MOLDAU_CO_CHECK(co_await register_controller(environment_, config_.node, controller_));
   if (config_.node.is_broker) {

@@ -424,6 +424,14 @@ task<Status> NodeQuorum::start_on_shard() {
     MOLDAU_CO_CHECK(co_await take_over_if_requested());
     MOLDAU_CO_CHECK(co_await voter_->start());
   }
+  co_return Status{};
+}
+
+task<Status> NodeQuorum::follow() {
+  return runtime::call_on(environment_.quorum_shard(), [this] { return follow_on_shard(); });
+}
+
+task<Status> NodeQuorum::follow_on_shard() {
   if (replica_ != nullptr) {
     replica_->start();
     MOLDAU_CO_CHECK(co_await catch_up());

@@ -46,9 +46,11 @@ class NodeQuorum {
   // other controllers have a leader, the log directory is moved aside so that the log is replicated again. The error
   // includes advice for the operator.
   [[nodiscard]] runtime::task<result<void, std::string>> read(std::string cluster_id);
-  // A sole voter becomes the leader of the next epoch. Any other node participates in elections or observes, and
-  // follows the leader. Returns once this node has all committed records.
+  // Opens the log for writing. A sole voter becomes the leader of the next epoch, and any other begins to participate
+  // in elections. No request may reach the voter before this returns.
   [[nodiscard]] runtime::task<result<void, std::string>> start();
+  // Follows the leader. Returns once this node has all committed records.
+  [[nodiscard]] runtime::task<result<void, std::string>> follow();
 
   // The problem that prevents this node from participating in the quorum, with advice; empty if none. Thread-safe.
   [[nodiscard]] std::string problem() const { return *problem_.load(); }
@@ -84,6 +86,7 @@ class NodeQuorum {
   void report_fatal_error(const std::string& reason);
   void open_replica(const std::string& cluster_id);
   [[nodiscard]] runtime::task<Status> start_on_shard();
+  [[nodiscard]] runtime::task<Status> follow_on_shard();
   [[nodiscard]] runtime::task<Status> take_over_if_requested();
   [[nodiscard]] runtime::task<Status> catch_up();
   [[nodiscard]] runtime::task<void> stop_on_shard();

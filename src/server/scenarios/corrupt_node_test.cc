@@ -6,6 +6,7 @@
 #include "client/admin/nodes.h"
 #include "client/admin/reassignments.h"
 #include "client/session_reader_for_test.h"
+#include "quorum/raft/quorum_state.h"
 #include "server/cluster_for_test.h"
 #include "server/orders_for_test.h"
 #include "storage/seal.h"
@@ -385,6 +386,32 @@ TEST(CorruptNode, rolled_back_voter_does_not_elect_lagging_voter) {
   world.cluster.run_client([](Cluster& client) -> task<void> {
     EXPECT_EQ((co_await client.metadata(std::vector<std::string>{"meanwhile"}))->topics.at(0).partitions.size(), 1U);
   });
+}
+
+// A starting voter rewrites a lost quorum-state from its seal. That must not replace the state of a later election.
+TEST(CorruptNode, quorum_state_never_goes_back_while_a_voter_starts) {
+  const std::string path = "/data/__cluster_metadata-0/quorum-state";
+  for (const int64_t delay_ms : {0, 300, 600, 900, 1200, 1500}) {
+    SCOPED_TRACE(delay_ms);
+    ThreeNodeWorld world(TestCluster::Controllers::every_broker);
+    world.stop({1, 2, 3});
+    world.modify_disk(1, [&](Volume& volume) { EXPECT_EQ(volume.erase(path), 1U); });
+    auto& machine = world.cluster.machine(1);
+    machine.disk_faults.sync_us = 300'000;
+    world.cluster.start(1);
+    world.cluster.world.run_for(delay_ms * 1000);
+    for (const int id : {2, 3}) world.cluster.start(id);
+    int32_t epoch = -1;
+    const auto has_gone_back = [&] {
+      InodePtr file;
+      if (machine.disk.find(path, file) != 0) return false;
+      const auto state = raft::read_quorum_state(as_text(file->cached));
+      return !state || state->leader_epoch < std::exchange(epoch, state->leader_epoch);
+    };
+    EXPECT_FALSE(world.cluster.world.run_until(has_gone_back, 10 * world.second_us));
+    machine.disk_faults.sync_us = 0;
+    world.expect_no_data_loss(3);
+  }
 }
 
 TEST(CorruptNode, final_seal_covers_shutdown_producer_snapshot) {
