@@ -39,7 +39,7 @@ Voter::Voter(runtime::Environment& environment, MetadataState& state, raft::Quor
 
 // --- main loop ---
 
-task<Status> Voter::start() {
+task<void> Voter::start() {
   quorum_.refresh_voters(now_ms());
   update_candidacy();
   if (quorum_.history().end() > Offset(0))
@@ -51,6 +51,9 @@ task<Status> Voter::start() {
   elections().tick(now_ms());
   (void)co_await persist_and_apply();
   background_.spawn(run());
+}
+
+task<Status> Voter::wait_until_active_if_sole() {
   if (!quorum_.is_only_voter()) co_return Status{};
   while (activation_result_ && !controller_.is_active()) co_await changed_.wait();
   co_return activation_result_;

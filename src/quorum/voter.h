@@ -48,9 +48,10 @@ class Voter final : public FetchListener {
   Voter(runtime::Environment& environment, MetadataState& state, raft::Quorum& quorum, ActiveController& controller,
         VoterOptions options);
 
-  // Starts participating in elections, and returns without waiting for a leader. A sole voter instead waits until its
-  // controller is active, or returns the reason that it cannot lead.
-  [[nodiscard]] runtime::task<result<void, std::string>> start();
+  // Starts participating in elections, and returns without waiting for a leader.
+  [[nodiscard]] runtime::task<void> start();
+  // A sole voter waits until its controller is active, or returns the reason that it cannot lead.
+  [[nodiscard]] runtime::task<result<void, std::string>> wait_until_active_if_sole();
   // The controller endpoint of the leader, which may be this node; null if unknown.
   [[nodiscard]] std::optional<raft::Server> leader() const override;
 

@@ -422,7 +422,7 @@ task<Status> NodeQuorum::start_on_shard() {
   MOLDAU_CO_CHECK(co_await state_->open_for_writing());
   if (voter_ != nullptr) {
     MOLDAU_CO_CHECK(co_await take_over_if_requested());
-    MOLDAU_CO_CHECK(co_await voter_->start());
+    co_await voter_->start();
   }
   co_return Status{};
 }
@@ -432,6 +432,7 @@ task<Status> NodeQuorum::follow() {
 }
 
 task<Status> NodeQuorum::follow_on_shard() {
+  if (voter_ != nullptr) MOLDAU_CO_CHECK(co_await voter_->wait_until_active_if_sole());
   if (replica_ != nullptr) {
     replica_->start();
     MOLDAU_CO_CHECK(co_await catch_up());

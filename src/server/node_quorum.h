@@ -46,10 +46,10 @@ class NodeQuorum {
   // other controllers have a leader, the log directory is moved aside so that the log is replicated again. The error
   // includes advice for the operator.
   [[nodiscard]] runtime::task<result<void, std::string>> read(std::string cluster_id);
-  // Opens the log for writing. A sole voter becomes the leader of the next epoch, and any other begins to participate
-  // in elections. No request may reach the voter before this returns.
+  // Opens the log for writing, and starts the voter. No request may reach the voter before this returns.
   [[nodiscard]] runtime::task<result<void, std::string>> start();
-  // Follows the leader. Returns once this node has all committed records.
+  // A sole voter becomes the leader of the next epoch, and any other node follows the leader. Returns once this node
+  // has all committed records.
   [[nodiscard]] runtime::task<result<void, std::string>> follow();
 
   // The problem that prevents this node from participating in the quorum, with advice; empty if none. Thread-safe.

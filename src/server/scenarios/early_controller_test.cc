@@ -31,7 +31,11 @@ task<void> wait_for_controller(runtime::Environment& environment, int64_t& respo
 
 TEST(EarlyController, serves_other_nodes_while_its_broker_opens_its_logs) {
   Machine machine;
-  machine.run([](TestBroker& broker) -> task<void> { co_await replicas::create(broker, "t", 300); });
+  machine.run([](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 300);
+    for (int32_t i = 0; i < 300; ++i)  // a partition without records has no log to open
+      EXPECT_EQ(co_await replicas::produce(broker, "t", i, "v"), protocol::ErrorCode::none);
+  });
   machine.node.disk_faults.deferred = 1;
   machine.node.disk_faults.max_latency_us = 50'000;
   int64_t response_time_us = 0;
