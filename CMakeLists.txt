@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
 
-# The default compiler of several distributions is a GCC that is too old, so prefer clang-19 unless one is specified.
+# The default compiler of several distributions is a GCC that is too old, so prefer clang-22 unless one is specified.
 if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX} AND NOT DEFINED CMAKE_TOOLCHAIN_FILE)
-  find_program(CMAKE_CXX_COMPILER NAMES clang++-19 c++ clang++)
+  find_program(CMAKE_CXX_COMPILER NAMES clang++-22 c++ clang++)
 endif()
 set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, RelWithDebInfo or Debug")
 set(CMAKE_CXX_FLAGS_RELEASE -O2 CACHE STRING "Compiler flags of the Release build type")

@@ -48,7 +48,7 @@ static task<void> audit_session(client::Cluster& cluster, Workload& workload, ru
   while (!workload.stopping) {
     const auto is_ok = random.chance(0.3) ? co_await audit_fetch(reader, workload) : co_await reader.fetch(300);
     if (!is_ok) break;
-    for (int i = 0; SessionReader::Position & position : reader.positions) {
+    for (int i = 0; SessionReader::Position& position : reader.positions) {
       std::vector<client::OffsetQuery> start{{.partition = topic_partition(i++), .timestamp = client::earliest_offset}};
       if (position.error != ErrorCode::offset_out_of_range) continue;
       const auto found = co_await client::find_offsets(cluster, std::move(start));

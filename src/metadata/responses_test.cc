@@ -34,7 +34,7 @@ void add_topic(MetadataRecords& records, const std::string& name, int64_t id, st
   topic.name = name;
   topic.topic_id = topic_id_of(id);
   records.push_back({topic, 0});
-  for (int32_t i = 0; Partition & partition : partitions) {
+  for (int32_t i = 0; Partition& partition : partitions) {
     partition.index = i++;
     partition.leader_epoch = 7;
     if (partition.directories.empty())

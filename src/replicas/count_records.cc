@@ -15,7 +15,7 @@ static task<int64_t> segment_skew_ms(storage::Log& log, Offset offset) {
   if (segments.empty()) co_return 0;
   const auto modified_ms = co_await segments.back()->modified_ms();
   const auto newest = co_await segments.back()->max_timestamp();
-  co_return modified_ms&& newest && newest->timestamp_ms >= 0 ? *modified_ms - newest->timestamp_ms : 0;
+  co_return modified_ms && newest && newest->timestamp_ms >= 0 ? *modified_ms - newest->timestamp_ms : 0;
 }
 
 // By how much records from before the start arrived later than their timestamps say. Event times show in the segment of

@@ -18,7 +18,7 @@ add_executable(program main.cc)
 
 # A compiler wrapper that runs the project's after_STEP hook once. The sleep exceeds the granularity of file timestamps.
 COMPILER = """#!/usr/bin/env bash
-clang++-19 "$@" || exit
+clang++-22 "$@" || exit
 [[ "$* " == *"main.cc "* ]] || exit 0
 [[ " $* " == *" -E "* ]] && step=preprocessing || step=compiling
 cd .. && echo $step >>steps

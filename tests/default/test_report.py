@@ -82,7 +82,7 @@ def test_ctest(tmp_path):
 def test_sanitizer_report_is_shown_from_its_start(tmp_path, monkeypatch, sanitizer, fault, cause):
     monkeypatch.setenv("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1")
     source = f"int f(int depth) {{ if (depth > 0) return f(depth - 1); {fault} }} int main() {{ return f(60); }}"
-    subprocess.run(["clang++-19", "-fuse-ld=lld", f"-fsanitize={sanitizer}", "-x", "c++", "-", "-o", tmp_path / "faulty"],
+    subprocess.run(["clang++-22", "-fuse-ld=lld", f"-fsanitize={sanitizer}", "-x", "c++", "-", "-o", tmp_path / "faulty"],
                    input=source, text=True, check=True)
     (tmp_path / "CTestTestfile.cmake").write_text('add_test(faulty sh -c "seq 100; ./faulty")')
     subprocess.run(["ctest", "--test-dir", tmp_path, "--output-junit", tmp_path / "sanitizers.fuzz.xml"])

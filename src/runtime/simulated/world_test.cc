@@ -489,7 +489,7 @@ TEST(World, file_operations_complete_inline_or_later) {
     const FilePtr file = *co_await environment.files().open("f", OpenMode::create);
     for (int i = 0; i < 100; ++i) {
       const int64_t before_us = Shard::current().now_us();
-      co_await file->size();
+      (void)co_await file->size();
       ++(Shard::current().now_us() == before_us ? immediate : deferred);
     }
   });

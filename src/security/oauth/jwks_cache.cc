@@ -57,10 +57,10 @@ result<ProviderSettings, std::string> read_provider_settings(const Settings::Map
 class JwksCache::ShardKeys final : public sasl::VerificationKeyResolver {
  public:
   explicit ShardKeys(JwksCache& cache)
-      : validation_context{.key_resolver = *this,
-                           .rules = cache.settings_.rules,
-                           .wall_clock_ms = [&environment =
-                                                 cache.environment_] { return environment.wall_clock_ms(); }},
+      : validation_context{
+            .key_resolver = *this,
+            .rules = cache.settings_.rules,
+            .wall_clock_ms = [&environment = cache.environment_] { return environment.wall_clock_ms(); }},
         cache_(cache) {}
 
   [[nodiscard]] std::shared_ptr<const sasl::JsonWebKeys> keys() const override { return keys_; }

@@ -53,7 +53,7 @@ task<void> acls_scenario(Cluster& cluster) {
   constexpr int8_t alter = 7;
   constexpr int8_t describe = 8;
   co_await runtime::sleep_ms(2000);  // wait until every broker is in the metadata
-  co_await cluster.metadata(std::nullopt);
+  (void)co_await cluster.metadata(std::nullopt);
   // Authorize the nodes first: as soon as the cluster resource has any ACL, allow.everyone.if.no.acl.found no longer
   // covers them.
   EXPECT_EQ(co_await create_acl_via(cluster, 1, acl_on_cluster(all_operations, allow, "10.0.0.0/16")), ErrorCode::none);
@@ -93,7 +93,7 @@ TEST(AclsInCluster, are_enforced_on_controller_once_acknowledged) {
     cluster.world.off_shard_ms = 300;  // simulated time to build the ACL index
     cluster.run_client([broker](Cluster& client) -> task<void> {
       co_await runtime::sleep_ms(2000);
-      co_await client.metadata(std::nullopt);
+      (void)co_await client.metadata(std::nullopt);
       // With this ACL, only the nodes are authorized.
       EXPECT_EQ(co_await create_acl_via(client, broker, acl_on_cluster(all_operations, allow, "10.0.0.0/24")),
                 ErrorCode::none);
@@ -108,7 +108,7 @@ TEST(AclsInCluster, controller_responds_even_if_applying_acls_is_slow) {
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&cluster](Cluster& client) -> task<void> {
     co_await runtime::sleep_ms(2000);
-    co_await client.metadata(std::nullopt);
+    (void)co_await client.metadata(std::nullopt);
     cluster.world.off_shard_ms = 20'000;
     const int64_t start_ms = runtime::Shard::current().now_ms();
     EXPECT_EQ(co_await create_acl_via(client, 2, acl_on_cluster(all_operations, allow, "10.0.0.0/16")),
