@@ -25,6 +25,9 @@ def test_program():
     linked = set(run("dpkg-query", "--show", "--showformat", "${source:Package} ", *owners).split())
     listed = {re.search(r"upstream=([^&]+)|$", component["purl"])[1] for component in bill["components"]}
     check(len(linked) > 10 and linked <= listed, f"docs/third-party.md lacks {linked - listed}")
+    compilers = re.findall(r"GCC: \(.*\) ([\d.]+)", run("readelf", "--string-dump=.comment", moldau_binary()))
+    newest = max(compilers, key=lambda version: int(version.split(".")[0]))
+    equal(versions_in(bill)["libstdc++6"].split("-")[0], newest, "the version of libstdc++")
 
     embedded = {version for path in VENDOR.glob("*.js") for version in re.findall(r"\A/\* .*? ([\d.]+),", path.read_text())}
     npm = [component["version"] for component in bill["components"] if component["purl"].startswith("pkg:npm/")]
