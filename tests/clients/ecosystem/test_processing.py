@@ -62,7 +62,7 @@ def test_spark(world):
         count_words(node, application, application.kill, node.bootstrap, jars, world.directory / "checkpoints")
 
 
-FAUST = "0.15.3"
+FAUST = "0.15.6"
 FAUST_PACKAGES = (f"faust-streaming=={FAUST}", "aiokafka==0.14.0")
 
 
@@ -73,7 +73,7 @@ def test_faust(world):
     return "pin `aiokafka` to 0.14: newer versions lack a function that Faust calls"
 
 
-QUIX = "3.28.1"
+QUIX = "3.28.2"
 
 
 @program("Quix Streams", QUIX, "processing",
