@@ -1,8 +1,8 @@
 # A current GCC and Moldau's dependencies from conda-forge. protozero must come from the system (docs/building.md).
 channels: [conda-forge]
 dependencies:
-  - gxx_linux-64>=15
-  - cmake
+  - gxx_linux-64>=16
+  - cmake>=4.4
   - fmt
   - gmock
   - gtest
@@ -15,6 +15,7 @@ dependencies:
   - openssl
   - prometheus-cpp
   - pugixml
+  - python>=3.14
   - re2
   - snappy
   - xxhash

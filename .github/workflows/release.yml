@@ -49,6 +49,7 @@ jobs:
       - name: Install and start the packages
         run: |
           ./dev install test java clients
+          PATH=$PWD/build/toolchains/bin:$PATH
           tests/install python java helm
           export MOLDAU_BINARY=$PWD/build/package/moldau
           build/clients/python/bin/pytest -c tests/pytest.ini -n 2 --qualify tests/clients/packages \

@@ -18,7 +18,7 @@ MIN_RATE_SHARE = 0.97  # fraction of the target rate
 
 
 def build_application():
-    subprocess.run([ROOT / "tools" / "go", "build", "-buildvcs=false", "-o", APPLICATION, "."], check=True,
+    subprocess.run(["go", "build", "-buildvcs=false", "-o", APPLICATION, "."], check=True,
                    cwd=pathlib.Path(__file__).parent / "go", env={"CC": "clang-22", **os.environ, "CGO_ENABLED": "1"})
 
 

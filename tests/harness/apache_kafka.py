@@ -1,6 +1,6 @@
 """Installs Apache Kafka's jars with Maven, and builds the command lines of its server and tools.
 
-The jars are in ~/.cache/apache-kafka (or APACHE_KAFKA_HOME), one directory for each version. Needs Java 17 and Maven.
+The jars are in ~/.cache/apache-kafka (or APACHE_KAFKA_HOME), one directory for each version. Needs Java 25 and Maven.
 Functions take the version as an argument; without it they use VERSION.
 """
 import os

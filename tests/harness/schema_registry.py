@@ -63,7 +63,7 @@ class Registry:
 @contextlib.contextmanager
 def running_registry(directory):
     """Yields the Registry of a new, empty server."""
-    command = [INSTALLED / "java", *JVM, CONFIG_OPTION, "-jar", INSTALLED / "registry" / "quarkus-run.jar"]
+    command = ["java", *JVM, CONFIG_OPTION, "-jar", INSTALLED / "registry" / "quarkus-run.jar"]
     with ports.reserved_block() as port:
         environment = {"QUARKUS_HTTP_HOST": "127.0.0.1", "QUARKUS_HTTP_PORT": str(port),
                        "QUARKUS_MANAGEMENT_HOST": "127.0.0.1", "QUARKUS_MANAGEMENT_PORT": str(port + 1)}

@@ -11,7 +11,6 @@ from tests.harness.node import PROGRAMS, ROOT
 
 INSTALLED = ROOT / "build" / "programs"
 CLIENTS = PROGRAMS / "clients"
-GO = ROOT / "tools" / "go"
 
 
 def run(command, directory):
@@ -42,14 +41,14 @@ def go_program(package, module, version, tags=""):
     name = package.rsplit("/", 1)[-1]
 
     def build(directory):
-        (directory / "go.mod").write_text(f"module local\n\ngo 1.26.0\n\nrequire {module} {version}\n")
-        run([GO, "build", "-mod=mod", f"-tags={tags}", "-o", name, package], directory)
+        (directory / "go.mod").write_text(f"module local\n\ngo 1.27.0\n\nrequire {module} {version}\n")
+        run(["go", "build", "-mod=mod", f"-tags={tags}", "-o", name, package], directory)
     return once(f"{name}-{version}", build) / name
 
 
 def go_client(name):
     """Builds the client tests/programs/clients/NAME, and returns its path."""
-    run([GO, "build", "-o", INSTALLED / f"{name}-client", "."], CLIENTS / name)
+    run(["go", "build", "-o", INSTALLED / f"{name}-client", "."], CLIENTS / name)
     return INSTALLED / f"{name}-client"
 
 
@@ -79,14 +78,14 @@ def unpacked(name, *packages):
 
 
 def conda_program(name, version):
-    """Installs a program whose Debian version is too old, and returns its bin directory."""
+    """Installs a program from conda-forge, and returns its bin directory."""
     if not shutil.which("micromamba"):
         pytest.skip("needs micromamba (https://mamba.readthedocs.io)")
     create = ["micromamba", "create", "-yq", "--override-channels", "-c", "conda-forge", f"{name}={version}", "-p"]
     return once(f"{name}-{version}", lambda directory: run([*create, directory], directory)) / "bin"
 
 
-def python_packages(*requirements):
+def python_packages(*requirements, python=sys.executable):
     """Returns a PYTHONPATH directory that contains these packages."""
-    pip = [sys.executable, "-m", "pip", "install", "-q", "--target"]
+    pip = [python, "-m", "pip", "install", "-q", "--target"]
     return once(requirements[0].replace("==", "-"), lambda directory: run([*pip, directory, *requirements], directory))

@@ -63,17 +63,17 @@ def test_java(world):
     return key_partitions
 
 
-@program("librdkafka (confluent-kafka)", "2.16.1", "client", TRIED, light=True)
+@program("librdkafka (confluent-kafka)", "2.16.2", "client", TRIED, light=True)
 def test_librdkafka(world):
     return round_trip(world, clients.Librdkafka(partitioner="consistent_random"))
 
 
-@program("kafka-python", "3.0.12", "client", TRIED, light=True)
+@program("kafka-python", "3.0.13", "client", TRIED, light=True)
 def test_kafka_python(world):
     return round_trip(world, clients.KafkaPython())
 
 
-@program("franz-go", "1.22.2", "client", TRIED, light=True)
+@program("franz-go", "1.22.6", "client", TRIED, light=True)
 def test_franz_go(world):
     return round_trip(world, clients.Program("franz-go", [str(clients.BUILT / "franz-go")]))
 
@@ -90,7 +90,7 @@ def test_aiokafka(world):
     return round_trip(world, clients.Program("aiokafka", command))
 
 
-@program("sarama", "1.62.0", "client", TRIED)
+@program("sarama", "1.63.0", "client", TRIED)
 def test_sarama(world):
     return round_trip(world, clients.Program("sarama", [str(install.go_client("sarama"))]))
 
@@ -100,11 +100,10 @@ def test_kafka_go(world):
     return round_trip(world, clients.Program("kafka-go", [str(install.go_client("kafka-go"))]))
 
 
-@program("@platformatic/kafka", "2.15.0", "client", TRIED)
+@program("@platformatic/kafka", "2.20.0", "client", TRIED)
 def test_platformatic(world):
-    node = install.conda_program("nodejs", "24")  # the client needs Node.js 22 or later
-    program = install.node_client("platformatic", "2.15.0")
-    return round_trip(world, clients.Program("@platformatic/kafka", [str(node / "node"), str(program)]))
+    program = install.node_client("platformatic", "2.20.0")
+    return round_trip(world, clients.Program("@platformatic/kafka", ["node", str(program)]))
 
 
 @program("rdkafka (Rust)", "0.40.0", "client", TRIED)

@@ -242,7 +242,7 @@ def otel_collector():
 
     def build(directory):
         parts = directory / "parts.yaml"
-        parts.write_text(OTEL_COMPONENTS.format(directory=directory, go=install.GO, version=OTEL))
+        parts.write_text(OTEL_COMPONENTS.format(directory=directory, go="go", version=OTEL))
         install.run([builder, "--config", parts], directory)
     return install.once(f"otel-collector-{OTEL}", build) / "collector"
 

@@ -4,7 +4,7 @@ import urllib.error
 import urllib.request
 
 from tests.clients.ecosystem.catalog import not_tried, program
-from tests.clients.ecosystem.install import conda_program, once, run
+from tests.clients.ecosystem.install import once, run
 from tests.harness import maven
 from tests.harness.apache_kafka import SMALL_JVM
 from tests.harness.application import Application
@@ -64,8 +64,6 @@ APICURIO = "3.3.3"
 
 @program("Apicurio Registry", APICURIO, "tool", "stores schemas in a topic and recovers them after a crash")
 def test_apicurio(world):
-    java = conda_program("openjdk", "21.0.10") / "java"  # Debian 12 has only 17
-
     def install(directory):
         maven.copy(directory, f"io.apicurio:apicurio-registry-app:{APICURIO}:tar.gz:all")
         archive, = directory.glob("*.tar.gz")
@@ -78,7 +76,7 @@ def test_apicurio(world):
         environment = {"APICURIO_STORAGE_KIND": "kafkasql", "APICURIO_KAFKASQL_BOOTSTRAP_SERVERS": node.bootstrap,
                        "QUARKUS_HTTP_HOST": "127.0.0.1", "QUARKUS_HTTP_PORT": str(port),
                        "QUARKUS_MANAGEMENT_HOST": "127.0.0.1", "QUARKUS_MANAGEMENT_PORT": str(port + 1)}
-        command = [java, *SMALL_JVM, CONFIG_OPTION, "-jar", install_directory / "quarkus-run.jar"]
+        command = ["java", *SMALL_JVM, CONFIG_OPTION, "-jar", install_directory / "quarkus-run.jar"]
         with Registry(world.directory / "apicurio", "Apicurio", command, f"http://127.0.0.1:{port}/apis/ccompat/v7",
                       environment) as registry:
             check_schema_persistence(registry)

@@ -7,7 +7,6 @@ import json
 import re
 import shutil
 import subprocess
-import sys
 import time
 import urllib.request
 
@@ -70,8 +69,8 @@ def expect_rejection(world, topic, error):
 def install_bento():
     def build(directory):
         shutil.copy(APPLICATIONS / "bento" / "main.go", directory)
-        (directory / "go.mod").write_text("module local\n\ngo 1.26.5\n\nrequire github.com/warpstreamlabs/bento v1.20.0\n")
-        install.run([install.GO, "build", "-mod=mod", "-o", "bento", "."], directory)
+        (directory / "go.mod").write_text("module local\n\ngo 1.27.0\n\nrequire github.com/warpstreamlabs/bento v1.20.0\n")
+        install.run(["go", "build", "-mod=mod", "-o", "bento", "."], directory)
     return install.once("bento-v1.20.0", build) / "bento"
 
 
@@ -79,9 +78,10 @@ def install_bento():
 
 
 def test_bytewax_drops_rejected_records(world):
-    packages = install.python_packages("bytewax==0.21.1")
+    python = install.conda_program("python", "3.12") / "python"  # the last that Bytewax is built for
+    packages = install.python_packages("bytewax==0.21.1", python=python)
     world.create("orders", max_message_bytes=1000)
-    run_tool("env", f"PYTHONPATH={packages}", sys.executable, APPLICATIONS / "bytewax_orders.py", world.bootstrap,
+    run_tool("env", f"PYTHONPATH={packages}", python, APPLICATIONS / "bytewax_orders.py", world.bootstrap,
              "apple", "melon" * 1000, "plum")  # fails unless the exit code is 0
     equal(values(world, "orders"), ["apple", "plum"], "the stored orders")
     expect_rejection(world, "orders", "MESSAGE_TOO_LARGE")
@@ -238,7 +238,7 @@ def faust_reader(world, is_fixed):
 
 
 def faststream_reader(world, is_fixed):
-    return (python_application(world, "faststream_orders", "faststream==0.7.8", "aiokafka==0.14.0"),
+    return (python_application(world, "faststream_orders", "faststream==0.7.9", "aiokafka==0.14.0"),
             [world.bootstrap, *["read_committed"] * is_fixed])
 
 

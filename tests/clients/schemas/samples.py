@@ -31,7 +31,7 @@ MESSAGES = {
     "shop.Order.Item": ({"name": "fig", "pieces": 3}, "040002"),
 }
 
-PLACED = datetime.datetime(2026, 12, 26, 12, 30, 0, 123_000, datetime.timezone.utc)
+PLACED = datetime.datetime(2026, 12, 26, 12, 30, 0, 123_000, datetime.UTC)
 TOKEN = uuid.UUID(ORDERS["avro"]["token"])
 # Python's version of the samples in tests/programs/serializers.
 AVRO_SAMPLES = {"key": KEY, "order": ORDERS["avro"] | {

@@ -15,7 +15,7 @@ INSTALLED = BUILT / "traps"
 GO_PACKAGES = {"franz-go": "github.com/twmb/franz-go/pkg/kgo", "sarama": "github.com/IBM/sarama", "kafka-go": "github.com/segmentio/kafka-go"}
 COMMANDS = {
     **dict.fromkeys(GO_PACKAGES, [INSTALLED / "go"]),
-    **dict.fromkeys(["KafkaJS", "@platformatic/kafka"], [INSTALLED / "nodejs" / "bin" / "node", INSTALLED / "node" / "main.js"]),
+    **dict.fromkeys(["KafkaJS", "@platformatic/kafka"], ["node", INSTALLED / "node" / "main.js"]),
     **dict.fromkeys(["confluent-kafka", "kafka-python", "aiokafka"], [sys.executable, table.PROGRAMS / "python" / "main.py"]),
 }
 
