@@ -258,9 +258,10 @@ def test_console_outlives_its_decoder(world, cause, reason):
 
     (decoder,) = decoder_processes(world.node)
     check(re.search(r"Max data size +\d", pathlib.Path(f"/proc/{decoder}/limits").read_text()), "the decoder's memory is unlimited")
-    ended = os.pidfd_open(decoder)
+    is_running = pathlib.Path(f"/proc/{decoder}/exe").exists  # false for a zombie too
+    check(is_running(), "the decoder has ended before its node")
     world.node.kill()
-    check(select.select([ended], [], [], TIMEOUT)[0], "the decoder outlives its node")
+    eventually(lambda: not is_running(), "the decoder ends with its node")
 
 
 def test_node_stops_without_its_frozen_decoder(world):
