@@ -76,10 +76,14 @@ IssuedCertificate issue(const CertificateOptions& options, const Signer* signer)
   X509* const issuer = signer == nullptr ? certificate.get() : signer->certificate;
   X509_set_issuer_name(certificate.get(), X509_get_subject_name(issuer));
   X509_set_pubkey(certificate.get(), key.get());
+  // RFC 5280 requires key identifiers, and Python since 3.13 rejects certificates without them.
+  add_extension(certificate.get(), issuer, NID_subject_key_identifier, "hash");
   if (signer == nullptr) {
     add_extension(certificate.get(), issuer, NID_basic_constraints, "critical,CA:TRUE");
     add_extension(certificate.get(), issuer, NID_key_usage, "critical,keyCertSign,cRLSign");
   } else {
+    if (X509_get0_subject_key_id(issuer) != nullptr)
+      add_extension(certificate.get(), issuer, NID_authority_key_identifier, "keyid");
     add_extension(certificate.get(), issuer, NID_basic_constraints, "critical,CA:FALSE");
     add_extension(certificate.get(), issuer, NID_ext_key_usage, "serverAuth,clientAuth");
     add_extension(certificate.get(), issuer, NID_subject_alt_name, alternative_names(options.hosts));

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "security/tls/certificates_for_test.h"
+
 namespace moldau::tls {
 namespace {
 
@@ -13,6 +15,19 @@ TEST(IssueCertificate, hosts_become_subject_alternative_names) {
   EXPECT_EQ(hosts_of(issued->certificate), (std::vector<std::string>{"a.example", "10.0.0.7", "fe80:0:0:0:0:0:0:1"}));
   EXPECT_TRUE(hosts_of(ca.certificate).empty());
   EXPECT_TRUE(hosts_of("no certificate").empty());
+}
+
+// An empty identifier would be malformed.
+TEST(IssueCertificate, names_the_key_of_a_ca_only_if_that_has_an_identifier) {
+  const auto names_key_of = [](const IssuedCertificate& ca) {
+    const std::string pem = issue_certificate({.common_name = "node", .hosts = {"node"}}, ca)->certificate;
+    const CertificatePtr issued(
+        PEM_read_bio_X509(BioPtr(BIO_new_mem_buf(pem.c_str(), -1)).get(), nullptr, nullptr, nullptr));
+    return X509_get_ext_by_NID(issued.get(), NID_authority_key_identifier, -1) >= 0;
+  };
+  EXPECT_TRUE(names_key_of(issue_root_ca({.common_name = "ours"})));
+  const TestCertificate foreign = make_certificate({.name = {{"CN", "foreign"}}, .is_ca = true});
+  EXPECT_FALSE(names_key_of({.key = foreign.key_pem(), .certificate = foreign.certificate_pem()}));
 }
 
 TEST(IssueCertificate, rejects_an_invalid_or_mismatched_ca) {

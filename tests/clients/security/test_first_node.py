@@ -6,6 +6,8 @@ import json
 import re
 import shutil
 import signal
+import socket
+import ssl
 import subprocess
 import urllib.error
 import urllib.request
@@ -63,6 +65,8 @@ def test_first_node(world):
     with server(directory, directory / "1.log", "--secure", *overrides(*listeners(port))):
         equal(run("topic", "create", "orders", *client).returncode, 0, "the first user creates a topic")
         check(run("topic", "list", "-b", f"localhost:{port}").returncode != 0, "an unauthenticated client was served")
+        strict = ssl.create_default_context(cafile=secure_directory / "ca.pem")  # checks the rules of RFC 5280
+        strict.wrap_socket(socket.create_connection(("127.0.0.1", port), TIMEOUT), server_hostname="localhost").close()
         page = f"http://127.0.0.1:{port + 2}/api/"
         equal(call_console(page + "topics")[0], 401, "the console without a login")
         password = re.search(r'username="admin" password="([^"]*)"', (secure_directory / "client.properties").read_text())[1]
