@@ -47,7 +47,7 @@ def test_served(world, name):
     captured = json.loads(gzip.decompress((LOGDIRS / f"{name}.json.gz").read_bytes()))
     directory = world.directory / name
     with tarfile.open(LOGDIRS / f"{name}.tar.gz") as archive:
-        archive.extractall(directory, filter="data")
+        archive.extractall(directory)
     properties = {k: str(v).replace(":21010", f":{world.port}").replace(":21011", f":{world.port + 1}")
                   for k, v in captured["brokerProperties"].items() if k != "log.dirs"}
     # The captured members never return, and must not expire on a slow machine.

@@ -22,7 +22,7 @@ class Authority:
         self.directory.mkdir(parents=True, exist_ok=True)
         self.key, self.certificate = self.directory / "ca.key.pem", self.directory / "ca.pem"
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", days, "-subj", f"/CN={name}",
-                "-keyout", self.key, "-out", self.certificate)
+                "-addext", "keyUsage=critical,keyCertSign,cRLSign", "-keyout", self.key, "-out", self.certificate)
 
     def issue(self, name, days=30, subject=None, file=None):
         """Issues a server and client certificate for host `name`. `file` overrides the base name of its files."""

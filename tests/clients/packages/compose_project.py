@@ -26,7 +26,7 @@ def unpack(archive):
         root = build_directory() / "unpacked"
         for layer in [] if root.exists() else manifest["Layers"]:
             with tarfile.open(fileobj=image.extractfile(layer)) as content:
-                content.extractall(root, numeric_owner=True)
+                content.extractall(root, numeric_owner=True, filter="fully_trusted")
         return root, json.load(image.extractfile(manifest["Config"]))["config"] | {"Tag": manifest["RepoTags"][0]}
 
 

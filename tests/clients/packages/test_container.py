@@ -118,7 +118,7 @@ class Container:
             config = json.load(image.extractfile(manifest["Config"]))["config"]
             for layer in manifest["Layers"]:
                 with tarfile.open(fileobj=image.extractfile(layer)) as content:
-                    content.extractall(self.root, numeric_owner=True)
+                    content.extractall(self.root, numeric_owner=True, filter="fully_trusted")
         for mounted in ("dev", "proc"):
             (self.root / mounted).mkdir()
         for path, text in ({"/etc/hosts": f"127.0.0.1 localhost\n{self.host} {self.name}\n"} | (files or {})).items():

@@ -35,7 +35,7 @@ class Kubelet:
             self.image_environment = json.load(image.extractfile(manifest["Config"]))["config"]["Env"]
             for layer in manifest["Layers"]:
                 with tarfile.open(fileobj=image.extractfile(layer)) as content:
-                    content.extractall(self.root, numeric_owner=True)
+                    content.extractall(self.root, numeric_owner=True, filter="fully_trusted")
         (self.root / "etc/resolv.conf").write_text(f"nameserver {world.network.address(0)}\n")
         (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n")
         for zone in ZONES:
