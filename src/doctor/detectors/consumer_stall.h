@@ -12,7 +12,8 @@ namespace moldau::doctor {
 
 [[nodiscard]] bool is_faust_at_gap(const GroupSnapshot& group, const ConsumerPosition& position);
 inline constexpr const char* faust_remedy =
-    "Faust stops committing at a gap in the offsets, as compaction leaves, although it goes on processing. Restart it";
+    "Faust stops committing at a gap in the offsets, as compaction leaves, although it goes on processing. "
+    "Upgrade it to 0.15.6, or restart it";
 
 struct ConsumerStall {
   int64_t since_ms = -1;  // when the stall began, as far back as the lookback window shows

@@ -63,14 +63,13 @@ def test_spark(world):
 
 
 FAUST = "0.15.6"
-FAUST_PACKAGES = (f"faust-streaming=={FAUST}", "aiokafka==0.14.0")
+FAUST_PACKAGES = (f"faust-streaming=={FAUST}", "aiokafka==0.15.0")
 
 
 @program("Faust", FAUST, "processing", "counts the words of a topic, is restarted, and resumes from its changelog")
 def test_faust(world):
     with world.start_node() as node, python_application(world, "faust_words", *FAUST_PACKAGES) as application:
         count_words(node, application, application.stop, node.bootstrap)
-    return "pin `aiokafka` to 0.14: newer versions lack a function that Faust calls"
 
 
 QUIX = "3.28.2"

@@ -79,7 +79,7 @@ def install_bento():
 
 def test_bytewax_drops_rejected_records(world):
     python = install.conda_program("python", "3.12") / "python"  # the last that Bytewax is built for
-    packages = install.python_packages("bytewax==0.21.1", python=python)
+    packages = install.python_packages("bytewax==0.21.1", "confluent-kafka==2.16.2", python=python)
     world.create("orders", max_message_bytes=1000)
     run_tool("env", f"PYTHONPATH={packages}", python, APPLICATIONS / "bytewax_orders.py", world.bootstrap,
              "apple", "melon" * 1000, "plum")  # fails unless the exit code is 0
@@ -142,7 +142,8 @@ def test_kaf_drops_other_settings(world):
 # ---- commits
 
 
-def test_faust_stops_committing_at_a_gap(world):
+@pytest.mark.parametrize("packages, is_fixed", [(("faust-streaming==0.15.3", "aiokafka==0.14.0"), False), (FAUST_PACKAGES, True)])
+def test_faust_stops_committing_at_a_gap(world, packages, is_fixed):
     world.node = world.start_node(log_cleaner_backoff_ms=100)
     world.create("orders", cleanup_policy="compact", segment_ms=100, min_cleanable_dirty_ratio=0)
     producer, keys = Producer({"bootstrap.servers": world.bootstrap}), []
@@ -160,7 +161,7 @@ def test_faust_stops_committing_at_a_gap(world):
         order(key)
     eventually(is_compacted, "offsets 1 to 3 are removed")
 
-    with python_application(world, "faust_orders", *FAUST_PACKAGES) as shop:
+    with python_application(world, "faust_orders", *packages) as shop:
         def process(key):
             order(key)
             shop.expect(lambda: f"order of {key}" in shop.output(), f"the order of {key} is processed")
@@ -169,6 +170,9 @@ def test_faust_stops_committing_at_a_gap(world):
         process("eve")
         shop.expect(lambda: offsets(world.node, "shop"), "Faust commits")
         process("joe")
+        if is_fixed:
+            shop.expect(lambda: offsets(world.node, "shop") == {0: len(keys)}, "Faust commits everything")
+            return
         time.sleep(10)  # Faust commits every 2.8 s
         equal(offsets(world.node, "shop"), {0: 1}, "the committed offset")
         if world.target == "moldau":
@@ -238,7 +242,7 @@ def faust_reader(world, is_fixed):
 
 
 def faststream_reader(world, is_fixed):
-    return (python_application(world, "faststream_orders", "faststream==0.7.9", "aiokafka==0.14.0"),
+    return (python_application(world, "faststream_orders", "faststream==0.7.9", "aiokafka==0.15.0"),
             [world.bootstrap, *["read_committed"] * is_fixed])
 
 

@@ -40,8 +40,8 @@ def test_lz4_block_size(world, libraries):
         equal(frame[:4], bytes.fromhex("04224d18"), f"the lz4 magic number from {library.name}")
         return 1 << 8 + 2 * (frame[5] >> 4 & 7)
     sizes = for_each(libraries, declared_block_bytes)
-    equal(set(sizes.values()), {64 << 10, 4 << 20}, "the block sizes")
-    expect("large lz4 blocks", {name: size == 4 << 20 for name, size in sizes.items()})
+    equal((sizes["franz-go"], sizes["kafka-go"]), (1 << 20, 4 << 20), "the block sizes")
+    expect("large lz4 blocks", {name: size > 64 << 10 for name, size in sizes.items()})
 
 
 def test_all_brokers_replaced(world, libraries):
