@@ -67,13 +67,13 @@ task<client_result<std::vector<std::string>>> rewind_groups(replicas::Replicas& 
       if (end == ends.end() || offset.offset < 0 || (!is_share_group && offset.offset <= end->second)) continue;
       const auto& [topic, index] = offset.partition;
       const Uuid topic_id = image->find_topic(topic)->id;
-      task<ErrorCode> moving =
-          is_share_group
-              ? restart_share_partition(shares, {id, topic_id, index}, end->second)
-              : lower_offset(groups,
-                             {.group = id, .offsets = {{topic, topic_id, index, end->second}}, .is_rewind = true});
-      if (const ErrorCode error = co_await std::move(moving); error != ErrorCode::none)
-        co_return fail(client::server_error(error, "the coordinator of group " + id));
+      ErrorCode error = ErrorCode::none;
+      if (is_share_group)
+        error = co_await restart_share_partition(shares, {id, topic_id, index}, end->second);
+      else
+        error = co_await lower_offset(
+            groups, {.group = id, .offsets = {{topic, topic_id, index, end->second}}, .is_rewind = true});
+      if (error != ErrorCode::none) co_return fail(client::server_error(error, "the coordinator of group " + id));
       if (offset.offset <= end->second) continue;
       log_warning("group {}: moving its offset for {}-{} back from {} to {}, where moldau mirror recover truncates", id,
                   topic, index, offset.offset, end->second);
