@@ -185,6 +185,8 @@ def fail_over_and_back(soak):
     do_business(site, then=lose_site)
     site.network.heal()
     standby.run("moldau mirror stop from-site --force --yes")
+    if any(step.name == "added_partitions" for step in soak.steps):
+        standby.run("moldau group delete stopped -y")  # the mirror has kept it, and the failback would bring it back
     do_business(standby)
     site.start(site.machines)
     soak.expect_replicas()

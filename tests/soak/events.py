@@ -325,6 +325,8 @@ def added_partitions(soak):
             soak.applications.partitions[topic] += 1
             eventually(lambda: (added, 0) in {(each["partition"], each["committed"]) for each in soak.site.query("group describe stopped")["partitions"]},
                        f"a stopped group begins {topic}-{added} at offset 0")
+            eventually(lambda: soak.site.attempt("moldau group describe stopped", MOLDAU_BOOTSTRAP_SERVER=soak.standby.bootstrap).returncode == 0,
+                       "the standby has that group")
             soak.site.run("moldau group delete stopped -y")
 
 
