@@ -31,10 +31,11 @@ def test_the_quorum_refuses_its_log_and_it_exits(world):
     first.wipe()
     format_and_start(first, "--standalone")
     cluster.create_topic("foreign", [[first.number]] * 200)  # a longer log, in the same epoch
-    others[0].launch()
+    launched = others[0].launch()
     eventually(lambda: "formatted again" in others[0].log_file.read_text(), "node 2 refuses the log")
     others[1].start()
     check(first.process.wait(TIMEOUT) != 0 and "already has a metadata quorum" in first.log_file.read_text(), "node 1 says why it exits")
+    others[0].wait_until_ready(launched)  # its former session may have to expire first
 
     first.kill()
     first.wipe()
