@@ -6,6 +6,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.yammer.metrics.core.MetricName;
 import java.io.*;
+import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.CompletableFuture;
@@ -176,9 +177,22 @@ public final class Servers {
                 long logEndOffset() { return node.metric("moldau_log_end_offset", labels).orElseThrow(); }
                 long size() { return node.metric("moldau_log_size_bytes", labels).orElseThrow(); }
                 int numberOfSegments() { return node.metric("moldau_log_segments", labels).orElseThrow().intValue(); }
-                File dir() { return directory.get().orElse(new File("/between/two/renames")); }
-                String parentDir() { return dir().getParent(); }
+                File dir() throws Exception {
+                    Optional<File> found = directory.get();
+                    return found.isPresent() ? found.get() : new File(assignedLogDir(partition), partition.toString()).getAbsoluteFile();
+                }
+                String parentDir() throws Exception { return dir().getParent(); }
             }));
+        }
+
+        /** A replica has no files before its first record, or between the two renames of a move. Only the metadata knows its place. */
+        private String assignedLogDir(TopicPartition partition) throws Exception {
+            for (long deadline = System.nanoTime() + 15_000_000_000L; System.nanoTime() < deadline; Thread.sleep(20)) {
+                Uuid assigned = node.image().topics().getTopic(partition.topic()).partitions().get(partition.partition()).directory(node.config.nodeId());
+                for (String logDir : node.config.logDirs())
+                    if (Files.readAllLines(Path.of(logDir, "meta.properties")).contains("directory.id=" + assigned)) return logDir;
+            }
+            throw new AssertionError(partition + " is assigned to no log directory");
         }
     }
 
