@@ -159,8 +159,6 @@ class Pod:
         match next(volume for volume in self.spec["volumes"] if volume["name"] == name):
             case {"persistentVolumeClaim": {"claimName": claim}}:
                 directory = self.kubelet.world.directory / claim
-            case {"hostPath": {"path": path}}:
-                directory = self.kubelet.world.directory / path.lstrip("/")
             case {"configMap": {"name": source}}:
                 files = self.api.get(f"{CORE}/configmaps/{source}")["data"]
             case {"secret": {"secretName": source}}:

@@ -178,7 +178,7 @@ def test_restore(release):
     """All volumes are lost. Later, one more is, while the release still has restore.enabled."""
     release.secure()
     release.values["properties"]["moldau.remote.store"] = "/mnt/store"
-    release.values |= {"extraVolumes": [{"name": "store", "hostPath": {"path": "/store"}}],
+    release.values |= {"extraVolumes": [{"name": "store", "persistentVolumeClaim": {"claimName": "store"}}],
                        "extraVolumeMounts": [{"name": "store", "mountPath": "/mnt/store"}]}
     install(release)
     with release.traffic() as sent:
