@@ -41,7 +41,7 @@ def test_quarkus(world):
 
     service = once("quarkus-3.33.2", build) / "target" / "quarkus-app" / "quarkus-run.jar"
     with world.start_node() as node:
-        create_topics(node, "orders", "taken")
+        create_topics(node, "orders", "taken", partitions=1)
         write(node, "orders", ["pear", "never fig", "apple"])
         properties = {"kafka.bootstrap.servers": node.bootstrap,
                       "mp.messaging.incoming.orders.auto.offset.reset": "earliest",
