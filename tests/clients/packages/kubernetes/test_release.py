@@ -184,15 +184,15 @@ def test_restore(release):
     with release.traffic() as sent:
         eventually(lambda: len(sent) > 100, "records are sent")
     release.moldau("backup now")
-    pods = [release.pod(ordinal) for ordinal in range(3)]
-    release.values["rollout"]["maxWaitSeconds"] = 0
+    for ordinal in range(3):
+        release.kubelet.held_down.add(f"moldau-{ordinal}")
+        release.pod(ordinal).kill()
     release.helm("uninstall", "moldau")
-    for pod in pods:
-        pod.kill()
     eventually(lambda: not release.api.get(f"{CORE}/pods")["items"], "the pods are gone")
     for volume in release.world.directory.glob("data-moldau-*"):
         shutil.rmtree(volume)
 
+    release.kubelet.held_down.clear()
     release.apply("--set", "restore.enabled=true")
     release.wait_for_rollout()
     equal(release.records(), sent, "the records")
