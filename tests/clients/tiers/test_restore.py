@@ -6,7 +6,10 @@ import json
 import os
 import re
 import shutil
+import socket
+import socketserver
 import subprocess
+import threading
 
 import pytest
 
@@ -215,6 +218,24 @@ def test_bad_input_changes_nothing(world):
     node.start()
     equal([value for _, value in committed(node, "history")], values, "the records")
     check("admin" in moldau("user", "list", "-b", node.bootstrap), "the user is missing")
+
+
+def test_a_proxy_without_a_broker_is_not_the_former_cluster(world):
+    store = DirectoryStore(world).start()
+    lost, node = world.start_node(settings(store)), world.new_node(settings(store))
+    values = write_history(lost, 3)
+    lost.stop()
+    with socket.create_server((lost.host, lost.port)):  # waits for the client, like a broker with TLS or SASL
+        check("something accepts connections" in restore(node, expected=1), "a silent listener is taken for a proxy")
+    with socketserver.TCPServer((lost.host, lost.port), socketserver.BaseRequestHandler, bind_and_activate=False) as proxy:
+        proxy.allow_reuse_address = True
+        proxy.server_bind()
+        proxy.server_activate()
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()  # closes each connection
+        restore(node)
+        proxy.shutdown()
+    node.start()
+    equal([value for _, value in committed(node, "history")], values, "the records")
 
 
 def test_commands_of_the_manual(world):
