@@ -181,6 +181,26 @@ TEST(Cluster, with_durable_acks_replica_truncated_by_recovery_catches_up_before_
   expect_no_loss_if_restarted_first(cluster, leader, sent);
 }
 
+// Only the comparison with the other replica reveals this loss.
+TEST(Cluster, replica_that_lost_records_without_a_trace_catches_up_before_leading) {
+  TestCluster cluster(2);
+  ASSERT_TRUE(cluster.run_until_ready());
+  ProduceResults sent;
+  const int32_t leader = write_to_both(cluster, sent);
+  runtime::simulated::InodePtr trace;
+  ASSERT_EQ(cluster.machine(leader).disk.find("/data/orders-0/moldau.end", trace), 0);
+  const auto segment = first_segment_of(cluster, leader);
+  const std::array older{std::pair(segment, segment->cached), std::pair(trace, trace->cached)};
+  cluster.run_client([&](Cluster& client) -> task<void> { co_await produce(client, 10, 1, sent); });
+  for (const int id : {1, 2}) cluster.kill(id);
+  for (const auto& [file, bytes] : older) {
+    runtime::simulated::Disk::sync(*file);
+    file->cached = file->durable = bytes;
+    file->min_size_bytes = bytes.size();
+  }
+  expect_no_loss_if_restarted_first(cluster, leader, sent);
+}
+
 // Unsynced data may survive a power loss, so this test inspects stable storage directly.
 TEST(Cluster, with_durable_acks_follower_acknowledges_only_synced_records) {
   TestCluster cluster(2, 1, "moldau.durable.acks=true\n");

@@ -319,7 +319,34 @@ void BusyCluster::lose_and_restore() {
   EXPECT_GT(checked_positions, 0);
 }
 
-// The application needs no link between brokers, so it overtakes each step of a cut many times.
+// An application that needs no link between brokers then overtakes each step of a cut many times.
+void slow_down_links_of_first_broker(LostCluster& cluster) {
+  for (const char* other : {"10.0.0.2", "10.0.0.3"})
+    for (const auto& [from, to] : {std::pair("10.0.0.1", other), {other, "10.0.0.1"}})
+      cluster.world.wire().set_faults(from, to, {.min_latency_us = 100'000, .max_latency_us = 100'000});
+}
+
+TEST(ConsistentCut, has_the_records_below_a_committed_offset) {
+  LostCluster cluster(3, 1, "offsets.topic.replication.factor=1\n");
+  cluster.create("input");
+  cluster.assign("input", {1});
+  cluster.commit_offset("relay", "input", 0);
+  slow_down_links_of_first_broker(cluster);
+  cluster.run_client([](Cluster& client) -> task<void> {
+    client::Producer producer(client, {.linger_ms = 0});
+    for (int64_t end = 1; end <= 600; ++end) {
+      EXPECT_TRUE(co_await producer.send(record_of("input", "value")));
+      co_await producer.flush();
+      EXPECT_TRUE(co_await client::commit_offsets(client, "relay", {{{"input", 0}, end}}));
+      co_await runtime::sleep_ms(10);
+    }
+    co_await producer.close();
+  });
+  cluster.recover();
+  EXPECT_GT(cluster.committed_offset("relay"), 0);
+  EXPECT_THAT(cluster.report.lowered_offsets, testing::IsEmpty());
+}
+
 TEST(ConsistentCut, has_the_records_that_were_deleted_after_a_later_commit) {
   LostCluster cluster(3, 1, "offsets.topic.replication.factor=1\n");
   cluster.create("input");
@@ -327,9 +354,7 @@ TEST(ConsistentCut, has_the_records_that_were_deleted_after_a_later_commit) {
   constexpr int count = 600;
   cluster.write("input", count);
   cluster.commit_offset("relay", "input", 0);
-  for (const char* other : {"10.0.0.2", "10.0.0.3"})
-    for (const auto& [from, to] : {std::pair("10.0.0.1", other), {other, "10.0.0.1"}})
-      cluster.world.wire().set_faults(from, to, {.min_latency_us = 100'000, .max_latency_us = 100'000});
+  slow_down_links_of_first_broker(cluster);
   cluster.run_client([](Cluster& client) -> task<void> {
     for (int64_t offset = 1; offset < count; ++offset) {
       EXPECT_TRUE(co_await client::commit_offsets(client, "relay", {{{"input", 0}, offset}}));
