@@ -434,7 +434,7 @@ TEST(AlterConfigs, default_local_retention_is_within_default_retention) {
 
 TEST(NewTopic, validates_overrides_and_describes_all_configs) {
   auto cluster = fresh_cluster();
-  const TopicConfig defaults = topic_defaults({{"log.cleaner.max.compaction.lag.ms", "10"}});
+  const TopicConfig defaults = topic_defaults(ConfigMap{{"log.cleaner.max.compaction.lag.ms", "10"}});
   EXPECT_TRUE(check_topic_configs({{"min.compaction.lag.ms", "10"}}, defaults).is_none());
   EXPECT_EQ(check_topic_configs({{"min.compaction.lag.ms", "11"}}, defaults).code, ErrorCode::invalid_config);
   EXPECT_EQ(check_topic_configs({{"retention.ms", "x"}}, defaults).code, ErrorCode::invalid_config);

@@ -118,9 +118,11 @@ TEST_F(Sleep, a_consumer_at_the_end_does_not_keep_it_awake_and_gets_the_next_rec
   cluster.spawn_client([&received](Cluster& client) -> task<void> {
     client::Fetcher fetcher(client, {});
     fetcher.assign({topic, 0}, 0);
-    while (received.size() < 2)
-      for (const auto& partition : (co_await fetcher.poll(500)).value())
+    while (received.size() < 2) {
+      const auto polled = co_await fetcher.poll(500);
+      for (const auto& partition : polled.value())
         for (const auto& record : partition.records) received[record.offset] = std::string(as_text(*record.value));
+    }
   });
   let_fall_asleep();
   write(1);

@@ -47,7 +47,8 @@ TEST(LostLogs, only_replica_that_lost_its_disk_continues_after_the_backup) {
   cluster.start_all();
   cluster.run_client([](Cluster& client) -> task<void> {
     std::vector<client::TopicPartition> all;
-    for (const client::TopicMetadata& topic : (co_await client.all_topics()).value())
+    const auto topics = co_await client.all_topics();
+    for (const client::TopicMetadata& topic : topics.value())
       for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) all.push_back({topic.name, index});
     EXPECT_TRUE(co_await client::elect_leaders(client, client::ElectionType::unclean, all));
   });
