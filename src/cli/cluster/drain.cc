@@ -17,6 +17,8 @@ namespace {
 
 constexpr int64_t drain_poll_interval_us = 500'000;
 
+using SeenMoves = std::map<client::TopicPartition, client::Reassignment>;
+
 struct DrainOptions {
   int32_t broker = -1;
   std::string throttle;
@@ -41,9 +43,13 @@ task<bool> would_be_refilled(client::Cluster& cluster, const Placement& placemen
 }
 
 task<client::client_result<std::vector<ReplicaMove>>> plan_drain(const Context& context, const DrainOptions& options,
-                                                                 client::Cluster& cluster) {
+                                                                 client::Cluster& cluster, const SeenMoves& seen) {
   MOLDAU_CO_TRY(balancer::ClusterModel model, co_await balancer::describe_model(cluster));
   for (balancer::Partition& partition : model.partitions) {
+    // The controller no longer lists a finished reassignment, while a broker may still show both old and new replicas.
+    const auto move = seen.find({partition.id.topic, partition.id.index});
+    if (move != seen.end() && partition.removing.empty() && partition.replicas == move->second.replicas)
+      partition.removing = move->second.removing_replicas;
     // Plan from the targets of the reassignments in progress. execute_moves() reports leaderless partitions.
     partition.replicas = balancer::without(partition.replicas, partition.removing);
     partition.adding = partition.removing = {};
@@ -92,6 +98,7 @@ task<client::client_result<>> take_over_moves(const Context& context, const Drai
 task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, client::Cluster& cluster,
                                  StopRequest& stop) {
   co_await warn_about_leader_moves(context, cluster);
+  SeenMoves seen;
   for (bool has_taken_over = false;;) {
     const auto renewed = co_await options.move_options.lock->renew();
     if (!renewed) co_return fail_with(context, renewed.error());
@@ -103,7 +110,9 @@ task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, 
                               options.broker));
       co_return ExitCode::failed;
     }
-    auto moves = co_await plan_drain(context, options, cluster);
+    for (const client::Reassignment& entry : placement->reassignments)
+      if (!entry.adding_replicas.empty()) seen.insert_or_assign(entry.partition, entry);
+    auto moves = co_await plan_drain(context, options, cluster, seen);
     if (!moves) co_return fail_with(context, moves.error());
     if (moves->empty() && !hosts_replicas(*placement, options.broker)) co_return ExitCode::ok;
     if (moves->empty() && options.move_options.is_dry_run) {

@@ -341,7 +341,8 @@ def test_a_resumed_drain_replaces_and_removes_the_throttle_of_the_killed_one(gro
     killed.kill()
     killed.communicate()
     equal(cluster_command(grown, "drain", "3", "--dry-run")[0], 0, "the exit code of a dry run, which must not wait for the moves")
-    equal(cluster_command(grown, "drain", "3", "--throttle", "50MB")[0], 0, "the exit code")
+    code, result = cluster_command(grown, "drain", "3", "--throttle", "50MB")
+    equal(code, 0, f"the exit code after {result}")
     settle(lambda: throttles(grown))
 
 
