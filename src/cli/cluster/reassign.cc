@@ -236,6 +236,7 @@ ExitCode run_reassign(const Context& context, ReassignOptions& options) {
     return ExitCode::usage;
   }
   if (!parse_throttle(context, options.throttle, options.move_options)) return ExitCode::usage;
+  if (options.replication_factor > 0) options.move_options.replication_factor = client::ReplicationFactor::may_change;
   return run_until_stopped(context, [&](client::Cluster& cluster, StopRequest& stop) {
     return begin_reassignment(context, options, *target_brokers, cluster, stop);
   });

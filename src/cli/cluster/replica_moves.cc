@@ -126,15 +126,18 @@ task<ExitCode> wait_for_moves(const Context& context, const MoveOptions& options
 }
 
 // Starts the reassignments, and removes the rejected ones from `moves`.
-task<ExitCode> begin_moves(const Context& context, client::Cluster& cluster, std::vector<ReplicaMove>& moves) {
+task<ExitCode> begin_moves(const Context& context, const MoveOptions& options, client::Cluster& cluster,
+                           std::vector<ReplicaMove>& moves) {
   std::vector<client::NewPartitionReassignment> targets;
   for (const ReplicaMove& move : moves) targets.push_back({move.partition, move.to});
-  const auto errors = co_await client::reassign(cluster, std::move(targets));
+  auto errors = co_await client::reassign(cluster, std::move(targets), options.replication_factor);
   if (!errors) {
     moves.clear();
     co_return fail_with(context, errors.error());
   }
-  for (const client::PartitionError& entry : *errors) {
+  for (client::PartitionError& entry : *errors) {
+    if (entry.error.code == protocol::ErrorCode::invalid_replication_factor)
+      entry.error.advice = "The partition has changed since the plan was made. Run the command again";
     print_error(context, entry.error);
     std::erase_if(moves, [&](const ReplicaMove& move) { return move.partition == entry.partition; });
   }
@@ -227,7 +230,7 @@ task<ExitCode> execute_moves(const Context& context, MoveOptions options, client
     const auto throttle_result = co_await set_throttle(cluster, placement.cluster, moves, *options.bytes_per_second);
     if (!throttle_result) co_return fail_with(context, throttle_result.error());
   }
-  ExitCode exit_code = co_await begin_moves(context, cluster, moves);
+  ExitCode exit_code = co_await begin_moves(context, options, cluster, moves);
   const bool should_wait = options.should_wait || options.bytes_per_second;
   if (should_wait && !moves.empty())
     if (const ExitCode wait_exit_code = co_await wait_for_moves(context, options, cluster, stop, moves);

@@ -27,6 +27,8 @@ struct MoveOptions {
   std::optional<int64_t> bytes_per_second;  // replication throttle; implies waiting, to remove the throttle afterward
   BalancerLock* lock = nullptr;             // renewed while waiting, if not null
   std::optional<int32_t> drained_broker;    // see has_completed()
+  // The controller checks this, because a partition can change between the plan and its start.
+  client::ReplicationFactor replication_factor = client::ReplicationFactor::must_stay;
 };
 
 // Parses broker ids such as "1,2,3". Returns nullopt if the list is malformed.

@@ -71,6 +71,16 @@ def check_error(outcome, text):
     check(outcome[0] == 1 and text in outcome[1]["error"]["message"], outcome)
 
 
+def read_until(terminal, text):
+    output = ""
+    while text not in output:
+        try:
+            output += os.read(terminal, 4096).decode()
+        except OSError as error:
+            raise AssertionError(f"the command exited without printing {text!r}: {output}") from error
+    return output
+
+
 def with_empty_broker(world, properties=None, **options):
     """Returns a cluster with data on brokers 1 to 3, and an empty broker 4. `options` are those of Cluster."""
     volume = world.new_volume("disk", 256)  # plans and findings depend on the free space
@@ -168,9 +178,7 @@ def test_terminal_output_and_forgotten_throttle(grown):
     terminal, process_side = pty.openpty()
     process = subprocess.Popen([moldau_binary(), "cluster", *STALLED, "-y", "-b", grown.bootstrap], stdout=process_side, stderr=process_side)
     os.close(process_side)
-    output = ""
-    while " moves, " not in output:  # the progress bar
-        output += os.read(terminal, 4096).decode()
+    output = read_until(terminal, " moves, ")  # the progress bar
     eventually(lambda: moving(grown), "a partition is moving")
     process.kill()
     process.wait()
@@ -344,6 +352,20 @@ def test_a_resumed_drain_replaces_and_removes_the_throttle_of_the_killed_one(gro
     code, result = cluster_command(grown, "drain", "3", "--throttle", "50MB")
     equal(code, 0, f"the exit code after {result}")
     settle(lambda: throttles(grown))
+
+
+@pytest.mark.parametrize("command", [("drain", "3"), ("reassign", "--from", "3")], ids=lambda command: command[0])
+def test_an_outdated_plan_does_not_change_the_replication_factor(grown, command):
+    terminal, process_side = pty.openpty()
+    process = subprocess.Popen([moldau_binary(), "cluster", *command, "-b", grown.bootstrap], stdin=process_side, stdout=process_side, stderr=process_side)
+    os.close(process_side)
+    read_until(terminal, "[y/N]")
+    equal(cluster_command(grown, "reassign", "--topic", "orders", "--replication-factor", "4", "--wait")[0], 0, "the exit code of the change")
+    os.write(terminal, b"y\n")
+    read_until(terminal, "Run the command again")
+    equal(process.wait(TIMEOUT), 1, "the exit code")
+    os.close(terminal)
+    settle(lambda: [ids for ids in replicas(grown, "orders") if len(ids) != 4])
 
 
 def test_a_drain_warns_about_a_throttle_that_it_leaves(grown):
