@@ -52,7 +52,8 @@ def check_drain(cluster, new_broker):
     equal(json.loads(output), {"broker": NEW_BROKER, "drained": True, "voter": False, "stopped": False}, "the output")
     check(not any(NEW_BROKER in replica_ids for replica_ids in replicas(cluster, "arranged")), "the broker is not empty")
     new_broker.stop()
-    equal(result_of(draining), (0, {"broker": NEW_BROKER, "unregistered": True}), "the result of the drain")
+    output, warnings = draining.communicate(timeout=TIMEOUT)  # it warns if this machine's disk is nearly full
+    equal((draining.returncode, json.loads(output)), (0, {"broker": NEW_BROKER, "unregistered": True}), f"the result of the drain, after {warnings}")
     check(NEW_BROKER not in [b["broker"] for b in cluster_command(cluster, "brokers")[1]], "the broker is still registered")
     settings = result_of(start_command(cluster, "topic", "describe", "arranged"))[1]["settings"]
     equal(settings["follower.replication.throttled.replicas"]["source"], "default", "the throttle after the reassignment")
