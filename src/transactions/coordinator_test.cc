@@ -25,11 +25,13 @@ struct World {
   int64_t now_ms = 1'000'000;
   ReplyToken last_token = 0;
   ProducerId min_producer_id{0};
+  int64_t power_loss_ms = 0;
 
   void restart(bool may_have_lost_tail = false) {
+    if (may_have_lost_tail) power_loss_ms = now_ms++;
     in_flight.clear();
     markers.clear();
-    coordinator = std::make_unique<Coordinator>(config, [] { return int16_t{2}; }, may_have_lost_tail ? now_ms : 0);
+    coordinator = std::make_unique<Coordinator>(config, [] { return int16_t{2}; }, power_loss_ms);
     for (const TransactionRecord& record : log)
       EXPECT_TRUE(
           coordinator->replay(record.key, record.value ? std::optional<ByteView>(*record.value) : std::nullopt));
@@ -122,6 +124,22 @@ TEST(Coordinator, replaces_a_producer_id_once_after_a_power_loss) {
     EXPECT_EQ(world.submit(request).producer,
               (ProducerIdAndEpoch{ProducerId(8), ProducerEpoch(is_recovering_client ? 0 : 1)}));
     EXPECT_EQ(world.add(old), ErrorCode::invalid_producer_id_mapping);
+  }
+}
+
+TEST(Coordinator, remembers_a_power_loss_after_it_has_ended_the_interrupted_transaction) {
+  for (const bool is_prepared : {false, true}) {
+    World world;
+    const ProducerIdAndEpoch old = world.init();
+    world.add(old);
+    if (is_prepared) world.submit(EndTransaction{"id", {old, true, v2}});
+    world.restart(true);
+    if (!is_prepared) world.advance_ms(120'000);
+    world.commit();
+    world.write_markers();
+    ASSERT_EQ(world.state(), is_prepared ? TransactionState::complete_commit : TransactionState::complete_abort);
+    world.restart();
+    EXPECT_TRUE(world.submit(InitProducer{"id", {.timeout_ms = 60'000}}).needs_producer_id) << is_prepared;
   }
 }
 

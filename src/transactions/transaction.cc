@@ -36,6 +36,12 @@ void bump_epoch(Transaction& next, ProducerId new_producer_id) {
   if (next.producer.epoch <= max_client_epoch) ++next.producer.epoch;
 }
 
+// The update time after a transition that the coordinator makes by itself. An outdated state keeps its time, because
+// that is all that tells the next coordinator that it predates a power loss.
+int64_t own_update_ms(const Transaction& current, int64_t now_ms) {
+  return current.may_be_outdated ? current.updated_ms : now_ms;
+}
+
 }  // namespace
 
 std::string_view name_of(TransactionState state) {
@@ -151,7 +157,7 @@ Transaction abort_and_fence(const Transaction& current, int8_t version, int64_t 
   next.last_producer_epoch = no_producer_epoch;
   next.state = TransactionState::prepare_abort;
   next.version = version;
-  next.updated_ms = now_ms;
+  next.updated_ms = own_update_ms(current, now_ms);
   return next;
 }
 
@@ -161,7 +167,7 @@ Transaction complete_transaction(const Transaction& current, int64_t now_ms) {
   next.state = current.state == TransactionState::prepare_commit ? TransactionState::complete_commit
                                                                  : TransactionState::complete_abort;
   next.partitions.clear();
-  next.updated_ms = now_ms;
+  next.updated_ms = own_update_ms(current, now_ms);
   if (current.next_producer_id == no_producer_id) return next;
   next.previous_producer_id = current.producer.id;
   next.producer = {current.next_producer_id, ProducerEpoch(0)};

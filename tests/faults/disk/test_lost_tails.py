@@ -4,11 +4,21 @@ import os
 import pytest
 from confluent_kafka import Producer
 
-from tests.harness.checks import TIMEOUT, check
+from tests.harness.checks import TIMEOUT, check, eventually
+
+TRANSITIONS = ["Empty", "Ongoing", "PrepareCommit", "CompleteCommit"]  # of a first transaction; each is one batch
+
+
+def size_of_batches(segment, count):
+    content, size = segment.read_bytes(), 0
+    for _ in range(count):
+        size += 12 + int.from_bytes(content[size + 8:size + 12], "big")
+    return size
 
 
 @pytest.mark.parametrize("restarts_again", [False, True])
-def test_a_new_transactional_producer_does_not_reuse_a_forgotten_epoch(world, restarts_again):
+@pytest.mark.parametrize("surviving_state", TRANSITIONS)
+def test_a_new_transactional_producer_does_not_reuse_a_forgotten_epoch(world, surviving_state, restarts_again):
     node = world.node = world.start_node(transaction_state_log_num_partitions=1)
     world.create("orders", 1)
 
@@ -23,12 +33,14 @@ def test_a_new_transactional_producer_does_not_reuse_a_forgotten_epoch(world, re
 
     commit_with_new_producer()
     segment = node.data / "__transaction_state-0" / f"{0:020}.log"
-    surviving_bytes = segment.stat().st_size
     forgotten = commit_with_new_producer()
     node.kill()
+    surviving_bytes = size_of_batches(segment, TRANSITIONS.index(surviving_state) + 1)
     os.truncate(segment, surviving_bytes)
     (node.data / ".moldau_run").unlink()  # as if the machine had rebooted
     node.start()
+    if surviving_state == "PrepareCommit":
+        eventually(lambda: segment.stat().st_size > surviving_bytes, "the coordinator has completed the transaction")
     if restarts_again:
         node.stop()
         node.start()
