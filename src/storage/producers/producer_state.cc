@@ -117,11 +117,8 @@ uint64_t ProducerState::start_verification(ProducerId id, int32_t sequence, Prod
   if (has_ongoing_transaction(id, epoch)) return 0;
   const auto [it, is_new] = verifications_.try_emplace(id);
   VerificationState& state = it->second;
-  if (is_new) {
-    state = {++last_guard_, now_ms, sequence, epoch, supports_epoch_bump};
-  } else if (epoch > state.epoch) {
-    state.epoch = epoch;
-    state.lowest_sequence = sequence;
+  if (is_new || epoch > state.epoch) {
+    state = {is_new ? ++last_guard_ : state.guard, now_ms, sequence, epoch, supports_epoch_bump};
   } else if (epoch == state.epoch) {
     state.lowest_sequence = std::min(state.lowest_sequence, sequence);
   }

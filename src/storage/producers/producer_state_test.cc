@@ -103,6 +103,17 @@ TEST(ProducerState, verification_by_fenced_producer_does_not_affect_new_epoch) {
   EXPECT_TRUE(add(state, 1, 1, 1, Offset(1), true));
 }
 
+// Two instances of an application can use different transaction protocols, as during an upgrade of its client library.
+// Only version 2 starts each transaction at sequence 0.
+TEST(ProducerState, verification_follows_the_transaction_protocol_of_the_new_epoch) {
+  for (const bool supports_epoch_bump : {false, true}) {
+    ProducerState state{ProducerStateConfig{}};
+    state.start_verification(pid, 0, ProducerEpoch(0), !supports_epoch_bump, 1000);
+    state.start_verification(pid, 8, ProducerEpoch(1), supports_epoch_bump, 1000);
+    EXPECT_EQ(add(state, 1, 8, 1, Offset(0), true).has_value(), !supports_epoch_bump);
+  }
+}
+
 TEST(ProducerState, expires_idle_producers_without_open_transaction) {
   ProducerState state{ProducerStateConfig{.producer_id_expiration_ms = 100}};
   ASSERT_TRUE(add(state, 0, 0, 1, Offset(0)));
