@@ -178,12 +178,11 @@ task<void> LogScenario::retry() {
   if (candidates.empty()) co_return;
   const ModelProducer& producer = *candidates[static_cast<size_t>(pick(std::ssize(candidates)))];
   const auto index = static_cast<size_t>(pick(std::ssize(producer.recent_batches)));
-  const ModelBatch& original = *producer.recent_batches[index];
+  const auto from_original = std::span(producer.recent_batches).subspan(index);
+  const ModelBatch& original = *from_original.front();
   // A producer whose state was dropped has restarted its sequence, so a sequence number may match two batches.
   const auto is_newer = [&original](const ModelBatch* later) { return later->base_sequence > original.base_sequence; };
-  if (!std::all_of(producer.recent_batches.begin() + static_cast<ptrdiff_t>(index) + 1, producer.recent_batches.end(),
-                   is_newer))
-    co_return;
+  if (!std::ranges::all_of(from_original.subspan(1), is_newer)) co_return;
   protocol::BatchBuilder builder({.producer_id = original.producer_id,
                                   .producer_epoch = original.producer_epoch,
                                   .base_sequence = original.base_sequence,
@@ -193,9 +192,13 @@ task<void> LogScenario::retry() {
   Bytes batch = builder.finish();
   trace("retry of " + test::describe(original));
   const auto appended = co_await log_->append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(leader_epoch_)});
-  const bool is_in_log = !config_.is_compacted && original.base_offset >= model_.start_offset;
-  const bool must_be_duplicate =
-      index + 1 == producer.recent_batches.size() || original.base_offset >= batches_cached_from_ || is_in_log;
+  // The log searches backward only as far as the sequences are consecutive. A power loss can leave a gap in them.
+  const auto has_gap = [](const ModelBatch* a, const ModelBatch* b) {
+    return a->last_sequence + 1 != b->base_sequence;
+  };
+  const bool precedes_gap = std::ranges::adjacent_find(from_original, has_gap) != from_original.end();
+  const bool is_in_log = !config_.is_compacted && original.base_offset >= model_.start_offset && !precedes_gap;
+  const bool must_be_duplicate = from_original.size() == 1 || original.base_offset >= batches_cached_from_ || is_in_log;
   if (must_be_duplicate || appended) {
     EXPECT_TRUE(appended) << appended.error().message;
     if (!appended) co_return;
