@@ -31,6 +31,7 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
   const int boots_before = workload.total_boot_count();
   client::Producer producer(cluster, producer_options(workload, random));
   bool has_failed = false;
+  bool is_excused = false;  // stays set, because the records behind a rejected batch fail with the same error
   std::vector<Operation>& operations = workload.history.operations;
   while (!workload.producers_stopping && !has_failed) {
     const auto burst = random.between(1, 6);
@@ -45,15 +46,13 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
                             .outcome = Outcome::info,
                             .sent = {{partition_name(partition), value, {}, timestamp_ms}}});
       const size_t size = random.chance(0.15) ? random.below(5000) : random.below(200);
-      const auto on_delivery = [&workload, &has_failed, operation_index,
+      const auto on_delivery = [&workload, &has_failed, &is_excused, operation_index, process,
                                 boots_before](const client::client_result<client::RecordMetadata>& delivery) {
         Operation& operation = workload.history.operations[operation_index];
         operation.completed_us = Shard::current().now_us();
         if (!delivery) {
-          // OUT_OF_ORDER_SEQUENCE_NUMBER is legitimate after a broker restart: the broker recovers only a producer's
-          // last batch, so it rejects the retry of an earlier batch.
-          const bool may_have_lost_state = boots_before != workload.total_boot_count();
-          if (!may_have_lost_state || delivery.error().code != protocol::ErrorCode::out_of_order_sequence_number)
+          is_excused = is_excused || may_have_lost_producer_state(workload, process, boots_before);
+          if (!is_excused || delivery.error().code != protocol::ErrorCode::out_of_order_sequence_number)
             check_client_error(workload, "a producer", delivery.error());
           has_failed = true;
           return;

@@ -1,8 +1,5 @@
 #include "recorded_transactions.h"
 
-#include <algorithm>
-#include <map>
-
 #include "values.h"
 
 namespace moldau::sim {
@@ -31,28 +28,13 @@ RecordedTransactions::RecordedTransactions(client::Cluster& cluster, Workload& w
       timeout_ms_(random.between(500, 5000)),
       producer_(cluster, transaction_options(std::move(transactional_id), timeout_ms_, random)) {}
 
-// Whether retention has deleted the last acknowledged record of this producer in some partition.
-bool RecordedTransactions::has_deleted_last_batch() const {
-  std::map<Partition, int64_t> last_offsets;
-  for (const Operation& operation : workload_.history.operations)
-    for (const SentRecord& sent : operation.sent)
-      if (operation.process == process_ && sent.offset) last_offsets[sent.partition] = *sent.offset;
-  return std::ranges::any_of(workload_.history.log_starts, [&](const LogStart& start) {
-    const auto last = last_offsets.find(start.partition);
-    return last != last_offsets.end() && last->second < start.offset;
-  });
-}
-
 void RecordedTransactions::check_error(const client::Error& error) {
   trace(protocol::error_name(error.code));
   // Fencing is expected: another client has taken over the transactional id, or the transaction timed out.
   if (error.code == protocol::ErrorCode::invalid_producer_epoch) return;
-  // OUT_OF_ORDER_SEQUENCE_NUMBER is legitimate after a broker restart: the broker recovers only a producer's last
-  // batch, so it rejects the retry of an earlier batch. And a replica that started its log between that batch and its
-  // marker expects sequence 0, as in Kafka.
-  const bool may_have_lost_state = boots_at_begin_ != workload_.total_boot_count() ||
-                                   (error.message.contains("in the log is -1") && has_deleted_last_batch());
-  if (may_have_lost_state && error.code == protocol::ErrorCode::out_of_order_sequence_number) return;
+  if (error.code == protocol::ErrorCode::out_of_order_sequence_number &&
+      may_have_lost_producer_state(workload_, process_, boots_at_begin_))
+    return;
   sim::check_client_error(workload_, "a transaction", error);
 }
 

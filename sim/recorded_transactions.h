@@ -36,7 +36,6 @@ class RecordedTransactions {
  private:
   Operation& operation() { return workload_.history.operations[operation_index_]; }
   void set_outcome(Outcome outcome);
-  [[nodiscard]] bool has_deleted_last_batch() const;
   void check_error(const client::Error& error);
   void trace(std::string_view event);  // traces the event with the producer id and epoch
 

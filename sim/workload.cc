@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/admin/topics.h"
+#include "local_segments.h"
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"
 
@@ -71,6 +72,22 @@ void check_client_error(Workload& workload, const char* client_name, const clien
   if (is_violation)
     workload.violations.push_back(
         fmt::format("{} got an unexpected error at {} us: {}", client_name, workload.world.now_us(), error.message));
+}
+
+// Without a restart, only a replica whose disk lacks the producer's latest batches may reject one. After a sleep, it
+// cannot find the original of a retry. If it has started its log between the last batch and its marker, it expects
+// sequence 0, as in Kafka.
+bool may_have_lost_producer_state(const Workload& workload, int process, int boot_count) {
+  if (boot_count != workload.total_boot_count()) return true;
+  std::map<Partition, int64_t> last_offsets;
+  for (const Operation& operation : workload.history.operations)
+    for (const SentRecord& sent : operation.sent)
+      if (operation.process == process && sent.offset) last_offsets[sent.partition] = *sent.offset;
+  for (const auto& [partition, last_offset] : last_offsets)
+    for (const Server* broker : workload.brokers)
+      for (const std::vector<SegmentFile>& segments : local_segments(*broker, partition))
+        if (last_offset < segments.front().base_offset) return true;
+  return false;
 }
 
 namespace {
