@@ -4,6 +4,7 @@
 README.md describes the options, the commands on standard input, and the output events.
 """
 import collections
+import contextlib
 import itertools
 import json
 import os
@@ -189,13 +190,18 @@ class Client:
                                  "fetch.wait.max.ms": 200, **self.settings, **debugging, **watchdog.settings})
             consumer.assign([TopicPartition(self.topic, *position) for position in self.positions.items()])
             while self.reading.is_set() and not watchdog.has_fired and not detector.is_stuck:
-                messages = consumer.consume(500, timeout=0.2)
+                try:
+                    messages = consumer.consume(500, timeout=0.2)
+                except UnicodeDecodeError:  # the call may have taken records with it
+                    self.emit("retries", "with a new consumer, because librdkafka has logged a line that is not text")
+                    break
                 self.emit_records("read", messages)
                 detector.show_stall(bool(messages))
                 self.positions |= {m.partition(): m.offset() + 1 for m in messages if not m.error()}
             if detector.is_stuck:
                 self.emit("retries", "with a new consumer, because librdkafka fetches from the wrong broker")
-            consumer.close()
+            with contextlib.suppress(UnicodeDecodeError):
+                consumer.close()
 
     def read_as_member(self, watchdog):
         is_classic = self.settings.get("group.protocol") != "consumer"  # with KIP-848, the timeouts are broker configs
