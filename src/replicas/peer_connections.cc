@@ -27,7 +27,8 @@ Peers Peers::of(const Replicas& replicas, std::optional<int64_t> request_timeout
            .max_in_flight = 100,
            .security = replicas.inter_broker_security,
            .is_node = true},
-          [&replicas] { return replicas.directories->cluster_id(); }};
+          [&replicas] { return replicas.directories->cluster_id(); },
+          [&replicas](int32_t id) { replicas.shards.of(runtime::Shard::current()).failed_peers.insert(id); }};
 }
 
 task<client::client_result<std::shared_ptr<client::BrokerConnection>>> Peers::open(runtime::Scope& scope,
@@ -57,6 +58,7 @@ task<result<std::shared_ptr<client::BrokerConnection>, std::string>> PeerConnect
   const auto entry = local.by_address.find(address->to_string());
   if (entry != local.by_address.end() && entry->second.connection->is_open()) co_return entry->second.connection;
   auto opened = co_await peers_.open(local.tasks, broker);
+  if (!opened && peers_.on_connect_failure) peers_.on_connect_failure(broker);
   if (!opened) co_return fail(opened.error().message);
   if (is_stopped_) (*opened)->close();
   local.by_address[address->to_string()] = {.connection = *opened, .wrong_peer = {}};

@@ -22,6 +22,7 @@ struct Peers {
   std::function<std::optional<runtime::Address>(int32_t broker)> address_of;  // null if unknown
   client::ConnectionOptions options;
   std::function<std::string()> cluster_id = nullptr;  // if set, a connection fails unless it reaches the right broker
+  std::function<void(int32_t broker)> on_connect_failure = nullptr;  // called by PeerConnections
 
   // `request_timeout_ms` defaults to request.timeout.ms.
   [[nodiscard]] static Peers of(const Replicas& replicas, std::optional<int64_t> request_timeout_ms = {});

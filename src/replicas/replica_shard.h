@@ -93,7 +93,8 @@ struct ReplicaShard {
   ThrottledReplicas throttled_followers;  // follower.replication.throttled.replicas
   std::unordered_map<PartitionKey, FetchStall, PartitionKeyHash> fetch_stalls;  // in the current leader epoch
   runtime::Scope held_up_work;                                                  // see wait_unless_hung()
-  runtime::Mutex open_mutex;  // serializes metadata changes and retries of unopened logs
+  std::set<int32_t> failed_peers;  // brokers to which a connection attempt has failed, until LinkMonitor takes them
+  runtime::Mutex open_mutex;       // serializes metadata changes and retries of unopened logs
   // The next two members let periodic tasks avoid scanning every partition.
   bool uses_flush_ms = false;        // flush.ms has been set on some partition
   runtime::Signal corruption_found;  // signaled every second while any log is corrupt (withdrawals.h)

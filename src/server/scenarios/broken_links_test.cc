@@ -1,4 +1,4 @@
-// Three combined-mode nodes whose brokers cannot reach each other, or reach the wrong node.
+// Brokers that cannot reach each other, or reach the wrong node.
 #include <gmock/gmock.h>
 
 #include <string>
@@ -8,6 +8,8 @@
 #include "client/admin/nodes.h"
 #include "client/admin/topics.h"
 #include "client/transactional_producer.h"
+#include "protocol/messages/create_topics_request.h"
+#include "protocol/messages/create_topics_response.h"
 #include "server/cluster_for_test.h"
 
 namespace moldau::server {
@@ -106,6 +108,45 @@ TEST_F(BrokenLinks, broker_that_accepts_no_connections_stays_fenced) {
   run_for_seconds(10);
   EXPECT_THAT(cluster.problems(1), IsEmpty());
   expect_full_isr();
+}
+
+// Brokers of the same rack usually have no partition in common, so no replica fetcher uses their link.
+TEST(BrokenLinksWithoutReplication, transactions_continue) {
+  TestCluster cluster{4, 1, "transaction.state.log.num.partitions=1\n"};
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client([](Cluster& client) -> task<void> {
+    protocol::CreateTopicsRequest request;
+    request.topics = {
+        {.name = "__transaction_state", .num_partitions = -1, .replication_factor = -1},
+        {.name = "t", .num_partitions = -1, .replication_factor = -1},
+    };
+    request.topics[0].assignments = {{.partition_index = 0, .broker_ids = {1, 2, 3}}};
+    for (int32_t partition = 0; partition < 3; ++partition)
+      request.topics[1].assignments.push_back({.partition_index = partition, .broker_ids = {4, 2, 3}});
+    EXPECT_TRUE(co_await client.call_any<protocol::CreateTopicsResponse>(std::move(request)));
+    co_await BrokenLinks::commit_twice(client, "w");
+  });
+  cluster.world.wire().block_both(cluster.machine(1).host, cluster.machine(4).host);
+  cluster.spawn_client([](Cluster& client) -> task<void> {
+    client::TransactionalProducer producer(client, {.transactional_id = "first"});
+    EXPECT_TRUE(co_await producer.init());
+    producer.begin();
+    (void)co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("v")});
+    (void)co_await producer.commit();
+    co_await producer.close();
+  });
+  cluster.world.run_for(50 * TestCluster::second_us);
+  for (int second = 0; second < 30; ++second) {
+    ASSERT_THAT(cluster.problems(1), ElementsAre(HasSubstr("connectivity with broker 4")));
+    cluster.world.run_for(TestCluster::second_us);
+  }
+  EXPECT_THAT(cluster.problems(4), IsEmpty());
+  cluster.run_client([](Cluster& client) { return BrokenLinks::commit_twice(client, "w"); },
+                     25 * TestCluster::second_us);
+
+  cluster.world.wire().heal();
+  cluster.world.run_for(10 * TestCluster::second_us);
+  EXPECT_THAT(cluster.problems(1), IsEmpty());
 }
 
 TEST_F(BrokenLinks, connections_to_the_wrong_node_are_replaced) {
