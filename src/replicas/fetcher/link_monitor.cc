@@ -47,10 +47,12 @@ task<void> LinkMonitor::probe(int32_t broker) {
   };
   const int64_t epoch = current_epoch();
   const Peers peers = Peers::of(replicas_, min_link_timeout_ms);
-  while (true) {
-    const auto connection = co_await peers.open(probes_, broker);
-    if (connection) (*connection)->close();
-    if (connection || !co_await probes_.sleep_ms(link_check_interval_ms) || current_epoch() != epoch) break;
+  while (current_epoch() == epoch) {
+    if (const auto connection = co_await peers.open(probes_, broker)) {
+      (*connection)->close();
+      break;
+    }
+    if (!co_await probes_.sleep_ms(link_check_interval_ms)) break;
   }
   probed_since_ms_.erase(broker);
 }
