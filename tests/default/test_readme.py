@@ -62,11 +62,12 @@ def test_contributing_names_existing_files():
 
 
 def test_fault_tolerance_table_refers_to_existing_tests():
-    """Each row of the fault tolerance table in docs/clusters.md refers to an existing test."""
+    """Each row of the fault tolerance table in docs/clusters.md names one or more tests, all of which exist."""
     section = (ROOT / "docs" / "clusters.md").read_text().split("## Fault tolerance")[1].split("\n## ")[0]
     rows = [line for line in section.splitlines() if line.startswith("|")][2:]
     sources = "".join(path.read_text() for path in (ROOT / "src" / "server").rglob("*_test.cc"))
     known = {".".join(test) for test in re.findall(r"TEST(?:_F)?\((\w+),\s*(\w+)\)", sources)}
     known |= {path.name for path in (ROOT / "tests").glob("**/test_*.py")}
     check(rows, "the table is missing")
-    equal([row for row in rows if row.split("|")[-2].strip(" `") not in known], [], "rows without a test")
+    named = [name.strip(" `") for row in rows for name in row.split("|")[-2].split(",")]
+    equal([name for name in named if name not in known], [], "unknown tests (an empty name is a row without a test)")
