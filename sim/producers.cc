@@ -51,7 +51,7 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
         Operation& operation = workload.history.operations[operation_index];
         operation.completed_us = Shard::current().now_us();
         if (!delivery) {
-          is_excused = is_excused || may_have_lost_producer_state(workload, process, boots_before);
+          is_excused = is_excused || is_from_lost_producer_state(workload, delivery.error(), process, boots_before);
           if (!is_excused || delivery.error().code != protocol::ErrorCode::out_of_order_sequence_number)
             check_client_error(workload, "a producer", delivery.error());
           has_failed = true;

@@ -32,9 +32,7 @@ void RecordedTransactions::check_error(const client::Error& error) {
   trace(protocol::error_name(error.code));
   // Fencing is expected: another client has taken over the transactional id, or the transaction timed out.
   if (error.code == protocol::ErrorCode::invalid_producer_epoch) return;
-  if (error.code == protocol::ErrorCode::out_of_order_sequence_number &&
-      may_have_lost_producer_state(workload_, process_, boots_at_begin_))
-    return;
+  if (is_from_lost_producer_state(workload_, error, process_, boots_at_begin_)) return;
   sim::check_client_error(workload_, "a transaction", error);
 }
 

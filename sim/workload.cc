@@ -77,12 +77,15 @@ void check_client_error(Workload& workload, const char* client_name, const clien
 // Without a restart, only a replica whose disk lacks the producer's latest batches may reject one. After a sleep, it
 // cannot find the original of a retry. If it has started its log between the last batch and its marker, it expects
 // sequence 0, as in Kafka.
-bool may_have_lost_producer_state(const Workload& workload, int process, int boot_count) {
+bool is_from_lost_producer_state(const Workload& workload, const client::Error& error, int process, int boot_count) {
+  if (error.code != protocol::ErrorCode::out_of_order_sequence_number) return false;
   if (boot_count != workload.total_boot_count()) return true;
   std::map<Partition, int64_t> last_offsets;
   for (const Operation& operation : workload.history.operations)
     for (const SentRecord& sent : operation.sent)
-      if (operation.process == process && sent.offset) last_offsets[sent.partition] = *sent.offset;
+      if (operation.process == process && sent.offset &&
+          error.message.contains("cannot write to " + sent.partition + ":"))
+        last_offsets[sent.partition] = *sent.offset;
   for (const auto& [partition, last_offset] : last_offsets)
     for (const Server* broker : workload.brokers)
       for (const std::vector<SegmentFile>& segments : local_segments(*broker, partition))

@@ -107,9 +107,10 @@ struct Workload {
 [[nodiscard]] client::ClusterOptions cluster_options(const Workload& workload);
 // Adds `error` to `violations` if a correct client must never receive it.
 void check_client_error(Workload& workload, const char* client_name, const client::Error& error);
-// Whether the producer `process` may rightly get OUT_OF_ORDER_SEQUENCE_NUMBER. `boot_count` is total_boot_count() from
-// before it sent the batch.
-[[nodiscard]] bool may_have_lost_producer_state(const Workload& workload, int process, int boot_count);
+// Whether `error` is an OUT_OF_ORDER_SEQUENCE_NUMBER that the producer `process` may rightly get. `boot_count` is
+// total_boot_count() from before it sent the batch.
+[[nodiscard]] bool is_from_lost_producer_state(const Workload& workload, const client::Error& error, int process,
+                                               int boot_count);
 
 // The main functions of the client processes.
 runtime::task<void> prepare_cluster(runtime::Environment& environment, Workload& workload);
